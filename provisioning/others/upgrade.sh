@@ -6,7 +6,7 @@ export LC_ALL=C
 # shellcheck source-path=SCRIPTDIR source=reach.sh
 . "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/agent-reach"
 
-BACK_S=900 # a slow card after a new kernel
+BACK_S=${COVEY_BACK_S:-900} # a slow card after a new kernel
 system="" drained="" packages=() waiting=()
 while [[ $1 != -- ]]; do
     case $1 in
@@ -49,8 +49,30 @@ install_packages() {
 }
 
 upgrade_system() {
-    on "$1" sh -c 'export DEBIAN_FRONTEND=noninteractive
-        apt-get update -qq && apt-get full-upgrade -qq -y -o Dpkg::Options::=--force-confold'
+    on "$1" env DEBIAN_FRONTEND=noninteractive apt-get full-upgrade -qq -y -o Dpkg::Options::=--force-confold
+}
+
+# members ROLE DRAINING: the names of those that are so, by patterns.
+members() {
+    agentctl -o json members | { grep -oE '"(name|role|draining)": *"?[^",]*' || true; } | sed 's/.*[": ]//' |
+        paste -d ' ' - - - | sed -n "s/ $1 $2\$//p"
+}
+
+# What its owner has drained stays so. Sets failed.
+drain() {
+    local resting working
+    resting=$(members '.*' true)
+    working=$(members agent false)
+    if grep -qxF "$1" <<<"$resting"; then
+        echo "$1 stays drained, as it was: agentctl undrain $1"
+    elif [[ $working == "$1" && -n $resting ]]; then
+        failed="no other Pi takes its work (agentctl undrain ${resting%%$'\n'*})"
+        return
+    else
+        drained=$1
+    fi
+    on "$1" agentctl drain && on "$1" agentctl --timeout 300 wait drained ||
+        failed="its work does not go to the others"
 }
 
 # A new kernel, or libraries that ask for it.
@@ -85,9 +107,7 @@ upgrade() {
     local failed=""
     say "$1"
     if [[ -n $system ]]; then
-        drained=$1
-        on "$1" agentctl drain && on "$1" agentctl --timeout 300 wait drained ||
-            failed="its work does not go to the others"
+        drain "$1"
         [[ -n $failed ]] || upgrade_system "$1" || failed="Debian's own packages cannot be upgraded (see above)"
     fi
     ((${#packages[@]} == 0)) || [[ -n $failed ]] || install_packages "$1" || failed="its packages cannot be installed"
@@ -113,6 +133,10 @@ for node in "${nodes[@]}"; do
     on "$node" true || die "$(refusal "$node")"
     ((${#packages[@]} == 0)) || [[ -n $(fits "$node") ]] ||
         die "no package fits $node, so nothing was begun: provisioning/package.sh makes one"
+    # By itself apt only warns of a source that it cannot reach, and then finds nothing to upgrade.
+    [[ -z $system ]] || on "$node" apt-get update -qq --error-on=any ||
+        die "$node cannot fetch Debian's lists (see above), so nothing was begun. Has it no internet?
+Without --system only Covey is upgraded"
 done
 trap undrain EXIT # also after Ctrl-C
 healthy=(healthy)

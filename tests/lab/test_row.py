@@ -9,6 +9,7 @@ import flock
 COUNTS = flock.workload("counts", ["/bin/sh", "-c", "while :; do sleep 1; done"], replicas=2)
 # In the place of ssh: a login of its own on each Pi.
 LOGIN = """#!/bin/sh
+case $2 in *reboot*) exit 1 ;; esac
 exec nsenter --net=/run/netns/{prefix}-pi${{1##*.1}} -- \
   env COVEY_SOCKET={folder}/pi${{1##*.1}}/run/agent.sock sh -c "$2"
 """
@@ -48,6 +49,33 @@ class Row(flock.FlockTest):
         self.assertEqual(order, ["==> pi2", "==> pi1", "==> all 2 are upgraded"])
         self.assertEqual([(self.upgrades(pi), pi.processes()) for pi in self.flock.pis],
                          [(count + 1, running) for count, running in before])
+
+    def test_1_system(self) -> None:
+        """Each Pi is afterwards as its owner had it. The apt-get that they find does nothing."""
+        def drained() -> list[bool]:
+            return [pi.member(pi.name)["draining"] for pi in self.flock.pis]
+
+        def upgrade() -> object:
+            return self.pi1.ctl("upgrade", "--all", "--system", env={
+                **self.environment, "PATH": f"{apt.parent}:{self.environment['PATH']}"})
+
+        apt = self.flock.folder / "apt/apt-get"
+        apt.parent.mkdir()
+        apt.symlink_to("/bin/true")
+        self.assertIn("all 2 are upgraded", upgrade().stdout)
+        self.assertEqual(drained(), [False, False])
+        self.flock.must(self.pi2, "drain")
+        self.flock.must(self.pi2, "--timeout", "30", "wait", "drained")
+        self.flock.settle()
+        before = self.upgrades(self.pi2), self.pi1.processes()
+        result = upgrade()
+        self.assertEqual(drained(), [False, True])
+        self.assertIn("pi2 stays drained", result.stdout)
+        self.assertIn("pi1 was not upgraded: no other Pi takes its work", result.stderr)
+        self.assertEqual(result.status, 1)
+        self.assertEqual((self.upgrades(self.pi2) - 1, self.pi1.processes()), before)
+        self.flock.must(self.pi2, "undrain")
+        self.flock.settle()
 
     def test_2_stops_at_one_that_fails(self) -> None:
         program = self.own_program(self.pi2)

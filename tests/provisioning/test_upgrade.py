@@ -1,7 +1,8 @@
-"""agentctl upgrade --all --system leaves no Pi drained. The Pi is a script in the place of ssh."""
+"""agentctl upgrade --all --system where something fails. The Pi is a script in the place of ssh."""
 
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -31,8 +32,9 @@ class Upgrade(unittest.TestCase):
         (folder / "pi").write_text(PI.format(fault=fault))
         (folder / "agentctl").symlink_to("/bin/true")
         result = subprocess.run(
-            ["bash", "agent-upgrade", "--system", *packages, "--", "pi2=there"], cwd=folder,
-            env={"COVEY_SSH": "sh pi", "PATH": f"{folder}:{os.environ['PATH']}"},
+            ["bash", "agent-upgrade", "--system", *packages, "--", "pi2=there", "pi3=there"],
+            cwd=folder, env={"COVEY_SSH": "sh pi", "COVEY_BACK_S": "0",
+                             "PATH": f"{folder}:{os.environ['PATH']}"},
             capture_output=True, text=True, check=False, timeout=30)
         self.assertEqual((folder / "drained").exists(), drained, result.stderr)
         return result.stdout + result.stderr
@@ -40,11 +42,31 @@ class Upgrade(unittest.TestCase):
     def test_after_a_restart(self) -> None:
         self.assertIn("are upgraded", self.upgrade())
 
+    def test_one_that_does_not_come_back(self) -> None:
+        said = self.upgrade(fault='*) [ -e starting ] && exit 255 ;;\nesac\ncase $2 in',
+                            drained=True)
+        self.assertIn("pi2 does not come back after its restart", said)
+        self.assertNotIn("pi3", said)
+
     def test_no_package_fits(self) -> None:
         self.assertIn("nothing was begun", self.upgrade("covey_1~deb12u1_armhf.deb"))
 
     def test_its_work_stays(self) -> None:
         self.assertIn("does not go to the others", self.upgrade(fault="*drained*) exit 7 ;;"))
+
+    def test_no_internet(self) -> None:
+        """The real apt, which by itself only warns of a source that it cannot reach."""
+        apt = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        nobody = self.enterContext(socket.socket())
+        nobody.bind(("127.0.0.1", 0))
+        for folder in ("etc/apt/apt.conf.d", "var/lib/apt", "var/cache/apt", "var/lib/dpkg"):
+            (apt / folder).mkdir(parents=True)
+        (apt / "etc/apt/sources.list").write_text(
+            f"deb http://127.0.0.1:{nobody.getsockname()[1]}/ ./\n")
+        (apt / "config").write_text(f'Dir "{apt}"; Acquire::Retries "0";\n')
+        said = self.upgrade(fault=f'*apt-get*update*) APT_CONFIG={apt}/config sh -c "$2" ;;\n'
+                                  "*drain*) touch drained ;;")
+        self.assertIn("pi2 cannot fetch Debian's lists (see above), so nothing was begun", said)
 
     def test_interrupted(self) -> None:
         self.assertNotIn("are upgraded", self.upgrade(fault="*full-upgrade*) kill $PPID ;;"))
