@@ -1,13 +1,14 @@
 """Requests one after the other on connections that are kept alive: who loses one?
 
-    http_load.py SECONDS CONNECTIONS URL...
+    http_load.py SECONDS CONNECTIONS [POST] URL...
 
-Each connection keeps to one of the URLs. Prints one line of JSON: ok, failed (with the first few
-reasons) and the slowest answer in seconds. A connection that the server said it would close is
-opened anew."""
+With "-" for SECONDS it goes on until its standard input ends. Each connection keeps to one of the
+URLs. Prints one line of JSON: ok, failed (with the first few reasons) and the slowest answer in
+seconds. A connection that the server said it would close is opened anew."""
 
 import http.client
 import json
+import math
 import sys
 import threading
 import time
@@ -18,7 +19,8 @@ FAILURES_SHOWN = 5
 
 
 class Load:
-    def __init__(self, seconds: float) -> None:
+    def __init__(self, seconds: float, method: str) -> None:
+        self.method = method
         self.end = time.monotonic() + seconds
         self.ok = 0
         self.slowest = 0.0
@@ -41,7 +43,7 @@ class Load:
             try:
                 connection = connection or http.client.HTTPConnection(
                     target.hostname or "", target.port, timeout=TIMEOUT_S)
-                connection.request("GET", target.path or "/")
+                connection.request(self.method, target.path or "/")
                 answer = connection.getresponse()
                 answer.read()
                 self.note(began, None if answer.status == 200 else f"{url}: {answer.status}")
@@ -54,13 +56,18 @@ class Load:
 
 
 def main() -> None:
-    load = Load(float(sys.argv[1]))
-    urls = sys.argv[3:]
+    endless = sys.argv[1] == "-"
+    load = Load(math.inf if endless else float(sys.argv[1]),
+                "POST" if "POST" in sys.argv else "GET")
+    urls = [word for word in sys.argv[3:] if word != "POST"]
     threads = [threading.Thread(target=load.run, args=(urls[i % len(urls)],))
                for i in range(int(sys.argv[2]))]
     for thread in threads:
         thread.start()
     print("started", flush=True)
+    if endless:
+        sys.stdin.read()
+        load.end = 0
     for thread in threads:
         thread.join()
     print(json.dumps({"ok": load.ok, "failed": len(load.failures),

@@ -29,6 +29,7 @@ void agent_begin(struct machine *m)
 {
     struct cluster *c = m->cluster;
     struct node_event first = {.type = NODE_TIMER};
+    struct node_event door = {.type = NODE_DOOR, .door = {.needed = true, .open = true}};
     struct node_config config = {.self = m->id,
                                  .head = m->heads[m->index],
                                  .boot = ++m->boot,
@@ -79,6 +80,7 @@ void agent_begin(struct machine *m)
     }
     m->working = false;
     agent_post(m, &first);
+    agent_post(m, &door);
     git_branch(m);
     services_begin(m);
 }

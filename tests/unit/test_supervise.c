@@ -145,6 +145,36 @@ static void a_process_that_does_not_stop_is_killed_again_and_again(void **state)
     check(&w, "stopped");
 }
 
+static void a_notice_comes_before_the_signal(void **state)
+{
+    const struct supervise_event notice = {.type = SUPERVISE_WANT_STOP, .notice_ms = 200};
+    struct world w;
+    (void)state;
+
+    begin(&w);
+    run(&w, supervise_policy_default());
+    feed(&w, notice);
+    check(&w, "stopping unprobe");
+    w.now = mono_add(w.now, 199);
+    happen(&w, SUPERVISE_TICK);
+    check(&w, "stopping");
+    w.now = supervise_deadline(&w.m);
+    happen(&w, SUPERVISE_TICK);
+    check(&w, "stopping stop(15,30000)"); /* with all of its grace */
+    w.now = supervise_deadline(&w.m);
+    happen(&w, SUPERVISE_TICK);
+    check(&w, "stopping kill");
+
+    begin(&w); /* it ends by itself meanwhile: the next one inherits nothing */
+    run(&w, supervise_policy_default());
+    feed(&w, notice);
+    exits(&w, SUPERVISE_EXIT_CODE, 1);
+    check(&w, "stopped");
+    run(&w, supervise_policy_default());
+    happen(&w, SUPERVISE_WANT_STOP);
+    check(&w, "stopping unprobe stop(15,30000)");
+}
+
 static void a_new_generation_replaces(void **state)
 {
     struct supervise_policy policy = supervise_policy_default();
@@ -637,6 +667,8 @@ static struct supervise_event random_event(struct rng *rng)
     event.policy.probed = rng_below(rng, 2) == 0;
     event.policy.needs_lease = rng_below(rng, 3) == 0;
     event.policy.start_limit = 2;
+    if (event.type == SUPERVISE_WANT_RUN || event.type == SUPERVISE_WANT_STOP)
+        event.notice_ms = 200 * (int64_t)rng_below(rng, 2);
     return event;
 }
 
@@ -702,6 +734,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(wants_starts_probes_and_stops),
         cmocka_unit_test(a_process_that_does_not_stop_is_killed_again_and_again),
+        cmocka_unit_test(a_notice_comes_before_the_signal),
         cmocka_unit_test(a_new_generation_replaces),
         cmocka_unit_test(a_new_generation_ends_backoff_failure_and_completion),
         cmocka_unit_test(waits_for_dependencies),

@@ -55,6 +55,11 @@ static enum supervise_state stop(struct supervise *m, const struct step *s)
     struct supervise_effect *effect;
 
     supervise_probes_end(m, s);
+    m->untold = s->event->notice_ms > 0;
+    if (m->untold) {
+        m->wake_at = mono_add(s->now, s->event->notice_ms);
+        return SUPERVISE_STOPPING;
+    }
     effect = emit(s, SUPERVISE_DO_STOP);
     effect->signal = m->policy.stop_signal != 0 ? m->policy.stop_signal : SIGTERM;
     effect->timeout_ms = m->policy.stop_timeout_ms;
@@ -65,6 +70,7 @@ static enum supervise_state stop(struct supervise *m, const struct step *s)
 static enum supervise_state kill_now(struct supervise *m, const struct step *s)
 {
     supervise_probes_end(m, s);
+    m->untold = false;
     emit(s, SUPERVISE_DO_KILL);
     m->wake_at = mono_add(s->now, SUPERVISE_KILL_AGAIN_MS);
     return SUPERVISE_STOPPING;
@@ -261,9 +267,11 @@ static enum supervise_state tick_run(struct supervise *m, const struct step *s)
     return m->state;
 }
 
-static enum supervise_state tick_kill(struct supervise *m, const struct step *s)
+static enum supervise_state tick_stopping(struct supervise *m, const struct step *s)
 {
-    return mono_reached(s->now, m->wake_at) ? kill_now(m, s) : m->state;
+    if (!mono_reached(s->now, m->wake_at))
+        return m->state;
+    return m->untold ? stop(m, s) : kill_now(m, s);
 }
 
 /* ---- the table ---- */
@@ -363,7 +371,7 @@ static const struct cell {
                 [SUPERVISE_LEASE_GAINED] = {lease_gained, STOPPING},
                 [SUPERVISE_LEASE_LOST] = {lease_lost_alive, STOPPING},
                 [SUPERVISE_EXITED] = {supervise_exited_stopping, ENDED},
-                [SUPERVISE_TICK] = {tick_kill, STOPPING},
+                [SUPERVISE_TICK] = {tick_stopping, STOPPING},
             },
         [SUPERVISE_BACKOFF] =
             {

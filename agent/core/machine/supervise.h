@@ -42,7 +42,7 @@ enum supervise_state {
     SUPERVISE_STARTING,  /* the shim was asked to start it */
     SUPERVISE_RUNNING,   /* a process lives, not (or no longer) ready */
     SUPERVISE_READY,     /* lives and passes its readiness probe, or has none */
-    SUPERVISE_STOPPING,  /* was told to end */
+    SUPERVISE_STOPPING,  /* was told to end, or will be when its notice is over */
     SUPERVISE_BACKOFF,   /* ended; waits for its next start */
     SUPERVISE_FAILED,    /* start limit reached: reported, and tried again every few minutes */
     SUPERVISE_COMPLETED, /* ended, and its policy wants no other run */
@@ -100,6 +100,7 @@ struct supervise_event {
     enum supervise_event_type type;
     uint64_t generation;            /* WANT_RUN, FOUND */
     struct supervise_policy policy; /* WANT_RUN */
+    int64_t notice_ms;              /* WANT_RUN, WANT_STOP: what it ends is told so much later */
     int32_t pid;                    /* STARTED, FOUND */
     mono_t started_at;              /* FOUND */
     bool stopping;                  /* FOUND: it was told to end in an earlier life of the agent */
@@ -144,7 +145,8 @@ struct supervise {
     uint64_t run_generation; /* of the process that lives, starts or ended last */
     int32_t pid;             /* 0: none lives */
     mono_t started_at;
-    mono_t wake_at;    /* end of back-off, or next kill */
+    mono_t wake_at;    /* end of back-off or of a notice, or next kill */
+    bool untold;       /* stopping, but not told yet: its notice runs */
     bool unhealthy;    /* stopping because a probe gave it up: counts as a failure */
     bool killed;       /* somebody has ended the last run by a signal, from outside */
     bool left;         /* somebody killed it, and its policy leaves it so; until the next start */

@@ -230,6 +230,7 @@ void instance_want(struct work *work, struct process *process, uint64_t generati
         return;
     assert(generation != 0); /* that is none */
     process->wished = generation;
+    event.notice_ms = replica_notice(work, process);
     process_step(work, process, &event);
 }
 

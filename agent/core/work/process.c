@@ -355,6 +355,7 @@ void process_dismiss(struct work *work, struct process *process)
 
     if (process->dismissed)
         return;
+    event.notice_ms = replica_notice(work, process);
     process->dismissed = true;
     process->wished = 0;
     process_step(work, process, &event);

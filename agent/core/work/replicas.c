@@ -94,6 +94,25 @@ int work_replicas(const struct work *work, struct replica **list, size_t *count)
     return ERR_NONE;
 }
 
+/* What a front door sends to a program that is ending is lost, or waits for a second try. So doors
+ * hear of it first, where they have another replica to lead to. */
+int64_t replica_notice(const struct work *work, const struct process *process)
+{
+    const struct desired_workload *w;
+    bool open;
+
+    if (process != process->instance->process || !process_counts(process) ||
+        process->port_count == 0 || process->judge == NULL ||
+        !doors_say(work->flock, flock_self(work->flock), &open))
+        return 0;
+    w = desired_workload(work->core->desired, process->judge->name);
+    if (w == NULL || w->cron || w->singleton || w->replicas == 0)
+        return 0;
+    if (!seat_is_here(process->instance->seat))
+        return WORK_LAST_NOTICE_MS;
+    return w->replicas > 1 ? WORK_NOTICE_MS : 0;
+}
+
 struct locked {
     uint16_t *ports;
     size_t count, max;

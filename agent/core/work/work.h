@@ -18,6 +18,8 @@
 #define WORK_ELSEWHERE_MS                                                                          \
     5000                   /* an endpoint must be gone this long before who uses it is replaced */
 #define WORK_DRIFT_MS 1500 /* between looks at the files of a process */
+#define WORK_NOTICE_MS 200 /* for front doors to hear that a replica is replaced */
+#define WORK_LAST_NOTICE_MS 1000 /* that it goes for good: they may be reloading for that commit */
 
 /* A workload's texts with their references filled in. */
 struct rendering {
@@ -183,6 +185,9 @@ mono_t process_deadline(const struct process *process);
 void process_judge(struct work *work, struct process *process);
 /* It is ready, or was when an agent looked last. */
 bool process_counts(const struct process *process);
+
+/* How long a process goes on after the flock was told that it ends, in ms: replicas.c */
+int64_t replica_notice(const struct work *work, const struct process *process);
 
 /* ---- where replicas are placed: placement.c ---- */
 void placement_update(struct work *work);
