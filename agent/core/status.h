@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "agent/desired/desired.h"
 #include "proto/base/id.h"
@@ -70,6 +71,12 @@ struct status_vip {
     uint8_t vote_count;               /* of this node's campaign or lease */
     struct status_vote votes[MSG_VOTERS_MAX];
 };
+
+/* Such an address leads to the Service's pods, and to nothing of the flock's. */
+static inline bool status_is_service(const struct status_vip *vip)
+{
+    return strchr(vip->name, '/') != NULL;
+}
 
 struct status_instance {
     char name[INSTANCE_MAX];

@@ -15,7 +15,7 @@ static const struct addr *any_address(const struct status *status)
 {
     for (size_t i = 0; i < status->vip_count; i++)
         if (status->vips[i].owner.v != 0 && status->vips[i].address.family == 4 &&
-            strchr(status->vips[i].name, '/') == NULL)
+            !status_is_service(&status->vips[i]))
             return &status->vips[i].address;
     return NULL;
 }

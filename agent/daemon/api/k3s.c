@@ -45,7 +45,7 @@ json_t *api_answer_k3s(struct api *api, const json_t *arguments, struct err *err
     json_t *answer = json_object();
 
     if ((token && !add_file(answer, "token", K3S_TOKEN, err)) ||
-        (kubeconfig && !add_file(answer, "kubeconfig", K3S_KUBECONFIG, err))) {
+        (kubeconfig && !add_file(answer, "kubeconfig", api->self->config->kubeconfig, err))) {
         json_decref(answer);
         return NULL;
     }
@@ -68,7 +68,7 @@ static void answer_kubeconfig(struct api *api, struct http_request *request, con
         return;
     for (size_t i = status->vip_count; i-- > 0;)
         if (status->vips[i].address.family == 4 && !node_id_none(status->vips[i].owner) &&
-            strchr(status->vips[i].name, '/') == NULL) /* that of a Service leads to its pods */
+            !status_is_service(&status->vips[i]))
             at = status->vips[i].address;
     addr_format_ip(&at, ip);
     api_reply_json(request, json_pack("{s:s, s:s, s:s, s:o, s:O}", "apiVersion", API_VERSION,
