@@ -34,7 +34,7 @@ covey_layer(core
           core/commit/drift.c core/commit/k3s.c
           core/address/leases.c core/address/vips.c core/address/owner.c core/address/voters.c
           core/address/balance.c core/address/doors.c core/address/register.c core/address/assign.c core/address/own.c
-          core/address/services.c core/address/gates.c
+          core/address/services.c core/address/gates.c core/address/applier.c
           core/work/work.c core/work/instance.c core/work/process.c core/work/placement.c core/work/singletons.c
           core/work/environment.c core/work/replicas.c core/work/depends.c core/work/turns.c core/work/handover.c
           core/work/sealed.c core/work/runs.c core/work/jobs.c core/work/drift.c core/work/restart.c core/work/ports.c
@@ -108,13 +108,13 @@ target_link_libraries(agent-k3s PRIVATE covey_net covey_base)
 covey_layer(kube
   SOURCES kube/document.c kube/object.c kube/ready.c kube/answer.c kube/kinds.c kube/inventory.c kube/substitute.c
           kube/place.c kube/flux.c kube/turn.c kube/policy.c kube/plan.c kube/plan_folder.c kube/os_render.c kube/os_digest.c kube/os_api.c kube/os_agent.c
-          kube/services.c kube/services_tell.c kube/nodes.c kube/os_alive.c kube/os_check.c kube/os_metrics.c
+          kube/services.c kube/services_tell.c kube/nodes.c kube/os_alive.c kube/os_lease.c kube/os_check.c kube/os_metrics.c
           kube/kube.c kube/apply.c kube/watch.c kube/pods.c kube/living.c kube/prune.c kube/report.c kube/serve.c kube/lost.c
           kube/feed.c kube/charts.c kube/helm.c
           kube/alone.c kube/owners.c kube/adopt.c kube/os_adopt.c kube/os_adopt_steps.c kube/os_adopt_remove.c
   LINKS covey_rank covey_git covey_base PkgConfig::YAML PkgConfig::JANSSON PkgConfig::CURL m)
 add_executable(agent-kube kube/main.c)
-target_link_libraries(agent-kube PRIVATE covey_kube)
+target_link_libraries(agent-kube PRIVATE covey_kube Threads::Threads)
 
 # The way in from outside of the flock. agent-names is a program of its own: it needs D-Bus.
 covey_layer(names SOURCES door/names.c door/uv_names.c LINKS covey_worker covey_desired covey_base PkgConfig::UV)

@@ -71,6 +71,9 @@ enum effect_type {
     EFFECT_CRON,         /* cron: make it durable, then NODE_CRON */
     EFFECT_APPLY,        /* apply: an earlier commit that the repository has; then NODE_DESIRED */
     EFFECT_SUSPENDED, /* suspensions: make them durable; apps that are suspended stay as they are */
+    EFFECT_APPLIER,   /* until: so long this server of the K3s document applies to k3s, and no
+                       * longer, whatever becomes of the agent. MONO_ZERO: it does not; MONO_NEVER:
+                       * it is the only one */
     EFFECT_SERVICES,  /* services: keep them for an agent that starts anew in this boot */
     EFFECT_POOL,      /* pool: make it durable, without names that are not in it any more */
     EFFECT_KEEP_PEER, /* peer: remember an admitted node in the store */
@@ -214,6 +217,7 @@ struct effect {
         const struct effect_owner *owner;
         struct voters_state voters;
         uint32_t boot;
+        mono_t until;
     };
 };
 

@@ -316,6 +316,8 @@ static void settle(struct node *node)
         node->work.place_dirty = true;
         node->number++;
     }
+    if (node->core.desired != NULL)
+        applier_update(&node->addresses);
     work_update(&node->work);
     singletons_settle(&node->work);
     if (node->core.desired != NULL) {
@@ -383,6 +385,8 @@ bool node_rests_on_leases(const struct effect *effect)
                effect->send->msg.type == MSG_LEASE_TRANSFER;
     case EFFECT_START:
         return !mono_is_never(effect->start.lease_until);
+    case EFFECT_APPLIER:
+        return !mono_is_zero(effect->until) && !mono_is_never(effect->until);
     case EFFECT_GATEWAY:
     case EFFECT_GATEWAY_WRITE:
     case EFFECT_GATEWAY_READ:

@@ -12,6 +12,7 @@ struct gather {
     const struct work *work;
     struct status *status;
     size_t room;
+    bool succeeded; /* what a server has said that is away, another one says now */
 };
 
 /* "Deployment/smartbiz/postgres"; the namespace may be "". */
@@ -56,6 +57,8 @@ static bool gather_one(void *context, const struct record_view *view)
         !take_name(out, view->key + strlen(KEY)))
         return true;
     if (!peer->self && !flock_present(peer)) {
+        if (gather->succeeded)
+            return true;
         out->value.ready = 0;
         out->value.state = VALUE_WAITING;
         snprintf(out->value.why, sizeof out->value.why, "%s, the server of k3s, is away",
@@ -93,7 +96,10 @@ size_t status_count_k3s(const struct work *work)
 
 void status_fill_k3s(const struct work *work, struct status *status, size_t room)
 {
-    struct gather gather = {.work = work, .status = status, .room = room};
+    struct gather gather = {.work = work,
+                            .status = status,
+                            .room = room,
+                            .succeeded = commits_applier(work->flock) != NULL};
     struct value_k3s k3s;
     bool applied = false;
 

@@ -135,6 +135,9 @@ static void carry_out(struct executor *executor, const struct effect *effect)
         persist_fact(executor->persist, FACT_POOL, effect->pool->entries, effect->pool->count);
         follow_desired(executor);
         break;
+    case EFFECT_APPLIER:
+        kube_lease(executor->kube, effect->until);
+        break;
     case EFFECT_SERVICES:
         persist_services(executor->persist, effect->services);
         watch_addresses(executor);

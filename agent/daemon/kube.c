@@ -266,6 +266,21 @@ static void tell(struct kube *kube)
     text_free(&news);
 }
 
+static bool is_leased(const struct kube *kube)
+{
+    return !mono_is_zero(kube->until) && !mono_is_never(kube->until);
+}
+
+/* If that fails, agent-kube ends with the term before. */
+static void tell_lease(const struct kube *kube)
+{
+    char line[32];
+    int len = snprintf(line, sizeof line, "until %" PRId64 "\n", kube->until.ms);
+
+    if (is_leased(kube))
+        (void)uv_helper_tell(kube->helper, line, (size_t)len);
+}
+
 static void on_started(void *context)
 {
     struct kube *kube = context;
@@ -274,6 +289,7 @@ static void on_started(void *context)
     free(kube->told);
     kube->told = NULL;
     services_begin(&kube->services);
+    tell_lease(kube);
     tell(kube);
 }
 
@@ -299,35 +315,15 @@ int kube_open(struct kube *kube, struct err *err)
 
 /* ---- where it runs ---- */
 
-static bool is_alive(const struct status *status, const char *name)
-{
-    for (size_t i = 0; i < status->node_count; i++)
-        if (strcmp(status->nodes[i].name, name) == 0)
-            return status->nodes[i].state == STATUS_ALIVE ||
-                   status->nodes[i].state == STATUS_SUSPECT;
-    return false;
-}
-
-/* The first server that lives; where no document names servers, a k3s that was here before. */
+/* Where no document names servers, a k3s that was here before. */
 static bool is_wanted(const struct kube *kube)
 {
     const struct desired *desired = node_desired(kube->self->node);
-    const char *const *servers =
-        desired != NULL && desired->k3s_count > 0 ? desired->k3s[0].servers : NULL;
-    struct status *status;
-    bool wanted = false, earlier = false;
 
     if (desired == NULL)
         return false;
-    if (servers == NULL)
-        return access(kube->self->config->kubeconfig, F_OK) == 0;
-    status = self_status(kube->self);
-    for (size_t i = 0; status != NULL && servers[i] != NULL && !wanted; i++) {
-        wanted = !earlier && strcmp(servers[i], kube->self->name) == 0;
-        earlier = earlier || is_alive(status, servers[i]);
-    }
-    status_free(status);
-    return wanted;
+    return desired->k3s_count > 0 ? !mono_is_zero(kube->until)
+                                  : access(kube->self->config->kubeconfig, F_OK) == 0;
 }
 
 void kube_find_k3s(const struct config *config, char path[4096])
@@ -366,7 +362,7 @@ void kube_follow(struct kube *kube)
     const struct config *config = kube->self->config;
     char folder[4096], k3s[4096], agent[4096];
     const char *const args[] = {
-        kube->program, config->repository.path, folder, config->kubeconfig, k3s, agent, NULL};
+        kube->program, config->repository.path, folder, config->kubeconfig, k3s, agent, is_leased(kube) ? "leased" : NULL, NULL};
     const struct node_event begins = {.type = NODE_K3S, .k3s.state = VALUE_K3S_STARTING};
     struct err err;
 
@@ -386,6 +382,17 @@ void kube_follow(struct kube *kube)
     if (uv_helper_run(kube->helper, args, &err) != ERR_NONE)
         journal_report(kube->journal, EFFECT_ERROR, "k3s", "%s", err.text);
     tell(kube);
+}
+
+void kube_lease(struct kube *kube, mono_t until)
+{
+    bool was = is_leased(kube);
+
+    kube->until = until;
+    if (was && is_leased(kube))
+        tell_lease(kube);
+    else
+        kube_follow(kube);
 }
 
 void kube_owner(struct kube *kube)

@@ -1,5 +1,5 @@
-/* What commits ask of k3s: agent-kube applies it, on the first living server of k3s alone, and says
- * how it is doing. On the loop's thread. */
+/* What commits ask of k3s: agent-kube applies it, on the server that core/address/applier.c
+ * chooses, and says how it is doing. On the loop's thread. */
 #ifndef COVEY_DAEMON_KUBE_H
 #define COVEY_DAEMON_KUBE_H
 
@@ -19,6 +19,7 @@ struct kube {
     const char *program;      /* agent-kube */
     struct uv_helper *helper; /* NULL until this node is in a flock */
     bool runs;                /* agent-kube is wanted here */
+    mono_t until;             /* as EFFECT_APPLIER has said */
     char *told;               /* all that it knows from here; malloc or NULL */
     uint64_t number;          /* node_number of then */
     struct told_services services;
@@ -29,8 +30,9 @@ struct kube {
 };
 
 int kube_open(struct kube *kube, struct err *err);
-/* The desired state, the members or k3s may have changed; now and then. */
+/* The desired state or k3s may have changed; now and then. */
 void kube_follow(struct kube *kube);
+void kube_lease(struct kube *kube, mono_t until); /* EFFECT_APPLIER */
 void kube_owner(struct kube *kube); /* an address has another holder: kube_look tells of it */
 void kube_look(struct kube *kube);  /* after each step of the node */
 void kube_close(struct kube *kube); /* may be opened again */

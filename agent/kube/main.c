@@ -1,11 +1,12 @@
 /* agent-kube: what a commit asks of k3s runs there.
  *
- *   agent-kube REPOSITORY FOLDER KUBECONFIG K3S SOCKET
+ *   agent-kube REPOSITORY FOLDER KUBECONFIG K3S SOCKET [leased]
  *
  * Reads the commit that agentd names on standard input ("commit ID CLUSTER") from the bare
  * REPOSITORY, with FOLDER for its own files, and keeps the cluster of KUBECONFIG as the commit
  * says. K3S is the program whose "kubectl kustomize" renders folders, SOCKET agentd's. What is to
- * be known of it goes to standard output (report.h). It ends with its standard input.
+ * be known of it goes to standard output (report.h). It ends with its standard input, and
+ * if it is "leased" with the flock's lease (os_lease.h).
  *
  * "address NAMESPACE NAME ADDRESS" is of a Service of type LoadBalancer ("-": it has none), "node
  * NAME dead|alive" of a member of the flock. */
@@ -19,6 +20,7 @@
 
 #include "agent/kube/os_adopt.h"
 #include "agent/kube/os_check.h"
+#include "agent/kube/os_lease.h"
 #include "agent/kube/os_metrics.h"
 #include "agent/kube/report.h"
 
@@ -182,10 +184,12 @@ int main(int argc, char **argv)
         return check_main(argc - 1, argv + 1);
     if (argc == 4 && strcmp(argv[1], "metrics") == 0)
         return metrics_main(argv[2], argv[3]);
-    if (argc != 6) {
-        fprintf(stderr, "usage: agent-kube REPOSITORY FOLDER KUBECONFIG K3S SOCKET\n");
+    if (argc != 6 && (argc != 7 || strcmp(argv[6], "leased") != 0)) {
+        fprintf(stderr, "usage: agent-kube REPOSITORY FOLDER KUBECONFIG K3S SOCKET [leased]\n");
         return 2;
     }
+    if (argc == 7 && !lease_obey())
+        return 1;
     report.say = say;
     kube.render = (struct render){.repository = argv[1], .folder = argv[2], .k3s = argv[4]};
     kube.kubeconfig = argv[3];

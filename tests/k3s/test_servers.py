@@ -1,45 +1,115 @@
-"""Two servers of k3s: people are warned of them, and the second joins all the same."""
+"""Two servers of k3s: people are warned of them, the second joins all the same, and one applies at
+a time. A third Pi, without k3s, makes a majority of the flock."""
 
 import json
+import signal
+from collections.abc import Callable
+from pathlib import Path
 
-from pi import K3sFlock
+from pi import K3sFlock, K3sPi
 from test_objects import START_S
 
-from flock import CLUSTER, FlockTest, eventually, main
+from flock import CLUSTER, PORT, FlockTest, eventually, main
 
 K3S = """\
 apiVersion: covey.dev/v1
 kind: K3s
 metadata: {name: home}
-spec: {servers: [pi1, pi2]}
+spec: {servers: [pi1, pi2], agents: {runs: k3s}}
+"""
+# k3s, its etcd and all else go on.
+AGENTD_ALONE = f"""\
+add table inet cut
+add chain inet cut in {{ type filter hook input priority 0; }}
+add chain inet cut out {{ type filter hook output priority 0; }}
+add rule inet cut in meta l4proto {{ tcp, udp }} th dport {PORT} drop
+add rule inet cut out meta l4proto {{ tcp, udp }} th dport {PORT} drop
 """
 
 
+def note(text: str) -> dict[str, str]:
+    return {"apps/note/note.yaml": json.dumps({
+        "apiVersion": "v1", "kind": "ConfigMap",
+        "metadata": {"name": "note", "namespace": "default"}, "data": {"text": text}})}
+
+
+def applies(pi: K3sPi) -> bool:
+    """Whether its agent-kube lives."""
+    for file in Path("/proc").glob("[0-9]*/cmdline"):
+        try:
+            if f"/agent-kube\0{pi.repository}\0".encode() in file.read_bytes():
+                return True
+        except OSError:
+            pass  # it has just ended
+    return False
+
+
+class Three(K3sFlock):
+    names = ("pi1", "pi2", "pi3")
+
+
 class Servers(FlockTest):
-    make = K3sFlock
+    make = Three
 
     @classmethod
     def prepare(cls) -> None:
-        for pi in cls.flock.pis:
+        for pi in (cls.pi1, cls.pi2):
             pi.install()
-        cls.flock.write({"cluster.yaml": CLUSTER, "apps/home/k3s.yaml": K3S})
+        cls.flock.write({"cluster.yaml": CLUSTER, "apps/home/k3s.yaml": K3S, **note("first")})
         cls.said = cls.flock.push_head().stderr
 
-    def test_the_second_joins_and_people_are_warned(self) -> None:
-        self.assertIn("of two servers neither goes on when the other is off", self.said)
-
         def servers() -> list[str]:
-            text = self.pi2.k3s("kubectl", "get", "nodes", "-o", "json", check=False).stdout
+            text = cls.pi2.k3s("kubectl", "get", "nodes", "-o", "json", check=False).stdout
             return sorted(node["metadata"]["name"]
                           for node in json.loads(text or '{"items": []}')["items"]
                           if "node-role.kubernetes.io/control-plane" in node["metadata"]["labels"])
 
         eventually(lambda: servers() == ["pi1", "pi2"],
-                   lambda: (self.pi1.headline(), self.pi2.headline(), self.pi2.events()[-5:]),
-                   START_S)
-        self.pi1.k3s("kubectl", "create", "namespace", "one")  # what one has, the other has
-        eventually(lambda: "one" in self.pi2.k3s("kubectl", "get", "ns", check=False).stdout,
-                   "the second server has data of its own")
+                   lambda: (cls.pi1.headline(), cls.pi2.headline(), cls.pi2.events()[-5:]), START_S)
+
+    def until(self, condition: Callable[[], object]) -> None:
+        """Meanwhile never two apply."""
+        def holds() -> object:
+            self.assertFalse(applies(self.pi1) and applies(self.pi2) and applies(self.pi1))
+            return condition()
+
+        eventually(holds, lambda: (self.pi2.headline(), self.pi2.events()[-10:]), START_S)
+
+    def shows(self, text: str) -> bool:
+        """As the first server has it."""
+        return text == self.pi1.k3s("kubectl", "get", "configmap", "note", "-o",
+                                    "jsonpath={.data.text}", check=False).stdout
+
+    def test_1_people_are_warned_and_the_first_applies(self) -> None:
+        self.assertIn("of two servers neither goes on when the other is off", self.said)
+        self.until(lambda: self.shows("first") and applies(self.pi1))
+        self.until(lambda: self.pi1.status()["health"] == "ok")
+
+    def test_2_both_reach_the_api_and_not_each_other(self) -> None:
+        """With different commits."""
+        self.until(lambda: applies(self.pi1))
+        self.flock.inside("pi1", "nft", "-f", "-", input=AGENTD_ALONE)
+        commit = self.flock.push(note("second"), to=self.pi2)
+        self.until(lambda: applies(self.pi2))
+        self.until(lambda: self.shows("second"))
+        self.until(lambda: "no majority of the flock" in self.pi1.ctl("status").stdout)
+        self.assertNotEqual(self.pi1.commit()["commit"], commit)
+        self.flock.inside("pi1", "nft", "delete", "table", "inet", "cut")
+        self.until(lambda: applies(self.pi1))
+        self.flock.settle(commit)
+        self.assertTrue(self.shows("second"))
+
+    def test_3_the_applier_ends_though_its_agentd_hangs(self) -> None:
+        self.until(lambda: applies(self.pi1))
+        self.pi1.process.send_signal(signal.SIGSTOP)
+        try:
+            self.flock.push(note("third"), to=self.pi2)
+            self.until(lambda: applies(self.pi2))
+            self.until(lambda: self.shows("third"))
+        finally:
+            self.pi1.process.send_signal(signal.SIGCONT)
+        self.until(lambda: applies(self.pi1))
+        self.until(lambda: self.pi1.status()["health"] == "ok")
 
 
 if __name__ == "__main__":

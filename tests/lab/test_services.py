@@ -23,6 +23,7 @@ cat >> told
 AGENT_K3S = "#!/bin/sh\nexec cat\n"  # starts no k3s
 K3S = "apiVersion: covey.dev/v1\nkind: K3s\nmetadata: {name: home}\nspec: {servers: [pi1]}\n"
 METRICS = "http://127.0.0.1:8800/metrics/k3s?of=apiserver"
+KUBECONFIG = "certificate-authority-data: Q0E=\nclient-certificate-data: QQ==\nclient-key-data: Qg==\n"
 # A pod: a port of its Pi, which answers with the Pi's name.
 POD = """
 import socket, sys
@@ -244,6 +245,30 @@ class Services(flock.FlockTest):
             said = self.flock.inside("pi1", "curl", "-s", METRICS).stdout
             self.assertEqual(len(said), len(text))
         eventually(lambda: taken_kib() < before + 2048, lambda: f"{taken_kib() - before} KiB more")
+
+    def test_7c_two_that_apply_without_a_document_are_warned(self) -> None:
+        self.pi2.kill()
+        self.pi2.kubeconfig = self.pi1.kubeconfig
+        self.pi2.write_config()
+        self.pi2.start()
+        eventually(lambda: "another node applies to k3s as well" in self.pi1.ctl("status").stdout,
+                   self.pi1.headline)
+        self.flock.push({"apps/home/k3s.yaml": K3S})
+        eventually(lambda: "as well" not in self.pi1.ctl("status").stdout, self.pi1.headline)
+
+    def test_7d_kubectl_is_never_led_to_a_services_address(self) -> None:
+        def names(address: str) -> None:
+            for pi in self.flock.pis:
+                eventually(lambda p=pi: f"server: https://{address}:6443\n"
+                           in p.ctl("kubeconfig").stdout, lambda p=pi: p.ctl("kubeconfig"))
+
+        self.pi1.kubeconfig.write_text(KUBECONFIG)
+        self.say("service\tweb\tsite\t-\tcluster\ttcp/80", PODS, "services\tpi1,pi2")
+        self.answers("10.77.0.211", "pi1", "pi2")
+        self.flock.push({"apps/home/k3s.yaml": K3S})
+        names("10.77.0.210")
+        self.flock.push({"apps/edge/vip.yaml": None})
+        names(self.pi1.address)
 
     def test_8_a_dead_pis_kubelet_is_no_target(self) -> None:
         def parts() -> list[str]:

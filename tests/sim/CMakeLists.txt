@@ -29,7 +29,7 @@ set_tests_properties(sim.keys PROPERTIES LABELS sim TIMEOUT 300)
 
 # Whole nodes.
 add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agent.c
-  cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
+  cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c cluster_applier.c scenarios_applier.c figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
 target_link_libraries(covey-sim PRIVATE covey_core covey_wire m)
 
@@ -57,6 +57,7 @@ covey_scenario(pair 1-200 1-10)
 covey_scenario(trio 1-100 1-5)
 covey_scenario(five 1-40 1-3)
 covey_scenario(services 1-30 1-3)
+covey_scenario(applier 1-30 1-2)
 covey_scenario(many 1-4 1-1)
 covey_scenario(restart-storm 1-50 1-5)
 covey_scenario(updates 1-40 1-2)

@@ -386,6 +386,7 @@ void cluster_power_cut(struct cluster *c, size_t node, int64_t off_ms)
     m->agent_ran = false;
     memset(m->processes, 0, sizeof m->processes);
     memset(m->fences, 0, sizeof m->fences);
+    m->applies_until = 0;
     if (off_ms != CLUSTER_NEVER)
         world_task(m, TASK_START, off_ms + rng_range(c->rng, 3000, 12000), m->life);
 }

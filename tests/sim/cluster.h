@@ -55,6 +55,7 @@ struct cluster_spec {
     const char *overlap; /* its concurrencyPolicy */
     unsigned hold_down_s;
     unsigned health_s; /* what a commit changes must be ready in this time; 0: nobody waits */
+    unsigned servers;  /* of k3s: so many of the first nodes; 0: there is no K3s document */
     bool fails;        /* rest-api of this commit never gets ready */
     bool canary;       /* cluster.yaml says that the first node applies it first */
     uint64_t first;    /* nodes, by bits, of which the commit itself says so; 0: of none */
@@ -124,6 +125,11 @@ void cluster_services(struct cluster *c, size_t node, unsigned count);
 bool cluster_knows_services(const struct cluster *c); /* every agent that runs knows all of them */
 /* A front door leads to the pod of web/any on @node. */
 bool cluster_leads_to(const struct cluster *c, size_t node);
+
+/* cluster_applier.c. Whose agent-kube lives; -1: nobody's. Two at a time break the cluster. */
+int cluster_applier(const struct cluster *c);
+/* The status of @node has a trouble with these @words; "": any that is of applying to k3s. */
+bool cluster_says(const struct cluster *c, size_t node, const char *words);
 
 /* cluster_check.c. What the world looks like, by its kernels and processes. */
 int cluster_vip_owner(const struct cluster *c, size_t vip); /* -1 nobody; address pool first + n */

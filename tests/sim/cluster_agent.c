@@ -97,6 +97,8 @@ void agent_end(struct machine *m)
     m->persist_due = false;
     m->clock_read = false;
     m->paused_until = 0;
+    if (m->applies_until == FOREVER) /* one with a lease may be busy until that ends */
+        m->applies_until = 0;
     while (m->first != NULL) {
         struct posted *posted = m->first;
         m->first = posted->next;
@@ -376,6 +378,9 @@ static void carry_out(struct machine *m, const struct effect *effect)
         break;
     case EFFECT_POOL:
         m->pool = *effect->pool;
+        break;
+    case EFFECT_APPLIER:
+        applier_told(m, effect->until);
         break;
     case EFFECT_SERVICES:
         m->services = *effect->services;

@@ -73,6 +73,11 @@ static size_t write_others(const struct cluster_spec *spec, char *text, size_t s
                               "---\napiVersion: covey.dev/v1\nkind: Workload\n"
                               "metadata: {name: ledger}\nspec:\n  singleton: true\n"
                               "  command: [ledger]\n");
+    if (spec->servers > 0)
+        n += (size_t)snprintf(text + n, size - n,
+                              "---\napiVersion: covey.dev/v1\nkind: K3s\nmetadata: {name: home}\n"
+                              "spec: {servers: [%.*s]}\n",
+                              (int)(4 * spec->servers - 1), "pi1,pi2,pi3");
     if (spec->cron != NULL)
         n += (size_t)snprintf(text + n, size - n,
                               "---\napiVersion: covey.dev/v1\nkind: CronWorkload\n"

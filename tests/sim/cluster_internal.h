@@ -131,6 +131,7 @@ struct machine {
     int64_t off_at; /* true time when it lost power */
     struct fence fences[VIPS_MAX];
     struct program processes[PROCESSES_MAX];
+    int64_t applies_until; /* true time at which its agent-kube ends */
 
     /* The agent. */
     struct node *node; /* NULL: it does not run */
@@ -292,6 +293,9 @@ struct desired *git_desired(struct cluster *c, int commit);
 /* cluster_services.c */
 void services_begin(struct machine *m); /* its agent has started */
 void services_task(struct machine *m);
+
+/* cluster_applier.c */
+void applier_told(struct machine *m, mono_t until); /* EFFECT_APPLIER */
 
 /* cluster_canary.c */
 void canary_name(const struct cluster *c, struct commit *commit); /* writes its trailer */

@@ -64,6 +64,9 @@ bool scenario_begin(struct cluster *c);
 void play_rollout(struct scenario_run *run);
 void play_canary(struct scenario_run *run);
 
+/* scenarios_applier.c */
+void play_applier(struct scenario_run *run);
+
 /* scenarios_vip.c */
 void play_outage(struct scenario_run *run);
 void play_power_save(struct scenario_run *run);

@@ -487,6 +487,8 @@ const struct scenario scenarios[] = {
     {"many", "twenty nodes or more, likewise", 20, 0.02, false, play_chaos},
     {"services", "addresses of k3s' Services, whose server dies; then every fault there is", 3,
      0.05, false, play_services},
+    {"applier", "one server of k3s applies at a time, whatever is cut off, stopped or killed", 3,
+     0.1, false, play_applier},
     {"failover", "two nodes: deaths of the owner of an address, measured", 2, 0, false,
      play_failover},
     {"idle", "two nodes that have nothing to do, measured", 2, 0, false, play_idle},

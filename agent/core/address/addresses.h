@@ -41,6 +41,13 @@ struct singleton_news { /* for work/: the lease of a singleton was gained, or is
     mono_t until;
 };
 
+struct applier {     /* of what commits ask of k3s */
+    mono_t until;     /* as EFFECT_APPLIER has said */
+    mono_t ended;     /* the latest end of a lease that an agent-kube of this machine may know */
+    const char *told; /* to people; NULL: nothing is wrong */
+    mono_t tell_at;   /* what is wrong now is told then; MONO_NEVER: nothing waits for that */
+};
+
 struct addresses {
     const struct core *core;
     struct outbox *outbox;
@@ -65,6 +72,8 @@ struct addresses {
     struct services services;            /* in force */
     struct services services_next;       /* room to put together what follows */
     bool services_moved;                 /* others have to know */
+
+    struct applier applier;
 
     struct pool pool;
     struct addr vip_addresses[DESIRED_VIPS_MAX]; /* of the desired state's; family 0: it waits */
@@ -194,6 +203,11 @@ const struct service *services_find(const struct addresses *addresses, const cha
 bool services_may_hold(const struct addresses *addresses, const struct held_vip *vip, node_id node);
 /* node_gates */
 int addresses_gates(const struct addresses *addresses, struct service_gate **list, size_t *count);
+
+/* ---- who applies to k3s: applier.c ---- */
+uint64_t applier_lease(void); /* of the kind of singletons', and none of work/ */
+void applier_create(struct addresses *addresses);
+void applier_update(struct addresses *addresses); /* each step, once there is a desired state */
 
 /* ---- the addresses of the pool: assign.c ---- */
 /* Who is to have an address: the desired state's VirtualIPs in their order, then the Services as

@@ -1,6 +1,6 @@
 /* The lease machine within the node: what it wants done becomes effects and records, what happened
- * becomes its events. What the leases are for is said by vips.c (addresses) and work/placement.c
- * (singletons). */
+ * becomes its events. What the leases are for is said by vips.c (addresses), applier.c (k3s) and
+ * work/placement.c (singletons). */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -343,6 +343,7 @@ int addresses_create(struct addresses *addresses, const struct core *core, struc
     addresses->commits = commits;
     addresses->balance_at = MONO_NEVER;
     assign_create(addresses);
+    applier_create(addresses);
     addresses->leases = leases_create(&leases, config->now);
     if (addresses->leases == NULL)
         return err_set(err, ERR_NOMEM, "start the leases: %s", err_text(ERR_NOMEM));

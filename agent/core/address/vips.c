@@ -231,6 +231,7 @@ mono_t addresses_deadline(const struct addresses *addresses)
     mono_t next = mono_min(leases_deadline(addresses->leases), voting_deadline(addresses));
 
     next = mono_min(next, mono_min(addresses->balance_at, addresses->register_at));
+    next = mono_min(next, addresses->applier.tell_at);
     if (addresses->pool_waits)
         next = mono_min(next, addresses->pool_alone);
     for (size_t i = 0; i < addresses->vip_count; i++)

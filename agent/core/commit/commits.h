@@ -45,6 +45,7 @@ struct commits {
     char apply_commit[COMMIT_TEXT]; /* with this one */
     struct suspensions suspensions;
     struct value_k3s k3s;           /* as published; state 0: this node applies nothing to k3s */
+    bool k3s_awaited;               /* it does, or will as soon as it has the lease */
     char door_refused[COMMIT_TEXT]; /* the commit whose front door is not in force; "": none */
     bool suspend_dirty;             /* the executor is to be told */
     mono_t suspend_at;              /* one of them ends; MONO_NEVER: none does */
@@ -102,6 +103,8 @@ void commits_door(struct commits *commits, bool refused);
 void commits_k3s(struct commits *commits, const struct value_k3s *value);
 void commits_object(struct commits *commits, const struct node_event_object *event);
 void commits_view_k3s(const struct commits *commits, struct commit_view *view);
+/* The first member that is here and applies to a k3s that answers; NULL: none. */
+const struct peer *commits_applier(const struct flock *flock);
 /* What @peer says of its k3s; false: nothing. */
 bool commits_peer_k3s(const struct flock *flock, const struct peer *peer, struct value_k3s *value);
 

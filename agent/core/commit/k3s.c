@@ -51,6 +51,17 @@ bool commits_peer_k3s(const struct flock *flock, const struct peer *peer, struct
            value_k3s_decode(record.value, record.value_len, value) == ERR_NONE;
 }
 
+const struct peer *commits_applier(const struct flock *flock)
+{
+    struct value_k3s k3s;
+
+    for (size_t i = 0; i < flock->peer_count; i++)
+        if (flock_present(&flock->peers[i]) && commits_peer_k3s(flock, &flock->peers[i], &k3s) &&
+            k3s.state != VALUE_K3S_AWAY)
+            return &flock->peers[i];
+    return NULL;
+}
+
 /* Images are pulled, and databases start: nobody is late as long as nothing is wrong. A k3s that is
  * not reached says nothing of the commit. */
 static bool is_starting(const struct value_k3s *k3s, const char *commit)
@@ -71,7 +82,7 @@ void commits_view_k3s(const struct commits *commits, struct commit_view *view)
             commits_peer_k3s(commits->flock, peer, &theirs) && is_starting(&theirs, commit))
             view->rollout.peers_wait = true;
     }
-    if (is_starting(k3s, commit)) {
+    if (is_starting(k3s, commit) || (k3s->state == 0 && commits->k3s_awaited)) {
         view->rollout.waits = view->rollout.waits || view->rollout.ready;
         view->rollout.ready = false;
     } else if (k3s->state == VALUE_K3S_FAILED) {

@@ -51,7 +51,7 @@ static unsigned list(const struct work *work, struct lease_view *views)
     unsigned count = 0;
 
     for (unsigned i = 0; i < all; i++)
-        if (views[i].kind == LEASE_SINGLETON)
+        if (views[i].kind == LEASE_SINGLETON && views[i].lease != applier_lease())
             views[count++] = views[i];
     return count;
 }
