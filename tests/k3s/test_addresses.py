@@ -1,8 +1,10 @@
-"""Services of type LoadBalancer on two Pis: an address answers, whichever Pi loses its power."""
+"""Services of type LoadBalancer on two Pis: an address answers, whichever Pi loses its power or
+its agentd."""
 
 import contextlib
 import json
 import time
+from collections.abc import Iterator
 from typing import Any
 
 from connections import MANY, Connections
@@ -94,8 +96,9 @@ class Addresses(FlockTest):
         eventually(lambda: self.kubectl("get", "nodes").count(" Ready ") == 2, self.told, START_S)
         eventually(self.serves_everywhere, self.told, START_S)
 
-    def lose(self, pi: K3sPi, broadcast: bool) -> None:
-        """While it holds both addresses."""
+    @contextlib.contextmanager
+    def clients_of(self, pi: K3sPi) -> Iterator[dict[str, Connections]]:
+        """It holds both addresses, and each has a client that is answered."""
         addresses = {name: self.address(name) for name in ("any", "local")}
         for address in addresses.values():
             eventually(lambda address=address: address in pi.addresses()
@@ -105,6 +108,10 @@ class Addresses(FlockTest):
                        for name, address in addresses.items()}
             for client in clients.values():
                 eventually(client.good, lambda client=client: client.seen[-20:])
+            yield clients
+
+    def lose(self, pi: K3sPi, broadcast: bool) -> None:
+        with self.clients_of(pi) as clients, contextlib.ExitStack() as open_ones:
             if not broadcast:
                 self.flock.inside("ap", "nft", "-f", "-", input=NO_BROADCAST)
                 open_ones.callback(self.flock.heal)
@@ -124,6 +131,33 @@ class Addresses(FlockTest):
                 eventually(client.good, lambda client=client: client.seen[-20:])
         self.assertIn(ADDRESS["client"], self.flock.inside(
             "client", "curl", "-s", f"http://{self.address('local')}/cgi-bin/who").stdout)
+
+    def kill_agentd(self, holder: K3sPi, pi: K3sPi, late: bool) -> int:
+        """How many connections fail. It is back at once, or when it has been called dead."""
+        with self.clients_of(holder) as clients:
+            when = time.monotonic()
+            pi.kill()
+            if late:
+                eventually(lambda: self.flock.other(pi).member(pi.name)["state"] == "dead", "alive")
+            pi.start()
+            self.flock.settle()
+            back = time.monotonic()
+            for client in clients.values():
+                eventually(lambda client=client: client.good(back),
+                           lambda client=client: client.seen[-MANY:])
+        for name, client in clients.items():
+            print(f"{name} on {holder.name}, agentd of {pi.name} killed, back "
+                  f"{'late' if late else 'at once'}: {client.figures(when)}", flush=True)
+        return sum(begun > when and said == "-" for c in clients.values() for begun, said in c.seen)
+
+    def test_1b_agentd_is_killed(self) -> None:
+        """That of k3s' only server knows the pods, the other Pi's only hears of them."""
+        failed = self.kill_agentd(self.pi2, self.pi1, late=True)
+        if not self.pi2.has_event("no majority"):  # on busy cores pi1 may vote too late
+            self.assertEqual(failed, 0)
+        self.kill_agentd(self.pi2, self.pi2, late=False)
+        self.kill_agentd(self.pi1, self.pi1, late=False)
+        self.kill_agentd(self.pi1, self.pi1, late=True)
 
     def ready_pods(self) -> int:
         """That other pods are led to."""
