@@ -1,4 +1,9 @@
-"""PostgreSQL and RabbitMQ of Debian's packages, from the example's documents, as workloads."""
+"""PostgreSQL and RabbitMQ of Debian's packages, from the example's documents, as workloads.
+The router takes questions for names and answers none, as while it restarts."""
+
+import contextlib
+import re
+import socket
 
 import flock
 from flock import ROOT, eventually
@@ -24,9 +29,33 @@ class Stateful(flock.FlockTest):
     @classmethod
     def prepare(cls):
         cls.files = {"cluster.yaml": CLUSTER, **example("postgres"), **example("rabbitmq")}
-        broker = "apps/rabbitmq/rabbitmq.yaml"  # test_monitoring has it as it is
+        broker = "apps/rabbitmq/rabbitmq.yaml"
         cls.files[broker] = cls.files[broker].replace("  ports:", "  listen: all\n  ports:", 1)
+        cls.silence_the_router()
         cls.flock.push(cls.files)
+
+    @classmethod
+    def silence_the_router(cls):
+        cls.router = cls.flock.socket("ap", socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+        cls.router.bind(("10.77.0.1", 53))
+        names = cls.flock.folder / "resolv.conf"
+        names.write_text("nameserver 10.77.0.1\n")
+        inside = cls.pi2.inside
+        cls.pi2.inside = lambda *command: inside(
+            "unshare", "--mount", "--propagation=slave", "sh", "-c",
+            'mount --bind "$0" /etc/resolv.conf && exec "$@"', names, *command)
+        cls.pi2.kill()
+        cls.pi2.start()
+        cls.flock.settle()
+
+    def asked(self):
+        """The names that the router was asked for."""
+        names = []
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                labels = self.router.recv(512)[13:].split(b"\0")[0]
+                names.append(re.sub(rb"[\x00-\x1f]", b".", labels).decode("latin-1"))
+        return names
 
     def ready(self, app):
         instance = eventually(
@@ -76,6 +105,11 @@ class Stateful(flock.FlockTest):
         self.stop("rabbitmq", "stopped TCP listener on 0.0.0.0")
         log = self.pi2.state / "logs" / "rabbitmq.0" / "log"
         self.assertRegex(log.read_text(), r"watermark set to .* of 512 MiB", "the limit, not the Pi's")
+        # On the Pi's own address RabbitMQ 4 wants that address' name.
+        self.flock.push(example("rabbitmq"))
+        self.ready("rabbitmq")
+        self.assertEqual([n for n in self.asked() if not n.startswith(socket.gethostname())], [],
+                         "each question costs time; its own name a Pi finds in /etc/hosts")
 
 
 if __name__ == "__main__":
