@@ -99,10 +99,10 @@ covey_layer(logs
 add_executable(agent-ship ship/main.c ship/courier.c ship/sources.c ship/pods.c ship/batch.c seccomp/cage.c)
 target_link_libraries(agent-ship PRIVATE covey_logs covey_base PkgConfig::SECCOMP PkgConfig::CURL PkgConfig::JANSSON PkgConfig::ZLIB)
 
-# k3s beside the flock's own programs: agent-k3s has systemd run it.
+# k3s beside the flock's own programs: agent-k3s has systemd or a shim run it.
 covey_layer(k3s SOURCES k3s/plan.c k3s/os_k3s.c LINKS covey_desired covey_base)
-add_executable(agent-k3s k3s/main.c)
-target_link_libraries(agent-k3s PRIVATE covey_net covey_base)
+add_executable(agent-k3s k3s/main.c k3s/os_shimmed.c)
+target_link_libraries(agent-k3s PRIVATE covey_process covey_net covey_base)
 
 # What commits ask of k3s: a program of its own, started on its servers alone.
 covey_layer(kube

@@ -52,7 +52,7 @@ agent/edge/: proto/base/|agent/edge/|agent/io/(arp_frame|echo_frame|os_)
 agent/io/(uv_|post|instance_): proto/|store/|agent/(desired|core|shim|edge|io)/
 agent/io/: proto/|agent/(desired|core|shim)/|agent/io/(os_|arp_frame|echo_frame)
 agent/logs/: proto/base/|agent/(shim|logs)/
-agent/k3s/: proto/base/|agent/(desired|k3s)/|agent/io/os_command\.h
+agent/k3s/: proto/base/|agent/(desired|k3s)/|agent/io/os_(clock|command|shim)\.h
 agent/ship/: proto/base/|agent/(logs|seccomp|ship)/
 agent/kube/os_: proto/base/|agent/kube/|agent/io/os_child\.h
 agent/kube/: proto/base/|agent/kube/|agent/desired/(rank|roots)\.h

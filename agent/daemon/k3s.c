@@ -162,6 +162,8 @@ static void run(struct k3s *k3s, const struct k3s_view *view)
                                 hash,
                                 version != NULL ? version : "",
                                 has_turn(k3s, version) ? "go" : "wait",
+                                k3s->self->config->run_dir,
+                                k3s->self->config->state_dir,
                                 NULL};
     uint64_t wanted = text != NULL ? hash64_string(text) : 0;
     struct err err;

@@ -1,6 +1,6 @@
-/* k3s on this node, as the document K3s wants it: agent-k3s has systemd run it, and knows how it
- * is. What a node needs to join comes from the first server, over the link. On the loop's thread.
- */
+/* k3s on this node, as the document K3s wants it: agent-k3s has systemd or a shim run it, and
+ * knows how it is. What a node needs to join comes from the first server, over the link. On the
+ * loop's thread. */
 #ifndef COVEY_DAEMON_K3S_H
 #define COVEY_DAEMON_K3S_H
 

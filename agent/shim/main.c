@@ -36,7 +36,8 @@ static int open_signals(struct shim *s, struct err *err)
     sigprocmask(SIG_BLOCK, &set, NULL);
     s->signals = signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
     s->timer = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
-    if (s->signals < 0 || s->timer < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0)
+    if (s->signals < 0 || s->timer < 0 ||
+        (!s->spec->leaves && prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0))
         return err_errno(err, ERR_IO, errno, "prepare the shim");
     return ERR_NONE;
 }
@@ -95,7 +96,7 @@ static int begin(struct shim *s, const struct shim_spec *spec, struct err *err)
     rc = take_lock(s, err);
     if (rc != ERR_NONE)
         return rc;
-    left = shim_file_read(s->dir, SHIM_STATUS, &old) == ERR_NONE;
+    left = !spec->leaves && shim_file_read(s->dir, SHIM_STATUS, &old) == ERR_NONE;
     rc = shim_clients_listen(&s->clients, err);
     if (rc == ERR_NONE)
         rc = shim_file_write(s->dir, SHIM_STATUS, &s->record, false, err);

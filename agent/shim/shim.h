@@ -102,6 +102,7 @@ struct shim_spec {
     struct shim_sandbox sandbox;
     bool switch_user; /* to uid, gid and groups; needs root */
     bool no_new_privileges;
+    bool leaves; /* a process that has lost its parent is no longer the workload's, and lives on */
     uint32_t uid;
     uint32_t gid;
     uint32_t groups[SHIM_GROUPS_MAX];

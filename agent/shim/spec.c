@@ -154,6 +154,8 @@ int shim_spec_encode(const struct shim_spec *s, char *buffer, size_t size, size_
     for (size_t i = 0; i < s->group_count; i++)
         put_u64(&w, "group", s->groups[i]);
     put_u64(&w, "no_new_privileges", s->no_new_privileges ? 1 : 0);
+    if (s->leaves)
+        put_u64(&w, "leaves", 1);
     put_u64(&w, "nofile", s->nofile);
     put_u64(&w, "oom_score", (uint64_t)(s->oom_score + OOM_SCORE_OFFSET));
     put_u64(&w, "listen", s->listen);
@@ -270,6 +272,8 @@ static int read_limits(struct shim_spec *s, const char *key, const char *value)
         return read_bool(value, &s->sandbox.private_tmp);
     if (strcmp(key, "read_only") == 0)
         return read_bool(value, &s->sandbox.read_only);
+    if (strcmp(key, "leaves") == 0)
+        return read_bool(value, &s->leaves);
     if (strcmp(key, "bound") == 0)
         return read_bool(value, &s->sandbox.bound);
     if (strcmp(key, "capability") == 0)

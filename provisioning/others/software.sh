@@ -98,7 +98,7 @@ from_release() {
 # them again. A unit that is there, as of k3s' own installer, stays as it is.
 k3s_unit() {
     local unit=/etc/systemd/system/$1.service
-    [[ ! -e $unit ]] || return 0
+    [[ -d ${unit%/*} && ! -e $unit ]] || return 0
     cat >"$unit" <<UNIT
 [Unit]
 Description=k3s, a small Kubernetes: $2

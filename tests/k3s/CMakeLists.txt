@@ -1,5 +1,5 @@
 # A real Kubernetes starts in each: they take longer than others, and much of the processor.
-foreach(subject IN ITEMS stand_in k3s before move objects picture servers services addresses faults adopt)
+foreach(subject IN ITEMS stand_in k3s bare before move objects picture servers services addresses faults adopt)
   add_test(NAME k3s.${subject}
            COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_${subject}.py
                    $<TARGET_FILE_DIR:agentd>)

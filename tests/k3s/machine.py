@@ -2,7 +2,7 @@
 """What a Pi with k3s has beside its network: folders of its own and a systemd for k3s' units.
 
 Run in its own mount namespace by pi.py. It reads the real unit files, starts and restarts what
-they say, and answers bin/systemctl on a socket."""
+they say, and answers bin/systemctl on a socket. With "bare" behind its arguments it has no systemd."""
 
 import ctypes
 import json
@@ -179,6 +179,10 @@ def main() -> None:
     folder, name = Path(sys.argv[1]), sys.argv[2]
     own_folders(folder, name)
     os.chdir("/")
+    if sys.argv[3:] == ["bare"]:
+        Path("/run/systemd/system").rmdir()
+        print("ready", flush=True)
+        signal.pause()
     Systemd(folder).serve()
 
 

@@ -22,6 +22,7 @@ flock.LIMIT_S = 280  # a real Kubernetes starts
 class K3sPi(flock.Pi):
     """A Pi on which systemctl and k3s work."""
 
+    systemd = True
     machine: subprocess.Popen[str] | None = None
     kubeconfig = "/etc/rancher/k3s/k3s.yaml"
 
@@ -32,8 +33,8 @@ class K3sPi(flock.Pi):
         network = f"--net=/run/netns/{self.flock.prefix}-{self.name}"
         self.machine = subprocess.Popen(
             ["nsenter", network, "--", "unshare", "--mount", "--propagation", "private",
-             HERE / "machine.py", self.root, self.group()], stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE, text=True, start_new_session=True)
+             HERE / "machine.py", self.root, self.group(), *([] if self.systemd else ["bare"])],
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, start_new_session=True)
         if self.machine.stdout.readline() != "ready\n":
             raise AssertionError(f"{self.name} has no systemd")
 
@@ -50,9 +51,10 @@ class K3sPi(flock.Pi):
         return f"{self.flock.prefix}-{self.name}"
 
     def inside(self, *command: Any) -> list[Any]:
+        stand_ins = f"{HERE}/bin:" if self.systemd else ""
         return ["nsenter", f"--net=/run/netns/{self.flock.prefix}-{self.name}",
                 f"--mount=/proc/{self.machine.pid}/ns/mnt", "--", "env",
-                f"PATH={HERE}/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", *command]
+                f"PATH={stand_ins}/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", *command]
 
     def k3s(self, *words: str, **options: Any) -> subprocess.CompletedProcess[str]:
         return flock.run(*self.inside("k3s", *words), **options)
