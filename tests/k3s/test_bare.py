@@ -109,10 +109,12 @@ class Bare(FlockTest):
 
     def test_4_another_address_and_another_version(self) -> None:
         pid = self.pi2.pid()
-        for words in (("address", "del", "10.77.0.12/24", "dev", "wlan0"),
-                      ("address", "add", "10.77.0.22/24", "dev", "wlan0"),
-                      ("route", "replace", "default", "via", "10.77.0.1")):
-            self.flock.inside("pi2", "ip", *words)
+        self.pi2.kill()
+        self.flock.inside("pi2", "ip", "address", "del", "10.77.0.12/24", "dev", "wlan0")
+        self.pi2.start()
+        eventually(lambda: self.pi2.has_event("k3s waits for an address on wlan0"), self.pi2.events)
+        self.flock.inside("pi2", "ip", "address", "add", "10.77.0.22/24", "dev", "wlan0")
+        self.flock.inside("pi2", "ip", "route", "replace", "default", "via", "10.77.0.1")
         eventually(lambda: "10.77.0.22" in self.kubectl("get", "node", "pi2", "-o", "wide"),
                    self.pi2.headline, START_S)
         self.comes_back(self.pi2, pid)

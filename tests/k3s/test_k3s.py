@@ -10,6 +10,7 @@ from typing import Any
 from kubernetes import programs
 from pi import K3sFlock
 
+import flock
 from flock import CLUSTER, VIP, FlockTest, eventually, main
 
 K3S = """\
@@ -60,6 +61,11 @@ class K3s(FlockTest):
         lines = cls.kubectl("get", "nodes", "--no-headers").stdout.splitlines()
         return [line.split()[0] for line in lines if line.split()[1] == "Ready"]
 
+    def tables(self, pi: flock.Pi) -> list[str]:
+        """kube-proxy's of nftables: one that is made anew has another handle."""
+        rules = self.flock.inside(pi.name, "nft", "-a", "list", "ruleset").stdout
+        return [line for line in rules.splitlines() if line.startswith("table ip kube-proxy")]
+
     def test_all_is_good_and_the_configuration_is_the_documents(self) -> None:
         for pi in self.flock.pis:
             eventually(lambda: pi.status()["health"] == "ok", pi.headline)
@@ -68,8 +74,24 @@ class K3s(FlockTest):
         for line in ("node-ip: 10.77.0.11", "node-name: pi1", "flannel-iface: wlan0",
                      f"tls-san+: [{address}]", "disable+: [servicelb, traefik]"):
             self.assertIn(line, text.splitlines())
+        joins = self.pi2.root / "etc/rancher/k3s/config.yaml.d/covey.yaml"
+        self.assertIn('token: "K10', joins.read_text())
+        self.assertEqual(joins.stat().st_mode & 0o077, 0, "the token is for root alone")
         self.assertIn(f"server: https://{address}:6443", self.kubeconfig.read_text())
         self.assertIn("pi1", self.kubectl("get", "nodes", "-l", "room=attic").stdout)
+
+    def test_doctor_knows_what_each_role_needs(self) -> None:
+        """Of a Pi whose disk is small."""
+        small = 'mount -t tmpfs -o size=50m tmpfs /var/lib/rancher && exec "$@"'
+        for pi, role in ((self.pi1, "server"), (self.pi2, "agent")):
+            said = flock.run(*pi.inside("unshare", "-m", "sh", "-c", small, "sh",
+                                        flock.programs / "agentctl", "--socket",
+                                        pi.run / "agent.sock", "-o", "json", "doctor"), check=False)
+            found = {item["name"]: item for item in json.loads(said.stdout)["items"]}
+            self.assertLessEqual({"clock", "k3s-cgroups", "k3s-modules", "k3s-swap"}, set(found))
+            self.assertIn(f"for a k3s {role}", found["k3s-memory"]["evidence"])
+            self.assertEqual((found["k3s-ports"]["result"], found["k3s-disk"]["result"]),
+                             ("ok", "bad"))
 
     def test_host_names_without_a_route_are_its_ingress(self) -> None:
         address = self.pi1.vip()["address"]
@@ -89,10 +111,13 @@ class K3s(FlockTest):
         self.kubectl("apply", "-f", "-", input=json.dumps(POD))
         eventually(lambda: "Running" in self.kubectl("get", "pod", "hello").stdout,
                    lambda: self.kubectl("describe", "pod", "hello"), START_S)
+        tables = [self.tables(pi) for pi in self.flock.pis]
+        self.assertTrue(all(tables))
         for pi in self.flock.pis:  # agentd's end is nothing to k3s
             pi.kill()
             pi.start()
         self.assertEqual(self.nodes(), ["pi1", "pi2"])
+        self.assertEqual([self.tables(pi) for pi in self.flock.pis], tables)
         unit = self.pi2.systemctl("show", "k3s-agent.service")
         pid = int(dict(line.split("=") for line in unit.splitlines())["MainPID"])
         os.kill(pid, signal.SIGKILL)

@@ -93,6 +93,7 @@ class Servers(FlockTest):
         self.until(lambda: applies(self.pi2))
         self.until(lambda: self.shows("second"))
         self.until(lambda: "no majority of the flock" in self.pi1.ctl("status").stdout)
+        self.assertTrue(self.pi1.has_event("applies commits to k3s no more"))
         self.assertNotEqual(self.pi1.commit()["commit"], commit)
         self.flock.inside("pi1", "nft", "delete", "table", "inet", "cut")
         self.until(lambda: applies(self.pi1))

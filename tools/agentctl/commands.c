@@ -59,7 +59,7 @@ static const struct command commands[] = {
      "file\n"
      "of KUBECONFIG, beside the clusters that are there. Who has it may do all in the cluster.\n\n"
      "  agentctl kubeconfig --merge && kubectl get nodes\n"
-     "  ssh pi1 agentctl kubeconfig >~/.kube/config\n",
+     "  agentctl --host pi1 kubeconfig --merge\n",
      cmd_kubeconfig},
     {"k3s", "adopt [--dry-run | --yes] [--restart] | remove flux | remove metallb",
      "take a cluster over from Flux while its pods run on",

@@ -5,6 +5,7 @@
 
 #include "agent/core/address/addresses.h"
 
+#define SUBJECT "k3s-applier"
 #define PATIENCE_MS 10000 /* an agent that starts gives no vote for LEASE_SILENCE_BOOT */
 
 enum standing { ANOTHER, ONLY, FIRST, ALL_DRAINED };
@@ -106,6 +107,9 @@ void applier_update(struct addresses *addresses)
     mono_t until = standing == ONLY ? MONO_NEVER : leased;
     const char *what;
 
+    if (mono_is_zero(until) != mono_is_zero(applier->until))
+        outbox_event(addresses->outbox, EFFECT_INFO, SUBJECT, "this node applies commits to k3s %s",
+                     mono_is_zero(until) ? "no more" : "now");
     if (until.ms != applier->until.ms)
         outbox_add(addresses->outbox, EFFECT_APPLIER)->until = until;
     applier->until = until;
@@ -116,7 +120,7 @@ void applier_update(struct addresses *addresses)
         applier->tell_at = mono_add(now, PATIENCE_MS);
     if (what != applier->told && (applier->told != NULL || mono_reached(now, applier->tell_at))) {
         flock_trouble(addresses->flock,
-                      &(struct node_event_trouble){.subject = "k3s-applier", .what = what});
+                      &(struct node_event_trouble){.subject = SUBJECT, .what = what});
         applier->told = what;
         applier->tell_at = MONO_NEVER;
     }
