@@ -361,8 +361,10 @@ void kube_follow(struct kube *kube)
 {
     const struct config *config = kube->self->config;
     char folder[4096], k3s[4096], agent[4096];
+    const char *leased = is_leased(kube) ? "leased" : NULL;
     const char *const args[] = {
-        kube->program, config->repository.path, folder, config->kubeconfig, k3s, agent, is_leased(kube) ? "leased" : NULL, NULL};
+        kube->program, config->repository.path, folder, config->kubeconfig, k3s, agent, leased,
+        NULL};
     const struct node_event begins = {.type = NODE_K3S, .k3s.state = VALUE_K3S_STARTING};
     struct err err;
 
