@@ -206,6 +206,7 @@ int64_t solo_claim_silence(const struct leases *l);                         /* P
 /* What the peer says of the length of its leases. */
 void solo_told(struct leases *l, mono_t now, node_id from, const struct msg *msg);
 void solo_restarted(struct leases *l, node_id from);
+void solo_heard(struct leases *l, mono_t now, node_id from); /* any frame of it */
 void solo_paused(struct leases *l, mono_t now);
 void solo_heartbeat(struct leases *l, mono_t now);
 /* A sign of life of one who has not heard of our set yet: who was its peer in a set of two may have

@@ -156,8 +156,7 @@ static void on_message(struct leases *l, mono_t now, node_id from, const struct 
 static void on_heard(struct leases *l, mono_t now, node_id from)
 {
     timing_heard(l, now, from);
-    if (solo_set(l) && node_id_equal(from, solo_peer(l)))
-        l->heard = now;
+    solo_heard(l, now, from);
 }
 
 struct claim *lease_claim_new(struct leases *l, mono_t now, uint64_t id)

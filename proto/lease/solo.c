@@ -48,6 +48,18 @@ void solo_told(struct leases *l, mono_t now, node_id from, const struct msg *msg
     l->peer_fence = m->fence_ms;
 }
 
+/* With its first word the gateway stands in for it no more, and what was read ends before it would
+ * again: so it is asked now, not a heartbeat later. */
+void solo_heard(struct leases *l, mono_t now, node_id from)
+{
+    if (!solo_set(l) || !node_id_equal(from, solo_peer(l)))
+        return;
+    for (int i = 0; i < LEASES_MAX; i++)
+        if (l->claims[i].state == LEASE_HELD && solo_allowed(l, now, &l->claims[i]))
+            l->round_now = true;
+    l->heard = now;
+}
+
 /* Its new life may ask for another length. */
 void solo_restarted(struct leases *l, node_id from)
 {

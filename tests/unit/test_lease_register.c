@@ -177,6 +177,33 @@ static void a_holder_extends_only_by_reading(void **state)
     assert_int_equal(change(LEASE_LOST)->reason, LEASE_WHY_ISOLATED);
 }
 
+/* An agent that has just begun says a word, answers what is there, and is busy for a while. */
+static void a_peer_that_is_back_is_asked_at_once(void **state)
+{
+    const int64_t last = START + 2000;
+    int64_t read;
+    (void)state;
+
+    hold(2, LEASE_SOLO);
+    step(START, (struct leases_event){.type = LEASES_REGISTER, .on = true});
+    peer_speaks(START);
+    for (int64_t now = START + 100; now <= last; now += 100) {
+        run_until(now);
+        reply(now, two, requested(), MSG_GRANT);
+    }
+    do {
+        read = run_until_access(LEASE_REGISTER_READ, START + 5000);
+        read_answered(read + 1, read);
+    } while (read < last + 2 * T);
+    assert_true(view(read + 1).solo);
+    step(read + 2, (struct leases_event){.type = LEASES_HEARD, .from = two});
+    assert_non_null(sent(MSG_LEASE_REQUEST, two));
+    reply(read + 3, two, requested(), MSG_GRANT);
+    assert_null(sent(MSG_LEASE_REQUEST, two)); /* once */
+    read = run_until_access(LEASE_REGISTER_READ, read + T);
+    assert_int_equal(view(read).state, LEASE_HELD);
+}
+
 static void the_test_of_the_gateway_outlives_the_agent(void **state)
 {
     (void)state;
@@ -202,6 +229,7 @@ int main(void)
         TEST(a_peer_that_speaks_calls_the_challenge_off),
         TEST(who_is_told_to_defend_announces),
         TEST(a_holder_extends_only_by_reading),
+        TEST(a_peer_that_is_back_is_asked_at_once),
         TEST(the_test_of_the_gateway_outlives_the_agent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
