@@ -2,7 +2,8 @@
 """What a Pi with k3s has beside its network: folders of its own and a systemd for k3s' units.
 
 Run in its own mount namespace by pi.py. It reads the real unit files, starts and restarts what
-they say, and answers bin/systemctl on a socket. With "bare" behind its arguments it has no systemd."""
+they say, and answers bin/systemctl on a socket. With "bare" behind its arguments it has no
+systemd."""
 
 import ctypes
 import json

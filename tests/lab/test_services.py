@@ -23,7 +23,11 @@ cat >> told
 AGENT_K3S = "#!/bin/sh\nexec cat\n"  # starts no k3s
 K3S = "apiVersion: covey.dev/v1\nkind: K3s\nmetadata: {name: home}\nspec: {servers: [pi1]}\n"
 METRICS = "http://127.0.0.1:8800/metrics/k3s?of=apiserver"
-KUBECONFIG = "certificate-authority-data: Q0E=\nclient-certificate-data: QQ==\nclient-key-data: Qg==\n"
+KUBECONFIG = """\
+certificate-authority-data: Q0E=
+client-certificate-data: QQ==
+client-key-data: Qg==
+"""
 # A pod: a port of its Pi, which answers with the Pi's name.
 POD = """
 import socket, sys
