@@ -40,6 +40,19 @@ metadata: {name: front}
 spec: {mode: solo}
 """,
 }
+K3S = """apiVersion: covey.dev/v1
+kind: K3s
+metadata: {name: home}
+spec: {servers: [NODE], version: v1.34.3+k3s1}
+"""
+K3S_PROGRAM = """#!/bin/sh
+[ "$1" = server ] || exec echo k3s version v1.34.3+k3s1
+touch /etc/k3s-may-write
+cat /etc/rancher/k3s/config.yaml.d/covey.yaml
+exec python3 -c 'import os, signal, socket
+socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"READY=1", os.environ["NOTIFY_SOCKET"])
+signal.pause()'
+"""
 figures: dict[str, float] = {}
 
 
@@ -244,6 +257,36 @@ class Packages(unittest.TestCase):
         run("systemctl", "start", "agentd")
         eventually(lambda: (STATE / "flock.git").owner() == "covey", journal)
         push()
+
+    def test_8_k3s_has_a_unit_of_its_own(self) -> None:
+        """agentd, within its walls, has it installed, configured and started, and k3s has none."""
+        release = Path("/var/cache/covey/k3s/v1.34.3+k3s1")
+        release.mkdir(parents=True)
+        machine = run("dpkg", "--print-architecture").stdout.strip()
+        name = "k3s" if machine == "amd64" else f"k3s-{machine}"
+        (release / name).write_text(K3S_PROGRAM)
+        (release / f"sha256sum-{machine.replace('armhf', 'arm')}.txt").write_text(
+            run("sha256sum", name, cwd=release).stdout)
+
+        def started_with(words: str) -> None:
+            eventually(lambda: words in run("journalctl", "-u", "k3s").stdout, journal)
+            eventually(lambda: re.search("server +runs", ctl("status", check=False).stdout),
+                       journal)
+
+        members = json.loads(ctl("-o", "json", "members", check=False).stdout)["items"]
+        node = next(member["name"] for member in members if member["name"] != "witness")
+        (WORK / "apps/x/k3s.yaml").write_text(K3S.replace("NODE", node))
+        push()
+        started_with("node-ip: 10.77.0.11")
+        self.assertTrue(Path("/etc/k3s-may-write").exists())
+        before = run("systemctl", "show", "k3s", "-pMainPID,UnitFileState").stdout
+        self.assertIn("UnitFileState=enabled", before)
+        run("systemctl", "restart", "agentd")
+        started_with(f"node-name: {node}")
+        self.assertEqual(run("systemctl", "show", "k3s", "-pMainPID,UnitFileState").stdout, before)
+        (WORK / "apps/x/k3s.yaml").write_text(K3S.replace("NODE]", f"{node}], disable: [traefik]"))
+        push()
+        started_with("[servicelb, traefik]")
 
 
 if __name__ == "__main__":
