@@ -17,6 +17,15 @@ kind: K3s
 metadata: {name: home}
 spec: {servers: [pi1, pi2], agents: {runs: k3s}}
 """
+IDLE = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: idle, namespace: default}
+spec:
+  replicas: 0
+  selector: {matchLabels: {app: idle}}
+  template: {metadata: {labels: {app: idle}}, spec: {containers: [{name: idle, image: idle}]}}
+"""
 # k3s, its etcd and all else go on.
 AGENTD_ALONE = f"""\
 add table inet cut
@@ -55,7 +64,8 @@ class Servers(FlockTest):
     def prepare(cls) -> None:
         for pi in (cls.pi1, cls.pi2):
             pi.install()
-        cls.flock.write({"cluster.yaml": CLUSTER, "apps/home/k3s.yaml": K3S, **note("first")})
+        cls.flock.write({"cluster.yaml": CLUSTER, "apps/home/k3s.yaml": K3S,
+                         "apps/note/idle.yaml": IDLE, **note("first")})
         cls.said = cls.flock.push_head().stderr
 
         def servers() -> list[str]:
@@ -102,15 +112,23 @@ class Servers(FlockTest):
 
     def test_3_the_applier_ends_though_its_agentd_hangs(self) -> None:
         self.until(lambda: applies(self.pi1))
+        self.until(lambda: self.pi2.app("idle"))
         self.pi1.process.send_signal(signal.SIGSTOP)
         try:
             self.flock.push(note("third"), to=self.pi2)
             self.until(lambda: applies(self.pi2))
             self.until(lambda: self.shows("third"))
+            self.until(lambda: "is away" not in self.pi2.ctl("apps").stdout
+                       and [app["name"] for app in self.pi2.items("apps")] == ["idle"])
         finally:
             self.pi1.process.send_signal(signal.SIGCONT)
         self.until(lambda: applies(self.pi1))
         self.until(lambda: self.pi1.status()["health"] == "ok")
+
+    def test_4_the_applier_ends_with_its_agentd(self) -> None:
+        self.until(lambda: applies(self.pi1))
+        self.pi1.kill()
+        self.until(lambda: applies(self.pi2))
 
 
 if __name__ == "__main__":
