@@ -15,6 +15,30 @@ machine_package() {
     echo "$found"
 }
 
+# machine_released RELEASE: prints the folder of what "cmake --install" of the release before installs,
+# built once from this repository's history, in the Debian of package.sh.
+machine_released() {
+    local root debian commit=b555b41
+    root=$(dirname "$(dirname "$(dirname "$(realpath "${BASH_SOURCE[0]}")")")")
+    debian=$root/build/chroot/$1-$(dpkg --print-architecture)
+    [[ -e $debian ]] || "$root/provisioning/package.sh" --release "$1" >&2 || return
+    if [[ ! -e $debian/opt/$commit/tree ]]; then
+        mkdir -p "$debian/opt/$commit"
+        git -C "$root" -c safe.directory='*' archive "$commit" | tar -x -C "$debian/opt/$commit" || {
+            echo "release $commit is built from the history: run this in a full clone (git fetch --unshallow)" >&2
+            return 1
+        }
+        env -i PATH=/usr/bin:/bin "$(command -v chroot)" "$debian" sh -ec "cd /opt/$commit
+            cmake --preset release -DBUILD_TESTING=OFF; cmake --build --preset release
+            DESTDIR=\$PWD/tree.new cmake --install build/release --strip; mv tree.new tree" \
+            >"$debian/opt/$commit.log" 2>&1 || {
+            echo "release $commit cannot be built: $debian/opt/$commit.log" >&2
+            return 1
+        }
+    fi
+    echo "$debian/opt/$commit/tree"
+}
+
 # machine_make RELEASE PACKAGE: prints the folder of a Debian without covey, but with all that it
 # depends on, as the network would bring it.
 machine_make() {
@@ -37,7 +61,7 @@ machine_make() {
     fi
     cp /etc/resolv.conf "$folder/etc/"
     DEBIAN_FRONTEND=noninteractive chroot "$folder" apt-get satisfy -qq -y -o Dpkg::Use-Pty=0 \
-        --no-install-recommends needrestart "$(dpkg-deb -f "$2" Depends)" \
+        --no-install-recommends needrestart unattended-upgrades "$(dpkg-deb -f "$2" Depends)" \
         "$(dpkg-deb -f "${2/covey_/covey-workloads_}" Depends)" >/dev/null 2>&1
     echo "$folder"
 }

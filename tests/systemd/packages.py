@@ -1,20 +1,26 @@
 """Run by tests/systemd/packages in a Debian that never had Covey: the packages' whole life.
 Each test begins where the one before it ended."""
 
+import contextlib
+import hashlib
 import json
 import os
+import platform
 import re
+import shutil
 import subprocess
 import sys
 import time
 import unittest
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 WAIT_S = 20
 HERE = Path("/opt/check")
+PACKAGE = next(HERE.glob("covey_*.deb"))
+RELEASED = HERE / "released"  # what "cmake --install" of the release before installs
+CONFIG = Path("/etc/covey/agent.yaml")
 STATE = Path("/var/lib/covey")
-GROUPS = Path("/sys/fs/cgroup/covey")
 KEY = Path("/var/tmp/key")
 SSH = f"ssh -i {KEY} -o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null"
 WORK = Path("/var/tmp/desired")
@@ -53,6 +59,22 @@ exec python3 -c 'import os, signal, socket
 socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"READY=1", os.environ["NOTIFY_SOCKET"])
 signal.pause()'
 """
+ROUTE = """apiVersion: covey.dev/v1
+kind: Workload
+metadata: {name: web}
+spec:
+  command: [/usr/bin/python3, -m, http.server, -d, /usr/share/covey, "5000"]
+  listen: all
+  ports: [{name: http, port: 5000}]
+---
+apiVersion: covey.dev/v1
+kind: Route
+metadata: {name: web}
+spec:
+  hosts: [web.local]
+  service: {name: web}
+"""
+OUTSIDE = ("ip", "netns", "exec", "witness")
 figures: dict[str, float] = {}
 
 
@@ -95,49 +117,95 @@ def install(file: Path) -> str:
     return result.stdout + result.stderr
 
 
-def push() -> None:
+def push(to: str = "covey@127.0.0.1:flock.git") -> None:
     run("git", "-C", WORK, "add", "-A")
     run("git", "-C", WORK, "-c", "user.name=c", "-c", "user.email=c@c.invalid", "commit", "-qm",
         "x", "--allow-empty")
-    run("git", "-C", WORK, "push", "-q", "covey@127.0.0.1:flock.git", "main",
+    run("git", "-C", WORK, "push", "-q", to, "main",
         env={**os.environ, "GIT_SSH_COMMAND": SSH})
 
 
-def older() -> None:
-    """The same package under a version that comes before it, beside setup.sh."""
-    tree = Path("/var/tmp/older")
-    run("dpkg-deb", "-R", HERE / "covey.deb", tree)
+def repack(package: Path, version: str, folder: Path, files: Path | None = None) -> Path:
+    """Under another version, where {} is its own; with files, those in the place of its own."""
+    tree = Path("/var/tmp/tree")
+    run("dpkg-deb", "-R", package, tree)
+    if files:
+        for name in ("etc", "lib", "usr"):
+            shutil.rmtree(tree / name, ignore_errors=True)
+        for name in ("conffiles", "md5sums"):
+            (tree / "DEBIAN" / name).unlink()
+        run("cp", "-a", files / "usr", tree)
     control = tree / "DEBIAN/control"
-    text = control.read_text()
-    version = f"0.0.1{re.search('~deb[0-9]+u1', text)[0]}"
-    file = HERE / f"covey_{version}_{re.search('Architecture: (.*)', text)[1]}.deb"
-    control.write_text(re.sub("(?m)^Version: .*", f"Version: {version}", text))
-    run("dpkg-deb", "-Znone", "-b", tree, file)
+    control.write_text(re.sub("(?m)(?<=^Version: ).*", lambda own: version.format(own[0]),
+                              control.read_text()))
+    run("dpkg-deb", "-Znone", "-b", tree, folder / package.name)
+    shutil.rmtree(tree)
+    return folder / package.name
+
+
+def offer_updates(*names: str) -> None:
+    """The only source of packages, which looks like Debian's own, has later versions of these."""
+    folder = Path("/var/tmp/updates")
+    folder.mkdir()
+    index = ""
+    for name in names:
+        file = repack(next(HERE.glob(f"{name}_*.deb")), "{}+later", folder)
+        index += (f"{run('dpkg-deb', '-f', file).stdout}Filename: ./{file.name}\n"
+                  f"Size: {file.stat().st_size}\n"
+                  f"SHA256: {hashlib.sha256(file.read_bytes()).hexdigest()}\n\n")
+    (folder / "Packages").write_text(index)
+    (folder / "Release").write_text(
+        f"Origin: Debian\nLabel: Debian\nDate: Sat, 01 Jan 2000 00:00:00 UTC\n"
+        f"Codename: {platform.freedesktop_os_release()['VERSION_CODENAME']}\nSHA256:\n"
+        f" {hashlib.sha256(index.encode()).hexdigest()} {len(index.encode())} Packages\n")
+    shutil.rmtree("/etc/apt/sources.list.d")
+    Path("/etc/apt/sources.list").write_text(f"deb [trusted=yes] copy:{folder} ./\n")
+    run("apt-get", "update", "--error-on=any")
+
+
+def version(package: str) -> str:
+    return run("dpkg-query", "-W", "-f", "${Version}", package).stdout
+
+
+def agent_program() -> Path:
+    pid = run("systemctl", "show", "agentd", "--value", "-pMainPID").stdout.strip()
+    return Path(f"/proc/{pid}/exe")
+
+
+def processes(pattern: str) -> list[str]:
+    """But for the witness' own, which are in the unit of these tests."""
+    lines = run("ps", "-ww", "-eo", "pid,cgroup:200,args").stdout.splitlines()
+    return [line for line in lines if re.search(pattern, line.split(maxsplit=2)[2])
+            and "check.service" not in line]
+
+
+def door_answers() -> bool:
+    return run(*OUTSIDE, sys.executable, "-c", "import urllib.request as u; u.urlopen(u.Request("
+               f"'http://{ADDRESS}/', headers={{'Host': 'web.local'}}), timeout=2)",
+               check=False).returncode == 0
 
 
 def start_witness() -> subprocess.Popen:
     """A node that only votes, at the other end of wlan0: one alone holds no address."""
     folder = Path("/var/tmp/witness")
+    shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir()
     (folder / "agent.yaml").write_text(
         f"node: witness\nrole: witness\ninterface: ap0\nstate_dir: {folder}/state\n"
         f"run_dir: {folder}/run\nweb: {{enabled: false}}\n")
-    inside = ["ip", "netns", "exec", "witness"]
-    run("ip", "netns", "add", "witness")
-    run("ip", "link", "set", "ap0", "netns", "witness")
-    run(*inside, "ip", "link", "set", "ap0", "up")
-    run(*inside, "ip", "address", "add", "10.77.0.12/24", "dev", "ap0")
+    if not Path("/run/netns/witness").exists():
+        run("ip", "netns", "add", "witness")
+        run("ip", "link", "set", "ap0", "netns", "witness")
+        run(*OUTSIDE, "ip", "link", "set", "ap0", "up")
+        run(*OUTSIDE, "ip", "address", "add", "10.77.0.12/24", "dev", "ap0")
     witness = subprocess.Popen(
-        [*inside, "/usr/libexec/covey/agentd", "--config", folder / "agent.yaml"],
+        [*OUTSIDE, "/usr/libexec/covey/agentd", "--config", folder / "agent.yaml"],
         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     socket = ("--socket", str(folder / "run/agent.sock"))
     eventually(lambda: ctl(*socket, "status", check=False).returncode == 3, journal)
     token = ctl("-o", "json", "token", "create").stdout
-    began = time.monotonic()
     run("agentctl", *socket, "join", "-", input=json.loads(token)["token"])
     eventually(lambda: ctl("wait", "members=2", check=False).returncode == 0, journal)
-    figures["installation to member, dependencies being there, s"] = round(
-        Packages.installed_s + time.monotonic() - began, 1)
     return witness
 
 
@@ -145,10 +213,51 @@ class Packages(unittest.TestCase):
     witness: subprocess.Popen
     installed_s: float
 
+    @contextlib.contextmanager
+    def untouched(self, by: str) -> Iterator[None]:
+        """The workload runs on, each line is in its log, and the address is there all the time;
+        afterwards the agent is the program that was installed."""
+        before = ticker()
+        CONFIG.write_text(mine := CONFIG.read_text() + "# mine\n")
+        watch = subprocess.Popen(["ip", "-4", "monitor", "address"], stdout=subprocess.PIPE,
+                                 text=True)
+        echoes = subprocess.Popen([*OUTSIDE, sys.executable, HERE / "echoes.py", ADDRESS],
+                                  stdout=subprocess.PIPE, text=True)
+        yield
+        echoes.terminate()
+        figures[f"longest silence of the address, {by}, ms"] = int(echoes.communicate()[0])
+        self.assertTrue(agent_program().samefile("/usr/libexec/covey/agentd"))
+        eventually(lambda: ticker().get("state") == "ready", journal)
+        self.assertTrue(has_address())
+        watch.terminate()
+        self.assertNotRegex(watch.communicate()[0], f"(?m)^Deleted.*{ADDRESS}")
+        self.assertEqual((ticker()["pid"], ticker()["restarts"]), (before["pid"], 0))
+        lines = [int(n) for n in ctl("logs", "ticker", "-n", "all", "--raw").stdout.split()]
+        self.assertEqual(lines, list(range(1, len(lines) + 1)))
+        self.assertEqual(CONFIG.read_text(), mine)
+        self.assertEqual(run("dpkg", "--verify", "covey").stdout, "")
+
+    def upgrade_the_release(self, by: str) -> None:
+        """It runs, with its own agent.yaml and in no flock; its witness stays of that release."""
+        self.assertEqual(agent_program().read_bytes(),
+                         (RELEASED / "usr/libexec/covey/agentd").read_bytes())
+        ctl("init")
+        witness = start_witness()
+        self.addCleanup(witness.wait, WAIT_S)
+        self.addCleanup(witness.terminate)
+        push(str(STATE / "flock.git"))
+        eventually(lambda: ticker().get("state") == "ready" and has_address(), journal)
+        with self.untouched(by):
+            said = install(PACKAGE)
+        self.assertIn("no workload was touched", said)
+        figures[f"without supervision, {by}, ms"] = int(re.search(r"(\d+) ms without", said)[1])
+        push(str(STATE / "flock.git"))
+        head = run("git", "-C", WORK, "rev-parse", "HEAD").stdout.strip()
+        ctl("--timeout", str(WAIT_S), "wait", "members=2", f"commit={head}")
+
     def test_1_installed(self) -> None:
         """agentd runs, in no flock, and nobody else can reach it."""
         self.assertFalse(STATE.exists())
-        older()
         began = time.monotonic()
         run(HERE / "setup.sh")
         eventually(lambda: ctl("status", check=False).returncode == 3, journal)
@@ -158,15 +267,18 @@ class Packages(unittest.TestCase):
         state = run("systemctl", "show", "agentd", "-pActiveState,UnitFileState,NRestarts").stdout
         self.assertEqual(set(state.split()),
                          {"ActiveState=active", "UnitFileState=enabled", "NRestarts=0"})
-        self.assertIn("interface: wlan0\n", Path("/etc/covey/agent.yaml").read_text())
+        self.assertIn("interface: wlan0\n", CONFIG.read_text())
         listening = run("ss", "-Hltunp").stdout
         own = [line.split()[4] for line in listening.splitlines() if "agentd" in line]
         self.assertEqual(own, ["127.0.0.1:8800"])
 
     def test_2_pushed_to_over_ssh(self) -> None:
         """By the user covey, who can do nothing else."""
+        began = time.monotonic()
         ctl("init")
         Packages.witness = start_witness()
+        figures["installation to member, dependencies being there, s"] = round(
+            self.installed_s + time.monotonic() - began, 1)
         run("ssh-keygen", "-A")
         Path("/run/sshd").mkdir(exist_ok=True)
         run("/usr/sbin/sshd")
@@ -191,34 +303,32 @@ class Packages(unittest.TestCase):
         self.assertNotEqual(run("git", "ls-remote", "covey@127.0.0.1:flock.git", check=False,
                                 env={**os.environ, "GIT_SSH_COMMAND": SSH}).returncode, 0)
 
-    def test_3_upgraded(self) -> None:
-        """The workload runs on, each line is in its log, and the address is there all the time."""
-        before, config = ticker(), Path("/etc/covey/agent.yaml")
-        config.write_text(config.read_text() + "# mine\n")
-        watch = subprocess.Popen(["ip", "-4", "monitor", "address"], stdout=subprocess.PIPE,
-                                 text=True)
-        echoes = subprocess.Popen(["ip", "netns", "exec", "witness", sys.executable,
-                                   HERE / "echoes.py", ADDRESS], stdout=subprocess.PIPE, text=True)
-        said = install(HERE / "covey.deb")
-        echoes.terminate()
-        figures["address silent during it, ms"] = int(echoes.communicate()[0])
-        self.assertIn("no workload was touched", said)
-        figures["gap of the upgrade, ms"] = int(re.search(r"(\d+) ms without supervision", said)[1])
-        eventually(lambda: ticker().get("state") == "ready", journal)
-        self.assertTrue(has_address())
-        watch.terminate()
-        self.assertNotRegex(watch.communicate()[0], f"(?m)^Deleted.*{ADDRESS}")
-        self.assertEqual((ticker()["pid"], ticker()["restarts"]), (before["pid"], 0))
-        lines = [int(n) for n in ctl("logs", "ticker", "-n", "all", "--raw").stdout.split()]
-        self.assertEqual(lines, list(range(1, len(lines) + 1)))
-        self.assertTrue(config.read_text().endswith("# mine\n"))
-        self.assertEqual(run("dpkg", "--verify", "covey").stdout, "")
+    def test_3_unattended_upgrades(self) -> None:
+        """Of Covey, the library of all that runs, and the front door's program; needrestart may
+        restart what it likes after each."""
+        # The witness is in the unit of these tests.
+        Path("/etc/needrestart/conf.d/check.conf").write_text(
+            "$nrconf{override_rc}{qr(^check)} = 0;\n$nrconf{restart} = 'a';\n")
+        route = WORK / "apps/x/web.yaml"
+        route.write_text(ROUTE)
+        ctl("ssh-key", "add", f"{KEY}.pub")
+        push()
+        eventually(door_answers, lambda: ctl("routes").stdout + journal())
+        door = "haproxy -db|http.server"
+        before = processes(door)
+        self.assertEqual(len(before), 2)
+        names = ("covey", "libc6", "haproxy")
+        offer_updates(*names)
+        with self.untouched("unattended-upgrades"):
+            said = run("unattended-upgrade", "--verbose")
+        for name in names:
+            self.assertRegex(version(name), r"\+later$", said.stdout + said.stderr)
+        self.assertEqual(processes(door), before)
+        self.assertTrue(door_answers())
+        route.unlink()
 
     def test_4_needrestart(self) -> None:
         """It sees the shims from before the upgrade, and leaves their unit alone."""
-        # The witness is from before it too, in the unit of these tests.
-        Path("/etc/needrestart/conf.d/check.conf").write_text(
-            "$nrconf{override_rc}{qr(^check)} = 0;\n")
         agent = ("systemctl", "show", "agentd", "-pMainPID")
         before = run(*agent).stdout, ticker()["pid"]
         said = run("needrestart", "-l", "-r", "a")
@@ -227,18 +337,17 @@ class Packages(unittest.TestCase):
 
     def test_5_removed(self) -> None:
         """Nothing of it runs, no address answers; what it has stored is there for the next one."""
-        ctl("ssh-key", "add", f"{KEY}.pub")
         run("agentctl", "backup", BACKUP, input=PASSPHRASE)
         self.witness.terminate()
         self.witness.wait(WAIT_S)
         pid = ticker()["pid"]
         run("apt-get", "remove", "-y", "covey")
         self.assertFalse(Path(f"/proc/{pid}").exists())
-        self.assertEqual(run("pgrep", "-l", "agent", check=False).stdout, "")
+        self.assertEqual(processes("agent|haproxy -db|http.server"), [])
         self.assertFalse(has_address())
         self.assertNotIn("covey", run("nft", "list", "tables").stdout)
         self.assertTrue((STATE / "identity.key").exists())
-        install(HERE / "covey.deb")
+        install(PACKAGE)
         again = eventually(lambda: ticker().get("pid"), journal)
         self.assertNotEqual(again, pid)
         run("apt-get", "remove", "-y", "covey")
@@ -251,14 +360,14 @@ class Packages(unittest.TestCase):
 
     def test_7_restored(self) -> None:
         """Who could push to the old card can to the new one."""
-        install(HERE / "covey.deb")
+        install(PACKAGE)
         run("systemctl", "stop", "agentd")
         run("agentctl", "restore", BACKUP, input=PASSPHRASE)
         run("systemctl", "start", "agentd")
         eventually(lambda: (STATE / "flock.git").owner() == "covey", journal)
         push()
 
-    def test_8_k3s_has_a_unit_of_its_own(self) -> None:
+    def test_7b_k3s_has_a_unit_of_its_own(self) -> None:
         """agentd, within its walls, has it installed, configured and started, and k3s has none."""
         release = Path("/var/cache/covey/k3s/v1.34.3+k3s1")
         release.mkdir(parents=True)
@@ -287,6 +396,22 @@ class Packages(unittest.TestCase):
         (WORK / "apps/x/k3s.yaml").write_text(K3S.replace("NODE]", f"{node}], disable: [traefik]"))
         push()
         started_with("[servicelb, traefik]")
+
+    def test_8_from_the_release_before(self) -> None:
+        """Its files, with the scripts of today's package."""
+        (WORK / "apps/x/k3s.yaml").unlink(missing_ok=True)
+        run("apt-get", "purge", "-y", "covey")
+        run("cp", "-a", RELEASED / "etc/covey", "/etc")
+        install(repack(PACKAGE, "0.0.1", Path("/var/tmp"), RELEASED))
+        self.upgrade_the_release("from the release's package")
+
+    def test_9_from_the_release_without_a_package(self) -> None:
+        """As its README had it installed: dpkg knows none of its files."""
+        run("apt-get", "purge", "-y", "covey")
+        run("cp", "-a", RELEASED / "etc", RELEASED / "usr", "/")
+        run("systemctl", "daemon-reload")
+        run("systemctl", "enable", "--now", "agentd")
+        self.upgrade_the_release("from the release without a package")
 
 
 if __name__ == "__main__":
