@@ -15,7 +15,7 @@ covey_layer(desired
           desired/kinds.c desired/kinds_workload.c desired/kinds_process.c
           desired/kinds_objects.c desired/reference.c desired/needs.c desired/notes.c desired/ports.c desired/guard.c desired/workload.c
           desired/workload_text.c desired/workload_secrets.c desired/workload_backup.c desired/workload_process.c desired/objects.c desired/foreign.c desired/overlays.c
-          desired/generation.c
+          desired/generation.c desired/metallb.c
           desired/cluster.c desired/graph.c desired/files.c desired/parse.c desired/lookup.c desired/diff.c
           desired/cron.c desired/cron_zone.c desired/calendar.c
   LINKS covey_rank covey_base PkgConfig::YAML)

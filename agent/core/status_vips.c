@@ -96,6 +96,8 @@ static struct status_vip *add(const struct work *work, mono_t now, const struct 
         snprintf(out->reason, sizeof out->reason, "%s",
                  work->addresses->pool_waits
                      ? "pending: waits, at most 10 s, for what other nodes know of the pool"
+                 : work->core->desired->pool_first.family == 0
+                     ? "pending: there is no pool. Set spec.pool in cluster.yaml"
                      : "pending: the pool has no free address. Enlarge spec.pool in "
                        "cluster.yaml");
         return out;

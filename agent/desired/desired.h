@@ -57,6 +57,11 @@
 #define DESIRED_NOTES_MAX 1024       /* notes on the documents of a commit; more are left out */
 #define DESIRED_HEALTH_TIMEOUT_S 120 /* where cluster.yaml says nothing */
 
+/* For errors. @name and @rest are literals: the cluster's name, and more of the document. */
+#define DESIRED_ADD_CLUSTER(name, rest)                                                            \
+    "add a cluster.yaml with the line: {apiVersion: covey.dev/v1, kind: Cluster, metadata: "       \
+    "{name: " name "}" rest "}"
+
 struct desired_file {
     const char *path; /* relative to the repository's root, '/' between parts */
     const char *data; /* @size bytes, not zero-terminated */
@@ -311,8 +316,10 @@ struct desired_note {
 struct desired {
     char commit[COMMIT_TEXT];
     size_t file_count;                 /* that were read: cluster.yaml and those below apps/ */
+    bool for_flux;                     /* it has Kustomizations of Flux */
     const char *cluster_name;          /* "flock" where there is no cluster.yaml */
     struct addr pool_first, pool_last; /* family 0: no pool */
+    const char *pool_place;            /* "file:line" where it is MetalLB's; else NULL */
     uint32_t hold_down_s;              /* a dead node's replicas move after this */
     const struct desired_node *nodes;
     size_t node_count;
@@ -337,13 +344,15 @@ struct desired {
 };
 
 /* The file @path of the repository is read by desired_parse: cluster.yaml, what ends in .yaml, .yml
- * or is called Kustomization below apps/ and clusters/, and all of apps/APP/files/; and what has
- * nearly such a name, to tell people of it. Other files may be handed over; they are ignored. */
+ * or is called Kustomization below apps/ and DESIRED_BESIDE, and all of apps/APP/files/; and what
+ * has nearly such a name, to tell people of it. Other files may be handed over; they are ignored.
+ */
 #define DESIRED_CLUSTERS_ASTRAY "cluster.yml", "cluster.YAML", "Cluster.yaml", "cluster.yaml.txt"
 bool desired_wants(const char *path);
 
-/* It lies in clusters/, and only says which folders Flux applies there: what is odd, or larger than
- * DESIRED_BESIDE_MAX, is left out, and no limit counts it. */
+/* It lies in one of these folders, and only says what Flux applies and which pool MetalLB has: what
+ * is odd, or larger than DESIRED_BESIDE_MAX, is left out, and no limit counts it. */
+#define DESIRED_BESIDE "clusters", "infrastructure", "kubernetes"
 bool desired_beside(const char *path);
 
 /* Reads and validates. @files are borrowed for the call. On success *@desired owns

@@ -7,7 +7,6 @@
 #include <strings.h>
 
 #define SOURCES "files/" /* in the folder of an app */
-#define CLUSTERS "clusters"
 
 const char *files_base_name(const char *path)
 {
@@ -70,9 +69,13 @@ bool files_astray(const char *path)
 
 bool desired_beside(const char *path)
 {
-    size_t len = strlen(CLUSTERS);
+    static const char *const folders[] = {DESIRED_BESIDE, NULL};
+    size_t len = strcspn(path, "/");
 
-    return strncmp(path, CLUSTERS, len) == 0 && (path[len] == '/' || path[len] == '\0');
+    for (size_t i = 0; folders[i] != NULL; i++)
+        if (strlen(folders[i]) == len && memcmp(path, folders[i], len) == 0)
+            return true;
+    return false;
 }
 
 bool desired_wants(const char *path)
@@ -119,6 +122,8 @@ bool files_document(const struct desired_file *file)
     const char *at = file->data;
     size_t left = file->size;
 
+    if (strcmp(files_base_name(file->path), ".sops.yaml") == 0) /* whom SOPS encrypts for */
+        return false;
     if (!is_source(file->path))
         return true;
     if (!ends_with(file->path, ".yaml") && !ends_with(file->path, ".yml"))

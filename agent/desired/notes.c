@@ -127,10 +127,20 @@ static bool empties(const struct desired *before, const struct desired *next)
 /* Why @next may not come here as a whole. */
 static int check_left(const struct desired *before, const struct desired *next, struct err *err)
 {
-    if (next->file_count == 0)
+    if (next->file_count == 0 && !next->for_flux)
         return err_set(err, ERR_INVALID,
                        "there is neither cluster.yaml nor a document below apps/: is it the top of "
-                       "the right repository?");
+                       "the right repository? If so, " DESIRED_ADD_CLUSTER("flock", ""));
+    if (before != NULL && before->pool_place != NULL && next->pool_first.family == 0) {
+        char first[ADDR_TEXT], last[ADDR_TEXT];
+        addr_format_ip(&before->pool_first, first);
+        addr_format_ip(&before->pool_last, last);
+        return err_set(
+            err, ERR_CONFLICT,
+            "addresses come from MetalLB's pool (%.120s), and there would be none; add to "
+            "spec of cluster.yaml: pool: %s-%s",
+            before->pool_place, first, last);
+    }
     if (empties(before, next))
         return err_set(err, ERR_CONFLICT,
                        "nothing of what runs now (workloads and addresses: %zu) is left: was a "
@@ -154,7 +164,8 @@ static bool is_outside(const struct desired_network *network, const struct addr 
            ((ipv4_number(address) ^ ipv4_number(&network->address)) & mask) != 0;
 }
 
-/* An address that no neighbour looks for here. What stood there before stays: a warning. */
+/* An address that no neighbour looks for here. What stood there before stays, and so does what was
+ * not written for Covey: a warning. */
 static int check_network(const struct desired *before, const struct desired *next,
                          const struct desired_network *network, struct err *err)
 {
@@ -168,6 +179,12 @@ static int check_network(const struct desired *before, const struct desired *nex
         if (!is_outside(network, ends[i]))
             continue;
         addr_format_ip(ends[i], text);
+        if (next->pool_place != NULL)
+            return err_set(err, ERR_EXISTS,
+                           "%.200s: %s of MetalLB's pool is not in the network of this node's %s "
+                           "(%s/%u), so nobody would reach it; set spec.pool in cluster.yaml",
+                           next->pool_place, text, network->interface, own,
+                           (unsigned)network->prefix);
         err_set(err, ERR_INVALID,
                 "cluster.yaml:1: spec.pool: %s is not in the network of this node's %s (%s/%u), so "
                 "nobody would reach it; expected free addresses of that network",

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/files.h"
+#include "agent/desired/metallb.h"
 #include "agent/desired/overlays.h"
 #include "agent/desired/roots.h"
 
@@ -188,32 +189,52 @@ static void leave_out(struct overlays *o)
         }
 }
 
+/* @chosen: this cluster's folders are known; else all below apps/ counts. */
+static int take_pool(const struct overlays *o, bool chosen)
+{
+    struct metallb found = {0};
+
+    for (size_t i = 0; i < o->file_count; i++) {
+        const char *path = o->files[i].path;
+        bool counts = !chosen && strncmp(path, APPS, strlen(APPS)) == 0;
+        for (size_t t = 0; t < o->taken_count && !counts; t++)
+            counts = path_below(whole(path), o->taken[t].path);
+        if (counts && desired_wants(path) && !files_astray(path))
+            metallb_look(&found, &o->files[i]);
+    }
+    return metallb_finish(o->build, &found);
+}
+
+/* Nothing is applied to k3s before that is mended: a push that has nothing else is refused. */
+static int note_clusters(struct build *build, const struct err *err)
+{
+    return note_add(build, build->workload_items == NULL, CLUSTER_FILE, NULL, "", "%s", err->text);
+}
+
 int overlays_finish(struct build *build, const struct desired_file *files, size_t count)
 {
     struct overlays o = {.build = build, .files = files, .file_count = count};
-    bool clusters = false;
+    struct desired *desired = build->desired;
     struct err err;
     int rc;
 
-    if (build->foreign_items == NULL)
-        return 0;
     o.named = arena_array(&build->scratch, NAMED_MAX, sizeof *o.named);
     o.taken = arena_array(&build->scratch, TAKEN_MAX, sizeof *o.taken);
     if (o.named == NULL || o.taken == NULL)
         return report_no_memory(&build->report);
     rc = find_named(&o);
     for (size_t i = 0; i < o.named_count; i++)
-        clusters = clusters || desired_beside(o.named[i].file);
-    if (rc != 0 ||
-        !clusters) /* where a cluster begins elsewhere, nobody knows here what it takes */
-        return rc;
-    rc = roots_choose(o.named, o.named_count, build->desired->cluster_name, &err);
-    if (rc == ERR_NOMEM)
-        return report_no_memory(&build->report);
-    if (rc != ERR_NONE) /* nothing is applied before that is mended */
-        return note_line(build, CLUSTER_FILE, 1, "%s", err.text);
-    rc = follow(&o);
-    if (rc == 0)
-        leave_out(&o);
-    return rc;
+        desired->for_flux = desired->for_flux || desired_beside(o.named[i].file);
+    /* Where a cluster begins elsewhere, nobody knows here what it takes. */
+    if (rc == 0 && desired->for_flux) {
+        rc = roots_choose(o.named, o.named_count, desired->cluster_name, &err);
+        if (rc == ERR_NOMEM)
+            return report_no_memory(&build->report);
+        if (rc != ERR_NONE)
+            return note_clusters(build, &err);
+        rc = follow(&o);
+        if (rc == 0)
+            leave_out(&o);
+    }
+    return rc == 0 && desired->pool_first.family == 0 ? take_pool(&o, desired->for_flux) : rc;
 }

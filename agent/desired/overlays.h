@@ -16,8 +16,8 @@ struct build;
  * "../../lib/common" is "lib/common"; "": one outside of the repository. False: no more. */
 bool overlays_reference(const struct desired_file *file, size_t *at, char path[OVERLAYS_PATH_MAX]);
 
-/* Leaves out documents for k3s that no Kustomization of this cluster names; before foreign_finish.
- */
+/* Leaves out documents for k3s that no Kustomization of this cluster names, and takes MetalLB's
+ * pool from the others; after graph_finish, before vips_finish. */
 int overlays_finish(struct build *build, const struct desired_file *files, size_t count);
 
 #endif

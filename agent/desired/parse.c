@@ -371,6 +371,7 @@ static void read_all(struct build *build, const struct desired_file *all, size_t
     if (build->report.count > 0 || build->report.no_memory)
         return;
     graph_finish(build);
+    overlays_finish(build, all, count);
     vips_finish(build);
     if (build->report.count > 0 || build->report.no_memory)
         return;
@@ -378,7 +379,6 @@ static void read_all(struct build *build, const struct desired_file *all, size_t
     workloads_finish(build);
     if (objects_finish(build) == 0 && ports_finish(build) == 0)
         guards_finish(build);
-    overlays_finish(build, all, count);
     foreign_finish(build);
     notes_finish(build);
 }

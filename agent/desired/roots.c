@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/desired.h"
+
 struct path_part path_plain(const char *path)
 {
     size_t len;
@@ -100,8 +102,9 @@ static size_t list_groups(const struct path_part *groups, size_t count, const ch
 int roots_choose(struct root *all, size_t count, const char *name, struct err *err)
 {
     struct path_part *groups = calloc(count + 1, sizeof *groups);
-    char clusters[ERR_TEXT_MAX / 2] = "";
-    size_t found, named;
+    char clusters[ERR_TEXT_MAX / 3] = "";
+    const char *slash, *first;
+    size_t found, named, len;
 
     if (groups == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
@@ -115,8 +118,12 @@ int roots_choose(struct root *all, size_t count, const char *name, struct err *e
     free(groups);
     if (found <= 1 || named == 1)
         return ERR_NONE;
-    return err_set(err, ERR_INVALID,
-                   "the repository has several clusters for Flux (%s), and none is called \"%s\": "
-                   "name this one in metadata.name of cluster.yaml",
-                   clusters, name);
+    len = strcspn(clusters, ",");
+    slash = memrchr(clusters, '/', len);
+    first = slash != NULL ? slash + 1 : clusters;
+    return err_set(
+        err, ERR_INVALID,
+        "the repository has several clusters for Flux (%s), and none is called \"%s\": "
+        "name this one in metadata.name of cluster.yaml, or " DESIRED_ADD_CLUSTER("%.*s", ""),
+        clusters, name, (int)(clusters + len - first), first);
 }

@@ -212,7 +212,8 @@ static int list_files(const struct git_repo *repo, const char *commit, struct ch
                       struct err *err)
 {
     struct git_call call = {.args = {"ls-tree", "-r", "-z", "-l", "--full-tree", commit, "--",
-                                     "cluster.yaml", "apps", "clusters", DESIRED_CLUSTERS_ASTRAY},
+                                     "cluster.yaml", "apps", DESIRED_BESIDE,
+                                     DESIRED_CLUSTERS_ASTRAY},
                             .output_max = LISTING_MAX};
     int rc = git_check_commit(commit, err);
 

@@ -132,7 +132,7 @@ static int enter_folder(const struct place *place, const char *name, const char 
     return rc;
 }
 
-/* At the top only cluster.yaml, apps/ and clusters/ are of interest. */
+/* At the top only cluster.yaml, apps/ and DESIRED_BESIDE are of interest. */
 static bool passed_over(const struct place *place, const char *name)
 {
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
@@ -228,14 +228,13 @@ static int read_top(struct place *place)
     if (place->fd < 0)
         return err_errno(place->err, errno == ENOENT ? ERR_NOTFOUND : ERR_IO, errno, "open %s",
                          place->top);
-    if (fstatat(place->fd, "apps", &st, AT_SYMLINK_NOFOLLOW) != 0 &&
-        fstatat(place->fd, "cluster.yaml", &st, AT_SYMLINK_NOFOLLOW) != 0)
+    rc = read_folder(place);
+    if (rc == 0 && place->tree->count == 0 &&
+        fstatat(place->fd, "apps", &st, AT_SYMLINK_NOFOLLOW) != 0)
         rc = err_set(place->err, ERR_NOTFOUND,
                      "%s holds neither cluster.yaml nor apps/: is it the top of the repository? "
-                     "One made for Flux needs a cluster.yaml",
+                     "If so, " DESIRED_ADD_CLUSTER("flock", ""),
                      place->top);
-    else
-        rc = read_folder(place);
     close(place->fd);
     return rc;
 }

@@ -12,9 +12,9 @@
 
 struct os_tree; /* owns what was read */
 
-/* Reads what desired_wants() of @dir: cluster.yaml and YAML files below apps/ and clusters/. Nothing outside @dir
- * is read: symbolic links are refused, and so is what is no file. Limits as desired_parse has them.
- * Errors: ERR_NOTFOUND (no such folder, or neither cluster.yaml nor apps/ in it), ERR_INVALID,
+/* Reads what desired_wants() of @dir. Nothing outside @dir is read: symbolic links are refused, and
+ * so is what is no file. Limits as desired_parse has them.
+ * Errors: ERR_NOTFOUND (no such folder, or none of these files and no apps/ in it), ERR_INVALID,
  * ERR_LIMIT, ERR_IO, ERR_NOMEM. */
 int os_tree_read(const char *dir, struct os_tree **tree, struct err *err);
 

@@ -11,7 +11,7 @@ from connections import MANY, Connections
 from pi import VERSION, K3sFlock, K3sPi
 
 import flock
-from flock import ADDRESS, CLUSTER, FlockTest, eventually, main
+from flock import ADDRESS, FlockTest, eventually, main
 
 START_S = 120
 flock.LIMIT_S = 400  # both Pis start twice
@@ -22,6 +22,12 @@ apiVersion: covey.dev/v1
 kind: K3s
 metadata: {{name: home}}
 spec: {{servers: [pi1], version: {VERSION}}}
+"""
+POOL = """\
+apiVersion: metallb.io/v1beta1
+kind: IPAddressPool
+metadata: {name: home, namespace: metallb-system}
+spec: {addresses: [10.77.0.240-10.77.0.241]}
 """
 NO_BROADCAST = """\
 add table bridge cut
@@ -63,7 +69,7 @@ class Addresses(FlockTest):
         for pi in cls.flock.pis:
             pi.offer()
         cls.flock.push({
-            "cluster.yaml": CLUSTER, "apps/home/k3s.yaml": K3S,
+            "apps/metallb/pool.yaml": POOL, "apps/home/k3s.yaml": K3S,
             "apps/web/web.yaml": json.dumps(WEB),
             "apps/web/any.yaml": service("any", {"nodePort": ANY_PORT}),
             "apps/web/local.yaml": service("local", {"nodePort": OWN_PORT},
@@ -125,7 +131,8 @@ class Addresses(FlockTest):
         self.switch_on(pi)
 
     def test_1_each_has_an_address_of_its_own(self) -> None:
-        self.assertNotEqual(self.address("any"), self.address("local"))
+        self.assertEqual({self.address("any"), self.address("local")},
+                         {"10.77.0.240", "10.77.0.241"}, "of MetalLB's pool: there is no other")
         for name in ("any", "local"):
             with Connections(self.flock, self.address(name)) as client:
                 eventually(client.good, lambda client=client: client.seen[-20:])

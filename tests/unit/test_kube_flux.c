@@ -198,7 +198,7 @@ static void test_where_a_cluster_begins(void **state)
     begins(two, "production", "p-apps p-infra ");
     begins(two, "flock",
            "the repository has several clusters for Flux (clusters/staging, clusters/production), "
-           "and none is called \"flock\": name this one in metadata.name of cluster.yaml");
+           "and none is called \"flock\": name this one in metadata.name of cluster.yaml, or add a cluster.yaml with the line: {apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: staging}}");
 }
 
 /* Folders of this repository under another name. */

@@ -127,6 +127,84 @@ static void a_pool_of_another_network_is_refused(void **state)
     here = NULL;
 }
 
+/* ---- a repository made for Flux ---- */
+
+#define NAMES(path)                                                                                \
+    "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nspec: {path: " path "}\n"
+#define POOL(spec) OF("metallb.io/v1beta1", "IPAddressPool") "spec: {" spec "}\n"
+#define LOW POOL("addresses: [10.0.0.50-10.0.0.60]")
+#define HIGH POOL("addresses: [10.0.0.70-10.0.0.80]")
+#define LINE(name, rest)                                                                           \
+    "{apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: " name "}" rest "}"
+#define TWO_CLUSTERS                                                                               \
+    FILE_OF("clusters/a/all.yaml", NAMES("./infrastructure/a")),                                   \
+        FILE_OF("clusters/b/all.yaml", NAMES("./infrastructure/b")),                               \
+        FILE_OF("infrastructure/a/pool.yaml", LOW), FILE_OF("infrastructure/b/pool.yaml", HIGH)
+
+static void one_for_flux_needs_nothing_but_to_say_which_cluster(void **state)
+{
+    (void)state;
+    admits(NULL, FILES(FILE_OF("clusters/home/all.yaml", NAMES("./clusters/home"))));
+    admits(NULL, FILES(FILE_OF("kubernetes/flux/all.yaml", NAMES("./kubernetes/apps"))));
+    admits(NULL, FILES(FILE_OF("apps/db/.sops.yaml", "creation_rules: []\n")));
+    refuses(NULL, FILES(TWO_CLUSTERS), "add a cluster.yaml with the line: " LINE("a", ""));
+    admits(NULL, FILES(TWO_CLUSTERS, FILE_OF("cluster.yaml", LINE("a", ""))));
+    admits(NULL, FILES(TWO_CLUSTERS, FILE_OF("apps/web/a.yaml", WEB))); /* with a warning */
+}
+
+/* @range "": none; @words of the warning, "": there is none. */
+static void has_pool(const struct desired_file *files, const char *range, const char *words)
+{
+    struct desired *desired = accepted(files);
+    char first[ADDR_TEXT], last[ADDR_TEXT], text[2 * ADDR_TEXT] = "", *warnings;
+
+    if (desired->pool_first.family != 0) {
+        addr_format_ip(&desired->pool_first, first);
+        addr_format_ip(&desired->pool_last, last);
+        snprintf(text, sizeof text, "%s-%s", first, last);
+    }
+    assert_string_equal(text, range);
+    assert_string_equal(admitted(NULL, files, false, &warnings), "");
+    if (words[0] == '\0' ? warnings != NULL : warnings == NULL || strstr(warnings, words) == NULL)
+        fail_msg("\"%s\" for \"%s\"", warnings != NULL ? warnings : "", words);
+    free(warnings);
+    desired_free(desired);
+}
+
+#define AT_LB(text) FILE_OF("apps/lb/pool.yaml", text)
+
+static void the_pool_of_metallb_counts_where_there_is_no_other(void **state)
+{
+    const struct desired_network home = {"wlan0", {.family = 4, .ip = {192, 168, 1, 11}}, 24, 0};
+    (void)state;
+
+    has_pool(FILES(AT_LB(LOW), FILE_OF("apps/lb/a.yaml", OF("covey.dev/v1", "VirtualIP"))),
+             "10.0.0.50-10.0.0.60", "");
+    has_pool(FILES(AT_LB(LOW), FILE_OF("cluster.yaml", LINE("a", ", spec: {pool: 10.0.0.9}"))),
+             "10.0.0.9-10.0.0.9", "");
+    has_pool(FILES(TWO_CLUSTERS, FILE_OF("cluster.yaml", LINE("b", ""))), "10.0.0.70-10.0.0.80",
+             "");
+    has_pool(FILES(AT_LB(POOL("addresses: ['fc00::/120', 10.0.0.240/28]"))),
+             "10.0.0.240-10.0.0.254", "");
+    has_pool(FILES(AT_LB(POOL("addresses: [10.0.0.5 - 10.0.0.6, 10.0.0.9/32]"))),
+             "10.0.0.5-10.0.0.6", "only this first one");
+    has_pool(FILES(AT_LB(POOL("autoAssign: false, addresses: [10.0.0.9/32]") "---\n" LOW)),
+             "10.0.0.50-10.0.0.60", "");
+    has_pool(FILES(AT_LB(POOL("addresses: ['${RANGE}']"))), "",
+             "pool.yaml:4: MetalLB's pool is not");
+    has_pool(FILES(AT_LB(LOW), FILE_OF("apps/lb/second.yaml", HIGH)), "",
+             LINE("flock", ", spec: {pool: 10.0.0.50-10.0.0.60}"));
+    has_pool(
+        FILES(AT_LB(LOW), FILE_OF("cluster.yaml", LINE("a", "")),
+              FILE_OF("apps/lb/kustomization.yaml", "patches: [{target: {kind: IPAddressPool}}]")),
+        "", "add to spec of cluster.yaml: pool: 10.0.0.50-10.0.0.60");
+    refuses(FILES(AT_LB(LOW)), FILES(FILE_OF("apps/web/a.yaml", WEB)), "pool: 10.0.0.50-10.0.0.60");
+    here = &home;
+    has_pool(FILES(AT_LB(LOW)), "10.0.0.50-10.0.0.60",
+             "pool.yaml:4: 10.0.0.50 of MetalLB's pool is not");
+    here = NULL;
+}
+
 static void more_replicas_than_the_nodes_take_are_refused(void **state)
 {
     const struct desired_network home = {"wlan0", {.family = 4, .ip = {192, 168, 1, 11}}, 24, 1};
@@ -258,6 +336,8 @@ int main(void)
         cmocka_unit_test(what_was_accepted_goes_on_with_a_warning),
         cmocka_unit_test(nothing_left_wants_a_word),
         cmocka_unit_test(a_pool_of_another_network_is_refused),
+        cmocka_unit_test(one_for_flux_needs_nothing_but_to_say_which_cluster),
+        cmocka_unit_test(the_pool_of_metallb_counts_where_there_is_no_other),
         cmocka_unit_test(more_replicas_than_the_nodes_take_are_refused),
         cmocka_unit_test(what_agentd_cannot_give_is_refused),
         cmocka_unit_test(no_document_is_left_out_without_a_word),

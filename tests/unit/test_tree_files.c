@@ -140,9 +140,11 @@ static void links_are_not_followed(void **state)
 static void what_is_no_file_or_too_large_is_refused(void **state)
 {
     (void)state;
-    refused(ERR_NOTFOUND,
-            " holds neither cluster.yaml nor apps/: is it the top of the repository? One made for "
-            "Flux needs a cluster.yaml");
+    refused(
+        ERR_NOTFOUND,
+        " holds neither cluster.yaml nor apps/: is it the top of the repository? If so, add a "
+        "cluster.yaml with the line: {apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: "
+        "flock}}");
     make_folder("apps");
     make_folder("apps/web");
     assert_int_equal(mkfifo(in_top("apps/web/x.yaml"), 0644), 0);

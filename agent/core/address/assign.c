@@ -109,6 +109,12 @@ static void tell_pending(struct addresses *addresses, size_t pending)
 
     if (pending <= addresses->pool_pending)
         return;
+    if (addresses->core->desired->pool_first.family == 0) {
+        outbox_event(
+            addresses->outbox, EFFECT_WARNING, "commit",
+            "there is no pool for the addresses of Services. Set spec.pool in cluster.yaml");
+        return;
+    }
     addr_format_ip(&addresses->core->desired->pool_first, first);
     addr_format_ip(&addresses->core->desired->pool_last, last);
     outbox_event(
