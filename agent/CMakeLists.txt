@@ -110,7 +110,7 @@ covey_layer(kube
           kube/place.c kube/flux.c kube/turn.c kube/policy.c kube/plan.c kube/plan_folder.c kube/os_render.c kube/os_digest.c kube/os_api.c kube/os_agent.c
           kube/services.c kube/services_tell.c kube/nodes.c kube/os_alive.c kube/os_lease.c kube/os_check.c kube/os_metrics.c
           kube/kube.c kube/apply.c kube/watch.c kube/pods.c kube/living.c kube/prune.c kube/report.c kube/serve.c kube/lost.c
-          kube/feed.c kube/charts.c kube/helm.c
+          kube/feed.c kube/charts.c kube/helm.c kube/values.c kube/borrowed.c
           kube/alone.c kube/owners.c kube/adopt.c kube/os_adopt.c kube/os_adopt_steps.c kube/os_adopt_remove.c
   LINKS covey_rank covey_git covey_base PkgConfig::YAML PkgConfig::JANSSON PkgConfig::CURL m)
 add_executable(agent-kube kube/main.c)

@@ -15,7 +15,7 @@ static char *place_of(struct kube *kube, const char *name)
 {
     char *room = NULL;
 
-    for (size_t i = 0; i < KUBE_OBJECTS_MAX; i++) {
+    for (size_t i = 0; i < VALUE_K3S_OBJECTS_MAX; i++) {
         if (strcmp(kube->names[i], name) == 0)
             return kube->names[i];
         if (room == NULL && kube->names[i][0] == '\0')
@@ -33,15 +33,11 @@ static void forget(struct kube *kube, char *name)
     queue_feed(kube->queue, &event);
 }
 
-/* What is wrong comes before what is ready. NULL: nothing is ready. */
-static char *make_room(struct kube *kube)
+static void forget_objects(struct kube *kube)
 {
-    for (size_t i = 0; i < KUBE_OBJECTS_MAX; i++)
-        if (kube->well[i]) {
+    for (size_t i = 0; i < VALUE_K3S_OBJECTS_MAX; i++)
+        if (kube->names[i][0] != '\0')
             forget(kube, kube->names[i]);
-            return kube->names[i];
-        }
-    return NULL;
 }
 
 static void name_of(char *const parts[], char name[RECORD_KEY_MAX])
@@ -60,7 +56,6 @@ static void take_object(struct kube *kube, char *const parts[])
     struct node_event event = {.type = NODE_OBJECT};
     struct value_object *value = &event.object.value;
     long ready = strtol(parts[6], NULL, 10), wanted = strtol(parts[7], NULL, 10);
-    bool well = strcmp(parts[5], "ready") == 0;
     char *place;
 
     name_of(parts, event.object.name);
@@ -68,11 +63,8 @@ static void take_object(struct kube *kube, char *const parts[])
     for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
         if (strcmp(parts[5], states[i].word) == 0)
             value->state = states[i].state;
-    if (place == NULL && !well)
-        place = make_room(kube);
     if (place == NULL || value->state == 0)
         return;
-    kube->well[(place - kube->names[0]) / RECORD_KEY_MAX] = well;
     snprintf(place, RECORD_KEY_MAX, "%s", event.object.name);
     value->wanted = wanted >= 0 ? (uint32_t)wanted : 1; /* what has no pods is one itself */
     value->ready = wanted >= 0 && ready >= 0 ? (uint32_t)ready : value->state == VALUE_READY;
@@ -161,7 +153,7 @@ static void on_said(void *context, const char *line)
         take_object(kube, parts);
     } else if (count == 4 && strcmp(parts[0], "gone") == 0) {
         name_of(parts, name);
-        for (size_t i = 0; i < KUBE_OBJECTS_MAX; i++)
+        for (size_t i = 0; i < VALUE_K3S_OBJECTS_MAX; i++)
             if (strcmp(kube->names[i], name) == 0)
                 forget(kube, kube->names[i]);
     } else if (count == 6 && strcmp(parts[0], "commit") == 0) {
@@ -286,6 +278,7 @@ static void on_started(void *context)
     struct kube *kube = context;
 
     forget_pods(kube);
+    forget_objects(kube);
     free(kube->told);
     kube->told = NULL;
     services_begin(&kube->services);
@@ -350,9 +343,7 @@ static void stop(struct kube *kube, bool successor)
     kube->runs = false;
     forget_pods(kube);
     services_end(&kube->services, successor);
-    for (size_t i = 0; i < KUBE_OBJECTS_MAX; i++)
-        if (kube->names[i][0] != '\0')
-            forget(kube, kube->names[i]);
+    forget_objects(kube);
     queue_feed(kube->queue, &none);
     trouble(kube, "");
 }

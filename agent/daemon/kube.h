@@ -9,8 +9,7 @@
 #include "agent/daemon/services.h"
 #include "agent/io/uv_helper.h"
 
-#define KUBE_PODS_MAX 192   /* that agent-kube tells of */
-#define KUBE_OBJECTS_MAX 96 /* that the flock is told of: records have room for no more */
+#define KUBE_PODS_MAX 192 /* that agent-kube tells of */
 
 struct kube {
     struct self *self;
@@ -23,10 +22,9 @@ struct kube {
     char *told;               /* all that it knows from here; malloc or NULL */
     uint64_t number;          /* node_number of then */
     struct told_services services;
-    bool well[KUBE_OBJECTS_MAX]; /* of these: it is ready */
     char *pods[KUBE_PODS_MAX]; /* of this node alone, as agent-kube has said: "NAMESPACE\tNAME\t…"
                                   as in report.h; NULL: a free place */
-    char names[KUBE_OBJECTS_MAX][RECORD_KEY_MAX]; /* what the flock was told of; "": none */
+    char names[VALUE_K3S_OBJECTS_MAX][RECORD_KEY_MAX]; /* what the flock was told of; "": none */
 };
 
 int kube_open(struct kube *kube, struct err *err);

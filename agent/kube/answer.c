@@ -56,7 +56,8 @@ static enum answer judge_fault(const json_t *status, char *why, size_t room)
     }
     if (strstr(text, "database space exceeded") != NULL ||
         strstr(text, "database or disk is full") != NULL)
-        put_before("the datastore of k3s is full", why, room);
+        put_before("the datastore of k3s is full; make room on its server's disk, or compact etcd",
+                   why, room);
     else if (strstr(text, "request is too large") != NULL ||
              strstr(text, "ResourceExhausted") != NULL) {
         put_before("it is larger than k3s can store (1.5 MB)", why, room);
@@ -89,6 +90,11 @@ enum answer answer_judge(long code, const char *body, size_t size, char *why, si
         if (strstr(why, "being terminated") == NULL)
             put_before("the API server does not allow it", why, room);
     } else if (code == 404) {
+        const char *space = object_text(status, "details.name");
+        if (strcmp(object_text(status, "details.kind"), "namespaces") == 0)
+            snprintf(why, room,
+                     "there is no namespace %s: add its document, or kubectl create namespace %s",
+                     space, space);
         answer = ANSWER_ABSENT;
     } else if (code == 429) {
         put_before("the API server is busy", why, room);

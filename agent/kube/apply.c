@@ -64,11 +64,14 @@ void kube_judge(struct object *object, const json_t *live)
 
 /* ---- failures ---- */
 
+int64_t kube_pause(int64_t last_ms)
+{
+    return last_ms == 0 ? PAUSE_MIN_MS : 2 * last_ms < PAUSE_MAX_MS ? 2 * last_ms : PAUSE_MAX_MS;
+}
+
 static void again(struct kube *kube, struct object *object, int retry_s)
 {
-    int64_t pause = object->pause_ms == 0 ? PAUSE_MIN_MS : 2 * object->pause_ms;
-
-    object->pause_ms = pause < PAUSE_MAX_MS ? pause : PAUSE_MAX_MS;
+    object->pause_ms = kube_pause(object->pause_ms);
     object->state = OBJECT_FAILED;
     object->due_ms =
         kube->now_ms + (retry_s * 1000 > object->pause_ms ? retry_s * 1000 : object->pause_ms);

@@ -1,18 +1,18 @@
-/* Objects that others make, as the cluster has them: one list, then a watch. */
+/* Objects of one kind, as the cluster has them: one list, then a watch. */
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/kube/kube.h"
 
-#define PATH_MAX_BYTES 1024
-#define RETRY_MS 5000 /* a watch that ends at once is not begun anew at once */
+#define PATH_MAX_BYTES 2048
+#define RETRY_MS 2000 /* a watch that ends at once is not begun anew at once */
 #define METADATA(what) "application/json;as=" what ";g=meta.k8s.io;v=v1,application/json"
 
 static void on_event(void *context, const json_t *event)
 {
     struct kube_feed *feed = context;
     const char *type = object_text(event, "type");
-    const json_t *live = json_object_get(event, "object");
+    json_t *live = json_object_get(event, "object");
 
     if (strcmp(type, "ERROR") == 0) { /* too old, or it broke: all is listed again */
         feed->listed = false;
@@ -20,8 +20,10 @@ static void on_event(void *context, const json_t *event)
     }
     snprintf(feed->version, sizeof feed->version, "%s",
              object_text(live, "metadata.resourceVersion"));
-    if (strcmp(type, "BOOKMARK") != 0 && json_is_object(live))
-        feed->of->see(feed, live, strcmp(type, "DELETED") == 0);
+    if (strcmp(type, "BOOKMARK") == 0 || !json_is_object(live))
+        return;
+    json_object_set_new(live, "kind", json_string(feed->of->kind)); /* metadata has its own */
+    feed->of->see(feed, live, strcmp(type, "DELETED") == 0);
 }
 
 static void on_ended(void *context)
@@ -46,10 +48,12 @@ static bool list(struct kube *kube, struct kube_feed *feed)
     api_call(kube->api, &call, &reply);
     answer = reply.status == 200 ? json_loadb(reply.body, reply.size, 0, NULL) : NULL;
     answer_judge(reply.status, reply.body, reply.size, why, sizeof why);
+    kube->lost = kube->lost || reply.status == 0;
     api_reply_free(&reply);
     if (answer == NULL) {
-        snprintf(kube->trouble, sizeof kube->trouble, "k3s does not list %ss: %s", feed->of->kind,
-                 why);
+        const char *plural = strrchr(feed->of->path, '/') + 1;
+        snprintf(feed->fault, sizeof feed->fault, "k3s does not list %.*s: %.160s",
+                 (int)strcspn(plural, "?"), plural, why);
         return false;
     }
     json_array_foreach(json_object_get(answer, "items"), at, live)
@@ -60,21 +64,23 @@ static bool list(struct kube *kube, struct kube_feed *feed)
     snprintf(feed->version, sizeof feed->version, "%s",
              object_text(answer, "metadata.resourceVersion"));
     feed->listed = true;
+    feed->fault[0] = '\0';
     json_decref(answer);
     return true;
 }
 
-bool kube_feed(struct kube *kube, struct kube_feed *feed, const struct kube_feed_of *of)
+bool kube_feed_try(struct kube *kube, struct kube_feed *feed, const struct kube_feed_of *of)
 {
     bool begins = feed->watch == NULL && feed->retry_ms <= kube->now_ms;
     char path[PATH_MAX_BYTES];
 
     feed->kube = kube;
     feed->of = of;
-    if (!feed->listed && (begins || feed->watch != NULL) && !list(kube, feed))
-        return false;
-    if (begins) {
+    if (begins)
         feed->retry_ms = kube->now_ms + RETRY_MS;
+    if (!feed->listed && (begins || feed->watch != NULL))
+        begins = list(kube, feed) && begins;
+    if (begins) {
         snprintf(path, sizeof path, "%s&watch=1&allowWatchBookmarks=true&resourceVersion=%s",
                  of->path, feed->version);
         feed->watch =
@@ -83,5 +89,13 @@ bool kube_feed(struct kube *kube, struct kube_feed *feed, const struct kube_feed
     }
     if (feed->watch == NULL && feed->retry_ms < kube->next_ms)
         kube->next_ms = feed->retry_ms;
-    return true;
+    return feed->fault[0] == '\0';
+}
+
+bool kube_feed(struct kube *kube, struct kube_feed *feed, const struct kube_feed_of *of)
+{
+    if (kube_feed_try(kube, feed, of))
+        return true;
+    snprintf(kube->trouble, sizeof kube->trouble, "%s", feed->fault);
+    return false;
 }

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/desired/roots.h"
-#include "agent/kube/document.h"
 #include "agent/kube/object.h"
 
 #define TOOLKIT "toolkit.fluxcd.io"
@@ -272,137 +271,58 @@ static int take_chart(const json_t *release, const json_t *known, json_t *spec, 
     return ERR_NONE;
 }
 
-static void merge_values(json_t *into, const json_t *from)
+void flux_chart_needs(json_t *chart, const char *kind, const char *name)
 {
-    const char *key;
-    json_t *value;
+    json_t *annotations = (json_t *)object_at(chart, "metadata.annotations");
+    const char *own = json_string_value(json_object_get(annotations, OBJECT_NEEDS));
 
-    json_object_foreach((json_t *)from, key, value)
-    {
-        json_t *there = json_object_get(into, key);
-        if (json_is_object(there) && json_is_object(value))
-            merge_values(there, value);
-        else
-            json_object_set_new(into, key, json_deep_copy(value));
-    }
-}
-
-/* @value at "a.b.c". */
-static void put_at(json_t *into, const char *path, json_t *value)
-{
-    char part[128];
-
-    for (;;) {
-        size_t len = strcspn(path, ".");
-        snprintf(part, sizeof part, "%.*s", (int)len, path);
-        if (path[len] == '\0')
-            break;
-        if (!json_is_object(json_object_get(into, part)))
-            json_object_set_new(into, part, json_object());
-        into = json_object_get(into, part);
-        path += len + 1;
-    }
-    json_object_set_new(into, part, value);
-}
-
-static int take_config_map(const json_t *from, const json_t *map, const char *key, json_t *values,
-                           struct err *err)
-{
-    const char *text = json_string_value(json_object_get(json_object_get(map, "data"), key));
-    const char *target = object_text(from, "targetPath");
-    json_t *documents;
-    int rc;
-
-    if (text == NULL)
-        return err_set(err, ERR_NOTFOUND, "the ConfigMap %s of its values has no key %s",
-                       object_text(from, "name"), key);
-    if (target[0] != '\0') {
-        put_at(values, target, json_string(text));
-        return ERR_NONE;
-    }
-    rc = document_read(text, strlen(text), &documents, err);
-    if (rc != ERR_NONE)
-        return err_wrap(err, "%s in the ConfigMap %s of its values", key,
-                        object_text(from, "name"));
-    merge_values(values, json_array_get(documents, 0));
-    json_decref(documents);
-    return ERR_NONE;
-}
-
-/* Values of ConfigMaps are written out; those of Secrets stay where they are. */
-static int take_values(const json_t *release, const json_t *known, json_t *spec, json_t *notes,
-                       struct err *err)
-{
-    const char *space = object_text(release, "metadata.namespace");
-    json_t *values = json_object(), *secrets = json_array();
-    const json_t *from;
-    size_t at;
-    int rc = ERR_NONE;
-
-    json_array_foreach(object_at(release, "spec.valuesFrom"), at, from)
-    {
-        const char *kind = object_text(from, "kind"), *name = object_text(from, "name");
-        const char *key = object_text(from, "valuesKey");
-        const json_t *map = flux_known(known, kind, space, name);
-        if (key[0] == '\0')
-            key = "values.yaml";
-        if (strcmp(kind, "Secret") == 0 && object_text(from, "targetPath")[0] != '\0')
-            rc = err_set(err, ERR_INVALID,
-                         "it takes one value of the Secret %s (targetPath), which k3s cannot; put "
-                         "it into a values.yaml there",
-                         name);
-        else if (strcmp(kind, "Secret") == 0)
-            json_array_append_new(secrets, json_pack("{s:s, s:[s]}", "name", name, "keys", key));
-        else if (map != NULL)
-            rc = take_config_map(from, map, key, values, err);
-        else if (!json_is_true(json_object_get(from, "optional")))
-            rc = err_set(err, ERR_NOTFOUND, "there is no %s %s/%s for its values in the repository",
-                         kind, space, name);
-        if (rc != ERR_NONE)
-            break;
-    }
-    merge_values(values, object_at(release, "spec.values"));
-    if (json_object_size(values) > 0) {
-        char *text = json_dumps(values, JSON_INDENT(1) | JSON_SORT_KEYS);
-        json_object_set_new(spec, "valuesContent", json_string(text != NULL ? text : ""));
-        free(text);
-    }
-    if (json_array_size(secrets) > 0)
-        json_object_set(spec, "valuesSecrets", secrets);
-    if (object_at(release, "spec.postRenderers") != NULL)
-        json_array_append_new(notes, json_string("postRenderers are left out: k3s has none"));
-    if (json_is_true(object_at(release, "spec.test.enable")))
-        json_array_append_new(notes, json_string("its tests are left out: k3s runs none"));
-    json_decref(values);
-    json_decref(secrets);
-    return rc;
+    json_object_set_new(
+        annotations, OBJECT_NEEDS,
+        json_sprintf("%s%s%s/%s", own != NULL ? own : "", own != NULL ? ", " : "", kind, name));
 }
 
 /* Names of releases as dependsOn has them, for the annotation by which ours wait. */
-static void take_needs(const json_t *release, const json_t *known, json_t *annotations)
+static void take_needs(const json_t *release, const json_t *known, json_t *chart)
 {
     const json_t *need, *other;
-    const char *own = json_string_value(json_object_get(annotations, OBJECT_NEEDS));
-    char text[1024], name[256];
+    char name[256];
     size_t at;
 
-    snprintf(text, sizeof text, "%s", own != NULL ? own : "");
     json_array_foreach(object_at(release, "spec.dependsOn"), at, need)
     {
         const char *space = object_text(need, "namespace");
-        size_t used = strlen(text);
         if (space[0] == '\0')
             space = object_text(release, "metadata.namespace");
         other = flux_known(known, "HelmRelease", space, object_text(need, "name"));
-        if (other != NULL && flux_part(other) == FLUX_METALLB)
+        if (other != NULL && flux_release_part(other, known) != FLUX_RELEASE)
             continue; /* it is left out */
         if (other != NULL)
             flux_release_name(other, name, sizeof name);
         else
             snprintf(name, sizeof name, "%s", object_text(need, "name"));
-        snprintf(text + used, sizeof text - used, "%sHelmChart/%s", used > 0 ? ", " : "", name);
+        flux_chart_needs(chart, "HelmChart", name);
     }
-    set_text(annotations, OBJECT_NEEDS, text);
+}
+
+enum flux_part flux_release_part(const json_t *release, const json_t *known)
+{
+    static const char *const own[] = {"flux2", "flux2-sync", "flux-operator", "flux-instance",
+                                      NULL};
+    enum flux_part part = flux_part(release) == FLUX_METALLB ? FLUX_METALLB : FLUX_RELEASE;
+    json_t *spec = json_object();
+    const char *name;
+    struct err ignored; /* flux_chart tells it */
+
+    (void)take_chart(release, known, spec, &ignored);
+    name = object_text(spec, "chart");
+    name = strrchr(name, '/') != NULL ? strrchr(name, '/') + 1 : name;
+    if (strcmp(name, "metallb") == 0)
+        part = FLUX_METALLB;
+    for (size_t i = 0; own[i] != NULL; i++)
+        if (strcmp(name, own[i]) == 0)
+            part = FLUX_OWN;
+    json_decref(spec);
+    return part;
 }
 
 int flux_chart(const json_t *release, const json_t *known, json_t **chart, json_t *notes,
@@ -416,8 +336,6 @@ int flux_chart(const json_t *release, const json_t *known, json_t **chart, json_
     int rc = take_chart(release, known, spec, err);
 
     *chart = NULL;
-    if (rc == ERR_NONE)
-        rc = take_values(release, known, spec, notes, err);
     if (rc != ERR_NONE) {
         json_decref(spec);
         json_decref(annotations);
@@ -426,7 +344,10 @@ int flux_chart(const json_t *release, const json_t *known, json_t **chart, json_
     flux_release_name(release, name, sizeof name);
     json_object_update(annotations,
                        json_object_get(json_object_get(release, "metadata"), "annotations"));
-    take_needs(release, known, annotations);
+    if (object_at(release, "spec.postRenderers") != NULL)
+        json_array_append_new(notes, json_string("postRenderers are left out: k3s has none"));
+    if (json_is_true(object_at(release, "spec.test.enable")))
+        json_array_append_new(notes, json_string("its tests are left out: k3s runs none"));
     set_text(spec, "targetNamespace", target[0] != '\0' ? target : space);
     set_text(spec, "timeout", object_text(release, "spec.timeout"));
     if (json_is_true(object_at(release, "spec.install.createNamespace")))
@@ -439,5 +360,6 @@ int flux_chart(const json_t *release, const json_t *known, json_t **chart, json_
                        "kind", "HelmChart", "metadata", "name", name, "namespace",
                        strcmp(space, FLUX_SPACE) == 0 || space[0] == '\0' ? FLUX_INSTEAD : space,
                        "annotations", annotations, "spec", spec);
+    take_needs(release, known, *chart);
     return *chart != NULL ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 }

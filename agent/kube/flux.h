@@ -30,11 +30,16 @@ json_t *flux_known(const json_t *known, const char *kind, const char *space, con
 /* The name that Helm knows @release by. */
 void flux_release_name(const json_t *release, char *name, size_t size);
 
-/* *@chart: the HelmChart of k3s for the HelmRelease @release. @known: all documents of the commit,
- * for its repository and its values. Errors: ERR_NOTFOUND, ERR_INVALID with what cannot be mapped
- * and what to do; @notes: what is left out of it, a text each. */
+/* FLUX_RELEASE, or what @release is by the chart that it installs: FLUX_OWN, FLUX_METALLB. */
+enum flux_part flux_release_part(const json_t *release, const json_t *known);
+
+/* *@chart: the HelmChart of k3s for the HelmRelease @release, without values (values.h). @known:
+ * all documents of the commit, for its repository. Errors: ERR_NOTFOUND, ERR_INVALID with what
+ * cannot be mapped and what to do; @notes: what is left out of it, a text each. */
 int flux_chart(const json_t *release, const json_t *known, json_t **chart, json_t *notes,
                struct err *err);
+void flux_chart_needs(json_t *chart, const char *kind,
+                      const char *name); /* it waits for that too */
 
 /* Of all Kustomizations (@found: [{"file", "document"}, …]) those with which the cluster @name
  * begins: the others are named by these, or belong to other clusters. Errors: ERR_INVALID (there

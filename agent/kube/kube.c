@@ -6,7 +6,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "agent/kube/flux.h"
 #include "agent/kube/os_agent.h"
 
 #define RETRY_MIN_MS 1000
@@ -126,19 +125,6 @@ static bool reach(struct kube *kube)
     return false;
 }
 
-static json_t *look_up(void *context, const char *kind, const char *space, const char *name)
-{
-    struct kube *kube = context;
-    json_t *live;
-    long status;
-
-    live = kube_get(kube, "v1", kind, space, name, &status);
-    /* What people made for Flux may have come along. */
-    return live == NULL && strcmp(space, FLUX_SPACE) == 0
-               ? kube_get(kube, "v1", kind, FLUX_INSTEAD, name, &status)
-               : live;
-}
-
 /* What the commit leaves as it was is as it was. */
 static void carry_over(const struct objects *from, struct objects *to)
 {
@@ -151,7 +137,7 @@ static void carry_over(const struct objects *from, struct objects *to)
             continue;
         new->revision = old->revision;
         new->drifted_ms = old->drifted_ms;
-        if (old->digest != new->digest || old->state == OBJECT_WAITING)
+        if (old->digest != new->digest || old->state == OBJECT_WAITING || new->incomplete)
             continue;
         new->fields = old->fields;
         new->state = old->state;
@@ -160,6 +146,7 @@ static void carry_over(const struct objects *from, struct objects *to)
         new->replicas = old->replicas;
         new->ready = old->ready;
         new->left = old->left;
+        new->blamed = old->blamed;
         new->chart = old->chart;
         new->changed = old->changed && old->state != OBJECT_READY;
         snprintf(new->why, sizeof new->why, "%s", old->why);
@@ -171,7 +158,8 @@ static int read_plan(struct kube *kube, const char *commit, const char *cluster,
 {
     int rc = render_open(&kube->render, commit, err);
 
-    *plan = (struct plan){.lookup = reach(kube) ? look_up : NULL, .context = kube};
+    (void)reach(kube);
+    *plan = (struct plan){.lookup = kube_borrow, .context = kube};
     if (rc == ERR_NONE)
         rc = plan_make(plan, &kube->render, cluster, err);
     if (rc != ERR_NONE) {
@@ -238,8 +226,10 @@ int kube_load(struct kube *kube, const char *commit, const char *cluster, struct
     kube_hand_over(kube, &plan.objects);
     plan_free(&kube->plan);
     kube->plan = plan;
-    kube->pruned = kube->tried = false;
+    kube->pruned = kube->tried = kube->stale = false;
     kube->living.feed.listed = false; /* it may run other things */
+    for (size_t i = 0; i < KUBE_BORROWED_KINDS; i++)
+        kube->borrowed[i].listed = kube->borrowed[i].listed && kube->borrowed[i].watch != NULL;
     snprintf(kube->commit, sizeof kube->commit, "%s", commit);
     return ERR_NONE;
 }
@@ -260,6 +250,7 @@ static int lose(struct kube *kube)
     kube_unfollow(kube);
     memset(kube->feeds, 0, sizeof kube->feeds);
     memset(kube->helm, 0, sizeof kube->helm);
+    memset(kube->borrowed, 0, sizeof kube->borrowed);
     kube->living.feed = (struct kube_feed){0};
     kube->serves = false;
     return (int)kube->pause_ms;
@@ -294,10 +285,16 @@ static bool send_due(struct kube *kube)
         struct object *object = &kube->plan.objects.list[i];
         if (!is_due(kube, object))
             continue;
-        if (turn_waits(&kube->plan, &turn, object, is_outside_ready, kube))
+        if (turn_waits(&kube->plan, &turn, object, is_outside_ready, kube)) {
             object->state = OBJECT_WAITING;
-        else if (!kube_apply(kube, object))
+        } else if (kube->unkept.why[0] != '\0' &&
+                   inventory_find(&kube->inventory, object) == NULL) {
+            object->state = OBJECT_FAILED;
+            object->due_ms = kube->unkept.due_ms;
+            memcpy(object->why, kube->unkept.why, sizeof object->why);
+        } else if (!kube_apply(kube, object)) {
             return false;
+        }
     }
     /* All of a stage may wait for others: then it is the next one's turn. */
     return turn_begin(&kube->plan.objects).stage <= stage || send_due(kube);
@@ -318,12 +315,13 @@ static bool apply_due(struct kube *kube, int64_t until_ms)
     return all;
 }
 
-/* What is applied is written down before, so that a crash leaves nothing that is nobody's. */
+/* What is applied is written down before, so that a crash leaves nothing that is nobody's.
+ * False: the API server is to be asked anew. */
 static bool is_written(struct kube *kube)
 {
     for (size_t i = 0; i < kube->plan.objects.count; i++)
         if (inventory_find(&kube->inventory, &kube->plan.objects.list[i]) == NULL)
-            return kube_keep_inventory(kube, NULL);
+            return kube_keep_inventory(kube, NULL) || kube->unkept.why[0] != '\0';
     return true;
 }
 
@@ -338,6 +336,8 @@ static int until_next(const struct kube *kube, int pods_ms)
         if (object->state == OBJECT_WAITING && next > kube->now_ms + RETRY_MIN_MS)
             next = kube->now_ms + RETRY_MIN_MS;
     }
+    if (kube->unkept.why[0] != '\0' && kube->unkept.due_ms < next)
+        next = kube->unkept.due_ms;
     if (kube->next_ms < next)
         next = kube->next_ms;
     return next > kube->now_ms ? (int)(next - kube->now_ms) : 0;
@@ -351,7 +351,8 @@ static void finish(struct kube *kube)
     turn_sum(&kube->plan, &sum);
     if (!kube->tried && sum.state == TURN_READY)
         kube->tried = kube->unwritten = true;
-    if (kube->pruned || !sum.settled || !kube->plan.whole || kube_sent_count(kube) > 0)
+    if (kube->pruned || !sum.settled || !kube->plan.whole || kube_sent_count(kube) > 0 ||
+        kube->unkept.due_ms > kube->now_ms)
         return;
     if (kube->plan.objects.count == 0 && kube->inventory.count > 0) {
         kube->event("warning", "k3s",
@@ -378,7 +379,8 @@ int kube_step(struct kube *kube, int budget_ms)
         return lose(kube);
     kube_tell_of_nodes(kube);
     if (!kube_is_alone(kube) || !kube_serve(kube) || !kube_follow(kube) ||
-        !kube_follow_charts(kube) || !kube_live(kube) || !is_written(kube))
+        !kube_follow_charts(kube) || !kube_follow_borrowed(kube) || !kube_live(kube) ||
+        !is_written(kube))
         return lose(kube);
     kube->outside = json_object();
     done = apply_due(kube, kube->now_ms + budget_ms);

@@ -18,19 +18,9 @@
 #define KUBE_SENT_MAX 16              /* objects that the API server has at a time, */
 #define KUBE_SENT_BYTES (1024 * 1024) /* and of how much text, if it is more than one */
 #define KUBE_HELM_KINDS 4
+#define KUBE_BORROWED_KINDS 2
 
 struct kube;
-
-struct kube_watched { /* a kind that the commit has objects of */
-    struct kube *kube;
-    char *api_version, *kind;
-    bool has_status;  /* else its metadata is enough */
-    bool listed;      /* all that is there has been seen, */
-    char version[32]; /* up to here */
-    struct api_watch *watch;
-    int64_t retry_ms;
-    char fault[OBJECT_WHY_MAX]; /* why it is not listed */
-};
 
 struct kube_feed;
 
@@ -42,14 +32,17 @@ struct kube_feed_of {
     void (*see)(struct kube_feed *feed, const json_t *live, bool gone);
 };
 
-struct kube_feed { /* objects that others make; all zero: nothing is known */
+struct kube_feed { /* objects of one kind; all zero: nothing is known */
     struct kube *kube;
     const struct kube_feed_of *of;
-    bool listed;
-    char version[32];
+    bool listed;      /* all that is there has been seen, */
+    char version[32]; /* up to here */
     struct api_watch *watch;
     int64_t retry_ms;
+    char fault[OBJECT_WHY_MAX]; /* why it is not listed */
 };
+
+struct kube_watched; /* a kind that the commit has objects of */
 
 #define LIVING_LINE_MAX 500 /* bytes; agentd takes no longer ones */
 
@@ -67,6 +60,11 @@ struct kube_sent { /* an object that is being applied */
     bool removed;  /* the watch has shown that */
 };
 
+struct kube_unkept { /* k3s does not take the inventory; all zero: it does */
+    char why[OBJECT_WHY_MAX];
+    int64_t due_ms, pause_ms;
+};
+
 struct kube {
     const char *kubeconfig;
     const char *socket; /* agentd's */
@@ -80,6 +78,8 @@ struct kube {
     bool serves; /* all of them are known */
     struct kube_living living;
     struct kube_feed helm[KUBE_HELM_KINDS];
+    struct kube_feed borrowed[KUBE_BORROWED_KINDS];
+    bool stale; /* one of these has changed: the commit is to be read again */
     struct charts charts;
     struct nodes nodes;
     int64_t next_ms; /* one of these has something to do then */
@@ -87,6 +87,7 @@ struct kube {
     struct inventory inventory;
     bool has_inventory;
     char *inventory_version;
+    struct kube_unkept unkept;
     struct render render;
     struct plan plan;
     struct policy policy;
@@ -122,6 +123,7 @@ int kube_discover(struct kube *kube, struct err *err);
 /* alone.c */
 bool kube_is_alone(struct kube *kube);
 /* apply.c */
+int64_t kube_pause(int64_t last_ms); /* the next one after a failure; @last_ms 0: the first */
 /* Begins to; false: there is no room for one more now. */
 bool kube_apply(struct kube *kube, struct object *object);
 /* NULL: it is not being applied. */
@@ -135,8 +137,13 @@ void kube_judge(struct object *object, const json_t *live);
 uint64_t kube_fields(const json_t *live);
 /* pods.c: why what is not ready is not; returns in how many ms it is worth another look, or −1. */
 int kube_look_at_pods(struct kube *kube);
-/* feed.c, helm.c, living.c; false: the API server does not answer */
+/* borrowed.c: a plan's lookup, whose context is a kube */
+json_t *kube_borrow(struct plan *plan, const char *kind, const char *space, const char *name);
+/* feed.c; false: it cannot be listed now, and feed->fault says why */
+bool kube_feed_try(struct kube *kube, struct kube_feed *feed, const struct kube_feed_of *of);
+/* borrowed.c, feed.c, helm.c, living.c; false: the API server does not answer */
 bool kube_feed(struct kube *kube, struct kube_feed *feed, const struct kube_feed_of *of);
+bool kube_follow_borrowed(struct kube *kube);
 bool kube_follow_charts(struct kube *kube);
 bool kube_live(struct kube *kube);
 void kube_prepare_chart(struct kube *kube, struct object *chart); /* before it is sent */

@@ -28,11 +28,12 @@
 #define LINE_MAX_BYTES 512
 #define RETRY_MS 5000 /* a commit that could not be read, or not all of it */
 #define RETRY_MAX_MS 60000
+#define STALE_MS 1000
 
 struct wanted {
     char commit[64], cluster[128]; /* "": none */
     bool loaded;
-    int64_t retry_ms, pause_ms;
+    int64_t retry_ms, pause_ms, loaded_ms;
     json_t *told; /* what was said of it, by text */
 };
 
@@ -110,7 +111,7 @@ static void tell_list(const struct wanted *wanted, const char *severity, const j
 static bool is_open(const struct kube *kube, const struct wanted *wanted)
 {
     return wanted->commit[0] != '\0' &&
-           (!wanted->loaded || json_array_size(kube->plan.missing) > 0 ||
+           (!wanted->loaded || kube->stale || json_array_size(kube->plan.missing) > 0 ||
             json_array_size(kube->plan.faults) > 0);
 }
 
@@ -119,14 +120,18 @@ static void load(struct kube *kube, struct wanted *wanted)
 {
     struct err err;
 
+    if (kube->stale && wanted->loaded_ms != 0) /* not all the time, if that changes all the time */
+        wanted->retry_ms = wanted->loaded_ms + STALE_MS;
     if (!is_open(kube, wanted) || wanted->retry_ms > kube_clock())
         return;
+    wanted->loaded_ms = 0;
     if (kube_load(kube, wanted->commit, wanted->cluster, &err) != ERR_NONE) {
         report_unread(&report, wanted->commit, err.text);
         wanted->retry_ms = kube_clock() + RETRY_MS;
         return;
     }
     wanted->loaded = true;
+    wanted->loaded_ms = kube_clock();
     wanted->pause_ms = wanted->pause_ms == 0 || kube->fresh ? RETRY_MS : 2 * wanted->pause_ms;
     if (wanted->pause_ms > RETRY_MAX_MS)
         wanted->pause_ms = RETRY_MAX_MS;
@@ -166,6 +171,8 @@ static void run(struct kube *kube)
         wait_ms = kube_step(kube, BUDGET_MS);
         if (is_open(kube, &wanted) && wait_ms > RETRY_MS)
             wait_ms = RETRY_MS;
+        if (kube->stale && wait_ms > STALE_MS)
+            wait_ms = STALE_MS;
         if (wanted.loaded || wanted.commit[0] == '\0')
             report_make(&report, kube);
         living_tell(&kube->living, say);

@@ -54,6 +54,7 @@ struct object {
     enum object_state state;
     char why[OBJECT_WHY_MAX];
     bool held;  /* it waits for what it depends on, and nobody waits for it meanwhile */
+    bool incomplete; /* its values are not all there, so it is not applied: why */
     bool going; /* it is being deleted in the cluster */
     enum object_left left;
     bool blamed;         /* it is not ready, and a pod or its status says what is wrong */

@@ -59,6 +59,45 @@ static void say(const char *what, const json_t *texts, bool *unrendered)
     }
 }
 
+/* There is no cluster to ask: what has variables from there is read without them. */
+static json_t *look_up(struct plan *plan, const char *kind, const char *space, const char *name)
+{
+    char key[400];
+
+    if (space[0] == '\0')
+        return NULL;
+    snprintf(key, sizeof key, "%s %s/%s", kind, space, name);
+    if (json_object_get(plan->borrowed, key) == NULL)
+        printf("note %s is not in the repository: what takes variables or values from it looks for "
+               "it in the cluster\n",
+               key);
+    json_object_set_new(plan->borrowed, key, json_true());
+    return json_object();
+}
+
+static void check_space(const struct plan *plan, const char *space, json_t *told)
+{
+    if (space[0] == '\0' || strcmp(space, "default") == 0 || strncmp(space, "kube-", 5) == 0 ||
+        json_object_get(told, space) != NULL ||
+        objects_find(&plan->objects, "v1", "Namespace", "", space) != NULL)
+        return;
+    printf("note no document makes the namespace %s; where the cluster has none: kubectl create "
+           "namespace %s\n",
+           space, space);
+    json_object_set_new(told, space, json_true());
+}
+
+static void check_spaces(const struct plan *plan)
+{
+    json_t *told = json_object();
+
+    for (size_t i = 0; i < plan->objects.count; i++) {
+        check_space(plan, plan->objects.list[i].space, told);
+        check_space(plan, plan->objects.list[i].chart.target, told);
+    }
+    json_decref(told);
+}
+
 static int check_folder(const struct check *check, const char *cluster, const char *k3s,
                         struct err *err)
 {
@@ -66,7 +105,7 @@ static int check_folder(const struct check *check, const char *cluster, const ch
                              *const write[] = {"write-tree", NULL};
     struct render render = {
         .repository = check->git_dir + strlen("--git-dir="), .folder = check->run, .k3s = k3s};
-    struct plan plan = {0};
+    struct plan plan = {.lookup = look_up};
     bool unrendered = false;
     char tree[128];
     int rc = git(check, init, tree, sizeof tree, err);
@@ -82,10 +121,11 @@ static int check_folder(const struct check *check, const char *cluster, const ch
     if (rc == ERR_NONE) {
         say("warning", plan.faults, &unrendered);
         say("note", plan.notes, &unrendered);
+        if (json_array_size(plan.faults) == 0)
+            check_spaces(&plan);
         if (unrendered)
             puts("note folders with a kustomization.yaml are left out: k3s is not installed here, "
-                 "which "
-                 "renders them");
+                 "nor kubectl, which render them");
         printf("objects %zu%s\n", plan.objects.count, unrendered ? "+" : "");
     }
     plan_free(&plan);

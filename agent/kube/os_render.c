@@ -262,7 +262,10 @@ int render_kustomize(struct render *render, const char *path, const json_t *over
                      struct err *err)
 {
     char folder[PATH_MAX_BYTES], kept[PATH_MAX_BYTES], next[PATH_MAX_BYTES], name[24];
-    const char *const argv[] = {render->k3s, "kubectl", "kustomize", folder, NULL};
+    const char *const by_k3s[] = {render->k3s, "kubectl", "kustomize", folder, NULL};
+    const char *const by_kubectl[] = {render->k3s, "kustomize", folder, NULL};
+    const char *slash = strrchr(render->k3s, '/');
+    const char *const *argv = slash != NULL && strcmp(slash, "/kubectl") == 0 ? by_kubectl : by_k3s;
     char *over = overlay != NULL ? json_dumps(overlay, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
     struct child_result result;
     struct err ignored; /* what is not kept is rendered again */

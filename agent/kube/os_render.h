@@ -17,7 +17,7 @@
 struct render {
     const char *repository; /* bare */
     const char *folder;     /* ours, best on a tmpfs: it holds the commit's files, secrets too */
-    const char *k3s;        /* the program whose "kubectl kustomize" renders */
+    const char *k3s;        /* the program whose "kubectl kustomize" renders, or kubectl itself */
     uid_t uid;              /* whose the repository is: Git and kustomize run as that user */
     gid_t gid;
     int overlays; /* of this commit */

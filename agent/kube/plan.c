@@ -8,6 +8,7 @@
 #include "agent/kube/document.h"
 #include "agent/kube/flux.h"
 #include "agent/kube/plan_inside.h"
+#include "agent/kube/values.h"
 
 #define APPS "apps"
 #define SETS_MAX 1024
@@ -24,13 +25,13 @@ void plan_tell(json_t *list, const char *format, ...)
     json_array_append_new(list, json_string(text));
 }
 
-json_t *plan_find(const struct plan *plan, const char *kind, const char *space, const char *name)
+json_t *plan_find(struct plan *plan, const char *kind, const char *space, const char *name)
 {
     json_t *known = flux_known(plan->known, kind, space, name);
 
     if (known != NULL)
         return json_incref(known);
-    return plan->lookup != NULL ? plan->lookup(plan->context, kind, space, name) : NULL;
+    return plan->lookup != NULL ? plan->lookup(plan, kind, space, name) : NULL;
 }
 
 /* ---- sets ---- */
@@ -56,7 +57,8 @@ static int add_set(struct plan *plan, const char *name, const char *path, json_t
     if (grown == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     plan->sets = grown;
-    grown[plan->set_count++] = (struct set){strdup(name), strdup(path), json_incref(document)};
+    grown[plan->set_count++] =
+        (struct set){.name = strdup(name), .path = strdup(path), .document = json_incref(document)};
     if (grown[plan->set_count - 1].name == NULL || grown[plan->set_count - 1].path == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return ERR_NONE;
@@ -132,8 +134,9 @@ static bool is_known(const struct objects *objects, json_t *body, const char *ap
     return same;
 }
 
-static void add_object(struct plan *plan, const struct render *render, unsigned set, json_t *body,
-                       const char *source)
+/* Returns it, until the next is added; NULL: it is not added. */
+static struct object *add_object(struct plan *plan, const struct render *render, unsigned set,
+                                 json_t *body, const char *source)
 {
     const json_t *document = plan->sets[set].document;
     const char *kind = object_text(body, "kind"), *name = object_text(body, "metadata.name");
@@ -145,7 +148,7 @@ static void add_object(struct plan *plan, const struct render *render, unsigned 
         json_object_set_new(json_object_get(body, "metadata"), "namespace",
                             json_string(FLUX_INSTEAD));
     if (is_known(&plan->objects, body, app, source)) {
-        return;
+        return NULL;
     } else if (objects_find(&plan->objects, object_text(body, "apiVersion"), kind,
                             object_text(body, "metadata.namespace"), name) != NULL) {
         render_place(render, source, kind, name, "", place, sizeof place);
@@ -158,7 +161,9 @@ static void add_object(struct plan *plan, const struct render *render, unsigned 
         object->keep =
             object->keep || (document != NULL && !json_is_true(object_at(document, "spec.prune")));
         object->force = object->force || json_is_true(object_at(document, "spec.force"));
+        return object;
     }
+    return NULL;
 }
 
 int plan_take(struct plan *plan, const struct render *render, unsigned set, json_t *document,
@@ -228,35 +233,93 @@ static void add_namespace(struct plan *plan, const struct render *render, unsign
     json_decref(body);
 }
 
-static void add_chart(struct plan *plan, const struct render *render, const json_t *release)
+static json_t *find(void *plan, const char *kind, const char *space, const char *name)
 {
-    const char *source = object_text(release, MARK ".source"), *note;
-    const char *name = object_text(release, "metadata.name");
+    return plan_find(plan, kind, space, name);
+}
+
+/* What was installed in Flux' namespace stays there; else it goes where its Secrets have gone. */
+static int move_target(struct plan *plan, json_t *chart, struct err *err)
+{
+    json_t *space;
+
+    if (strcmp(object_text(chart, "spec.targetNamespace"), FLUX_SPACE) != 0)
+        return ERR_NONE;
+    space = plan->lookup != NULL ? plan->lookup(plan, "Namespace", "", FLUX_SPACE) : NULL;
+    if (json_is_null(space))
+        return err_set(err, ERR_NOTFOUND, "k3s does not answer");
+    if (space == NULL)
+        json_object_set_new(json_object_get(chart, "spec"), "targetNamespace",
+                            json_string(FLUX_INSTEAD));
+    json_object_del(json_object_get(chart, "spec"), "createNamespace");
+    json_decref(space);
+    return ERR_NONE;
+}
+
+/* One whose values are not all there yet is not applied, but others wait for it. Errors: what is
+ * wrong with them. */
+static int add_chart(struct plan *plan, const struct render *render, const json_t *release,
+                     json_t *chart, struct err *err)
+{
+    const char *source = object_text(release, MARK ".source");
     unsigned set = (unsigned)object_number(release, MARK ".set", 0);
+    json_t *secret = NULL;
+    struct object *object;
+    int rc = move_target(plan, chart, err);
+
+    if (rc == ERR_NONE)
+        rc = values_add(release, &(struct values_source){find, plan}, chart, &secret, err);
+    if (rc != ERR_NONE && rc != ERR_NOTFOUND) {
+        json_decref(secret);
+        return rc;
+    }
+    if (secret != NULL && (object = add_object(plan, render, set, secret, source)) != NULL)
+        object->keep = false; /* each change makes another */
+    json_decref(secret);
+    if (json_is_true(object_at(chart, "spec.createNamespace")))
+        add_namespace(plan, render, set, object_text(chart, "spec.targetNamespace"), source);
+    object = add_object(plan, render, set, chart, source);
+    if (rc == ERR_NOTFOUND && object != NULL) {
+        object->incomplete = true;
+        object->state = OBJECT_WAITING;
+        snprintf(object->why, sizeof object->why, "waits for %.240s", err->text);
+        plan_tell(plan->missing, "HelmRelease %s %s", object_text(release, "metadata.name"),
+                  object->why);
+        plan->whole = false;
+    }
+    return ERR_NONE;
+}
+
+static void add_release(struct plan *plan, const struct render *render, const json_t *release)
+{
+    const char *name = object_text(release, "metadata.name");
+    enum flux_part part = flux_release_part(release, plan->known);
     char place[RENDER_PATH_MAX + 16];
-    json_t *chart, *notes = json_array(), *item;
+    json_t *chart, *notes, *item;
     struct err err;
     size_t at;
-    int rc = flux_chart(release, plan->known, &chart, notes, &err);
+    int rc;
 
-    render_place(render, source, "HelmRelease", name, "", place, sizeof place);
-    if (rc != ERR_NONE) {
-        plan_tell(plan->faults, "%s: HelmRelease %s: %s", place, name, err.text);
-        plan->whole = false;
-    } else if (json_is_true(object_at(release, "spec.suspend"))) {
+    plan->flux += part == FLUX_OWN;
+    plan->metallb += part == FLUX_METALLB;
+    if (part != FLUX_RELEASE)
+        return;
+    notes = json_array();
+    rc = flux_chart(release, plan->known, &chart, notes, &err);
+    render_place(render, object_text(release, MARK ".source"), "HelmRelease", name, "", place,
+                 sizeof place);
+    if (rc == ERR_NONE && json_is_true(object_at(release, "spec.suspend"))) {
         plan_tell(plan->notes,
                   "%s: HelmRelease %s is suspended; as long as it is, nothing is removed from k3s",
                   place, name);
         plan->whole = false;
-    } else {
-        if (json_is_true(object_at(chart, "spec.createNamespace")))
-            add_namespace(plan, render, set, object_text(chart, "spec.targetNamespace"), source);
-        add_object(plan, render, set, chart, source);
+    } else if (rc != ERR_NONE || add_chart(plan, render, release, chart, &err) != ERR_NONE) {
+        plan_tell(plan->faults, "%s: HelmRelease %s: %s", place, name, err.text);
+        plan->whole = false;
     }
     json_array_foreach(notes, at, item)
     {
-        note = json_string_value(item);
-        plan_tell(plan->notes, "%s: HelmRelease %s: %s", place, name, note);
+        plan_tell(plan->notes, "%s: HelmRelease %s: %s", place, name, json_string_value(item));
     }
     json_decref(notes);
     json_decref(chart);
@@ -352,6 +415,7 @@ int plan_make(struct plan *plan, struct render *render, const char *cluster, str
     plan->missing = json_array();
     plan->artifacts = json_array();
     plan->sealed = json_object();
+    plan->borrowed = json_object();
     plan->whole = true;
     rc = begin(plan, render, cluster, err);
     /* A set may name others, which are put behind it. */
@@ -363,7 +427,7 @@ int plan_make(struct plan *plan, struct render *render, const char *cluster, str
     json_array_foreach(plan->known, at, document)
     {
         if (json_object_get(document, MARK) != NULL)
-            add_chart(plan, render, document);
+            add_release(plan, render, document);
     }
     json_array_clear(plan->known);
     if (plan->flux > 0)
@@ -393,5 +457,6 @@ void plan_free(struct plan *plan)
     json_decref(plan->missing);
     json_decref(plan->artifacts);
     json_decref(plan->sealed);
+    json_decref(plan->borrowed);
     *plan = (struct plan){.lookup = plan->lookup, .context = plan->context};
 }

@@ -12,6 +12,7 @@ struct set {    /* what one Kustomization of Flux names; the first: what none do
     char *name; /* "flux-system/apps"; "" */
     char *path;
     json_t *document; /* NULL for the first */
+    bool unread;      /* its variables are not there yet, and so are its objects */
 };
 
 struct plan {
@@ -24,10 +25,11 @@ struct plan {
     json_t *notes;     /* texts: left out on purpose */
     json_t *missing;   /* texts: waits for what is not in the cluster yet; it is read again */
     json_t *sealed;    /* by SOPS, so neither applied nor removed: {KIND: {NAME: true}} */
+    json_t *borrowed;  /* for lookup, what it has read: {KIND: {"NAMESPACE/NAME": VERSION or ""}} */
     bool whole;        /* every folder was rendered, so what is missing has left the repository */
     unsigned flux, metallb; /* parts of theirs that were left out */
-    /* A ConfigMap or Secret that the cluster has, new; or NULL. */
-    json_t *(*lookup)(void *context, const char *kind, const char *space, const char *name);
+    /* What the cluster has of a kind of "v1", new. NULL: nothing; JSON's null: nobody knows now. */
+    json_t *(*lookup)(struct plan *plan, const char *kind, const char *space, const char *name);
     void *context;
 };
 

@@ -296,8 +296,23 @@ static json_t *overlay_of(const json_t *document)
     return NULL;
 }
 
+/* Without ends of lines, as Flux has it: what was made from a file has one. */
+static void set_variable(json_t *variables, const char *name, const char *value)
+{
+    char *line = value != NULL ? strdup(value) : NULL;
+    size_t used = 0;
+
+    if (line == NULL)
+        return;
+    for (; *value != '\0'; value++)
+        if (*value != '\n')
+            line[used++] = *value;
+    json_object_set_new(variables, name, json_stringn(line, used));
+    free(line);
+}
+
 /* What postBuild says; *@variables NULL: nothing. Errors: ERR_NOTFOUND, ERR_NOMEM. */
-static int variables_of(const struct plan *plan, const json_t *document, json_t **variables,
+static int variables_of(struct plan *plan, const json_t *document, json_t **variables,
                         struct err *err)
 {
     const json_t *build = object_at(document, "spec.postBuild"), *from;
@@ -310,6 +325,8 @@ static int variables_of(const struct plan *plan, const json_t *document, json_t 
     {
         const char *kind = object_text(from, "kind"), *name = object_text(from, "name");
         json_t *map = plan_find(plan, kind, space[0] != '\0' ? space : FLUX_SPACE, name);
+        if (json_is_null(map))
+            return err_set(err, ERR_NOTFOUND, "k3s does not say what the %s %s has", kind, name);
         if (map == NULL && !json_is_true(json_object_get(from, "optional")))
             return err_set(err, ERR_NOTFOUND,
                            "there is no %s %s for its variables, neither in the repository nor in "
@@ -321,15 +338,14 @@ static int variables_of(const struct plan *plan, const json_t *document, json_t 
             char *plain = strcmp(kind, "Secret") == 0 && json_is_string(value)
                               ? document_decode(json_string_value(value), &size)
                               : NULL;
-            json_object_set_new(*variables, key,
-                                plain != NULL ? json_string(plain) : json_incref(value));
+            set_variable(*variables, key, plain != NULL ? plain : json_string_value(value));
             free(plain);
         }
         json_decref(map);
     }
     json_object_foreach(json_object_get(build, "substitute"), key, value)
     {
-        json_object_set(*variables, key, value);
+        set_variable(*variables, key, json_string_value(value));
     }
     return ERR_NONE;
 }
@@ -351,9 +367,10 @@ int plan_folder(struct plan *plan, struct render *render, unsigned set, struct e
         overlay = overlay_of(its->document);
         if (variables_of(plan, its->document, &variables, err) != ERR_NONE) {
             plan_tell(plan->missing, "Kustomization %s waits: %s", its->name, err->text);
+            plan->sets[set].unread = true;
             plan->whole = false;
         } else {
-            walk.variables = variables;
+            walk.variables = json_object_size(variables) > 0 ? variables : NULL;
             rc = overlay != NULL ? take_overlaid(&walk, path, overlay, is_kustomized(names))
                                  : take_folder(&walk, path, 0);
         }

@@ -16,7 +16,7 @@ int plan_take(struct plan *plan, const struct render *render, unsigned set, json
  * plan->faults. */
 int plan_folder(struct plan *plan, struct render *render, unsigned set, struct err *err);
 
-/* The ConfigMap or Secret of the repository, else of the cluster; new, or NULL. */
-json_t *plan_find(const struct plan *plan, const char *kind, const char *space, const char *name);
+/* The ConfigMap or Secret of the repository, else what plan->lookup says; new. */
+json_t *plan_find(struct plan *plan, const char *kind, const char *space, const char *name);
 
 #endif

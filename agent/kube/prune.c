@@ -46,49 +46,75 @@ bool kube_read_inventory(struct kube *kube)
     return true;
 }
 
-bool kube_keep_inventory(struct kube *kube, const bool *gone)
+/* An API server that answers, and takes nothing, is still followed: Services need that. */
+static void not_kept(struct kube *kube, const struct api_reply *reply)
 {
-    bool *none = calloc(kube->inventory.count + 1, sizeof *none);
-    char *text = none != NULL
-                     ? inventory_write(&kube->plan.objects, &kube->inventory, gone ? gone : none)
-                     : NULL;
-    char *before =
-        text != NULL ? inventory_write(&(struct objects){0}, &kube->inventory, none) : NULL;
+    struct kube_unkept *unkept = &kube->unkept;
+    char why[OBJECT_WHY_MAX];
+
+    answer_judge(reply->status, reply->body, reply->size, why, sizeof why);
+    if (reply->status == 0 || reply->status == 409) {
+        snprintf(kube->trouble, sizeof kube->trouble, "k3s takes nothing new: %s", why);
+        *unkept = (struct kube_unkept){0};
+        return;
+    }
+    snprintf(unkept->why, sizeof unkept->why, "k3s takes nothing new: %.230s", why);
+    if (unkept->pause_ms == 0)
+        kube->event("warning", "k3s", unkept->why);
+    unkept->pause_ms = kube_pause(unkept->pause_ms);
+    unkept->due_ms = kube->now_ms + unkept->pause_ms;
+    kube->unwritten = true;
+}
+
+static bool write_inventory(struct kube *kube, const char *text)
+{
     struct api_call call = {.method = "PATCH",
                             .path = PATH "?fieldManager=" KUBE_MANAGER "&force=true",
                             .type = "application/apply-patch+yaml"};
+    json_t *map =
+        json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:s}}", "apiVersion", "v1", "kind", "ConfigMap",
+                  "metadata", "name", NAME, "namespace", SPACE, "data", "objects", text);
     struct api_reply reply = {0};
     struct err err;
-    json_t *map;
-    bool good = before != NULL && strcmp(text, before) == 0;
+    bool good;
 
-    if (before != NULL && !good) {
-        map =
-            json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:s}}", "apiVersion", "v1", "kind", "ConfigMap",
-                      "metadata", "name", NAME, "namespace", SPACE, "data", "objects", text);
-        if (kube->inventory_version != NULL && kube->inventory_version[0] != '\0')
-            json_object_set_new(json_object_get(map, "metadata"), "resourceVersion",
-                                json_string(kube->inventory_version));
-        call.body = json_dumps(map, JSON_COMPACT);
-        json_decref(map);
-        api_call(kube->api, &call, &reply);
-        good = reply.status / 100 == 2;
-        map = good ? json_loadb(reply.body, reply.size, 0, NULL) : NULL;
-        if (!good) {
-            char why[OBJECT_WHY_MAX];
-            answer_judge(reply.status, reply.body, reply.size, why, sizeof why);
-            snprintf(kube->trouble, sizeof kube->trouble, "k3s takes nothing new: %s", why);
-        } else {
-            free(kube->inventory_version);
-            kube->inventory_version = strdup(object_text(map, "metadata.resourceVersion"));
-            inventory_free(&kube->inventory);
-            good = inventory_read(text, &kube->inventory, &err) == ERR_NONE;
-        }
-        kube->has_inventory = good; /* another server may have written it: it is read again */
-        json_decref(map);
-        free((char *)call.body);
-        api_reply_free(&reply);
+    if (kube->inventory_version != NULL && kube->inventory_version[0] != '\0')
+        json_object_set_new(json_object_get(map, "metadata"), "resourceVersion",
+                            json_string(kube->inventory_version));
+    call.body = json_dumps(map, JSON_COMPACT);
+    json_decref(map);
+    api_call(kube->api, &call, &reply);
+    good = reply.status / 100 == 2;
+    map = good ? json_loadb(reply.body, reply.size, 0, NULL) : NULL;
+    if (!good) {
+        not_kept(kube, &reply);
+    } else {
+        free(kube->inventory_version);
+        kube->inventory_version = strdup(object_text(map, "metadata.resourceVersion"));
+        inventory_free(&kube->inventory);
+        good = inventory_read(text, &kube->inventory, &err) == ERR_NONE;
     }
+    kube->has_inventory = good; /* another server may have written it: it is read again */
+    json_decref(map);
+    free((char *)call.body);
+    api_reply_free(&reply);
+    return good;
+}
+
+bool kube_keep_inventory(struct kube *kube, const bool *gone)
+{
+    bool *none, good;
+    char *text, *before;
+
+    if (kube->unkept.due_ms > kube->now_ms)
+        return false;
+    none = calloc(kube->inventory.count + 1, sizeof *none);
+    text = none != NULL ? inventory_write(&kube->plan.objects, &kube->inventory, gone ? gone : none)
+                        : NULL;
+    before = text != NULL ? inventory_write(&(struct objects){0}, &kube->inventory, none) : NULL;
+    good = before != NULL && (strcmp(text, before) == 0 || write_inventory(kube, text));
+    if (good)
+        kube->unkept = (struct kube_unkept){0};
     free(before);
     free(text);
     free(none);

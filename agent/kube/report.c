@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/id.h"
+#include "proto/record/value.h"
 
 #define AWAY_MS 20000   /* a restart of k3s is no trouble, */
 #define FRESH_MS 600000 /* and its first start needs a download and images */
@@ -55,15 +56,24 @@ static const char *why_of(const struct kube *kube, const struct object *object)
                                         : "was changed by somebody, and is left so (drift: warn)";
 }
 
-static bool is_shown(const struct object *object, const char *why)
+/* Where the flock has no room for all, the first of these are told. */
+enum rank { RANK_ILL, RANK_OPEN, RANK_LEFT, RANK_WELL, RANK_UNTOLD };
+
+static enum rank rank_of(const struct kube *kube, const struct object *object)
 {
     static const char *const runs[] = {"Deployment", "StatefulSet", "DaemonSet",
                                        "CronJob",    "HelmChart",   NULL};
+    bool said = why_of(kube, object)[0] != '\0', running = false;
 
     for (size_t i = 0; runs[i] != NULL; i++)
-        if (strcmp(object->kind, runs[i]) == 0)
-            return true;
-    return why[0] != '\0' && (object->state != OBJECT_READY || object->left != LEFT_NOT);
+        running = running || strcmp(object->kind, runs[i]) == 0;
+    if (!said && !running)
+        return RANK_UNTOLD;
+    if (object->state == OBJECT_ILL || object->state == OBJECT_REFUSED || object->blamed)
+        return RANK_ILL;
+    if (object->state != OBJECT_READY)
+        return RANK_OPEN;
+    return said && object->left != LEFT_NOT ? RANK_LEFT : running ? RANK_WELL : RANK_UNTOLD;
 }
 
 static struct report_told *told(struct report *report, const struct object *object)
@@ -99,30 +109,36 @@ static const char *partial_trouble(const struct kube *kube)
     const char *fault = json_string_value(json_array_get(kube->plan.faults, 0));
     const char *missing = json_string_value(json_array_get(kube->plan.missing, 0));
 
+    if (kube->unkept.why[0] != '\0')
+        return kube->unkept.why;
     return fault != NULL ? fault : missing != NULL ? missing : kube->unlisted;
 }
 
-void report_make(struct report *report, const struct kube *kube)
+/* Chooses those that the flock is to know of. Returns how many they are. */
+static size_t choose(const struct kube *kube, const struct object *chosen[VALUE_K3S_OBJECTS_MAX])
 {
-    static const char *const words[] = {
-        [TURN_READY] = "ready", [TURN_STARTING] = "starting", [TURN_ILL] = "failed"};
-    struct turn_sum sum;
-    size_t kept = 0;
-    int64_t away;
+    const struct objects *objects = &kube->plan.objects;
+    size_t count = 0;
+
+    for (enum rank rank = RANK_ILL; rank < RANK_UNTOLD; rank++)
+        for (size_t i = 0; i < objects->count && count < VALUE_K3S_OBJECTS_MAX; i++)
+            if (rank_of(kube, &objects->list[i]) == rank)
+                chosen[count++] = &objects->list[i];
+    return count;
+}
+
+/* Who goes makes room first. */
+static void tell_objects(struct report *report, const struct kube *kube)
+{
+    const struct object *chosen[VALUE_K3S_OBJECTS_MAX];
+    size_t count = choose(kube, chosen), kept = 0;
+    struct report_told *its;
 
     for (size_t i = 0; i < report->count; i++)
         report->list[i].there = false;
-    for (size_t i = 0; i < kube->plan.objects.count; i++) {
-        const struct object *object = &kube->plan.objects.list[i];
-        const char *why = why_of(kube, object);
-        struct report_told *its = is_shown(object, why) ? told(report, object) : NULL;
-        if (its == NULL)
-            continue;
-        its->there = true;
-        line(report, &its->line, "object\t%s\t%s\t%s\t%d\t%d\t%s", its->name, object->app,
-             object->blamed && object->state != OBJECT_FAILED ? "backoff" : states[object->state],
-             object->ready, object->replicas, why);
-    }
+    for (size_t i = 0; i < count; i++)
+        if ((its = told(report, chosen[i])) != NULL)
+            its->there = true;
     for (size_t i = 0; i < report->count; i++) {
         if (report->list[i].there) {
             report->list[kept++] = report->list[i];
@@ -132,6 +148,24 @@ void report_make(struct report *report, const struct kube *kube)
         free(report->list[i].name);
     }
     report->count = kept;
+    for (size_t i = 0; i < count; i++) {
+        const struct object *object = chosen[i];
+        if ((its = told(report, object)) != NULL)
+            line(report, &its->line, "object\t%s\t%s\t%s\t%d\t%d\t%s", its->name, object->app,
+                 object->blamed && object->state != OBJECT_FAILED ? "backoff"
+                                                                  : states[object->state],
+                 object->ready, object->replicas, why_of(kube, object));
+    }
+}
+
+void report_make(struct report *report, const struct kube *kube)
+{
+    static const char *const words[] = {
+        [TURN_READY] = "ready", [TURN_STARTING] = "starting", [TURN_ILL] = "failed"};
+    struct turn_sum sum;
+    int64_t away;
+
+    tell_objects(report, kube);
     away = away_ms(report, kube);
     line(report, &report->trouble, "trouble\t%s",
          away >= AWAY_MS ? kube->trouble : partial_trouble(kube));

@@ -1,7 +1,8 @@
 /* What agentd is told: a line for each thing that has changed since it was told last, its parts
  * between tabs.
  *
- *   object KIND NAMESPACE NAME APP STATE READY WANTED WHY   what runs, and whatever else is ill
+ *   object KIND NAMESPACE NAME APP STATE READY WANTED WHY   what runs, and whatever else is ill: no
+ *                                                           more than the flock has room for
  *   gone KIND NAMESPACE NAME                                it is to be forgotten
  *   commit ID STATE READY OBJECTS WHY   "starting", "ready", "failed"; "away": nothing is known
  *   trouble WHAT                        "" when it is over

@@ -92,6 +92,10 @@ static bool set_waits(const struct plan *plan, const struct object *object, char
                      "waits for Kustomization %.180s, which the repository does not have", name);
             return true;
         }
+        if (plan->sets[other].unread) {
+            snprintf(why, size, "waits for Kustomization %.180s", name);
+            return true;
+        }
         for (size_t i = 0; i < plan->objects.count; i++) {
             const struct object *its = &plan->objects.list[i];
             const json_t *spec = json_object_get(plan->sets[other].document, "spec");
@@ -112,7 +116,9 @@ bool turn_waits(const struct plan *plan, struct turn *turn, struct object *objec
 {
     unsigned stage = object_stage(object->kind);
 
-    object->held = false;
+    object->held = object->incomplete;
+    if (object->incomplete)
+        return true;
     if (stage > turn->stage) {
         wait_for(turn->open, object->why, sizeof object->why);
         return true;

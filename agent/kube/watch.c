@@ -6,19 +6,19 @@
 
 #include "agent/kube/kube.h"
 #include "agent/kube/ready.h"
-#include "proto/base/id.h"
 
-#define PATH_MAX_BYTES 2048
+#define PATH_MAX_BYTES 1024
 #define OURS "labelSelector=covey.dev%2Fapp"
-#define LIST_METADATA                                                                              \
-    "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json"
-#define WATCH_METADATA                                                                             \
-    "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json"
 #define DRIFT_AGAIN_MS 60000 /* who changes it again so soon is not answered at once */
 #define DRIFT_PAUSE_MS 5000
-#define AGAIN_MS 100 /* after a watch that ended in order */
-#define RETRY_MS 2000
 #define NO_FIELDS 1 /* is known, and has none of ours any more */
+
+struct kube_watched {
+    struct kube_feed feed; /* the first member */
+    struct kube_feed_of of;
+    char *api_version, *kind;
+    char path[PATH_MAX_BYTES];
+};
 
 /* ---- drift ---- */
 
@@ -118,7 +118,7 @@ void kube_see(struct kube *kube, struct object *object, const json_t *live)
 
 static struct object *object_of(const struct kube_watched *watched, const json_t *live)
 {
-    const struct plan *plan = &watched->kube->plan;
+    const struct plan *plan = &watched->feed.kube->plan;
     const char *space = object_text(live, "metadata.namespace");
     const char *name = object_text(live, "metadata.name");
     struct object *object =
@@ -129,108 +129,64 @@ static struct object *object_of(const struct kube_watched *watched, const json_t
     return object;
 }
 
-static void on_event(void *context, const json_t *event)
+static void see(struct kube_feed *feed, const json_t *live, bool gone)
 {
-    struct kube_watched *watched = context;
-    const char *type = object_text(event, "type");
-    json_t *live = json_object_get(event, "object");
-    struct object *object;
+    struct kube *kube = feed->kube;
+    struct object *object = object_of((struct kube_watched *)feed, live);
     struct kube_sent *sent;
 
-    if (strcmp(type, "ERROR") == 0) { /* too old, or it broke: all is listed again */
-        watched->listed = false;
-        return;
-    }
-    snprintf(watched->version, sizeof watched->version, "%s",
-             object_text(live, "metadata.resourceVersion"));
-    if (strcmp(type, "BOOKMARK") == 0 || live == NULL)
-        return;
-    json_object_set_new(live, "kind", json_string(watched->kind));
-    object = object_of(watched, live);
-    watched->kube->now_ms = kube_clock();
+    kube->now_ms = kube_clock();
     if (object == NULL)
         return;
-    sent = kube_sent_of(watched->kube, object);
-    if (strcmp(type, "DELETED") != 0)
-        kube_see(watched->kube, object, live);
-    else if (sent != NULL)
+    if (!gone) {
+        kube_see(kube, object, live);
+        return;
+    }
+    sent = kube_sent_of(kube, object);
+    if (sent != NULL)
         sent->removed = true;
     else if (object->state == OBJECT_FAILED)
-        object->due_ms = watched->kube->now_ms; /* its place is free now */
-    else if (object->state != OBJECT_DUE)
-        drifted(watched->kube, object, NULL, "");
-    if (strcmp(type, "DELETED") == 0) {
-        object->going = false;
-        object->revision = 0;
-    }
+        object->due_ms = kube->now_ms; /* its place is free now */
+    else if (object->state != OBJECT_DUE && !object->incomplete)
+        drifted(kube, object, NULL, "");
+    object->going = false;
+    object->revision = 0;
 }
 
-static void on_ended(void *context)
+static void list(struct kube_feed *feed, const json_t *items)
 {
-    struct kube_watched *watched = context;
-
-    watched->watch = NULL;
-    watched->retry_ms = kube_clock() + (watched->listed ? AGAIN_MS : RETRY_MS);
-    watched->kube->next_ms = 0; /* it may be in the middle of a step */
-}
-
-/* ---- lists ---- */
-
-/* False: it is not to be had now. */
-static bool list(struct kube *kube, struct kube_watched *watched, const struct kind *kind)
-{
-    char path[PATH_MAX_BYTES], why[OBJECT_WHY_MAX];
-    struct api_call call = {
-        .method = "GET", .path = path, .accept = watched->has_status ? NULL : LIST_METADATA};
-    struct api_reply reply;
-    json_t *answer, *live;
+    const struct kube_watched *watched = (struct kube_watched *)feed;
+    struct kube *kube = feed->kube;
     bool *found = calloc(kube->plan.objects.count + 1, sizeof *found);
+    const json_t *live;
     size_t at;
 
-    kind_path(kind, "", "", OURS, path, sizeof path);
-    api_call(kube->api, &call, &reply);
-    answer = reply.status == 200 ? json_loadb(reply.body, reply.size, 0, NULL) : NULL;
-    if (answer == NULL || found == NULL) {
-        answer_judge(reply.status, reply.body, reply.size, why, sizeof why);
-        snprintf(watched->fault, sizeof watched->fault, "k3s does not list %.64s: %.160s",
-                 kind->plural, why);
-        kube->lost = reply.status == 0;
-        watched->retry_ms = kube->now_ms + RETRY_MS;
-        api_reply_free(&reply);
-        json_decref(answer);
-        free(found);
-        return false;
-    }
-    api_reply_free(&reply);
-    json_array_foreach(json_object_get(answer, "items"), at, live)
+    json_array_foreach(items, at, live)
     {
         struct object *object = object_of(watched, live);
-        json_object_set_new(live, "kind", json_string(watched->kind));
         if (object == NULL)
             continue;
-        found[object - kube->plan.objects.list] = true;
+        if (found != NULL)
+            found[object - kube->plan.objects.list] = true;
         kube_see(kube, object, live);
     }
-    for (size_t i = 0; i < kube->plan.objects.count; i++) {
+    for (size_t i = 0; found != NULL && i < kube->plan.objects.count; i++) {
         struct object *object = &kube->plan.objects.list[i];
         if (found[i] || object->state == OBJECT_DUE || object->left == LEFT_REMOVED ||
             kube_sent_of(kube, object) != NULL || strcmp(object->kind, watched->kind) != 0 ||
-            kinds_find(&kube->kinds, object->api_version, object->kind) != kind)
+            strcmp(object->api_version, watched->api_version) != 0)
             continue;
         if (object->fields != 0 || inventory_is(inventory_find(&kube->inventory, object), object,
                                                 NO_FIELDS, INVENTORY_LEFT))
             drifted(kube, object, NULL, "");
     }
-    snprintf(watched->version, sizeof watched->version, "%s",
-             object_text(answer, "metadata.resourceVersion"));
-    watched->listed = true;
-    watched->fault[0] = '\0';
-    json_decref(answer);
     free(found);
-    return true;
 }
 
-static struct kube_watched *find(struct kube *kube, const struct object *object)
+/* ---- kinds ---- */
+
+static struct kube_watched *find(struct kube *kube, const struct object *object,
+                                 const struct kind *kind)
 {
     struct kube_watched **grown, *watched;
 
@@ -245,35 +201,20 @@ static struct kube_watched *find(struct kube *kube, const struct object *object)
     watched = calloc(1, sizeof *watched);
     if (watched == NULL)
         return NULL;
-    *watched =
-        (struct kube_watched){.kube = kube,
-                              .api_version = strdup(object->api_version),
-                              .kind = strdup(object->kind),
-                              .has_status = ready_has_status(object->api_version, object->kind)};
+    watched->api_version = strdup(object->api_version);
+    watched->kind = strdup(object->kind);
     if (watched->api_version == NULL || watched->kind == NULL) {
         free(watched->api_version);
         free(watched->kind);
         free(watched);
         return NULL;
     }
+    kind_path(kind, "", "", OURS, watched->path, sizeof watched->path);
+    watched->of =
+        (struct kube_feed_of){watched->kind, watched->path,
+                              !ready_has_status(object->api_version, object->kind), list, see};
     kube->watched[kube->watched_count++] = watched;
     return watched;
-}
-
-static void follow(struct kube *kube, struct kube_watched *watched, const struct kind *kind)
-{
-    char path[PATH_MAX_BYTES], query[256];
-
-    if (watched->retry_ms > kube->now_ms || (!watched->listed && !list(kube, watched, kind))) {
-        if (watched->retry_ms < kube->next_ms)
-            kube->next_ms = watched->retry_ms;
-        return;
-    }
-    snprintf(query, sizeof query, "%s&watch=1&allowWatchBookmarks=true&resourceVersion=%s", OURS,
-             watched->version);
-    kind_path(kind, "", "", query, path, sizeof path);
-    watched->watch = api_watch(kube->api, path, watched->has_status ? NULL : WATCH_METADATA,
-                               on_event, on_ended, watched);
 }
 
 /* A kind that cannot be listed, since its webhook is down, say, holds up no other. */
@@ -283,12 +224,10 @@ bool kube_follow(struct kube *kube)
     for (size_t i = 0; i < kube->plan.objects.count && !kube->lost; i++) {
         const struct object *object = &kube->plan.objects.list[i];
         const struct kind *kind = kinds_find(&kube->kinds, object->api_version, object->kind);
-        struct kube_watched *watched = kind != NULL ? find(kube, object) : NULL;
-        if (watched == NULL || watched->watch != NULL)
-            continue;
-        follow(kube, watched, kind);
-        if (watched->fault[0] != '\0')
-            memcpy(kube->unlisted, watched->fault, sizeof kube->unlisted);
+        struct kube_watched *watched = kind != NULL ? find(kube, object, kind) : NULL;
+        if (watched != NULL && watched->feed.watch == NULL &&
+            !kube_feed_try(kube, &watched->feed, &watched->of))
+            memcpy(kube->unlisted, watched->feed.fault, sizeof kube->unlisted);
     }
     if (kube->lost)
         snprintf(kube->trouble, sizeof kube->trouble, "%s", kube->unlisted);

@@ -10,20 +10,30 @@
 #include "agent/kube/place.h"
 #include "agent/kube/ready.h"
 #include "agent/kube/substitute.h"
+#include "agent/kube/values.h"
 #include "tests/fuzz/fuzz.h"
+
+static json_t *find(void *all, const char *kind, const char *space, const char *name)
+{
+    return json_incref(flux_known(all, kind, space, name));
+}
 
 static void try_document(const json_t *all, json_t *document)
 {
     struct objects objects = {0};
     char why[OBJECT_WHY_MAX];
-    json_t *chart, *notes = json_array();
+    json_t *chart, *secret, *notes = json_array();
     struct err err;
 
     (void)ready_judge(document, why, sizeof why);
     (void)ready_pod(document, why, sizeof why);
     if (flux_part(document) == FLUX_RELEASE &&
-        flux_chart(document, all, &chart, notes, &err) == ERR_NONE)
+        flux_chart(document, all, &chart, notes, &err) == ERR_NONE) {
+        (void)values_add(document, &(struct values_source){find, (void *)all}, chart, &secret,
+                         &err);
+        json_decref(secret);
         json_decref(chart);
+    }
     if (objects_add(&objects, document, "app", "file", 0, &err) == ERR_NONE &&
         objects_find(&objects, objects.list[0].api_version, objects.list[0].kind,
                      objects.list[0].space, objects.list[0].name) != &objects.list[0])

@@ -24,8 +24,10 @@ HOP = ("host", "connection", "transfer-encoding", "content-length", "accept-enco
 class Applier:
     """Applies what is pushed to a repository of its own, for as long as a with statement lasts."""
 
-    def __init__(self, program: Path, folder: Path, kubeconfig: Path) -> None:
+    def __init__(self, program: Path, folder: Path, kubeconfig: Path,
+                 cluster: str = "home") -> None:
         self.folder = folder
+        self.cluster = cluster
         self.desired = folder / "desired"
         self.said: list[str] = []
         self.git("init", "-q", "-b", "main", str(self.desired), cwd=folder)
@@ -66,7 +68,7 @@ class Applier:
         self.git("add", "-A")
         self.git("commit", "-q", "--allow-empty", "-m", "a change")
         commit = self.git("rev-parse", "HEAD")
-        self.process.stdin.write(f"commit {commit} home\n")
+        self.process.stdin.write(f"commit {commit} {self.cluster}\n")
         self.process.stdin.flush()
         return commit
 

@@ -85,6 +85,7 @@ class Settings:
     nodeports: str = "30000-32767"
     member: str = ""  # its name among several servers; none for one alone
     members: str = ""  # all of them at its first start, as etcd has it; none for the first
+    quota: int = 0  # bytes that etcd stores; 0 for its own 2 GB
 
 
 class ControlPlane:
@@ -137,7 +138,7 @@ class ControlPlane:
             "heartbeat-interval": pace, "election-timeout": 10 * pace,
             "listen-client-urls": clients, "advertise-client-urls": f"http://{at}:2379",
             "listen-peer-urls": peers, "initial-advertise-peer-urls": f"http://{at}:2380",
-            "initial-cluster": members,
+            "initial-cluster": members, "quota-backend-bytes": self.settings.quota,
             "initial-cluster-state": "existing" if self.settings.members else "new"}), cwd=folder)
 
     def _start_api(self) -> None:
@@ -147,7 +148,7 @@ class ControlPlane:
         options = {
             "etcd-servers": f"unix://{settings.folder}/db/client:1",
             "bind-address": settings.address or "0.0.0.0", "secure-port": settings.port,
-            "advertise-address": settings.advertised,
+            "advertise-address": settings.advertised or "127.0.0.1",
             "endpoint-reconciler-type": "lease" if settings.advertised else "none",
             "tls-cert-file": f"{self.serving}.crt", "tls-private-key-file": f"{self.serving}.key",
             "client-ca-file": self.client_ca.certificate,
@@ -167,8 +168,6 @@ class ControlPlane:
             "service-account-signing-key-file": f"{tls}/service.key",
             "service-cluster-ip-range": settings.services,
             "service-node-port-range": settings.nodeports, "profiling": "false"}
-        if not settings.advertised:
-            del options["advertise-address"]
         if settings.token:
             tokens = tls / "tokens.csv"
             tokens.write_text(f"{settings.token},k3s-node,k3s-node,{MASTERS}\n")
@@ -200,7 +199,7 @@ class ControlPlane:
     def request(self, path: str, body: Any = None, method: str = "GET",
                 kind: str = "application/json") -> Any:
         """An answer of the API: what its JSON says, or its text."""
-        data = None if body is None else json.dumps(body).encode()
+        data = None if body is None else json.dumps(body, ensure_ascii=False).encode()
         call = urllib.request.Request(self.url + path, data, {"Content-Type": kind}, method=method)
         with urllib.request.urlopen(call, context=self.context(), timeout=30) as answer:
             text = answer.read().decode()

@@ -201,7 +201,7 @@ class Adopt(unittest.TestCase):
         said = self.k3s("adopt", "--dry-run")
         self.assertEqual(self.get(kinds, "-A"), before)
         self.assertIn("ConfigMap web/left stays as it is, and nobody looks after it", said)
-        self.assertIn("3 as they are, 0 changed, 1 new", said)
+        self.assertIn("3 as they are, 0 changed, 2 new", said, "the chart and its values")
 
     def test_3_it_is_interrupted_and_taken_over_without_a_new_pod(self) -> None:
         before = self.pods()

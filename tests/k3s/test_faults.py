@@ -6,14 +6,21 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
+import urllib.error
 from pathlib import Path
 from typing import Any
 
 from api import Api
 from applier import HERE, Applier, Way
+from charts import Charts
+
+sys.path.insert(0, str(HERE.parent / "lab"))
+from flock import eventually  # noqa: E402
 
 MANY = 1000
+QUOTA = 32 << 20
 FORCE = {"covey.dev/force": "enabled"}
 
 
@@ -25,6 +32,27 @@ spec:
   path: ./apps/v
   prune: true
   postBuild: {substituteFrom: [{kind: Secret, name: answers}]}
+"""
+RELEASES = """\
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: HelmRepository
+metadata: {name: charts, namespace: flux-system}
+spec: {url: 'oci://charts.invalid'}
+---
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: flux, namespace: flux-system}
+spec: {chart: {spec: {chart: flux-operator, sourceRef: {kind: HelmRepository, name: charts}}}}
+---
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: shop, namespace: flux-system}
+spec:
+  dependsOn: [{name: flux}]
+  chart: {spec: {chart: shop, sourceRef: {kind: HelmRepository, name: charts}}}
+  valuesFrom: [{kind: Secret, name: login, valuesKey: password, targetPath: 'users[0].password'}]
+  values: {users: [{name: a}]}
+---
 """
 
 
@@ -61,7 +89,9 @@ class Faults(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="covey-kube-")))
-        cls.api = cls.enterClassContext(Api(folder / "api"))
+        api = Api(folder / "api")
+        api.settings.quota = QUOTA
+        cls.api = cls.enterClassContext(api)
         cls.folder = folder
         cls.agent = cls.enterClassContext(cls.applier("agent", cls.api.kubeconfig))
 
@@ -70,9 +100,9 @@ class Faults(unittest.TestCase):
         (cls.folder / name).mkdir()
         return Applier(cls.program, cls.folder / name, kubeconfig)
 
-    def text(self, name: str) -> str:
+    def text(self, name: str, space: str = "default") -> str:
         """What a ConfigMap says; "" for none."""
-        return self.api.kubectl("get", "configmap", name, "--ignore-not-found", "-o",
+        return self.api.kubectl("get", "configmap", name, "-n", space, "--ignore-not-found", "-o",
                                 "jsonpath={.data.text}")
 
     def test_0_what_k3s_would_get(self) -> None:
@@ -91,6 +121,7 @@ class Faults(unittest.TestCase):
         said = check(HERE / "k3s")
         self.assertIn("objects 1\n", said)
         self.assertRegex(said, "warning apps/b: kustomize: .*missing.yaml")
+        self.assertIn("objects 1\n", check(self.api.programs / "kubectl"))
         self.assertIn("k3s is not installed here", check("k3s-that-nobody-has"))
         self.assertEqual({str(f.relative_to(folder)) for f in folder.rglob("*.*")}, set(files))
 
@@ -157,6 +188,61 @@ class Faults(unittest.TestCase):
         self.agent.push({"apps/n/in.yaml": None})
         self.agent.wait("Namespace used", "was removed")
 
+    def test_2_a_folder_that_fails_or_comes_out_empty_removes_nothing(self) -> None:
+        own = "apps/k/kustomization.yaml"
+        self.agent.ready(self.agent.push({own: "resources: [k.yaml]\n",
+                                          "apps/k/k.yaml": config("rendered")}))
+        for text, words in (("resources: [typo.yaml]\n", "typo.yaml"),
+                            ("resources: []\nnamespace: default\n", "nothing of this folder")):
+            commit = self.agent.push({own: text, "apps/j/j.yaml": config("beside-it", words)})
+            self.agent.wait(f"commit\t{commit}\tfailed", "apps/k: ", words)
+            eventually(lambda words=words: self.text("beside-it") == words, words)
+        self.agent.ready(self.agent.push({own: "resources: [k.yaml]\n"}))
+        self.assertEqual(self.agent.has_said("ConfigMap default/rendered"), [])
+
+    def test_1_what_a_kustomization_says_counts(self) -> None:
+        """And who begins anew with the same commit writes nothing."""
+        later = config("later", notes={"covey.dev/depends-on": "ConfigMap/sooner"})
+        files: dict[str, str | None] = {
+            "clusters/home/apps.yaml": FLUX.replace("prune: true", "prune: false").replace(
+                "postBuild: {substituteFrom: [{kind: Secret, name: answers}]}",
+                "targetNamespace: kube-public"),
+            "apps/.sops.yaml": "creation_rules: [{age: age1}]\n",
+            "apps/staging/s.yaml": config("staging"),
+            "apps/v/kustomization.yaml": "resources: [v.yaml]\n",
+            "apps/v/v.yaml": config("stays") + later}
+        way, written = Way(self.api), []
+        with self.applier("named", self.api.kubeconfig) as agent:
+            agent.push(files)
+            agent.wait("kube-public\tlater", "waits for ConfigMap/sooner")
+            eventually(lambda: self.text("stays", "kube-public"), agent.said.__repr__)
+            files["apps/v/v.yaml"] = config("sooner") + later
+            agent.ready(agent.push(files))
+            self.assertEqual([self.text(name, "kube-public") for name in ("stays", "later")],
+                             ["a", "a"])
+            self.assertEqual(self.text("staging"), "")
+        way.fault = lambda method, path: None if method == "GET" else written.append(path)
+        with self.applier("again", way.kubeconfig) as agent:
+            agent.ready(agent.push(files))
+        self.assertEqual(written, [])
+
+    def test_1_what_cannot_be_mapped_has_its_place(self) -> None:
+        old = document("CronJob", "old", "batch/v1beta1")
+        with self.applier("unmapped", self.api.kubeconfig) as agent:
+            agent.push({"apps/r/r.yaml": RELEASES.replace("shop, sourceRef: {kind: Helm",
+                                                          "shop, sourceRef: {kind: Git") + old})
+            agent.wait("event\terror\tapps/r/r.yaml:11: HelmRelease shop", "from a GitRepository")
+            agent.wait("CronJob default/old", "this cluster knows it in batch/v1")
+
+    def test_2_a_namespace_that_no_document_makes(self) -> None:
+        commit = self.agent.push({"apps/h/h.yaml": config("homeless", space="by-hand")})
+        self.agent.wait("object\tConfigMap", "kubectl create namespace by-hand")
+        said = subprocess.run([self.program, "check", self.agent.desired, "home", HERE / "k3s"],
+                              text=True, check=True, stdout=subprocess.PIPE).stdout
+        self.assertIn("no document makes the namespace by-hand", said)
+        self.api.kubectl("create", "namespace", "by-hand")
+        self.agent.ready(commit)
+
     def test_2_what_takes_a_while_to_be_deleted_is_put_back(self) -> None:
         self.agent.ready(self.agent.push({"apps/s/s.yaml": config("slow")}))
         patch = ("patch", "configmap", "slow", "--type=merge", "-p")
@@ -217,10 +303,48 @@ class Faults(unittest.TestCase):
         self.agent.wait("trouble\t", "no Secret answers")
         self.api.kubectl("create", "namespace", "flux-system")
         self.api.kubectl("create", "secret", "generic", "answers", "-n", "flux-system",
-                         "--from-literal=A=42")
+                         "--from-literal=A=42\n")
         self.agent.ready(self.agent.git("rev-parse", "HEAD"))
         self.assertEqual(self.text("filled"), "42")
+        self.api.kubectl("patch", "secret", "answers", "-n", "flux-system", "-p",
+                         '{"stringData": {"A": "43"}}')
+        eventually(lambda: self.text("filled") == "43", self.agent.said.__repr__)
         self.agent.ready(self.agent.push({"clusters/home/apps.yaml": None}))
+
+    def values(self, name: str) -> tuple[str, Any]:
+        """The Secret that k3s is given for a chart, and what Helm gets of it."""
+        chart = self.api.kubectl("get", "helmchart", name, "-n", "kube-system", "-o", "json")
+        self.assertNotIn("hush", chart)
+        secret = json.loads(chart)["spec"]["valuesSecrets"][0]["name"]
+        return secret, json.loads(Charts(self.api.request, self.api.kubeconfig, self.api.programs)
+                                  .values(json.loads(chart), {})[-1])
+
+    def test_1_one_value_of_a_secret_that_comes_later_and_changes(self) -> None:
+        def password(text: str) -> None:
+            self.api.kubectl("apply", "-f", "-", input=document(
+                "Secret", "login", space="kube-system", stringData={"password": text}))
+
+        def charts() -> str:
+            return self.api.kubectl("get", "helmcharts", "-A", "-o", "name")
+
+        self.api.kubectl("apply", "-f", HERE / "crds.yaml")
+        self.api.kubectl("wait", "--for=condition=Established", "-f", HERE / "crds.yaml")
+        with self.applier("values", self.api.kubeconfig) as agent:
+            agent.push({"apps/r/r.yaml": RELEASES + config("beside-charts")})
+            agent.wait("object\tHelmChart", "waits for password of the Secret flux-system/login")
+            eventually(lambda: self.text("beside-charts"), agent.said.__repr__)
+            self.assertEqual(charts(), "")
+            password("hush-1")
+            eventually(charts, agent.said.__repr__)
+            first, values = self.values("shop")
+            self.assertEqual(values, {"users": [{"name": "a", "password": "hush-1"}]})
+            password("hush-2")
+            agent.wait(f"Secret kube-system/{first}", "was removed")
+            self.assertEqual(self.values("shop")[1]["users"][0]["password"], "hush-2")
+            self.assertEqual(charts(), "helmchart.helm.cattle.io/shop\n", "Flux is not installed")
+            self.assertEqual(self.api.kubectl("get", "helmchart", "shop", "-n", "kube-system", "-o",
+                                              "jsonpath={.spec.targetNamespace}"), "kube-system")
+            self.assertEqual(agent.has_said("hush"), [])
 
     def test_6_a_thousand_objects(self) -> None:
         files = {f"apps/m{n}/m.yaml": config(f"many-{n}") for n in range(MANY)}
@@ -232,6 +356,56 @@ class Faults(unittest.TestCase):
         self.agent.wait("more objects have left the repository and were removed")
         names = self.api.kubectl("get", "configmaps", "-o", "name")
         self.assertEqual(names.count("many-"), 1)
+
+    def etcdctl(self, *words: str) -> str:
+        return subprocess.check_output(
+            [self.api.programs / "etcdctl", "--endpoints=unix://client:1", *words],
+            cwd=self.api.settings.folder / "db", text=True)
+
+    def test_8_a_full_datastore(self) -> None:
+        names = ("leaves", "changes", "comes")
+        maps = "/api/v1/namespaces/kube-public/configmaps"
+        self.agent.ready(self.agent.push({"apps/f/f.yaml": config("leaves") + config("changes")}))
+        with self.assertRaises(urllib.error.HTTPError):
+            for n in range(4 * QUOTA >> 20):
+                self.api.request(maps, {"metadata": {"name": f"filler-{n}"},
+                                        "data": {"text": "x" * 1_000_000}}, "POST")
+        self.agent.push({"apps/f/f.yaml": config("changes", "b")})
+        self.agent.wait("warning\tConfigMap default/changes", "the datastore of k3s is full")
+        commit = self.agent.push({"apps/f/f.yaml": config("changes", "b") + config("comes")})
+        self.agent.wait("object\tConfigMap\tdefault\tcomes", "the datastore of k3s is full")
+        self.assertEqual([self.text(name) for name in names], ["a", "a", ""])
+        self.assertIn("\tstarting\t", self.agent.has_said(f"commit\t{commit}")[-1])
+        gone = self.etcdctl("del", "--prefix", "/registry/configmaps/kube-public/", "-w", "json")
+        self.etcdctl("compact", "--physical", str(json.loads(gone)["header"]["revision"]))
+        self.etcdctl("defrag")
+        self.etcdctl("alarm", "disarm")
+        self.agent.ready(commit)
+        self.agent.wait("ConfigMap default/leaves", "was removed")
+        self.assertEqual([self.text(name) for name in names], ["", "b", "a"])
+
+    def test_1_a_full_disk_is_asked_less_and_less(self) -> None:
+        """As k3s answers with SQLite."""
+        way, asked = Way(self.api), []
+
+        def fault(method: str, path: str) -> Any:
+            if method != "PATCH":
+                return None
+            asked.append((time.monotonic(), path))
+            return 500, 0, "rpc error: code = Unknown desc = database or disk is full"
+
+        with self.applier("full", way.kubeconfig) as agent:
+            agent.ready(agent.push({"apps/a/a.yaml": config("before")}))
+            way.fault = fault
+            commit = agent.push({"apps/a/a.yaml": config("waits")})
+            agent.wait("trouble\t", "the datastore of k3s is full")
+            eventually(lambda: len(asked) >= 3, asked.__repr__)
+            self.assertEqual(self.text("before"), "a", "the disk has room to delete it")
+            way.fault = lambda *_: None
+            agent.ready(commit)
+            self.assertEqual(agent.has_said("trouble\t")[-1], "trouble\t")
+            self.assertEqual(len(agent.has_said("event\twarning", "is full")), 1)
+        self.assertGreater(asked[2][0] - asked[0][0], 2, "pauses of one and two seconds, at least")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ from test_objects import IMAGE, START_S
 
 from flock import CLUSTER, FlockTest, eventually, main
 
+TOLD = 96  # objects
 SYNC = CLUSTER + "  sync: {healthTimeoutSeconds: 0, drift: %s}\n"
 K3S = """\
 apiVersion: covey.dev/v1
@@ -100,6 +101,11 @@ class Picture(FlockTest):
         eventually(lambda: f"<b>{pod['name']}</b> on pi1: ready" in self.ask("pi2", "/apps"),
                    lambda: self.ask("pi2", "/apps"))
 
+    def test_2_get_lists_them(self) -> None:
+        said = self.pi2.ctl("get").stdout
+        self.assertRegex(said, r"Deployment +web")
+        self.assertRegex(said, r"StatefulSet +web")
+
     def test_2_who_takes_the_kubeconfig_is_seen(self) -> None:
         self.flock.must(self.pi1, "kubeconfig")
         self.assertFalse(self.pi1.has_event("was given the administrator's kubeconfig"))
@@ -154,6 +160,25 @@ class Picture(FlockTest):
         self.flock.must(self.pi1, "resume", "web")
         eventually(lambda: self.text() == "two", self.told)
         self.assertEqual(self.pi1.commit()["commit"], commit)
+
+    def test_5_the_headline_is_true_of_more_objects_than_the_flock_is_told(self) -> None:
+        def jobs(names: list[str], **wrong: int) -> str:
+            pod = {"restartPolicy": "Never", "containers": [{"name": "a", "image": IMAGE}]}
+            return "\n---\n".join(json.dumps({
+                "apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": name},
+                "spec": {"jobTemplate": {"spec": {"template": {"spec": pod}}},
+                         "schedule": "@yearly", **wrong}}) for name in names)
+
+        many = [f"a{n}" for n in range(TOLD)]
+        self.flock.push({"apps/many/a.yaml": jobs(many, misspelt=1)})
+        eventually(lambda: all(self.pi2.app(name) for name in (many[0], many[-1])), self.told)
+        self.flock.push({"apps/many/z.yaml": jobs(["last"], misspelt=1)})
+        eventually(lambda: self.pi1.has_event("CronJob default/last", "not taken"), self.told)
+        self.flock.push({"apps/many/a.yaml": jobs(many)})
+        eventually(lambda: "CronJob last in k3s is not ready" in self.pi2.headline(), self.told)
+        self.flock.push({"apps/many/z.yaml": jobs(["last"])})
+        eventually(lambda: f"All good: 2 nodes, at least {TOLD} workloads" in self.pi2.headline(),
+                   self.told)
 
 
 if __name__ == "__main__":

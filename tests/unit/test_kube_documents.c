@@ -136,7 +136,8 @@ static void test_answers(void **state)
           ANSWER_REFUSED, "spec.ports[0].port: Invalid value: 99999]");
     means(429, "too many requests", ANSWER_LATER, "the API server is busy: too many requests");
     means(500, "etcdserver: mvcc: database space exceeded", ANSWER_LATER,
-          "the datastore of k3s is full: etcdserver: mvcc: database space exceeded");
+          "the datastore of k3s is full; make room on its server's disk, or compact etcd: "
+          "etcdserver: mvcc: database space exceeded");
     means(500, "Internal error occurred: failed calling webhook \\\"a.b\\\": refused", ANSWER_LATER,
           "a webhook of the cluster blocks it: Internal error occurred: failed calling webhook "
           "\"a.b\": refused");

@@ -11,6 +11,7 @@
 #include "agent/kube/document.h"
 #include "agent/kube/flux.h"
 #include "agent/kube/object.h"
+#include "agent/kube/values.h"
 
 static json_t *documents(const char *yaml)
 {
@@ -73,15 +74,34 @@ static const char known[] = "apiVersion: source.toolkit.fluxcd.io/v1\n"
                             "---\n"
                             "kind: HelmRelease\n"
                             "metadata: {name: lb, namespace: flux-system}\n"
-                            "spec: {chart: {spec: {chart: metallb}}}\n";
+                            "spec: {chart: {spec: {chart: metallb}}}\n"
+                            "---\n"
+                            "kind: OCIRepository\n"
+                            "metadata: {name: flux, namespace: flux-system}\n"
+                            "spec: {url: 'oci://charts.example.org/flux-operator'}\n"
+                            "---\n"
+                            "kind: HelmRelease\n"
+                            "metadata: {name: flux, namespace: flux-system}\n"
+                            "spec: {chartRef: {kind: OCIRepository, name: flux}}\n";
+
+static json_t *find(void *all, const char *kind, const char *space, const char *name)
+{
+    return strcmp(name, "away") == 0 ? json_null()
+                                     : json_incref(flux_known(all, kind, space, name));
+}
 
 static void becomes(const char *release, const char *chart, const char *note)
 {
     json_t *all = documents(known), *list = documents(release), *out = NULL, *notes = json_array();
+    json_t *secret;
     struct err err;
     char *text;
 
     assert_int_equal(flux_chart(json_array_get(list, 0), all, &out, notes, &err), ERR_NONE);
+    assert_int_equal(
+        values_add(json_array_get(list, 0), &(struct values_source){find, all}, out, &secret, &err),
+        ERR_NONE);
+    assert_null(secret);
     text = json_dumps(out, JSON_COMPACT | JSON_SORT_KEYS);
     assert_string_equal(text, chart);
     assert_string_equal(
@@ -103,11 +123,11 @@ static void test_a_release_becomes_a_chart(void **state)
         "spec:\n"
         "  targetNamespace: grafana\n"
         "  install: {createNamespace: true, remediation: {retries: 3}}\n"
-        "  dependsOn: [{name: prometheus}, {name: lb}]\n"
+        "  dependsOn: [{name: prometheus}, {name: lb}, {name: flux}]\n"
         "  chart: {spec: {chart: grafana, version: 8.x, sourceRef: {kind: HelmRepository, name: "
         "grafana}}}\n"
         "  valuesFrom: [{kind: ConfigMap, name: common}, {kind: ConfigMap, name: common, "
-        "valuesKey: one, targetPath: x.y}, {kind: Secret, name: admin}]\n"
+        "valuesKey: one, targetPath: x.y}, {kind: Secret, name: admin, optional: true}]\n"
         "  values: {b: {c: 9}}\n"
         "  postRenderers: []\n",
         "{\"apiVersion\":\"helm.cattle.io/v1\",\"kind\":\"HelmChart\",\"metadata\":{"
@@ -119,8 +139,8 @@ static void test_a_release_becomes_a_chart(void **state)
         "\"backOffLimit\":3,\"chart\":\"grafana\",\"createNamespace\":true,"
         "\"failurePolicy\":\"abort\",\"repo\":\"https://charts.example.org/grafana\","
         "\"targetNamespace\":\"grafana\",\"valuesContent\":\"{\\n \\\"a\\\": 1,\\n \\\"b\\\": "
-        "{\\n  \\\"c\\\": 9,\\n  \\\"d\\\": 3\\n },\\n \\\"x\\\": {\\n  \\\"y\\\": \\\"7\\\"\\n "
-        "}\\n}\",\"valuesSecrets\":[{\"keys\":[\"values.yaml\"],\"name\":\"admin\"}],"
+        "{\\n  \\\"c\\\": 9,\\n  \\\"d\\\": 3\\n },\\n \\\"x\\\": {\\n  \\\"y\\\": 7\\n "
+        "}\\n}\","
         "\"version\":\"8.x\"}}",
         "postRenderers are left out: k3s has none");
     becomes("kind: HelmRelease\n"
@@ -155,6 +175,82 @@ static void test_what_cannot_be_mapped_is_said(void **state)
     cannot("{metadata: {namespace: a}, spec: {chart: {spec: {chart: x, sourceRef: {kind: "
            "HelmRepository, name: b}}}}}",
            "there is no HelmRepository a/b in the repository");
+}
+
+/* ---- values of Secrets ---- */
+
+/* All values that @from and @values give where the key "k" of the Secret "s" has @text, or the
+ * error; *@name: of the Secret that has them. The chart never has "hush". */
+static const char *values_of(const char *from, const char *values, const char *text, char name[64])
+{
+    static char said[1024];
+    char *coded = document_encode(text, strlen(text)), *dump;
+    json_t *all, *chart, *secret, *inner;
+    struct err err;
+
+    snprintf(said, sizeof said,
+             "spec: {valuesFrom: [{kind: Secret, name: s, valuesKey: k, %s}], values: {%s}}\n---\n"
+             "{kind: Secret, metadata: {name: s}, data: {k: '%s'}}\n---\n"
+             "{metadata: {name: c, namespace: n, annotations: {}}, spec: {}}",
+             from, values, coded);
+    all = documents(said);
+    chart = json_array_get(all, 2);
+    if (values_add(json_array_get(all, 0), &(struct values_source){find, all}, chart, &secret,
+                   &err) != ERR_NONE) {
+        snprintf(said, sizeof said, "%s: %s", err.code == ERR_NOTFOUND ? "waits" : "fault",
+                 err.text);
+    } else {
+        snprintf(name, 64, "%s", object_text(secret, "metadata.name"));
+        assert_string_equal(
+            object_text(json_array_get(object_at(chart, "spec.valuesSecrets"), 0), "name"), name);
+        inner = json_loads(
+            json_string_value(json_object_get(object_at(secret, "stringData"), "values.yaml")), 0,
+            NULL);
+        said[json_dumpb(inner, said, sizeof said - 1, JSON_COMPACT | JSON_SORT_KEYS)] = '\0';
+        for (char *at = said; (at = strchr(at, '"')) != NULL;)
+            *at = '\'';
+        json_decref(inner);
+    }
+    dump = json_dumps(chart, 0);
+    assert_null(strstr(dump, "hush"));
+    free(dump);
+    free(coded);
+    json_decref(secret);
+    json_decref(all);
+    return said;
+}
+
+static void test_values_of_secrets(void **state)
+{
+    static const char *const cases[][4] = {
+        {"targetPath: 'to[1].url'", "to: [{n: 1}, {n: 2, url: x}]", "hush",
+         "{'to':[{'n':1},{'n':2,'url':'hush'}]}"},
+        {"targetPath: 'a\\.b.c[1][0]'", "", "hush", "{'a.b':{'c':[null,['hush']]}}"},
+        {"targetPath: a", "", "5432", "{'a':5432}"},
+        {"targetPath: a", "", "0123", "{'a':'0123'}"},
+        {"targetPath: a", "", "'12'", "{'a':'12'}"},
+        {"targetPath: a", "", "False", "{'a':false}"},
+        {"targetPath: a, literal: true", "", "true", "{'a':'true'}"},
+        {"", "a: own", "{a: hush, b: hush}", "{'a':'own','b':'hush'}"},
+        {"", "", "a: *hush", "fault: k of the Secret flux-system/s: it is no YAML"},
+        {"targetPath: a", "", "hush\xff", "fault: k of the Secret flux-system/s: it is no text"},
+        {"targetPath: 'a[99999]'", "", "hush",
+         "fault: k of the Secret flux-system/s: targetPath a[99999] is no path such as a.b[0].c"},
+        {"}, {kind: Secret, name: s", "", "{}",
+         "fault: values.yaml of the Secret flux-system/s: it has no such key"},
+        {"}, {kind: Secret, name: t", "", "{}",
+         "waits: values.yaml of the Secret flux-system/t: it is neither in the repository nor in "
+         "the cluster"},
+        {"}, {kind: Secret, name: away, optional: true", "", "{}",
+         "waits: values.yaml of the Secret flux-system/away: k3s does not answer"}};
+    char name[64], other[64];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        assert_string_equal(values_of(cases[i][0], cases[i][1], cases[i][2], name), cases[i][3]);
+    values_of("targetPath: a", "", "one", name);
+    values_of("targetPath: a", "", "two", other);
+    assert_string_not_equal(name, other);
 }
 
 /* ---- clusters ---- */
@@ -198,7 +294,9 @@ static void test_where_a_cluster_begins(void **state)
     begins(two, "production", "p-apps p-infra ");
     begins(two, "flock",
            "the repository has several clusters for Flux (clusters/staging, clusters/production), "
-           "and none is called \"flock\": name this one in metadata.name of cluster.yaml, or add a cluster.yaml with the line: {apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: staging}}");
+           "and none is called \"flock\": name this one in metadata.name of cluster.yaml, or add a "
+           "cluster.yaml with the line: {apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: "
+           "staging}}");
 }
 
 /* Folders of this repository under another name. */
@@ -234,6 +332,7 @@ int main(void)
         cmocka_unit_test(test_parts),
         cmocka_unit_test(test_a_release_becomes_a_chart),
         cmocka_unit_test(test_what_cannot_be_mapped_is_said),
+        cmocka_unit_test(test_values_of_secrets),
         cmocka_unit_test(test_where_a_cluster_begins),
         cmocka_unit_test(test_artifacts),
     };

@@ -265,7 +265,7 @@ static void waits(const struct plan *plan, size_t at, const char *words)
 
 static void test_turns(void **state)
 {
-    struct set sets[1] = {{"", "", NULL}};
+    struct set sets[1] = {{"", "", NULL, false}};
     struct plan plan = {.sets = sets, .set_count = 1};
 
     (void)state;
@@ -287,8 +287,8 @@ static void test_turns(void **state)
 static void test_dependencies_of_sets(void **state)
 {
     struct set sets[2] = {
-        {"flux-system/infra", "infra", json_of("spec: {wait: true}")},
-        {"flux-system/apps", "apps", json_of("spec: {dependsOn: [{name: infra}]}")}};
+        {"flux-system/infra", "infra", json_of("spec: {wait: true}"), false},
+        {"flux-system/apps", "apps", json_of("spec: {dependsOn: [{name: infra}]}"), false}};
     struct plan plan = {.sets = sets, .set_count = 2};
 
     (void)state;
@@ -299,6 +299,8 @@ static void test_dependencies_of_sets(void **state)
     waits(&plan, 1, "waits for Deployment a");
     plan.objects.list[0].state = OBJECT_READY;
     waits(&plan, 1, "");
+    sets[0].unread = true;
+    waits(&plan, 1, "waits for Kustomization flux-system/infra");
     objects_free(&plan.objects);
     json_decref(sets[0].document);
     json_decref(sets[1].document);
@@ -308,8 +310,8 @@ static void test_dependencies_of_sets(void **state)
 static void test_who_waits_for_others_holds_up_nobody(void **state)
 {
     struct set sets[2] = {
-        {"flux-system/infra", "infra", json_of("spec: {prune: true}")},
-        {"flux-system/apps", "apps", json_of("spec: {dependsOn: [{name: infra}]}")}};
+        {"flux-system/infra", "infra", json_of("spec: {prune: true}"), false},
+        {"flux-system/apps", "apps", json_of("spec: {dependsOn: [{name: infra}]}"), false}};
     struct plan plan = {.sets = sets, .set_count = 2};
 
     (void)state;

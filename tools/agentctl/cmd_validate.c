@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/desired/desired.h"
 #include "agent/io/os_child.h"
@@ -35,12 +36,29 @@ static void add_lines(json_t *list, const char *text)
     }
 }
 
+/* What renders folders here: k3s as on the Pis, else the kubectl of a laptop. */
+static void find_renderer(char path[PATH_MAX])
+{
+    static const char *const names[] = {"k3s", "kubectl"};
+    const char *folders = getenv("PATH");
+
+    for (size_t i = 0; i < 2 && folders != NULL; i++)
+        for (const char *at = folders; *at != '\0'; at += *at == ':') {
+            int len = (int)strcspn(at, ":");
+            if (at[0] == '/' && snprintf(path, PATH_MAX, "%.*s/%s", len, at, names[i]) < PATH_MAX &&
+                access(path, X_OK) == 0)
+                return;
+            at += len;
+        }
+    snprintf(path, PATH_MAX, "k3s");
+}
+
 /* What k3s would get of @folder: {"objects": N, "more": …, "warning": [text, …], "note": [text,
  * …]}. NULL: agent-kube is not installed here, which knows it. */
 static json_t *ask_k3s(const char *folder, const char *cluster)
 {
-    char path[PATH_MAX], *rest, *line;
-    const char *const argv[] = {path, "check", folder, cluster, "k3s", NULL};
+    char path[PATH_MAX], renderer[PATH_MAX], *rest, *line;
+    const char *const argv[] = {path, "check", folder, cluster, renderer, NULL};
     const struct child_spec spec = {
         .argv = argv, .output_max = K3S_OUTPUT_MAX, .timeout_ms = K3S_TIMEOUT_MS};
     struct child_result result;
@@ -48,6 +66,7 @@ static json_t *ask_k3s(const char *folder, const char *cluster)
     json_t *said;
 
     find_beside("agent-kube", path);
+    find_renderer(renderer);
     if (child_run(&spec, &result, &ignored) != ERR_NONE)
         return NULL;
     said = json_pack("{s:i, s:[], s:[]}", "objects", 0, "warning", "note");
@@ -136,6 +155,12 @@ static void show_counts(const struct desired *d)
         first = false;
     }
     putchar('\n');
+    if (d->pool_place != NULL) {
+        char from[ADDR_TEXT], to[ADDR_TEXT];
+        addr_format_ip(&d->pool_first, from);
+        addr_format_ip(&d->pool_last, to);
+        printf("addresses come from MetalLB's pool, %s-%s (%s)\n", from, to, d->pool_place);
+    }
 }
 
 static void show_k3s(const json_t *k3s, bool quiet)
