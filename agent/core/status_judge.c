@@ -82,7 +82,7 @@ static void praise(struct status *status)
     snprintf(status->headline, sizeof status->headline,
              "All good: %zu node%s, %s%zu workload%s%s, %zu address%s%s", status->node_count,
              status->node_count == 1 ? "" : "s",
-             status->object_count >= VALUE_K3S_OBJECTS_MAX ? "at least " : "", status->app_count,
+             status->object_count >= DESIRED_TOLD_MAX ? "at least " : "", status->app_count,
              status->app_count == 1 ? "" : "s", off_text, status->vip_count,
              status->vip_count == 1 ? "" : "es",
              alone ? "; but no fail-over: agentctl doctor says why" : "");

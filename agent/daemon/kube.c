@@ -15,7 +15,7 @@ static char *place_of(struct kube *kube, const char *name)
 {
     char *room = NULL;
 
-    for (size_t i = 0; i < VALUE_K3S_OBJECTS_MAX; i++) {
+    for (size_t i = 0; i < DESIRED_TOLD_MAX; i++) {
         if (strcmp(kube->names[i], name) == 0)
             return kube->names[i];
         if (room == NULL && kube->names[i][0] == '\0')
@@ -35,7 +35,7 @@ static void forget(struct kube *kube, char *name)
 
 static void forget_objects(struct kube *kube)
 {
-    for (size_t i = 0; i < VALUE_K3S_OBJECTS_MAX; i++)
+    for (size_t i = 0; i < DESIRED_TOLD_MAX; i++)
         if (kube->names[i][0] != '\0')
             forget(kube, kube->names[i]);
 }
@@ -153,7 +153,7 @@ static void on_said(void *context, const char *line)
         take_object(kube, parts);
     } else if (count == 4 && strcmp(parts[0], "gone") == 0) {
         name_of(parts, name);
-        for (size_t i = 0; i < VALUE_K3S_OBJECTS_MAX; i++)
+        for (size_t i = 0; i < DESIRED_TOLD_MAX; i++)
             if (strcmp(kube->names[i], name) == 0)
                 forget(kube, kube->names[i]);
     } else if (count == 6 && strcmp(parts[0], "commit") == 0) {

@@ -24,7 +24,7 @@ struct kube {
     struct told_services services;
     char *pods[KUBE_PODS_MAX]; /* of this node alone, as agent-kube has said: "NAMESPACE\tNAME\t…"
                                   as in report.h; NULL: a free place */
-    char names[VALUE_K3S_OBJECTS_MAX][RECORD_KEY_MAX]; /* what the flock was told of; "": none */
+    char names[DESIRED_TOLD_MAX][RECORD_KEY_MAX]; /* what the flock was told of; "": none */
 };
 
 int kube_open(struct kube *kube, struct err *err);

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/desired.h"
 #include "proto/base/id.h"
-#include "proto/record/value.h"
 
 #define AWAY_MS 20000   /* a restart of k3s is no trouble, */
 #define FRESH_MS 600000 /* and its first start needs a download and images */
@@ -115,13 +115,13 @@ static const char *partial_trouble(const struct kube *kube)
 }
 
 /* Chooses those that the flock is to know of. Returns how many they are. */
-static size_t choose(const struct kube *kube, const struct object *chosen[VALUE_K3S_OBJECTS_MAX])
+static size_t choose(const struct kube *kube, const struct object *chosen[DESIRED_TOLD_MAX])
 {
     const struct objects *objects = &kube->plan.objects;
     size_t count = 0;
 
     for (enum rank rank = RANK_ILL; rank < RANK_UNTOLD; rank++)
-        for (size_t i = 0; i < objects->count && count < VALUE_K3S_OBJECTS_MAX; i++)
+        for (size_t i = 0; i < objects->count && count < DESIRED_TOLD_MAX; i++)
             if (rank_of(kube, &objects->list[i]) == rank)
                 chosen[count++] = &objects->list[i];
     return count;
@@ -130,7 +130,7 @@ static size_t choose(const struct kube *kube, const struct object *chosen[VALUE_
 /* Who goes makes room first. */
 static void tell_objects(struct report *report, const struct kube *kube)
 {
-    const struct object *chosen[VALUE_K3S_OBJECTS_MAX];
+    const struct object *chosen[DESIRED_TOLD_MAX];
     size_t count = choose(kube, chosen), kept = 0;
     struct report_told *its;
 

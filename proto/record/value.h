@@ -279,7 +279,6 @@ struct value_service {
 };
 
 #define VALUE_K3S_NODES_MAX 64
-#define VALUE_K3S_OBJECTS_MAX 96 /* that the flock is told of: records have room for no more */
 
 struct value_services {
     int64_t since;    /* Unix seconds: of two that are gone the later one knows better */
