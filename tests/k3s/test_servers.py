@@ -9,7 +9,7 @@ from pathlib import Path
 from pi import K3sFlock, K3sPi
 from test_objects import START_S
 
-from flock import CLUSTER, PORT, FlockTest, eventually, main
+from flock import CLUSTER, PORT, FlockTest, eventually, main, run
 
 K3S = """\
 apiVersion: covey.dev/v1
@@ -26,6 +26,7 @@ spec:
   selector: {matchLabels: {app: idle}}
   template: {metadata: {labels: {app: idle}}, spec: {containers: [{name: idle, image: idle}]}}
 """
+UNIT = "/etc/systemd/system/k3s.service"
 # k3s, its etcd and all else go on.
 AGENTD_ALONE = f"""\
 add table inet cut
@@ -125,10 +126,12 @@ class Servers(FlockTest):
         self.until(lambda: applies(self.pi1))
         self.until(lambda: self.pi1.status()["health"] == "ok")
 
-    def test_4_the_applier_ends_with_its_agentd(self) -> None:
+    def test_4_a_server_without_k3s_gives_way_until_the_other_agentd_ends(self) -> None:
         self.until(lambda: applies(self.pi1))
-        self.pi1.kill()
+        run(*self.pi1.inside("mv", UNIT, f"{UNIT}.off"))
         self.until(lambda: applies(self.pi2))
+        self.pi2.kill()
+        self.until(lambda: applies(self.pi1))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
-/* Which server of k3s applies what commits ask of it: the first that lives and is not drained.
- * Servers that do not hear each other differ on who that is, so of several it takes a lease, as a
- * singleton does. The only server needs none: nobody else could apply. */
+/* Which server of k3s applies what commits ask of it: the first that lives and is not drained, one
+ * whose k3s runs before the others. Servers that do not hear each other differ on who that is, so
+ * of several it takes a lease, as a singleton does. The only server needs none: nobody else could
+ * apply. */
 #include <string.h>
 
 #include "agent/core/address/addresses.h"
@@ -30,6 +31,7 @@ static enum standing find_standing(const struct addresses *addresses)
     const struct desired *desired = addresses->core->desired;
     const char *const *servers = desired->k3s_count > 0 ? desired->k3s[0].servers : NULL;
     const char *self = addresses->core->config.head.name;
+    const struct peer *troubled = NULL;
     bool server = false;
 
     if (servers == NULL || addresses->core->left)
@@ -38,10 +40,13 @@ static enum standing find_standing(const struct addresses *addresses)
         return strcmp(servers[0], self) == 0 ? ONLY : ANOTHER;
     for (; *servers != NULL; servers++) {
         const struct peer *peer = find_able(addresses->flock, *servers);
-        if (peer != NULL)
+        if (peer != NULL && !flock_troubled(addresses->flock, peer, "k3s"))
             return peer->self ? FIRST : ANOTHER;
+        troubled = troubled != NULL ? troubled : peer;
         server = server || strcmp(*servers, self) == 0;
     }
+    if (troubled != NULL)
+        return troubled->self ? FIRST : ANOTHER;
     return server ? ALL_DRAINED : ANOTHER;
 }
 

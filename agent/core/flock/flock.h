@@ -98,6 +98,7 @@ void flock_load(struct flock *flock, const struct value_load *load);
 void flock_load_of(const struct flock *flock, const struct peer *peer, struct value_load *load);
 /* What is wrong with it, in a record "trouble/SUBJECT" and in the events, once each. */
 void flock_trouble(struct flock *flock, const struct node_event_trouble *event);
+bool flock_troubled(const struct flock *flock, const struct peer *peer, const char *subject);
 
 /* members.c and records.c call each other: who is here decides what is asked of whom, and what is
  * said of a node decides where it is probed. */

@@ -35,3 +35,12 @@ void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
     outbox_event(flock->outbox, EFFECT_WARNING, event->subject, "%s", event->what);
     flock_publish(flock, key, bytes, len);
 }
+
+bool flock_troubled(const struct flock *flock, const struct peer *peer, const char *subject)
+{
+    char key[RECORD_KEY_MAX];
+    struct record_view view;
+
+    snprintf(key, sizeof key, "trouble/%.100s", subject);
+    return records_get(flock->records, peer->id, key, &view) == ERR_NONE;
+}
