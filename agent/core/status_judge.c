@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/status_parts.h"
+#include "agent/desired/rank.h"
 
 static void say(struct status *status, enum status_health health, const char *text)
 {

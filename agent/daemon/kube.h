@@ -7,6 +7,7 @@
 #include "agent/daemon/queue.h"
 #include "agent/daemon/self.h"
 #include "agent/daemon/services.h"
+#include "agent/desired/rank.h"
 #include "agent/io/uv_helper.h"
 
 #define KUBE_PODS_MAX 192 /* that agent-kube tells of */

@@ -55,8 +55,6 @@
 #define DESIRED_SECRET_KEYS_MAX 32
 #define DESIRED_APPS_MAX 128         /* apps with a policy of their own */
 #define DESIRED_NOTES_MAX 1024       /* notes on the documents of a commit; more are left out */
-#define DESIRED_TOLD_MAX                                                                           \
-    96 /* objects of k3s that the flock is told of: records have room for no more */
 #define DESIRED_HEALTH_TIMEOUT_S 120 /* where cluster.yaml says nothing */
 
 /* For errors. @name and @rest are literals: the cluster's name, and more of the document. */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/desired.h"
+#include "agent/desired/rank.h"
 #include "proto/base/id.h"
 
 #define AWAY_MS 20000   /* a restart of k3s is no trouble, */
