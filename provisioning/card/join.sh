@@ -38,13 +38,13 @@ find_cause() {
 # A Pi has no clock of its own: signatures from tomorrow would be refused.
 [ "$(date +%s)" -ge "$written" ] || date -s "@$written" >/dev/null
 
-# Those of the card that are for this system, save covey's own but $2.
+# Those of the card that are for this system; of covey's own only the latest $2.
 find_packages() {
     # shellcheck disable=SC1091
     release=$(. /etc/os-release && echo "$VERSION_ID")
+    find . -name "$2_*~deb${release}u1_$1.deb" | sort -V | tail -n 1
     for file in ./*.deb; do
         case $file in
-        "./$2_"*"~deb${release}u1_$1.deb") echo "$file" ;;
         ./covey*) ;;
         *_"$1".deb | *_all.deb) echo "$file" ;;
         esac

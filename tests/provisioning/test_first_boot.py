@@ -226,18 +226,24 @@ class Joins(unittest.TestCase):
         Path("/etc/resolv.conf").write_text("nameserver 127.0.0.1\n")
         run("sh", "-c", "rm -rf /etc/apt/sources.list* /etc/apt/apt.conf.d/*")
         Path("/etc/apt/sources.list").write_text("deb http://debian.invalid/debian stable main\n")
-        make_package(BUILD, OWN, "0.0.1", "Depends: covey-needs-this")
+        make_package(BUILD, OWN, "0.0.9", "Depends: covey-needs-this")
         self.join(1, "covey cannot be installed: is there an internet?")
 
-        make_package(BUILD, OWN, "0.0.1")
+        # With that on the card it needs none. Of two versions there it takes the later one.
+        (HOME / "needed/DEBIAN").mkdir(parents=True)
+        (HOME / "needed/DEBIAN/control").write_text(
+            "Package: covey-needs-this\nVersion: 1\nArchitecture: all\nDescription: under test\n"
+            "Maintainer: nobody <nobody@covey.invalid>\n")
+        run("dpkg-deb", "-b", HOME / "needed", OWN / "needed_1_all.deb")
+        make_package(BUILD, OWN, "0.0.10", "Depends: covey-needs-this")
         cut = Path("/usr/sbin/mkdir")  # where its postinst finds it before the real one
         write_program(cut, CUT_ALL.format(home=HOME))
         self.join(-signal.SIGKILL, "")
         cut.unlink()
         run("ip", "address", "flush", "dev", "wlan0")
         self.join(1, "the router gives it no address")
-        self.assertEqual(run("dpkg-query", "-W", "-f", "${db:Status-Status}", "covey").stdout,
-                         "installed")
+        self.assertRegex(run("dpkg-query", "-Wf", "${db:Status-Status} ${Version}", "covey").stdout,
+                         "^installed 0.0.10~")
         self.start_agent()
         run(*"ip netns exec pi1 ip link set ap0 down".split())
         self.join(1, "wlan0 does not connect: are the WiFi's name and passphrase right")
