@@ -413,6 +413,22 @@ class Packages(unittest.TestCase):
         run("systemctl", "enable", "--now", "agentd")
         self.upgrade_the_release("from the release without a package")
 
+    def test_9b_network_manager(self) -> None:
+        """It keeps power save off, and the address that setup.sh sets, with router and resolver."""
+        run("dpkg", "-i", *(HERE / "network-manager").glob("*.deb"))
+        run("systemctl", "start", "NetworkManager")
+        self.assertIn("wifi.powersave=2", run("NetworkManager", "--print-config").stdout)
+        run(*"nmcli connection add type veth ifname home0 veth.peer router0 con-name home "
+            "ipv6.method disabled ip4 10.88.0.5/24 gw4 10.88.0.1 ipv4.dns 10.88.0.2".split())
+        run("ip", "link", "set", "router0", "up")
+        run("nmcli", "connection", "up", "home")
+        setup = (HERE / "setup.sh", "--interface", "home0", "--address", "10.88.0.11/24")
+        self.assertIn("sudo reboot", run(*setup).stdout)
+        run("nmcli", "connection", "up", "home")
+        now = run("nmcli", "-g", "IP4.ADDRESS,IP4.GATEWAY,IP4.DNS", "device", "show", "home0")
+        self.assertEqual(now.stdout.split(), ["10.88.0.11/24", "10.88.0.1", "10.88.0.2"])
+        self.assertIn("Nothing to do", run(*setup).stdout)
+
 
 if __name__ == "__main__":
     program = unittest.main(argv=[sys.argv[0], "-v", "--failfast", *sys.argv[1:]], exit=False)
