@@ -8,6 +8,7 @@
 #include "agent/desired/metallb.h"
 #include "agent/desired/overlays.h"
 #include "agent/desired/roots.h"
+#include "proto/base/id.h"
 
 #define FLUX "kustomize.toolkit.fluxcd.io/"
 #define NAMED_MAX 1024 /* Kustomizations of Flux; as agent-kube takes */
@@ -189,6 +190,32 @@ static void leave_out(struct overlays *o)
         }
 }
 
+/* Where nothing of it lies below apps/, the folder in which the cluster begins stands for all that
+ * waits for k3s. */
+static int add_beginning(const struct overlays *o)
+{
+    struct desired_foreign folder = {.line = 1, .api_version = "", .kind = "Kustomization"};
+    const struct root *root = o->named;
+    struct path_part path;
+
+    while (root < o->named + o->named_count && !(root->chosen && desired_beside(root->file)))
+        root++;
+    if (root == o->named + o->named_count)
+        return 0;
+    path = path_plain(root->path);
+    if (root->left_out || path.len == 0)
+        path =
+            (struct path_part){root->file, (size_t)(files_base_name(root->file) - root->file) - 1};
+    for (size_t i = 0; i < o->file_count; i++)
+        if (desired_beside(o->files[i].path) && desired_wants(o->files[i].path))
+            folder.digest += hash64(o->files[i].data, o->files[i].size);
+    folder.file = arena_text(o->build->arena, root->file, strlen(root->file));
+    folder.name = arena_text(&o->build->scratch, path.text, path.len);
+    if (folder.file == NULL || folder.name == NULL)
+        return report_no_memory(&o->build->report);
+    return foreign_add(o->build, &folder, NULL);
+}
+
 /* @chosen: this cluster's folders are known; else all below apps/ counts. */
 static int take_pool(const struct overlays *o, bool chosen)
 {
@@ -235,6 +262,8 @@ int overlays_finish(struct build *build, const struct desired_file *files, size_
         rc = follow(&o);
         if (rc == 0)
             leave_out(&o);
+        if (rc == 0 && build->foreign_items == NULL)
+            rc = add_beginning(&o);
     }
     return rc == 0 && desired->pool_first.family == 0 ? take_pool(&o, desired->for_flux) : rc;
 }

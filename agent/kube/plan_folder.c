@@ -156,6 +156,7 @@ static int take_kustomized(const struct walk *walk, const char *path, const json
         rc = err_set(walk->err, ERR_INVALID, "kustomize makes nothing of this folder");
     if (rc != ERR_NONE) {
         fault(walk, path);
+        free(text);
         return ERR_NONE;
     }
     rc = take_text(walk, text, strlen(text), path);

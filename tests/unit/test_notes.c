@@ -143,8 +143,15 @@ static void a_pool_of_another_network_is_refused(void **state)
 
 static void one_for_flux_needs_nothing_but_to_say_which_cluster(void **state)
 {
+    const struct desired_file *home =
+        FILES(FILE_OF("clusters/home/all.yaml", NAMES("./clusters/home")));
+    struct desired *desired = accepted(home);
     (void)state;
-    admits(NULL, FILES(FILE_OF("clusters/home/all.yaml", NAMES("./clusters/home"))));
+
+    assert_int_equal(desired->foreign_count, 1); /* people are told that it waits for k3s */
+    assert_string_equal(desired->foreign[0].name, "clusters/home");
+    desired_free(desired);
+    admits(NULL, home);
     admits(NULL, FILES(FILE_OF("kubernetes/flux/all.yaml", NAMES("./kubernetes/apps"))));
     admits(NULL, FILES(FILE_OF("apps/db/.sops.yaml", "creation_rules: []\n")));
     refuses(NULL, FILES(TWO_CLUSTERS), "add a cluster.yaml with the line: " LINE("a", ""));
