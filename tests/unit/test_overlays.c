@@ -78,7 +78,7 @@ static void where_nobody_knows_all_is_listed(void **state)
                        FILE_OF("clusters/two/a.yaml", FLUX("a", "./apps/staging"))));
     assert_int_equal(d->foreign_count, 3);
     assert_int_equal(d->note_count, 1);
-    assert_false(d->notes[0].fault);
+    assert_true(d->notes[0].fault); /* a push that has nothing else is refused */
     assert_non_null(strstr(d->notes[0].text, "none is called \"flock\""));
     desired_free(d);
     has(FILES(FILE_OF("cluster.yaml", CLUSTER), OVERLAYS,
