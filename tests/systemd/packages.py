@@ -425,8 +425,9 @@ class Packages(unittest.TestCase):
         setup = (HERE / "setup.sh", "--interface", "home0", "--address", "10.88.0.11/24")
         self.assertIn("sudo reboot", run(*setup).stdout)
         run("nmcli", "connection", "up", "home")
-        now = run("nmcli", "-g", "IP4.ADDRESS,IP4.GATEWAY,IP4.DNS", "device", "show", "home0")
-        self.assertEqual(now.stdout.split(), ["10.88.0.11/24", "10.88.0.1", "10.88.0.2"])
+        show = ("nmcli", "-g", "IP4.ADDRESS,IP4.GATEWAY,IP4.DNS", "device", "show", "home0")
+        eventually(lambda: run(*show).stdout.split() == ["10.88.0.11/24", "10.88.0.1", "10.88.0.2"],
+                   lambda: run(*show).stdout + run("ip", "address").stdout)
         self.assertIn("Nothing to do", run(*setup).stdout)
 
 
