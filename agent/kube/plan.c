@@ -166,6 +166,17 @@ static struct object *add_object(struct plan *plan, const struct render *render,
     return NULL;
 }
 
+/* "List", or of one kind: "ConfigMapList". An object of a kind "AllowList" has no items. */
+static bool is_list(const json_t *document)
+{
+    const char *kind = object_text(document, "kind");
+    size_t len = strlen(kind);
+
+    return strcmp(kind, "List") == 0 ||
+           (len > strlen("List") && strcmp(kind + len - strlen("List"), "List") == 0 &&
+            json_is_array(json_object_get(document, "items")));
+}
+
 int plan_take(struct plan *plan, const struct render *render, unsigned set, json_t *document,
               const char *source, struct err *err)
 {
@@ -189,7 +200,7 @@ int plan_take(struct plan *plan, const struct render *render, unsigned set, json
     }
     if (is_ignored(document))
         return ERR_NONE;
-    if (strcmp(kind, "List") == 0) {
+    if (is_list(document)) {
         json_array_foreach(json_object_get(document, "items"), at, item)
         {
             if (rc == ERR_NONE)

@@ -26,7 +26,8 @@ class Authority:
     def files(self) -> tuple[Path, Path]:
         return self.certificate, self.key
 
-    def issue(self, name: str, common: str, group: str = "", hosts: Iterable[str] = ()) -> Path:
+    def issue(self, name: str, common: str, group: str = "", hosts: Iterable[str] = (),
+              days: int = 3650) -> Path:
         """A certificate and its key, anew: the path without .crt and .key."""
         base = self.folder / name
         key, request = base.with_suffix(".key"), base.with_suffix(".csr")
@@ -39,7 +40,7 @@ class Authority:
         extensions = base.with_suffix(".ext")
         extensions.write_text(usage + (f"subjectAltName={names}\n" if names else ""))
         openssl("x509", "-req", "-in", request, "-CA", self.certificate, "-CAkey", self.key,
-                "-set_serial", str(time.time_ns()), "-days", "3650", "-extfile", extensions,
+                "-set_serial", str(time.time_ns()), "-days", str(days), "-extfile", extensions,
                 "-out", base.with_suffix(".crt"))
         request.unlink()
         extensions.unlink()

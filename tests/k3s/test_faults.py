@@ -14,6 +14,7 @@ from typing import Any
 
 from api import Api
 from applier import HERE, Applier, Way
+from certificates import MASTERS, write_kubeconfig
 from charts import Charts
 
 sys.path.insert(0, str(HERE.parent / "lab"))
@@ -159,6 +160,20 @@ class Faults(unittest.TestCase):
             way.fault = lambda *_: (401, 0, "Unauthorized")
             way.hang_up()
             agent.wait("trouble\t", "a certificate has expired")
+
+    def test_1_a_certificate_that_has_expired_and_is_renewed(self) -> None:
+        def issue(days: int) -> None:
+            write_kubeconfig(kubeconfig, self.api.url, self.api.server_ca.certificate,
+                             self.api.client_ca.issue("old", "old", MASTERS, days=days))
+
+        kubeconfig = self.folder / "old.kubeconfig"
+        issue(days=-1)
+        with self.applier("expired", kubeconfig) as agent:
+            commit = agent.push({"apps/e/e.yaml": config("renewed")})
+            agent.wait("a certificate has expired")
+            issue(days=1)
+            agent.ready(commit)
+        self.assertEqual(self.text("renewed"), "a")
 
     def test_1_a_restart_makes_no_commit_good(self) -> None:
         pod = {"restartPolicy": "Never", "containers": [{"name": "a", "image": "none"}]}

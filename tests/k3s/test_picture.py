@@ -6,7 +6,7 @@ import subprocess
 from typing import Any
 
 from pi import K3sFlock
-from test_objects import IMAGE, START_S
+from test_objects import IMAGE, START_S, deployment
 
 from flock import CLUSTER, FlockTest, eventually, main
 
@@ -47,12 +47,12 @@ class Picture(FlockTest):
         labels = {"app": "web"}
         container = {"name": "main", "image": IMAGE, "imagePullPolicy": "IfNotPresent",
                      "command": ["sh", "-c", "echo it runs; exec sleep 1d"]}
-        deployment = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
-                      "spec": {"selector": {"matchLabels": labels}, "template": {
-                          "metadata": {"labels": labels},
-                          "spec": {"terminationGracePeriodSeconds": 0, "containers": [container]}}}}
+        runs = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
+                "spec": {"selector": {"matchLabels": labels}, "template": {
+                    "metadata": {"labels": labels},
+                    "spec": {"terminationGracePeriodSeconds": 0, "containers": [container]}}}}
         cls.flock.push({"cluster.yaml": CLUSTER, "apps/home/k3s.yaml": K3S,
-                                    "apps/web/web.yaml": json.dumps(deployment),
+                                    "apps/web/web.yaml": json.dumps(runs),
                                     "apps/web/page.yaml": web("one"),
                                     "apps/web/other.yaml": NAMESAKE})
         eventually(lambda: cls.pi1.has_event("k3s has not started here yet"), cls.told, START_S)
@@ -160,6 +160,28 @@ class Picture(FlockTest):
         self.flock.must(self.pi1, "resume", "web")
         eventually(lambda: self.text() == "two", self.told)
         self.assertEqual(self.pi1.commit()["commit"], commit)
+
+    def test_4_why_a_pod_does_not_start(self) -> None:
+        huge = json.loads(deployment("huge"))
+        huge["spec"]["template"]["spec"]["containers"][0]["resources"] = {
+            "requests": {"memory": "1Ti"}}
+        ill = {"apps/ill/huge.yaml": json.dumps(huge),
+               "apps/ill/brief.yaml": deployment("brief", command="exit 3"),
+               "apps/ill/space.yaml": "apiVersion: v1\nkind: Namespace\nmetadata: {name: web}\n"}
+        self.flock.push(ill)
+        for name, why in (("huge", "Insufficient memory"), ("brief", "ends again and again")):
+            eventually(lambda name=name, why=why: why in self.pi2.ctl("apps", name).stdout,
+                       lambda name=name: self.pi2.ctl("apps", name).stdout)
+        self.assertNotEqual(self.pi2.status()["health"], "ok")
+        self.flock.apply(dict.fromkeys(ill))
+
+    def test_4_a_file_of_dashboards(self) -> None:
+        """As kube-prometheus has it: one list, of 1.6 MB."""
+        boards = [json.loads(web("x" * 50_000).replace("page", f"board-{n}")) for n in range(32)]
+        self.flock.push({"apps/boards/all.yaml": json.dumps(
+            {"apiVersion": "v1", "kind": "ConfigMapList", "items": boards})}, to=self.pi2)
+        eventually(lambda: self.kubectl("get", "configmaps", "-o", "name").count("board-") == 32,
+                   self.told)
 
     def test_5_the_headline_is_true_of_more_objects_than_the_flock_is_told(self) -> None:
         def jobs(names: list[str], **wrong: int) -> str:
