@@ -19,7 +19,8 @@ class Full(flock.FlockTest):
             pi.start()
         cls.flock.must(cls.pi1, "init")
         cls.crowd = subprocess.Popen(
-            ["ip", "netns", "exec", f"{cls.flock.prefix}-pi1", flock.programs / "gossip-crowd",
+            ["prlimit", f"--nofile={2 * LIMIT}",  # a socket each; a login has 1024
+             "ip", "netns", "exec", f"{cls.flock.prefix}-pi1", flock.programs / "gossip-crowd",
              cls.pi1.state, ADDRESS["pi1"], ADDRESS["pi1"], "20000", str(LIMIT - 1)],
             stdin=subprocess.PIPE)
 
