@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Debian's own kernel for virtual machines, downloaded once and not installed. Sourced by bash.
 
 # kernel_fetch FOLDER: the newest kernel of this release, unpacked there.
@@ -23,4 +24,29 @@ kernel_module_files() {
         modprobe -d "$cache/root" -S "$version" --show-depends "$module" 2>/dev/null |
             awk '$1 == "insmod" { print $2 }'
     done | awk '!seen[$0]++'
+}
+
+# kernel_initrd FOLDER TREE MODULE...: packs TREE as TREE.gz, with standard input as its /init, and the
+# modules in /modules, named in /order.
+kernel_initrd() {
+    local cache=$1 tree=$2 file
+    cat >"$tree/init"
+    chmod +x "$tree/init"
+    mkdir -p "$tree/modules"
+    kernel_module_files "$cache" "$(ls "$cache/root/lib/modules")" "${@:3}" | while read -r file; do
+        cp "$file" "$tree/modules/"
+        basename "$file"
+    done >"$tree/order"
+    (cd "$tree" && find . | cpio -o -H newc 2>/dev/null | gzip -1) >"$tree.gz"
+}
+
+# kernel_console FILE: keeps what a machine writes to its console there, and shows what is for people.
+kernel_console() {
+    sed -u 's/\r$//; s/\x1b\[[0-9;=?]*[A-Za-z]//g' | tee "$1" |
+        grep --line-buffered -av -e '^vm-' -e SeaBIOS -e 'Booting from ROM' -e '^ *$'
+}
+
+# kernel_status FILE: the number of that console's line "vm-exit N"; nothing if it never came.
+kernel_status() {
+    sed -n 's/^vm-exit \([0-9]*\)$/\1/p' "$1" | tail -n 1
 }
