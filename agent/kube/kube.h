@@ -75,23 +75,23 @@ struct kube {
     size_t watched_count;
     struct kube_feed feeds[SERVICES_KINDS];
     struct services services;
-    bool serves; /* all of them are known */
     struct kube_living living;
     struct kube_feed helm[KUBE_HELM_KINDS];
     struct kube_feed borrowed[KUBE_BORROWED_KINDS];
-    bool stale; /* one of these has changed: the commit is to be read again */
+    bool stale;  /* one of these has changed: the commit is to be read again */
+    bool serves; /* all Services are known */
     struct charts charts;
     struct nodes nodes;
     int64_t next_ms; /* one of these has something to do then */
     struct kube_sent sent[KUBE_SENT_MAX];
     struct inventory inventory;
-    bool has_inventory;
     char *inventory_version;
     struct kube_unkept unkept;
     struct render render;
     struct plan plan;
     struct policy policy;
     char commit[64];  /* of the plan; "": none */
+    bool has_inventory;
     bool pruned;      /* what left the repository is gone */
     bool tried;       /* all that the commit has changed was ready once */
     bool unwritten;   /* something was applied since the inventory was written */
