@@ -14,7 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from report import Report, median, run_main
+from report import Report, cpu_seconds, median, run_main
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/lab"))
@@ -24,6 +24,7 @@ import flock as lab  # noqa: E402  (it lies beside the lab tests)
 HAND_PORT = 18080
 CONNECTIONS = 16
 ROUND_S = 1
+ROUNDS = 3  # of a turn, behind its first
 CHANGE_S = 8  # with this pause before each request five of them take some 100,000
 PAUSE_MS = 4
 REACTIONS = 9
@@ -33,7 +34,7 @@ BY_HAND = """\
 global
     nbthread 1
     maxconn 1000
-    stats socket {folder}/hand.sock mode 600
+    stats socket {folder}/hand-{port}.sock mode 600
 defaults
     mode http
     timeout connect 500ms
@@ -82,27 +83,35 @@ def wrk(flock: lab.Flock, url: str, seconds: int) -> dict[str, Any]:
     return wrk_end(wrk_begin(flock, url, seconds))
 
 
-def start_by_hand(flock: lab.Flock, holder: lab.Pi) -> subprocess.Popen:
-    config = flock.folder / "hand.cfg"
-    text = BY_HAND.format(folder=flock.folder, address=holder.address, port=HAND_PORT)
+def start_by_hand(flock: lab.Flock, holder: lab.Pi, port: int) -> subprocess.Popen:
+    """In a session of its own, as the door is: the kernel shares the processor out by sessions."""
+    config = flock.folder / f"hand-{port}.cfg"
+    text = BY_HAND.format(folder=flock.folder, address=holder.address, port=port)
     for number, instance in enumerate(flock.pi1.instances("api").values()):
         address = next(pi.address for pi in flock.pis if pi.name == instance["node"])
         backup = "" if address == holder.address else " backup"
         text += f"    server s{number} {address}:{instance['ports']['http']}{backup}\n"
     config.write_text(text, encoding="utf-8")
     return subprocess.Popen([str(word) for word in holder.inside("haproxy", "-db", "-f", config)],
-                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                            start_new_session=True)
+
+
+def answers(flock: lab.Flock, url: str) -> bool:
+    return flock.inside("client", "curl", "-sf", url, check=False).returncode == 0
+
+
+def door_pids(flock: lab.Flock, pi: lab.Pi) -> list[int]:
+    """Of the front door's HAProxy, while there is none by hand."""
+    pids = lab.run("ip", "netns", "pids", f"{flock.prefix}-{pi.name}").stdout.split()
+    return [int(pid) for pid in pids
+            if Path(f"/proc/{pid}/comm").read_text(encoding="utf-8").strip() == "haproxy"]
 
 
 def pss_mib(flock: lab.Flock, pi: lab.Pi) -> float:
-    """Of the front door's HAProxy, the only one there."""
-    pids = lab.run("ip", "netns", "pids", f"{flock.prefix}-{pi.name}").stdout.split()
-    total = 0
-    for pid in pids:
-        if Path(f"/proc/{pid}/comm").read_text(encoding="utf-8").strip() == "haproxy":
-            rollup = Path(f"/proc/{pid}/smaps_rollup").read_text(encoding="utf-8")
-            total += int(re.search(r"^Pss:\s+(\d+)", rollup, re.M)[1])
-    return total / 1024
+    rollups = [Path(f"/proc/{pid}/smaps_rollup").read_text(encoding="utf-8")
+               for pid in door_pids(flock, pi)]
+    return sum(int(re.search(r"^Pss:\s+(\d+)", text, re.M)[1]) for text in rollups) / 1024
 
 
 def ask(path: Path, question: bytes) -> str:
@@ -137,24 +146,44 @@ def api(number: int, replicas: int = 2) -> dict[str, str]:
                                                    env=[{"name": "N", "value": str(number)}])}
 
 
-def speed(flock: lab.Flock, holder: lab.Pi, address: str, rounds: int, report: Report) -> None:
-    by_hand = start_by_hand(flock, holder)
+def measure(flock: lab.Flock, url: str, pid: int) -> dict[str, Any]:
+    """One round, and the processor time in µs that @pid has taken for a request."""
+    before = cpu_seconds(pid)
+    result = wrk(flock, url, ROUND_S)
+    return {**result, "cpu": 1e6 * (cpu_seconds(pid) - before) / result["requests"]}
+
+
+def speed(flock: lab.Flock, holder: lab.Pi, address: str, turns: int, report: Report) -> None:
+    """Beside two that are the same: what these differ by is the noise. A turn's first round stands
+    apart, for the door keeps a copy of each request until it has seen that there are very many."""
+    ports = {"hand": HAND_PORT, "twin": HAND_PORT + 1}
+    pids = {"door": door_pids(flock, holder)[0]}
+    by_hand = {which: start_by_hand(flock, holder, port) for which, port in ports.items()}
+    pids |= {which: process.pid for which, process in by_hand.items()}
     urls = {"door": f"http://{address}:5000/health",
-            "hand": f"http://{holder.address}:{HAND_PORT}/health"}
-    found: dict[str, list[dict[str, Any]]] = {"door": [], "hand": []}
+            **{which: f"http://{holder.address}:{port}/health" for which, port in ports.items()}}
+    found: dict[str, list[dict[str, Any]]] = {which: [] for which in urls}
+    first: dict[str, list[dict[str, Any]]] = {which: [] for which in urls}
     try:
-        wrk(flock, urls["door"], 1)
-        wrk(flock, urls["hand"], 1)
-        for number in range(rounds):
-            for which in ("door", "hand") if number % 2 else ("hand", "door"):
-                found[which].append(wrk(flock, urls[which], ROUND_S))
+        for url in urls.values():
+            lab.eventually(lambda url=url: answers(flock, url), f"{url} does not answer")
+        for order in itertools.islice(itertools.cycle(itertools.permutations(urls)), turns):
+            for which in order:
+                first[which].append(measure(flock, urls[which], pids[which]))
+                found[which] += [measure(flock, urls[which], pids[which]) for _ in range(ROUNDS)]
     finally:
-        by_hand.kill()
-        by_hand.wait()
+        for process in by_hand.values():
+            process.kill()
+            process.wait()
     for what, unit, better in (("rate", "requests/s", 0.95), ("p99", "ms", 1.10)):
-        door, hand = (median([r[what] for r in found[which]]) for which in ("door", "hand"))
+        door, hand, twin = (median([r[what] for r in results]) for results in found.values())
         goal = {"least": better * hand} if what == "rate" else {"goal": better * hand}
         report.add(f"through the door: {what}", door, unit, peer=hand, **goal)
+        report.add("  through a second HAProxy by hand", twin, unit, peer=hand)
+        door, hand, _ = (median([r[what] for r in results]) for results in first.values())
+        report.add("  the door's first second after a pause", door, unit, peer=hand)
+    door, hand = (median([r["cpu"] for r in found[which]]) for which in ("door", "hand"))
+    report.add("HAProxy's processor time for a request", door, "µs", peer=hand)
 
 
 def cut_power(flock: lab.Flock, pi: lab.Pi) -> None:
@@ -263,9 +292,9 @@ def main() -> int:
         flock.apply({"cluster.yaml": lab.CLUSTER, "apps/edge/front.yaml": lab.VIP, **api(0)})
         holder = flock.owner()
         address = holder.vip()["address"]
-        lab.eventually(lambda: flock.inside("client", "curl", "-sf", f"http://{address}:5000/health",
-                                            check=False).returncode == 0, "the door is not open")
-        speed(flock, holder, address, 6 if options.quick else 80, report)
+        lab.eventually(lambda: answers(flock, f"http://{address}:5000/health"),
+                       "the door is not open")
+        speed(flock, holder, address, 3 if options.quick else 18, report)
         report.add("memory of the door (PSS)", pss_mib(flock, holder), "MiB", goal=15)
         if not options.quick:
             reactions(flock, holder, report)
