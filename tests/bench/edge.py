@@ -175,6 +175,8 @@ def speed(flock: lab.Flock, holder: lab.Pi, address: str, turns: int, report: Re
         for process in by_hand.values():
             process.kill()
             process.wait()
+    if min(r["cpu"] for r in found["door"]) < 1:
+        raise Failed(f"requests have not gone through the HAProxy of {holder.name}")
     for what, unit, better in (("rate", "requests/s", 0.95), ("p99", "ms", 1.10)):
         door, hand, twin = (median([r[what] for r in results]) for results in found.values())
         goal = {"least": better * hand} if what == "rate" else {"goal": better * hand}
@@ -290,8 +292,11 @@ def main() -> int:
     try:
         flock.form()
         flock.apply({"cluster.yaml": lab.CLUSTER, "apps/edge/front.yaml": lab.VIP, **api(0)})
-        holder = flock.owner()
-        address = holder.vip()["address"]
+        address = flock.owner().vip()["address"]
+        runs_on = {replica["node"] for replica in flock.pi1.instances("api").values()}
+        holder = next(pi for pi in flock.pis if pi.name in runs_on and pi is not flock.owner())
+        move(flock, holder)  # what somebody has moved stays
+        lab.eventually(lambda: flock.owner() is holder, "the address does not move")
         lab.eventually(lambda: answers(flock, f"http://{address}:5000/health"),
                        "the door is not open")
         speed(flock, holder, address, 3 if options.quick else 18, report)
