@@ -139,6 +139,7 @@ void os_leave(const struct os_shims *where, const struct addr *vips, size_t coun
         poll(NULL, 0, (int)(ms < AGAIN_MS ? ms : AGAIN_MS));
     }
     shut_out(&going);
+    for_each(&going, announce); /* one that has begun meanwhile has taken the last connections */
     ms = mono_diff(until, os_clock_now()) - REST_MS;
     if (ms > 0)
         poll(NULL, 0, (int)(ms < OS_LEAVE_SHUT_MS ? ms : OS_LEAVE_SHUT_MS));
