@@ -133,6 +133,7 @@ class State(flock.FlockTest):
         eventually(lambda: self.file("upstream") in self.pi2.ctl("logs", "reader").stdout,
                    lambda: self.pi2.ctl("logs", "reader").stdout)
         type(self).commit = self.flock.apply({API: FILES[API]})
+        eventually(lambda: self.file("upstream") == text, lambda: self.file("upstream"))
 
 
 class Rollout(flock.FlockTest):

@@ -5,7 +5,9 @@ import signal
 import flock
 from flock import eventually
 
-FILES = {"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
+# An agent of a flock so young takes five seconds to end: no replica is to move meanwhile.
+CLUSTER = flock.CLUSTER.replace("holdDownSeconds: 5", "holdDownSeconds: 60")
+FILES = {"cluster.yaml": CLUSTER, "apps/web/vip.yaml": flock.VIP,
          "apps/web/rest-api.yaml": flock.http_workload("rest-api", replicas=2)}
 
 
