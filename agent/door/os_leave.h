@@ -7,8 +7,8 @@
 #include "proto/base/mono.h"
 #include "proto/base/id.h"
 
-#define OS_LEAVE_CLOSE_MS 150 /* so long answers say that the connection closes */
-#define OS_LEAVE_SHUT_MS 40   /* and so long those that have begun may end */
+#define OS_LEAVE_CLOSE_MS 100 /* so long answers say that the connection closes */
+#define OS_LEAVE_SHUT_MS 90   /* and so long those that have begun may end */
 
 /* Ends what comes to @vips in such an order that no request is lost when they are given away right
  * after it: answers say that the connection closes, then nobody new comes, then the rest is ended.
