@@ -146,12 +146,9 @@ static void who_is_told_to_defend_announces(void **state)
     assert_int_equal(view(START + 20).end.ms, START + T);
 }
 
-static void a_holder_extends_only_by_reading(void **state)
+/* The peer grants until @last, and the register is left alone meanwhile. */
+static void hold_by_grants(int64_t last)
 {
-    int64_t last = START + 2000;
-    int64_t read, again;
-    (void)state;
-
     hold(2, LEASE_SOLO);
     step(START, (struct leases_event){.type = LEASES_REGISTER, .on = true});
     peer_speaks(START);
@@ -160,6 +157,15 @@ static void a_holder_extends_only_by_reading(void **state)
         assert_int_equal(out.register_count, 0);
         reply(now, two, requested(), MSG_GRANT);
     }
+}
+
+static void a_holder_extends_only_by_reading(void **state)
+{
+    int64_t last = START + 2000;
+    int64_t read, again;
+    (void)state;
+
+    hold_by_grants(last);
     read = run_until_access(LEASE_REGISTER_READ, last + T);
     assert_in_range(read, last + S, last + S + 100);
     assert_non_null(access_of(LEASE_REGISTER_WRITE)); /* whoever may have written meanwhile */
@@ -184,13 +190,7 @@ static void a_peer_that_is_back_is_asked_at_once(void **state)
     int64_t read;
     (void)state;
 
-    hold(2, LEASE_SOLO);
-    step(START, (struct leases_event){.type = LEASES_REGISTER, .on = true});
-    peer_speaks(START);
-    for (int64_t now = START + 100; now <= last; now += 100) {
-        run_until(now);
-        reply(now, two, requested(), MSG_GRANT);
-    }
+    hold_by_grants(last);
     do {
         read = run_until_access(LEASE_REGISTER_READ, START + 5000);
         read_answered(read + 1, read);
