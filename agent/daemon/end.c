@@ -67,6 +67,7 @@ void agent_close(struct agent *agent)
     close_timer(&agent->past.timer);
     close_timer(&agent->repository.poll);
     close_timer(&agent->upgrade.timer);
+    close_timer(&agent->upgrade.reap);
     close_timer(&agent->api.changed);
     close_timer(&agent->api.look);
     for (int i = 0; i < 2; i++)

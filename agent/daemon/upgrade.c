@@ -15,6 +15,7 @@
 #define PASS_MS 3000 /* a new program that has lived so long with all it needs is healthy */
 #define REPLY_MS 50  /* for the answer to reach who asked, before this program is gone */
 #define CHECK_MS 10000
+#define REAP_MS 1000
 
 /* ---- the new program ---- */
 
@@ -43,10 +44,21 @@ static void on_passed(uv_timer_t *timer)
                    COVEY_VERSION, (long long)u->gap_ms);
 }
 
+static void on_reap(uv_timer_t *timer)
+{
+    struct upgrade *u = timer->data;
+
+    os_trial_reap(&u->trial);
+    if (u->trial.child_count == 0)
+        uv_timer_stop(timer);
+}
+
 void upgrade_begun(struct upgrade *u)
 {
     uv_timer_init(u->self->loop, &u->timer);
-    u->timer.data = u;
+    uv_timer_init(u->self->loop, &u->reap);
+    u->timer.data = u->reap.data = u;
+    uv_timer_start(&u->reap, on_reap, 0, REAP_MS);
     u->gap_ms = -1;
     if (u->trial.state == OS_TRIAL_RUNNING) {
         u->under_way = true;

@@ -21,6 +21,7 @@ struct upgrade {
     int64_t gap_ms;             /* without supervision, at the last upgrade; −1: none */
     char failure[ERR_TEXT_MAX]; /* of the last attempt; "": none */
     uv_timer_t timer;
+    uv_timer_t reap; /* while children of the program before live */
 };
 
 /* After everything is open: reports how an upgrade went that led to this program. */

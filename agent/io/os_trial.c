@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -114,6 +115,29 @@ static void take_left(const char *list, struct os_trial *trial)
     }
 }
 
+/* Before this program has any of its own. */
+static void take_children(struct os_trial *trial)
+{
+    FILE *list = fopen("/proc/thread-self/children", "re");
+    char word[16];
+
+    if (list == NULL)
+        return;
+    while (trial->child_count < OS_TRIAL_CHILDREN_MAX && fscanf(list, "%15s", word) == 1)
+        trial->children[trial->child_count++] = (pid_t)strtol(word, NULL, 10);
+    fclose(list);
+}
+
+void os_trial_reap(struct os_trial *trial)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < trial->child_count; i++)
+        if (waitpid(trial->children[i], NULL, WNOHANG) == 0)
+            trial->children[kept++] = trial->children[i];
+    trial->child_count = kept;
+}
+
 void os_trial_begin(char **argv, struct os_trial *trial)
 {
     const char *former = getenv(FORMER);
@@ -140,6 +164,8 @@ void os_trial_begin(char **argv, struct os_trial *trial)
         set_handlers(on_crash);
         alarm(OS_TRIAL_S);
     }
+    if (trial->state != OS_TRIAL_NONE)
+        take_children(trial);
     unsetenv(FORMER);
     unsetenv(FAILED);
     unsetenv(FROM);

@@ -8,12 +8,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "proto/base/err.h"
 
 #define OS_TRIAL_S 30 /* a program on trial that has not passed by then has failed */
 #define OS_TRIAL_TEXT 192
 #define OS_TRIAL_LEFT_MAX 4
+#define OS_TRIAL_CHILDREN_MAX 64 /* more stay defunct until the next upgrade */
 
 struct os_trial {
     enum {
@@ -26,11 +28,16 @@ struct os_trial {
     char reason[OS_TRIAL_TEXT];
     int left[OS_TRIAL_LEFT_MAX]; /* RUNNING: descriptors of the former program, to be closed */
     size_t left_count;
+    pid_t children[OS_TRIAL_CHILDREN_MAX]; /* of the program before: nobody else waits for them */
+    size_t child_count;
 };
 
 /* First thing in main: what this process was before, if anything. From then on a failure leads back
  * to that. @argv is borrowed for the life of the process. */
 void os_trial_begin(char **argv, struct os_trial *trial);
+
+/* Takes the children that have ended out of @trial, and out of the kernel's table. Never waits. */
+void os_trial_reap(struct os_trial *trial);
 
 /* ERR_INVALID: @program knows no way back, and if it ended there would be no agent at all. */
 int os_trial_check(const char *program, struct err *err);

@@ -119,6 +119,16 @@ class Names(flock.FlockTest):
             eventually(lambda: "10.77.0.210" in pi.addresses(), self.pi1.events)
             self.assertEqual(self.resolve(f"{pi.name}.local"), pi.address)
 
+    def test_an_upgrade_keeps_them_and_leaves_no_dead_process(self) -> None:
+        agent = self.pi1.process.pid
+        children = Path(f"/proc/{agent}/task/{agent}/children")
+        before = set(children.read_text().split())
+        self.assertTrue(before, "nobody publishes")
+        self.flock.must(self.pi1, "--timeout", "60", "upgrade")
+        eventually(lambda: before.isdisjoint(children.read_text().split()),
+                   "the former program's children are gone")
+        eventually(lambda: "pi1" in self.line(self.pi1, "house"), lambda: self.names(self.pi1))
+
     def test_a_name_moves_and_goes(self) -> None:
         self.flock.push({"apps/x/moving.yaml": route("moving", "moving.local")})
         eventually(lambda: self.resolve("moving.local") == "10.77.0.210", self.pi1.log_tail)
