@@ -140,7 +140,9 @@ state = "/run/k3s/containerd"
         top = Path("/sys/fs/cgroup")
         whole = (top / "cgroup.controllers").exists()
         if whole:
-            (top / "cgroup.subtree_control").write_text("+cpu +cpuset +memory +pids")
+            has = (top / "cgroup.controllers").read_text().split()
+            (top / "cgroup.subtree_control").write_text(
+                " ".join(f"+{name}" for name in ("cpu", "cpuset", "memory", "pids") if name in has))
         for root in [top] if whole else [f.parent for f in top.glob("*/cgroup.procs")]:
             (root / group).mkdir(exist_ok=True)
             for file in ("cpuset.cpus", "cpuset.mems"):
