@@ -40,6 +40,18 @@ kernel_initrd() {
     (cd "$tree" && find . | cpio -o -H newc 2>/dev/null | gzip -1) >"$tree.gz"
 }
 
+# kernel_qemu FOLDER SPEED WORD...: sets the array qemu to the command of an emulated machine whose clock
+# counts SPEED instructions a nanosecond, however slow the emulation is; WORDs are for its kernel.
+# qemu counts one at most: a kernel that is told of a faster counter has more. Without random addresses
+# and the string functions of SSE 4 there is less to translate and to emulate.
+kernel_qemu() {
+    # shellcheck disable=SC2034 # the caller's
+    qemu=(qemu-system-x86_64 -accel tcg -icount "shift=0,sleep=on" -cpu "qemu64,+ssse3,+cx16,+popcnt" -smp 1
+        -display none -serial stdio -monitor none -no-reboot -nic none -device virtio-rng-pci
+        -kernel "$1"/root/boot/vmlinuz-* -append "console=ttyS0 quiet panic=-1 mitigations=off norandmaps \
+init_on_alloc=0 tsc_early_khz=${2}000000 tsc=reliable ${*:3}")
+}
+
 # kernel_console FILE: keeps what a machine writes to its console there, and shows what is for people.
 kernel_console() {
     sed -u 's/\r$//; s/\x1b\[[0-9;=?]*[A-Za-z]//g' | tee "$1" |

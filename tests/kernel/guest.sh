@@ -1,0 +1,32 @@
+#!/bin/bash
+# The first process of a machine of tests/kernel/run: takes the tests that no other machine has taken.
+# usage: guest.sh BUILD RESULTS
+set -u
+build=$1 results=$2
+export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C
+
+# try NAME LOG
+try() {
+    setsid ctest --test-dir "$build" --output-on-failure --no-tests=error -R "^${1//./\\.}\$" \
+        </dev/null >/run/said 2>&1
+    local status=$?
+    cp /run/said "$2"
+    return "$status"
+}
+
+ip link set lo up
+hostname localhost
+modprobe -a bridge veth tun dummy sch_netem nf_tables nft_ct nft_nat nft_chain_nat nft_limit nft_numgen
+mapfile -t names <"$results/tests"
+for name in "${names[@]}"; do
+    mkdir "$results/$name" 2>/dev/null || continue
+    if try "$name" "$results/$name/first.log"; then
+        verdict=passed
+    elif try "$name" "$results/$name/second.log"; then
+        verdict="passed when repeated"
+    else
+        verdict=FAILED
+    fi
+    echo "$name on $(uname -r): $verdict" | tee "$results/$name/verdict"
+done
+busybox poweroff -f
