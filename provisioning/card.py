@@ -23,6 +23,7 @@ HERE = Path(__file__).resolve().parent
 PACKAGES = Path(os.environ.get("COVEY_PACKAGES", HERE.parent / "build/packages"))
 TOKENS = 16  # further Pis that join without anybody asking the first one
 GOSSIP_PORT = 8801
+UNFINISHED = "/etc/systemd/system/cloud-init-local.service.d/covey.conf"  # by first-boot.sh
 SCRIPT = "/boot/firmware/covey/first-boot.sh"
 FIRST_BOOT = "init=/usr/lib/raspberrypi-sys-mods/firstboot"  # of a card never started
 NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
@@ -280,6 +281,7 @@ bootcmd:
   - [sh, -c, "[ ! -e {SCRIPT} ] || sh {SCRIPT}"]
 runcmd:
   - [systemctl, enable, --now, ssh]
+  - [sh, -c, "sync; rm -f {UNFINISHED}; sync"]
 """)
     network = "network:\n  version: 2\n  ethernets:\n    eth0: {dhcp4: true, optional: true}\n"
     if wifi:

@@ -86,6 +86,7 @@ usermod --append --groups covey "$user" # who may ask the agent
 if [ -e cluster.key ]; then
     if [ ! -e $state/cluster.pub ]; then
         install -m 600 cluster.key $state/cluster.key
+        sync # after a power cut no flock is there without its key
         said=$(agentctl init 2>&1) || fail "$said"
     fi
     while read -r token; do
@@ -101,5 +102,6 @@ else
     tell "$(hostname) has Covey, and waits for agentctl restore or agentctl join"
 fi
 [ ! -e "$(find . -name 'covey-workloads_*' | head -n 1)" ] || add covey-workloads
+sync # all that was done is on the card before it is no more tried
 systemctl disable covey-join.service
 rm -rf "$PWD"

@@ -98,7 +98,7 @@ class FirstBoot(unittest.TestCase):
     def test_power_cuts(self) -> None:
         """After a cut in the place of any command, the next boot ends as one without."""
         prepare()
-        for name in ("cp", "sync", "mv", "rm", "sed", "find", "systemctl"):
+        for name in ("cp", "install", "sync", "mv", "rm", "sed", "dd", "find", "systemctl"):
             real = HOME / "bin" / name if name in STAND_INS else shutil.which(name)
             write_program(HOME / "cut" / name, CUT.format(home=HOME, real=real))
         status, cut = -signal.SIGKILL, 0
@@ -117,6 +117,15 @@ class FirstBoot(unittest.TestCase):
             self.assertEqual(run("grep", "-r", SECRET, BOOT, check=False).stdout, "")
             self.assertEqual(list(CARD.glob("*")), [])
         self.assertGreater(cut, 8)
+
+    def test_secrets_are_overwritten_where_they_stand(self) -> None:
+        """An open file shows what its sectors hold after it was deleted."""
+        prepare()
+        write_card()
+        with open(CARD / "token") as token, open(BOOT / "network-config") as network:
+            self.assertEqual(self.boot(), 0)
+            self.assertEqual(token.read().strip("\0"), "")
+            self.assertEqual(network.read(), f'  password: "{"x" * len(SECRET)}"\n')
 
     def test_a_card_that_was_written_again(self) -> None:
         prepare()
