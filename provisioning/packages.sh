@@ -4,7 +4,7 @@
 #   provisioning/packages.sh GROUP...        installs what is missing (apt; as root or through sudo)
 #   provisioning/packages.sh --list GROUP... prints the names for this release and installs nothing
 #
-# Groups: build, run (an agent on a Pi), demo, monitoring, test, bench, fuzz, picture, package, wifi. For Debian 12 (bookworm)
+# Groups: build, run (an agent on a Pi), demo, monitoring, test, bench, fuzz, picture, package, card, wifi. For Debian 12 (bookworm)
 # and 13 (trixie). Where the releases name a package differently, the names stand with a "|" between
 # them: the first that this release has is taken.
 set -euo pipefail
@@ -31,6 +31,7 @@ packages_of() {
     fuzz) echo clang "libclang-rt-19-dev|libclang-rt-14-dev" ;;
     picture) echo chromium ;;
     package) echo mmdebstrap lintian systemd-container ;;
+    card) echo qemu-system-x86 busybox-static cpio kmod dosfstools mtools e2fsprogs iproute2 openssh-client ;;
     wifi)
         echo qemu-system-x86 busybox-static cpio kmod hostapd wpasupplicant iw iproute2 nftables \
             iputils-ping iputils-arping jq python3
@@ -118,7 +119,7 @@ if [[ ${1:-} == --list ]]; then
     shift
 fi
 if (($# == 0)); then
-    echo "usage: provisioning/packages.sh [--list] GROUP...   (build run demo monitoring test bench fuzz picture package wifi)" >&2
+    echo "usage: provisioning/packages.sh [--list] GROUP...   (build run demo monitoring test bench fuzz picture package card wifi)" >&2
     exit 2
 fi
 for group in "$@"; do packages_of "$group" >/dev/null; done
