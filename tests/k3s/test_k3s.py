@@ -95,23 +95,15 @@ class K3s(FlockTest):
 
     def test_host_names_without_a_route_are_its_ingress(self) -> None:
         address = self.pi1.vip()["address"]
-
-        def reached() -> bool:
-            return "cluster.yaml" in self.flock.inside(
-                "client", "curl", "-s", "-H", "Host: of-k3s.local", f"http://{address}/",
-                check=False).stdout
-
-        def counted() -> bool:
-            """Since the door was last reloaded, which may be after the first request."""
-            routes = self.flock.owner().items("routes")
-            return any(r["at"] == "*:80" and r.get("requests") for r in routes)
-
         with subprocess.Popen(self.pi1.inside("python3", "-m", "http.server", "8088", "--directory",
                                               self.flock.desired),
                               stderr=subprocess.DEVNULL) as ingress:
             try:
-                eventually(reached, "the ingress is not reached")
-                eventually(lambda: reached() and counted(), "nothing is counted")
+                eventually(lambda: "cluster.yaml" in self.flock.inside(
+                    "client", "curl", "-s", "-H", "Host: of-k3s.local", f"http://{address}/",
+                    check=False).stdout, "the ingress is not reached")
+                eventually(lambda: any(r["at"] == "*:80" and r.get("requests") for r in
+                                       self.flock.owner().items("routes")), "nothing is counted")
             finally:
                 ingress.kill()
 
