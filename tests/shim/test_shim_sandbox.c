@@ -65,17 +65,19 @@ static void the_root_is_read_only_and_tmp_its_own(void **state)
     struct rig *rig = *state;
     const struct shim_sandbox sandbox = {
         .private_tmp = true, .read_only = true, .paths = {rig->base}};
-    char script[512];
+    char file[128];
+    char script[1024];
 
+    snprintf(file, sizeof file, "%s.x", rig->base); /* in /tmp, and nobody else's */
     assert_int_equal(chmod(rig->base, 0777), 0);
     snprintf(script, sizeof script,
-             "r=; touch /var/lib/covey-x 2>/dev/null || r=$r-root; "
-             "touch %s/x && r=$r+own; touch /tmp/x && r=$r+tmp; touch /dev/shm/x && r=$r+shm; "
-             "test \"$(ls /tmp)\" = \"$(basename %s)\nx\" && r=$r+private; "
+             "b=%s f=%s r=; touch /var/lib/covey-x 2>/dev/null || r=$r-root; "
+             "touch $b/x && r=$r+own; touch $f && r=$r+tmp; touch /dev/shm/x && r=$r+shm; "
+             "test \"$(ls -d /tmp/*)\" = \"$b\n$f\" && r=$r+private; "
              "echo x >/dev/null && r=$r+dev; echo $r >$FIFO; sleep 1000",
-             rig->base, rig->base);
+             rig->base, file);
     expect(rig, &sandbox, script, "-root+own+tmp+shm+private+dev");
-    assert_int_not_equal(access("/tmp/x", F_OK), 0);
+    assert_int_not_equal(access(file, F_OK), 0);
 }
 
 static void without_a_sandbox_it_may_what_its_user_may(void **state)
