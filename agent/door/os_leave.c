@@ -19,6 +19,7 @@
 #define REST_MS 60  /* of the time until the end: for nft on a busy Pi, and to end sessions */
 #define NFT_MS 1000
 #define FORMER_MS 1000 /* a former HAProxy has so long to end its connections */
+#define END_ROUNDS 5   /* of ending sessions and looking whether they are gone */
 #define FOLDER_MAX 4352
 
 struct going {
@@ -73,20 +74,32 @@ static void forget(struct going *going, const char *folder, uint32_t number)
     tell(going, folder, number, "del");
 }
 
-static void end_sessions(struct going *going, const char *folder, uint32_t number)
+/* Whether there were any. */
+static bool end_listed(struct going *going, const char *folder, uint32_t number)
 {
     struct text sessions = {0};
     struct text commands = {0};
+    bool any;
 
     if (os_runtime_tell(folder, number, "show sess all\n", &sessions, NULL) == ERR_NONE) {
         going->newest = number > going->newest ? number : going->newest;
         if (sessions.data != NULL)
             door_sessions_end(sessions.data, going->vips, going->count, &commands);
     }
-    if (commands.data != NULL && !commands.failed)
+    any = commands.data != NULL && !commands.failed;
+    if (any)
         (void)os_runtime_tell(folder, number, commands.data, NULL, NULL);
     text_free(&commands);
     text_free(&sessions);
+    return any;
+}
+
+/* HAProxy answers before it closes, and behind the fence no client would hear of that. */
+static void end_sessions(struct going *going, const char *folder, uint32_t number)
+{
+    for (int round = 0; round < END_ROUNDS; round++)
+        if (!end_listed(going, folder, number) || mono_reached(os_clock_now(), going->until))
+            return;
 }
 
 /* One that was replaced is spoken with no more, and serves long streams alone: all of them end. Its

@@ -1,6 +1,7 @@
 """The front door of three real agents: every address answers on every declared port and for every
 host name, wherever the program runs, and goes on to while things change."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -31,6 +32,7 @@ LOAD = ROOT / "tests/lib/http_load.py"
 TALKER = Path(__file__).with_name("talker.py")
 UPLOAD = bytes(50_000_000)
 LOAD_S = 4
+STREAMS = 200  # HAProxy takes longer to end so many than an address takes to go
 QUIET_S = 5  # a stream that ends does so within a fraction
 
 
@@ -122,28 +124,32 @@ class Door(unittest.TestCase):
         pids = run("ip", "netns", "pids", f"{self.flock.prefix}-{pi.name}").stdout.split()
         return [int(p) for p in pids if name_of(p) == "haproxy"]
 
-    def a_stream_ends(self, meanwhile: Callable[[], object]) -> bool:
-        """Whether who only listens hears that the address goes."""
+    def streams_end(self, meanwhile: Callable[[], object]) -> bool:
+        """Whether all who only listen hear that the address goes."""
         def seen() -> list[dict[str, Any]]:
             return [next(v for v in pi.items("vip") if v["name"] == "front")
                     for pi in self.flock.pis]
 
         front = eventually(lambda: len({v["owner"] for v in seen()}) == 1 and seen()[0], seen)
-        stream = self.flock.socket("client", socket.AF_INET, socket.SOCK_STREAM)
-        stream.settimeout(QUIET_S)
-        stream.connect((front["address"], 5000))
-        stream.sendall(b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nhalf")
-        eventually(lambda: any(r.get("open") for r in next(
-            pi for pi in self.flock.pis if pi.name == front["owner"]).items_of("routes")),
-            "nothing is open")
-        meanwhile()
-        self.flock.must(self.flock.pi1, "vip", "move", "front",
-                        next(pi.name for pi in self.flock.pis if pi.name != front["owner"]))
-        try:
-            while stream.recv(4096):
-                pass
-        except TimeoutError:
-            return False
+        owner = next(pi for pi in self.flock.pis if pi.name == front["owner"])
+        with contextlib.ExitStack() as open_ones:
+            streams = [open_ones.enter_context(self.flock.socket(
+                "client", socket.AF_INET, socket.SOCK_STREAM)) for _ in range(STREAMS)]
+            for stream in streams:
+                stream.settimeout(QUIET_S)
+                stream.connect((front["address"], 5000))
+                stream.sendall(b"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nhalf")
+            eventually(lambda: any(r.get("open", 0) >= STREAMS for r in owner.items_of("routes")),
+                       lambda: owner.items_of("routes"))
+            meanwhile()
+            self.flock.must(self.flock.pi1, "vip", "move", "front",
+                            next(pi.name for pi in self.flock.pis if pi is not owner))
+            try:
+                for stream in streams:
+                    while stream.recv(4096):
+                        pass
+            except TimeoutError:
+                return False
         return True
 
     # In this order: the last ones take things away.
@@ -265,8 +271,8 @@ class Door(unittest.TestCase):
                 self.assertEqual(result["failed"], 0, result)
                 self.assertGreater(result["ok"], 100)
         self.expect(200, 5002)
-        self.assertTrue(self.a_stream_ends(lambda: None))
-        self.assertTrue(self.a_stream_ends(lambda: self.flock.push(
+        self.assertTrue(self.streams_end(lambda: None))
+        self.assertTrue(self.streams_end(lambda: self.flock.push(
             {"apps/web/even-more.yaml": http_workload("even-more", port=5003)})),
             "one that began before the last change hears nothing")
         killed = self.haproxies(pi1)
