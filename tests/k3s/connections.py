@@ -49,6 +49,10 @@ class Connections:
         last = [said for begun, said in self.seen if begun > since][-MANY:]
         return len(last) == MANY and "-" not in last
 
+    def pages(self) -> set[str]:
+        """What the last ones were told."""
+        return {said for _, said in self.seen[-MANY:]}
+
     def figures(self, cut: float) -> str:
         after = sorted(x for x in self.seen if x[0] > cut)
         first = next(begun for begun, said in after if said != "-") - cut

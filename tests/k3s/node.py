@@ -16,6 +16,7 @@ from options import Options
 
 SOCKET = "/run/k3s/containerd/containerd.sock"
 CONTAINERD_S = 60
+CONTROLLERS = ("cpu", "cpuset", "hugetlb", "memory", "pids")  # the kubelet wants all that there are
 Request = Callable[..., Any]
 
 
@@ -142,7 +143,7 @@ state = "/run/k3s/containerd"
         if whole:
             has = (top / "cgroup.controllers").read_text().split()
             (top / "cgroup.subtree_control").write_text(
-                " ".join(f"+{name}" for name in ("cpu", "cpuset", "memory", "pids") if name in has))
+                " ".join(f"+{name}" for name in CONTROLLERS if name in has))
         for root in [top] if whole else [f.parent for f in top.glob("*/cgroup.procs")]:
             (root / group).mkdir(exist_ok=True)
             for file in ("cpuset.cpus", "cpuset.mems"):

@@ -180,7 +180,8 @@ class Addresses(FlockTest):
     def test_3_a_pi_out_of_reach_gets_no_requests_until_it_is_back(self) -> None:
         """The last one: after such a silence the flock waits longer for a Pi."""
         with Connections(self.flock, self.pi1.address, ANY_PORT) as client:
-            eventually(client.good, lambda: client.seen[-20:])
+            eventually(lambda: client.good() and client.pages() == {"pi1", "pi2"},
+                       lambda: client.seen[-20:])
             self.flock.cut()
             when = time.monotonic()
             eventually(lambda: client.good(when), lambda: client.seen[-MANY:])
