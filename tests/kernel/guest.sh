@@ -7,7 +7,7 @@ export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C
 
 # try NAME LOG
 try() {
-    setsid ctest --test-dir "$build" --output-on-failure --no-tests=error -R "^${1//./\\.}\$" </dev/null >"$2" 2>&1
+    setsid ctest --test-dir "$build" --verbose --no-tests=error -R "^${1//./\\.}\$" </dev/null >"$2" 2>&1
 }
 
 ip link set lo up
