@@ -23,7 +23,7 @@ packages_of() {
     test) packages_of demo && packages_of monitoring && packages_of picture && echo libcmocka-dev python3-jsonschema python3-yaml \
         python3-pika spin python3-prometheus-client \
         nodejs npm openssh-server openssl avahi-utils libnss-mdns dbus-daemon clang-tidy shellcheck python3-venv zsh fish \
-        "containerd|containerd.io" "runc|containerd.io" busybox-static man-db gpg dpkg-dev ;;
+        "containerd|containerd.io" "runc|containerd.io" busybox-static man-db gpg gpg-agent dpkg-dev ;;
     bench) packages_of build && packages_of demo && echo python3 serf s6 runit supervisor keepalived ucarp \
         rabbitmq-server python3-pika python3-prometheus-client postgresql wrk gunicorn python3-flask \
         python3-fastapi python3-uvicorn python3-uvloop python3-httptools python3-sqlalchemy \
@@ -37,7 +37,7 @@ packages_of() {
             iputils-ping iputils-arping jq python3
         ;;
     *)
-        echo "packages.sh: there is no group \"$1\": build, run, demo, monitoring, test, bench, fuzz, picture, package, wifi" >&2
+        echo "packages.sh: there is no group \"$1\": build, run, demo, monitoring, test, bench, fuzz, picture, package, card, wifi" >&2
         return 2
         ;;
     esac
