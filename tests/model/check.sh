@@ -61,6 +61,13 @@ growth  fails  -DDROP_RULE_20_WAIT
 growth  fails  -DDROP_RULE_20_MAJORITY
 growth  fails  -DDROP_RULE_20_STORE
 growth  fails  -DDROP_RULE_20_SWITCH_OFF
+shrink  holds
+shrink  holds  -DWITNESS
+shrink  fails  -DREACH
+shrink  fails  -DDROP_RULE_15_NEW_SET
+shrink  fails  -DDROP_RULE_15_RESTART
+shrink  fails  -DDROP_RULE_18_TESTED
+shrink  fails  -DDROP_G5_SWITCH_OFF
 sets    holds  -DF=0
 sets    fails  -DDROP_RULE_11_ONE_STEP
 sets    falls  -DDROP_RULE_11_NUMBER
