@@ -1,4 +1,5 @@
 /* Decides which virtual IPs this node campaigns for. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,6 +59,7 @@ static void want_vip(struct addresses *addresses, struct held_vip *vip, uint32_t
                                 .mode = vip->strict ? LEASE_STRICT : LEASE_SOLO,
                                 .rank = rank > UINT8_MAX ? UINT8_MAX : (uint8_t)rank};
 
+    assert(flock_self(addresses->flock)->head.role != VALUE_ROLE_WITNESS); /* rule 12 */
     lease_run(addresses, &step);
 }
 
@@ -204,6 +206,8 @@ void addresses_show_drift(struct addresses *addresses)
         char subject[RECORD_KEY_MAX];
         vip->missing = vip->missing && vip->value.holding;
         shown = vip->missing && vip_drift(addresses, vip) == DESIRED_DRIFT_WARN;
+        if (!shown && vip->drift == DRIFT_NONE)
+            continue;
         vip_key(vip, subject);
         commits_show_drift(addresses->commits, subject, find_app(addresses, vip),
                            shown ? DRIFT_MISSING : DRIFT_NONE, &vip->drift);

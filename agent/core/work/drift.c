@@ -56,8 +56,6 @@ static enum drift_kind classify_drift(const struct work *work, const struct inst
 {
     const struct process *process = instance->process;
 
-    if (commits_drift(work->commits, find_app(work, instance)) != DESIRED_DRIFT_WARN)
-        return DRIFT_NONE;
     if (drift_leaves_extra(work, instance))
         return DRIFT_EXTRA;
     if (!placement_is_here(instance->placement))
@@ -81,8 +79,15 @@ void work_show_drift(struct work *work)
 
     for (size_t i = 0; i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];
+        enum drift_kind kind = classify_drift(work, instance);
+
+        if (kind != DRIFT_NONE &&
+            commits_drift(work->commits, find_app(work, instance)) != DESIRED_DRIFT_WARN)
+            kind = DRIFT_NONE;
+        if (kind == instance->drift)
+            continue;
         snprintf(subject, sizeof subject, "app/%s", instance->name);
-        commits_show_drift(work->commits, subject, find_app(work, instance),
-                           classify_drift(work, instance), &instance->drift);
+        commits_show_drift(work->commits, subject, find_app(work, instance), kind,
+                           &instance->drift);
     }
 }
