@@ -1,8 +1,9 @@
 /* The backup scheduler and the retention of copies, over months of virtual time.
  *
  * One node has a folder, and one to three others store its copies. Transfers take time and may
- * fail, reports arrive late, nodes lose power, cards are replaced, and clocks differ. Periods with
- * such faults alternate with calm ones, in which the backups must catch up. */
+ * fail, reports arrive late, nodes lose power, cards are replaced, clocks differ, and a user asks
+ * for backups. Periods with such faults alternate with calm ones, in which the backups must catch
+ * up. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,6 +47,7 @@ struct world {
     int64_t ends_at;
     int64_t failed_at;  /* the last attempt, if it failed and nothing was replaced since; or 0 */
     int64_t calm_began; /* when the last attempt began, if it has succeeded in calm; or 0 */
+    bool shows_failure; /* the status does, from a failed attempt until a successful one */
     unsigned backups;
 };
 
@@ -105,16 +107,21 @@ static void end_transfer(struct world *w, bool succeeded)
     if (succeeded)
         store_copy(w, w->target);
     w->failed_at = succeeded ? 0 : w->now;
+    w->shows_failure = !succeeded;
     w->calm_began = succeeded && calm_for(w) > CATCH_UP_S ? w->backup.began : 0;
     w->target = NULL;
     backup_end(&w->backup, &w->plan, succeeded, read_mono(w));
 }
 
-static void run_scheduler(struct world *w)
+static void begin_transfer(struct world *w, struct holder *target)
 {
-    struct backup_holder seen[HOLDERS_MAX];
-    int chosen;
+    w->target = target;
+    w->ends_at = w->now + rng_range(&w->rng, 1, TRANSFER_MAX_S);
+    backup_begin(&w->backup, target->id, w->now);
+}
 
+static void read_reports(struct world *w, struct backup_holder seen[HOLDERS_MAX])
+{
     for (size_t i = 0; i < w->count; i++) {
         struct holder *holder = &w->holders[i];
 
@@ -125,6 +132,26 @@ static void run_scheduler(struct world *w)
                                          .away_s = w->now - holder->off_since,
                                          .newest = holder->reported};
     }
+}
+
+/* agentctl data backup */
+static void request_backup(struct world *w)
+{
+    struct backup_holder seen[HOLDERS_MAX];
+    int chosen;
+
+    read_reports(w, seen);
+    chosen = backup_choose(&w->backup, &w->plan, seen, w->count);
+    if (chosen >= 0)
+        begin_transfer(w, &w->holders[chosen]);
+}
+
+static void run_scheduler(struct world *w)
+{
+    struct backup_holder seen[HOLDERS_MAX];
+    int chosen;
+
+    read_reports(w, seen);
     chosen = backup_step(&w->backup, &w->plan, seen, w->count, read_mono(w), w->now);
     if (chosen < 0)
         return;
@@ -136,9 +163,7 @@ static void run_scheduler(struct world *w)
             w->calm_began == 0 || calm_for(w) < 0 ||
                 cron_next(&w->plan.schedule, &w->plan.zone, w->calm_began - 60) <= w->now,
             "a tick causes one backup");
-    w->target = &w->holders[chosen];
-    w->ends_at = w->now + rng_range(&w->rng, 1, TRANSFER_MAX_S);
-    backup_begin(&w->backup, w->target->id, w->now);
+    begin_transfer(w, &w->holders[chosen]);
 }
 
 /* ---- faults ---- */
@@ -166,7 +191,10 @@ static void inject_faults(struct world *w)
         w->backup = (struct backup){0};
         w->target = NULL;
         w->failed_at = 0;
+        w->shows_failure = false;
     }
+    if (w->target == NULL && happens_every(w, 6 * HOUR_S))
+        request_backup(w);
     if (w->target != NULL && (!is_on(w, w->target) || happens_every(w, 300)))
         end_transfer(w, false);
 }
@@ -226,6 +254,8 @@ static void run_seed(uint64_t seed)
         if (calm_for(&w) <= CATCH_UP_S || w.now % 600 != 0)
             continue;
         check_overdue(&w);
+        require(&w, !w.shows_failure,
+                "a failed backup is repeated, also one that a user asked for");
         if (w.target == NULL && w.backup.had_copy && w.now > w.ends_at + 300 &&
             rng_below(&w.rng, 10000) == 0)
             lose_all_copies(&w);

@@ -83,14 +83,16 @@ int backup_step(struct backup *backup, const struct backup_plan *plan,
                 const struct backup_holder *holders, size_t count, mono_t now, int64_t wall)
 {
     int64_t last;
+    bool is_due;
 
     if (backup->running)
         return -1;
     last = read_holders(backup, holders, count, wall);
     if (last == 0 && plan->waits && !backup->had_copy && plan->since <= wall + BACKUP_SKEW_S)
         last = plan->since;
-    if (!mono_reached(now, backup->retry_at) ||
-        (last != 0 && cron_next(&plan->schedule, &plan->zone, last) > wall))
+    is_due = last == 0 || cron_next(&plan->schedule, &plan->zone, last) <= wall;
+    /* A failure is reported until an attempt succeeds, so one between two ticks is repeated too. */
+    if (!mono_reached(now, backup->retry_at) || (!is_due && backup->failures == 0))
         return -1;
     return backup_choose(backup, plan, holders, count);
 }

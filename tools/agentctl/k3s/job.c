@@ -131,7 +131,8 @@ static const char *choose_holder(const struct job *job, const char *name, const 
     const json_t *nodes = json_object_get(job->status, "nodes"), *node;
     struct backup_holder *holders = calloc(json_array_size(nodes) + 1, sizeof *holders);
     struct backup_plan plan = {.folder = hash64_string(folder)};
-    struct backup backup = {.failures = job->failures};
+    /* The job's failures may be another volume's, so they do not make this copy due. */
+    struct backup backup = {.failures = if_due ? 0 : job->failures};
     int chosen;
     size_t i;
 
