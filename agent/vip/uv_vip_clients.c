@@ -7,6 +7,7 @@
 #include "agent/vip/uv_vip_inside.h"
 
 #define LOOK_MS 1000
+#define SLACK_MS 250 /* the next renewal does the look by then, which saves a wake-up */
 #define MEMORY_MS (10 * 60 * 1000) /* one that was not seen so long gives its place to another */
 
 static struct vip_client *find(struct uv_vip *vip, struct ipv4 ip)
@@ -79,7 +80,7 @@ mono_t vip_clients_run(struct uv_vip *vip, mono_t now)
         vip->clients_at = mono_add(now, LOOK_MS);
         look(vip, now);
     }
-    return vip->clients_at;
+    return mono_add(vip->clients_at, SLACK_MS);
 }
 
 void uv_vip_clients(struct uv_vip *vip, const struct value_client *clients, size_t count)
