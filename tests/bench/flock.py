@@ -12,6 +12,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
 from report import PATIENCE
 
@@ -322,10 +323,12 @@ class Flock:
 
 
 def cpu_seconds(pid):
-    """User and system time, of its ended children too."""
+    """User and system time, of its ended children too. Its own time is read from its CPU clock,
+    because /proc counts in ticks, and an idle process uses only a few in a whole measurement."""
+    clock = ~int(pid) << 3 | 2  # as clock_getcpuclockid(3) computes it
     with open(f"/proc/{pid}/stat", encoding="ascii") as file:
         fields = file.read().rpartition(")")[2].split()
-    return sum(int(field) for field in fields[11:15]) / TICKS
+    return time.clock_gettime(clock) + sum(int(field) for field in fields[13:15]) / TICKS
 
 
 def memory_kib(pid, name="VmRSS"):
