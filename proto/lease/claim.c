@@ -135,6 +135,26 @@ static enum lease_reason why_acquired(mono_t now, const struct claim *c)
     return mono_before(now, c->invited_until) ? LEASE_WHY_HANDED : LEASE_WHY_MAJORITY;
 }
 
+/* What a lease that has just been extended must rest on. */
+static void check_grants(struct leases *l, mono_t now, const struct claim *c)
+{
+    const struct lease_promise *own = vote_find(l, now, c->id);
+    bool by_self = l->self_index >= 0 && mono_reached(c->grants[l->self_index], c->end);
+    unsigned grants = 0;
+
+    for (int i = 0; i < l->set.count; i++)
+        grants += mono_reached(c->grants[i], c->end);
+    /* Rules 4 and 15: a majority, or in a set of two this node's own vote and the gateway. */
+    assert(grants >= voter_set_majority(&l->set) || (c->solo && l->set.count == 2));
+    assert(!c->solo || (solo_set(l) && by_self && mono_reached(c->solo_end, c->end)));
+    /* Rule 20: in the joint stage, the gateway or both former voters as well. */
+    assert(!l->joint || c->mode != LEASE_SOLO || c->solo ||
+           mono_reached(mono_min(c->grants[0], c->grants[1]), c->end));
+    /* Rule 3: its own vote is a promise like any other, and outlasts the fence. */
+    assert(!by_self || (own != NULL && node_id_equal(own->to, l->self) &&
+                        mono_reached(own->until, mono_add(c->end, l->fence))));
+}
+
 void claim_evaluate(struct leases *l, mono_t now, struct claim *c)
 {
     bool solo;
@@ -145,6 +165,7 @@ void claim_evaluate(struct leases *l, mono_t now, struct claim *c)
         return;
     c->end = end;
     c->solo = solo;
+    check_grants(l, now, c);
     l->out->persist = true;
     if (!c->solo || c->state == LEASE_CAMPAIGN)
         c->paused = c->contested = false;
@@ -232,6 +253,7 @@ void claim_send_releases(struct leases *l, mono_t now)
             if (solo_set(l))
                 solo_spoke(l, now, solo_peer(l), false);
         }
+        assert(c->release_session != c->session); /* rule 7: that session has ended */
         m->items[m->item_count++] = (struct msg_lease_item){
             .lease = c->id, .session = c->release_session, .verdict = MSG_FREE};
         c->release_left--;

@@ -193,6 +193,7 @@ void register_work(struct leases *l, mono_t now, struct claim *c)
     } else if (!mono_reached(now, rewrite_at(l, c))) {
         return;
     }
+    assert(mono_is_zero(c->end)); /* a challenger keeps its fence closed */
     c->rewrite_at = MONO_NEVER; /* until it has left */
     c->write_asked = mono_add(now, REGISTER_ASKED_MS);
     emit(l, now, c, LEASE_REGISTER_WRITE);

@@ -204,6 +204,11 @@ static void extend(struct leases *l, mono_t now, struct claim *c, const struct r
     if (mono_reached(now, c->grants[l->self_index]))
         return;
     assert(r->term <= LEASE_TERM_MAX && term <= r->term); /* no longer than our own vote backs */
+    /* Rule 15: not within B of a new set, and a claim only after the peer was silent for P. */
+    assert(c->mode == LEASE_SOLO && mono_reached(now, l->solo_from));
+    assert(c->state == LEASE_HELD || mono_diff(now, l->heard) >= (int64_t)l->term + l->fence);
+    assert(!register_rules(l, c) || 2 * term <= r->term); /* rule 18: a read gives T/2 */
+    assert(l->newest_set <= l->set.number);               /* rule 20 */
     c->solo_end = mono_max(c->solo_end, mono_add(r->sent, term));
     claim_evaluate(l, now, c);
     if (c->state == LEASE_HELD && c->solo)

@@ -58,8 +58,11 @@ bool vote_give(struct leases *l, mono_t now, uint64_t lease, uint64_t session, n
     p->until = mono_max(p->until, until);
     l->out->persist = true;
     c = lease_claim(l, lease);
-    if (c != NULL && !node_id_equal(to, l->self))
-        c->free_at = p->until;
+    if (c == NULL || node_id_equal(to, l->self))
+        return true;
+    /* Rules 2 and 3: a vote on which this node counts itself goes to no other. */
+    assert(!claim_active(c) || mono_reached(now, c->grants[l->self_index]));
+    c->free_at = p->until;
     return true;
 }
 
@@ -112,6 +115,7 @@ static void answer(struct leases *l, mono_t now, node_id from, const struct msg_
     *item = (struct msg_lease_item){.lease = asked->lease, .session = asked->session};
     if (fits(l, m) && vote_give(l, now, asked->lease, asked->session, from,
                                 (uint32_t)m->lease_ms + m->fence_ms)) {
+        assert(l->out->persist); /* rule 2: the promise is saved before the grant is sent */
         item->verdict = MSG_GRANT;
         timing_follow(l, now, m->lease_ms);
         return;

@@ -143,7 +143,7 @@ static bool one_step(const struct voter_set *set, const struct voter_set *goal,
     node_id drop = first_missing(set, goal);
     bool adds = !node_id_none(add) && set->count < MSG_VOTERS_MAX;
 
-    if (node_id_none(add) && node_id_none(drop))
+    if ((node_id_none(add) && node_id_none(drop)) || set->number == UINT32_MAX)
         return false;
     *next = *set;
     next->number++;

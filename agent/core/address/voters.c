@@ -1,5 +1,6 @@
 /* The voter set. One holder of the cluster key chooses the next set, every node adopts it, and each
  * voter publishes the set that it has adopted. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -105,6 +106,7 @@ static void store_voters(struct addresses *addresses, const struct voters_state 
 {
     struct effect *effect = outbox_add(addresses->outbox, EFFECT_VOTERS);
 
+    assert(!addresses->voters_storing); /* rule 11: sets reach the disk in their order */
     addresses->voters_storing = true;
     addresses->voters_retry = MONO_NEVER;
     effect->voters = *state;
@@ -217,6 +219,8 @@ void voting_stored(struct addresses *addresses, const struct voters_state *store
     }
     addresses->adopted = stored->current;
     lease_run(addresses, &step);
+    /* Rule 11: a node reports a set only once it grants under no older one. */
+    assert(leases_voters_number(addresses->leases) == addresses->adopted.number);
     publish_set(addresses);
     publish_number(addresses);
     voting_seen(addresses);
@@ -267,15 +271,16 @@ bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX]
     if (turnout.voting >= voter_set_majority(&addresses->adopted) &&
         (turnout.absent_voter == NULL || node_id_none(find_late_voter(addresses))))
         return false;
+    /* An absent node may be cut off, and hold the address. */
     if (awaited != NULL && turnout.has_key_holder)
         snprintf(text, VALUE_REASON_MAX,
-                 "held by nobody until %.30s responds. If it is gone for good: agentctl node "
-                 "revoke %.30s",
+                 "held by nobody that this node reaches. Only if %.30s is switched off for good: "
+                 "agentctl node revoke %.30s",
                  awaited->head.name, awaited->head.name);
     else if (awaited != NULL)
         snprintf(text, VALUE_REASON_MAX,
-                 "held by nobody until %.30s responds. If the node with the cluster key is gone "
-                 "for good: agentctl restore BACKUP",
+                 "held by nobody that this node reaches, and %.30s is silent. If the cluster key's "
+                 "node is off for good: agentctl restore BACKUP",
                  awaited->head.name);
     else if (turnout.is_set_missing && turnout.with_set != NULL)
         snprintf(text, VALUE_REASON_MAX,
