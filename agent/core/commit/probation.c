@@ -153,6 +153,8 @@ static void apply_verdict(struct commits *commits, enum rollout_verdict verdict,
     case ROLLOUT_NO_CHANGE:
         return;
     case ROLLOUT_BECOMES_GOOD:
+        assert(view->rollout.ready &&
+               mono_diff(commits->core->now, r->ready_since) >= ROLLOUT_STABLE_MS);
         outbox_event(commits->outbox, EFFECT_INFO, "commit", "commit %.10s is ready",
                      r->marks.good[0]);
         emit_marks(commits, "", "", r->marks.good[0]);
@@ -160,6 +162,8 @@ static void apply_verdict(struct commits *commits, enum rollout_verdict verdict,
         commits->unproven = 0;
         break;
     case ROLLOUT_BECOMES_BAD:
+        /* If other nodes report the commit good, the fault is on this node. */
+        assert(r->roll_back && !view->rollout.ready && !view->rollout.peers_good);
         outbox_event(commits->outbox, EFFECT_ERROR, "commit",
                      "commit %.10s failed: %s. Rolling back to %.10s. It is not retried: push a "
                      "new commit",
@@ -198,6 +202,7 @@ static void begin_probation(struct commits *commits, const struct node_event_des
     struct rollout *r = &commits->rollout;
     bool is_new = r->state == ROLLOUT_NONE || strcmp(r->commit, event->desired->commit) != 0;
 
+    assert(!rollout_is_bad(r, event->desired->commit)); /* nothing makes a node apply it again */
     commits->apply_retry = MONO_NEVER;
     if (strcmp(commits->apply_commit, event->desired->commit) == 0)
         commits->apply_commit[0] = '\0'; /* otherwise its answer may still come: is_overtaken */

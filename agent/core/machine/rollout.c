@@ -33,6 +33,8 @@ void rollout_init(struct rollout *r, const struct rollout_marks *marks)
     *r = (struct rollout){.deadline = MONO_NEVER, .limit = MONO_NEVER, .ready_since = MONO_NEVER};
     if (marks != NULL)
         r->marks = *marks;
+    for (size_t i = 0; i < ROLLOUT_BAD_MAX; i++) /* bad overrides good, whatever was stored */
+        drop(r->marks.good, ROLLOUT_GOOD_MAX, r->marks.bad[i]);
 }
 
 bool rollout_is_bad(const struct rollout *r, const char *commit)
@@ -49,6 +51,20 @@ bool rollout_was_good(const struct rollout *r, const char *commit)
         if (same(r->marks.good[i], commit))
             return true;
     return false;
+}
+
+/* The rules of docs/design/commits.md that hold between any two calls. */
+static void check_rules(const struct rollout *r)
+{
+    /* Bad overrides good, so no rollback leads to a bad commit. */
+    for (size_t i = 0; i < ROLLOUT_GOOD_MAX; i++)
+        assert(!rollout_is_bad(r, r->marks.good[i]));
+    /* A bad commit is not tried again, and every health check has a timeout. */
+    assert(r->state != ROLLOUT_WAITING || !rollout_is_bad(r, r->commit));
+    assert((r->state == ROLLOUT_WAITING) == !mono_is_never(r->deadline));
+    assert(r->extensions <= ROLLOUT_EXTENSIONS);
+    /* The next rollback returns to the commit that is good now. */
+    assert(r->state != ROLLOUT_GOOD || same(r->marks.good[0], r->commit));
 }
 
 static void mark_good(struct rollout *r, const char *commit)
@@ -74,6 +90,7 @@ static void become_good(struct rollout *r)
     r->state = ROLLOUT_GOOD;
     if (r->instead[0] != '\0') /* what was pushed last still does not run */
         rollout_return(r, r->marks.good[0], r->instead);
+    check_rules(r);
 }
 
 static mono_t stable_from(const struct rollout *r)
@@ -104,6 +121,7 @@ void rollout_applied(struct rollout *r, mono_t now, const char *commit, int64_t 
     r->state = ROLLOUT_WAITING;
     r->deadline = mono_add(now, timeout_ms);
     r->limit = mono_add(now, 2 * timeout_ms);
+    check_rules(r);
 }
 
 static void give_up(struct rollout *r, const char *commit)
@@ -120,12 +138,19 @@ bool rollout_given_up(struct rollout *r, const char *commit, bool *go_back)
     if (commit[0] == '\0' || rollout_is_bad(r, commit))
         return false;
     give_up(r, commit);
-    if (!running)
-        return true;
-    *go_back = r->marks.good[0][0] != '\0';
-    r->state = *go_back ? ROLLOUT_BACK : ROLLOUT_UNHEALTHY;
-    r->deadline = r->limit = MONO_NEVER;
+    if (running) {
+        *go_back = r->marks.good[0][0] != '\0';
+        r->state = *go_back ? ROLLOUT_BACK : ROLLOUT_UNHEALTHY;
+        r->deadline = r->limit = MONO_NEVER;
+    }
+    check_rules(r);
     return true;
+}
+
+/* A commit that is tried a second time is the only good one left if a peer gives up the other. */
+static bool can_roll_back(const struct rollout *r)
+{
+    return r->roll_back && r->marks.good[0][0] != '\0' && !same(r->marks.good[0], r->commit);
 }
 
 static enum rollout_verdict out_of_time(struct rollout *r, mono_t now,
@@ -140,13 +165,14 @@ static enum rollout_verdict out_of_time(struct rollout *r, mono_t now,
     }
     r->deadline = r->limit = MONO_NEVER;
     /* Where the others call it good it is this node that is ill. */
-    if (!r->roll_back || view->peers_good || r->marks.good[0][0] == '\0') {
+    if (!can_roll_back(r) || view->peers_good) {
         r->state = ROLLOUT_UNHEALTHY;
         return ROLLOUT_BECOMES_UNHEALTHY;
     }
     give_up(r, r->commit);
     assert(r->marks.good[0][0] != '\0'); /* there is somewhere to go back to */
     r->state = ROLLOUT_BACK;
+    check_rules(r);
     return ROLLOUT_BECOMES_BAD;
 }
 
@@ -155,7 +181,7 @@ static enum rollout_verdict out_of_time(struct rollout *r, mono_t now,
 static bool awaits_absent_node(const struct rollout *r, const struct rollout_view *view)
 {
     return view->ready && view->untried && view->peers_missed && !view->peers_good &&
-           r->roll_back && r->marks.good[0][0] != '\0';
+           can_roll_back(r);
 }
 
 enum rollout_verdict rollout_look(struct rollout *r, mono_t now, const struct rollout_view *view)
@@ -163,6 +189,7 @@ enum rollout_verdict rollout_look(struct rollout *r, mono_t now, const struct ro
     bool was_ready = !mono_is_never(r->ready_since);
     bool stable;
 
+    check_rules(r);
     if (r->state != ROLLOUT_WAITING && r->state != ROLLOUT_UNHEALTHY)
         return ROLLOUT_NO_CHANGE;
     if (view->ready != was_ready)

@@ -1,4 +1,5 @@
 /* How the instances that a commit changed are doing while it is on probation. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -188,17 +189,37 @@ static bool is_strict(const struct work *work, const struct desired_workload *w)
     return w->fail_early && w->replicas > 0 && commits_changed(work->commits, w);
 }
 
+static bool has_strict_workload(const struct work *work)
+{
+    const struct desired *desired = work->core->desired;
+
+    for (size_t i = 0; i < desired->workload_count; i++)
+        if (is_strict(work, &desired->workloads[i]))
+            return true;
+    return false;
+}
+
+/* The time @wait_ms after a peer last came or went; 0 ms: there is no peer. */
+static mono_t find_time_after_peers(const struct work *work, bool only_present, int64_t wait_ms)
+{
+    mono_t until = {0};
+
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+        if (!peer->self && (!only_present || flock_present(peer)))
+            until = mono_max(until, mono_add(peer->since, wait_ms));
+    }
+    return until;
+}
+
 /* Until when to wait for a changed workload that no present node tries, because its node has just
  * failed or joined. It starts after the hold-down at the latest. 0 ms: there is none. */
 static mono_t find_failover_time(const struct work *work)
 {
     const struct desired *desired = work->core->desired;
     int64_t wait_ms = (int64_t)desired->hold_down_s * 1000 + TRIAL_WATCH_MS;
-    mono_t until = {0};
+    mono_t until = find_time_after_peers(work, false, wait_ms);
 
-    for (size_t i = 0; i < work->flock->peer_count; i++)
-        if (!work->flock->peers[i].self)
-            until = mono_max(until, mono_add(work->flock->peers[i].since, wait_ms));
     for (size_t i = 0; !mono_reached(work->core->now, until) && i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
         if (is_strict(work, w) && work_pending(work, w->name) == NULL &&
@@ -227,16 +248,9 @@ static bool has_untried_change(const struct work *work)
  * does not know it yet would not wait for its verdict. 0 ms: no such workload has changed. */
 static mono_t find_known_time(const struct work *work)
 {
-    const struct desired *desired = work->core->desired;
-    mono_t until = {0};
+    mono_t until = find_time_after_peers(work, true, TRIAL_KNOWN_MS);
 
-    for (size_t i = 0; i < work->flock->peer_count; i++)
-        if (!work->flock->peers[i].self && flock_present(&work->flock->peers[i]))
-            until = mono_max(until, mono_add(work->flock->peers[i].since, TRIAL_KNOWN_MS));
-    for (size_t i = 0; !mono_reached(work->core->now, until) && i < desired->workload_count; i++)
-        if (is_strict(work, &desired->workloads[i]))
-            return until;
-    return (mono_t){0};
+    return mono_before(work->core->now, until) && has_strict_workload(work) ? until : (mono_t){0};
 }
 
 /* Whether a peer may still find that the commit fails. It has a deadline of its own, which can be
@@ -244,7 +258,6 @@ static mono_t find_known_time(const struct work *work)
  * commit counts too, because it has not finished with this one. */
 static bool is_peer_trying(const struct work *work)
 {
-    const struct desired *desired = work->core->desired;
     bool trying = false;
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
@@ -252,10 +265,7 @@ static bool is_peer_trying(const struct work *work)
         trying = trying ||
                  (!peer->self && flock_present(peer) && peer->commit.health == VALUE_HEALTH_TRYING);
     }
-    for (size_t i = 0; trying && i < desired->workload_count; i++)
-        if (is_strict(work, &desired->workloads[i]))
-            return true;
-    return false;
+    return trying && has_strict_workload(work);
 }
 
 /* Whether the first attempt of its preStart hook runs, which has a timeout of its own. */
@@ -424,6 +434,8 @@ void work_view(const struct work *work, struct commit_view *view)
             mono_max(mono_max(seen->stable_at, find_failover_time(work)), find_known_time(work));
     seen->untried = seen->ready && has_untried_change(work);
     seen->blocked = seen->blocked && !seen->ready;
+    /* An instance that keeps exiting is not ready, and gets no more time for an absent node. */
+    assert(seen->fails_at.ms == 0 || (!seen->ready && !seen->blocked));
     seen->waits = turns_restart_timeout(work) || (!seen->ready && only_installing);
     seen->peers_trying = is_peer_trying(work);
     seen->peers_wait = is_peer_waiting(work) || seen->peers_trying;

@@ -296,6 +296,9 @@ static void publish(struct work *work, struct turn *turn)
     char key[RECORD_KEY_MAX];
     size_t len;
 
+    /* Peers count replicas as away only by a numbered wish that names them. */
+    assert((turn->value.number == 0) == (turn->value.count == 0));
+    assert(!turn->value.inside || turn->value.number != 0);
     snprintf(key, sizeof key, "turn/%.100s", turn->workload);
     if (empty && turn->published)
         flock_unpublish(work->flock, key);
@@ -318,6 +321,18 @@ static bool runs_here(const struct work *work, const struct desired_workload *w,
     return here;
 }
 
+/* With this node's replicas, no more than maxUnavailable are taken away. */
+static void check_taken(const struct look *look, const bool taken[DESIRED_REPLICAS_MAX])
+{
+    uint32_t count = 0;
+
+    for (uint32_t r = 0; r < look->workload->replicas; r++) {
+        assert(taken[r] || !names(&look->turn->value, r));
+        count += taken[r];
+    }
+    assert(count <= look->workload->max_unavailable);
+}
+
 static int enter(struct look *look)
 {
     struct work *work = look->work;
@@ -328,6 +343,7 @@ static int enter(struct look *look)
         return ERR_NONE;
     rc = placement_owners(work, look->workload, &look->nodes, &look->owner);
     if (rc == ERR_NONE && may_enter(look, taken)) {
+        check_taken(look, taken);
         look->turn->value.inside = true;
         look->turn->entered_at = work->core->now;
         work->dirty = true;

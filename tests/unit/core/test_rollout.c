@@ -298,6 +298,29 @@ static void a_version_without_a_probe_is_watched_for_longer(void **state)
     assert_int_equal(rollout_look(&r, at(20000), &watched), ROLLOUT_BECOMES_GOOD);
 }
 
+static void a_commit_is_not_rolled_back_to_itself(void **state)
+{
+    const struct rollout_marks marks = {.good = {A, B}};
+    struct rollout r;
+    bool back;
+    (void)state;
+
+    rollout_init(&r, &marks);
+    rollout_applied(&r, at(0), B, TIMEOUT, true);
+    rollout_given_up(&r, A, &back);
+    assert_int_equal(rollout_look(&r, at(TIMEOUT), &ill), ROLLOUT_BECOMES_UNHEALTHY);
+}
+
+static void a_stored_bad_mark_overrides_a_good_one(void **state)
+{
+    const struct rollout_marks marks = {.good = {B, A}, .bad = {C, B}};
+    struct rollout r;
+    (void)state;
+
+    rollout_init(&r, &marks);
+    assert_string_equal(r.marks.good[0], A);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,6 +330,8 @@ int main(void)
         cmocka_unit_test(a_version_without_a_probe_is_watched_for_longer),
         cmocka_unit_test(a_change_that_only_an_absent_node_can_try_waits_for_it),
         cmocka_unit_test(nothing_to_go_back_to),
+        cmocka_unit_test(a_commit_is_not_rolled_back_to_itself),
+        cmocka_unit_test(a_stored_bad_mark_overrides_a_good_one),
         cmocka_unit_test(where_the_others_call_it_good_this_node_is_ill),
         cmocka_unit_test(who_is_ready_waits_for_those_who_try),
         cmocka_unit_test(who_is_ready_waits_for_the_turns_of_others),
