@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/core/node_voters.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/runtime/task.h"
 
@@ -225,9 +226,17 @@ static void get_list(struct api *api, struct http_request *request)
                  {"/v1/vips", "VirtualIPList", status_json_vips}};
     struct status *status = api_take_status(api, request);
 
-    for (size_t i = 0; status != NULL && i < sizeof lists / sizeof lists[0]; i++)
-        if (strcmp(lists[i].path, request->path) == 0)
-            api_reply_json(request, status_json_list(lists[i].kind, lists[i].items(status)));
+    for (size_t i = 0; status != NULL && i < sizeof lists / sizeof lists[0]; i++) {
+        json_t *list;
+
+        if (strcmp(lists[i].path, request->path) != 0)
+            continue;
+        list = status_json_list(lists[i].kind, lists[i].items(status));
+        if (lists[i].items == status_json_nodes)
+            json_object_set_new(list, "votersAlive",
+                                json_boolean(node_voters_alive(api->self->node)));
+        api_reply_json(request, list);
+    }
     status_free(status);
 }
 
@@ -251,7 +260,7 @@ static const struct {
 } routes[] = {
     /* The health of the cluster, with its nodes, virtual IPs and apps. */
     {"GET", "/v1/status", get_status, false},
-    /* The nodes and their state. */
+    /* The nodes and their state, and whether all voters are alive. */
     {"GET", "/v1/members", get_list, true},
     /* The measured paths between nodes, with round-trip time and loss. */
     {"GET", "/v1/net", get_list, true},

@@ -2,12 +2,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "proto/base/unicode.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define TYPED_MAX 2048
+#define VOTERS_WAIT_MS 4000 /* a new node has heard of every live voter by then */
+#define VOTERS_POLL_MS 50
 
 static int cmd_init(const struct context *context, int argc, char **argv)
 {
@@ -146,6 +149,27 @@ static int cmd_token(const struct context *context, int argc, char **argv)
     return status;
 }
 
+/* A node that has just joined knows only the one that admitted it. False: a voter stays absent. */
+static bool await_voters(const struct context *context)
+{
+    const struct timespec pause = {.tv_nsec = VOTERS_POLL_MS * 1000000L};
+
+    for (int waited = 0; waited < VOTERS_WAIT_MS; waited += VOTERS_POLL_MS) {
+        json_t *members = NULL;
+        struct err err;
+        bool absent;
+
+        if (client_request(context, "GET", "/v1/members", NULL, &members, NULL, &err) != ERR_NONE)
+            return true; /* it still waits for approval */
+        absent = json_is_false(json_object_get(members, "votersAlive"));
+        json_decref(members);
+        if (!absent)
+            return true;
+        nanosleep(&pause, NULL);
+    }
+    return false;
+}
+
 static int cmd_join(const struct context *context, int argc, char **argv)
 {
     struct context patient = *context;
@@ -168,6 +192,9 @@ static int cmd_join(const struct context *context, int argc, char **argv)
         return fail(&err);
     body = json_pack("{s:s}", "token", host != NULL ? moved : token);
     status = post(&patient, "/v1/join", body, "message");
+    fflush(stdout);
+    if (status == 0 && !await_voters(context))
+        warn_of_absent_nodes(context);
     json_decref(body);
     return status;
 }
