@@ -122,8 +122,14 @@ class Verify(CopyTest, DataTest):
 
         self.power_off(self.pi2)
         eventually(lambda: self.item("db").get("dumpNode") == "pi1", lambda: self.item("db"), 90)
-        eventually(lambda: "needs a majority" in self.pi1.ctl("data", "backup", "db").stderr,
-                   self.pi1.events)
+        rows.write_text("while pi2 was off")
+        self.must("data", "backup", "db")
+        self.assertEqual((self.copies("db", self.pi1)[-1] / "files/dump").read_text(),
+                         "while pi2 was off")
+        self.power_on(self.pi2)
+        eventually(lambda: (self.copies("db")[-1] / "files/dump").read_text(), self.pi1.events, 120)
+
+        self.power_off(self.pi2)
         self.pi2.erase()
         self.power_on(self.pi2)
         self.type("pi1$ agentctl -q node replace pi2 | ssh pi2 agentctl join -")

@@ -218,12 +218,40 @@ static int64_t patience(const struct job *job, const struct instance *instance)
     return job->own.runs[0].tick + (limit > CLAIM_WAIT_MIN_S ? limit : CLAIM_WAIT_MIN_S);
 }
 
+/* Whether so many voters are gone that the others cannot acknowledge a claim. */
+static bool lacks_majority(const struct tick_view *view)
+{
+    unsigned present = view->voter, gone = 0;
+
+    for (size_t i = 0; i < view->count; i++) {
+        present += view->peers[i].voter && !view->peers[i].gone;
+        gone += view->peers[i].voter && view->peers[i].gone;
+    }
+    return gone > 0 && present < view->majority;
+}
+
+/* Whether @w is a dump that starts without promises. They only keep a tick from running twice, and
+ * a second dump is just another copy. Without backup.restore a job may write anywhere, so it waits.
+ */
+static bool may_dump_alone(const struct work *work, const struct desired_workload *w,
+                           const struct tick_view *view)
+{
+    const struct desired_workload *dumped =
+        w->apart_from != NULL ? desired_workload(work->core->desired, w->apart_from) : NULL;
+
+    return dumped != NULL && dumped->backup.restore.command != NULL && lacks_majority(view);
+}
+
 static void go_on(struct work *work, struct job *job, struct instance *instance,
                   const struct tick_view *view)
 {
+    enum tick_verdict verdict = tick_look(&job->own, view);
+
     if (job->promised > job->stored)
         return;
-    switch (tick_look(&job->own, view)) {
+    if (verdict == TICK_WAIT && may_dump_alone(work, instance->workload, view))
+        verdict = TICK_START;
+    switch (verdict) {
     case TICK_START:
         start(work, job, instance);
         break;
@@ -418,18 +446,6 @@ static bool is_running(const struct job *job, const struct tick_view *view)
     return running;
 }
 
-/* Whether so many voters are gone that the others cannot acknowledge a claim. */
-static bool lacks_majority(const struct tick_view *view)
-{
-    unsigned present = view->voter, gone = 0;
-
-    for (size_t i = 0; i < view->count; i++) {
-        present += view->peers[i].voter && !view->peers[i].gone;
-        gone += view->peers[i].voter && view->peers[i].gone;
-    }
-    return gone > 0 && present < view->majority;
-}
-
 static const char *refuse_request(const struct work *work, const struct job *job,
                                   const struct instance *first, const struct tick_view *view)
 {
@@ -440,8 +456,8 @@ static const char *refuse_request(const struct work *work, const struct job *job
     if (!first->cron_valid || first->unprovided ||
         (w->apart_from != NULL && !work_ready(work, w->apart_from)))
         return "something that the workload needs is not ready. See agentctl apps";
-    if (w->apart_from != NULL && lacks_majority(view))
-        return "a dump needs a majority of the nodes, and too few respond. See agentctl members";
+    if (w->apart_from != NULL && lacks_majority(view) && !may_dump_alone(work, w, view))
+        return "without backup.restore, a dump needs a majority of the nodes. See agentctl members";
     if (job->own.count > 0 && job->own.runs[0].state == VALUE_RUN_CLAIMED)
         return "another run is about to start. See agentctl cron";
     if (w->schedule.concurrency == DESIRED_FORBID &&

@@ -1,4 +1,5 @@
-/* Asks for a dump at once when all dumps of a folder on this node were lost, as with a dead card.
+/* Asks for a dump at once when all dumps of a folder on this node were lost, as with a dead card,
+ * or when the newest one is on this node too, because the others were off.
  * The backup job makes the scheduled dumps by itself, as a CronWorkload. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,12 +31,14 @@ static struct lost_dump *track_folder(struct copier *copier, uint64_t folder)
     return dump;
 }
 
-static bool has_recent_run(const struct status *status, const char *job)
+/* Whether a run is in progress, or has just ended on @node, whose dump may not be published yet. */
+static bool has_recent_run(const struct status *status, const char *job, const char *node)
 {
     for (const struct status_app *a = status->apps; a < status->apps + status->app_count; a++)
         if (strcmp(a->name, job) == 0 && a->run_count > 0 && !a->runs[0].unknown)
             return a->runs[0].value.state != VALUE_RUN_ENDED ||
-                   llabs(status->now - a->runs[0].value.ended) < SETTLE_S;
+                   (strcmp(a->runs[0].node_name, node) == 0 &&
+                    llabs(status->now - a->runs[0].value.ended) < SETTLE_S);
     return false;
 }
 
@@ -47,8 +50,8 @@ static node_id find_runner(const struct copier *copier, const char *job,
     node_id runner = NODE_NONE;
     const char *name = NULL;
 
-    if (status != NULL && !has_recent_run(status, job) &&
-        node_cron_owner(copier->self->node, job, &name, NULL) == ERR_NONE)
+    if (status != NULL && node_cron_owner(copier->self->node, job, &name, NULL) == ERR_NONE &&
+        !has_recent_run(status, job, name))
         for (size_t i = 0; i < status->node_count; i++)
             if (strcmp(status->nodes[i].name, name) == 0)
                 runner = status->nodes[i].id;
@@ -68,6 +71,16 @@ static void ignore_answer(void *context, int code, uint8_t *data, size_t size, c
     free(data);
 }
 
+/* Makes the dumps of the @holders count as lost if they are older than this node's, of @own. */
+static void ignore_older(struct backup_holder *holders, size_t count, int64_t own)
+{
+    for (size_t i = 0; i < count; i++)
+        if (holders[i].newest != 0 && holders[i].newest < own) {
+            holders[i].newest = 0;
+            holders[i].partial = false;
+        }
+}
+
 /* Each request counts as a failed attempt: only the new copy ends the retries. */
 static void request_if_lost(struct copier *copier, const struct desired_workload *w,
                             const struct data_claim *claim, struct backup *schedule)
@@ -80,10 +93,13 @@ static void request_if_lost(struct copier *copier, const struct desired_workload
     mono_t now = os_clock_now();
     size_t count;
     struct backup_holder *holders = node_backup_holders(node, claim->folder, now, &count);
+    int64_t own = node_newest_copy(node, claim->node, claim->folder);
     node_id runner = NODE_NONE;
 
     plan.since = claim->since;
-    plan.waits = true;
+    plan.waits = own == 0;
+    if (holders != NULL && own <= wall + BACKUP_SKEW_S)
+        ignore_older(holders, count, own);
     snprintf(job, sizeof job, "%.100s-backup", w->name);
     if (holders != NULL && backup_has_copy(holders, count))
         *schedule = (struct backup){.had_copy = true};

@@ -163,6 +163,7 @@ int workload_backup(const struct object *object)
     cron.concurrency = DESIRED_FORBID;
     cron.starting_deadline_s = DEADLINE_S;
     cron.suspend = spec->replicas == 0;
+    cron.retry_lost = spec->backup->restore != NULL; /* a second dump is just another copy */
     cron.history_limit = HISTORY;
     cron.apart_from = object->document->metadata->name;
     needs[0] = cron.apart_from;
