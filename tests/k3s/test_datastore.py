@@ -4,6 +4,7 @@ is sqlite_server.py, because the stand-in around Kubernetes has no SQLite."""
 import contextlib
 import shutil
 import sqlite3
+import time
 from typing import Any
 
 import sqlite_server
@@ -102,6 +103,18 @@ class Datastore(FlockTest):
         for file in files:
             self.assertNotIn(SECRET.encode(), file.read_bytes())
             self.assertNotIn(password.encode(), file.read_bytes())
+
+    def test_1_it_is_verified_and_becomes_overdue(self) -> None:
+        eventually(lambda: self.item().get("lastVerified"), self.item)
+        backed_up = self.pi2.state / "data/k3s/backed-up"
+        self.assertGreater(int(backed_up.read_text()), 0)
+        backed_up.write_text(str(int(time.time()) - 31 * 3600))
+        eventually(lambda: "K3sBackupOverdue" in self.pi1.ctl("alerts").stdout, self.pi1.headline)
+        self.assertIn("the backup of k3s' data is overdue", self.pi1.headline())
+        self.pi2.kill()  # an agent that starts makes up for the last night
+        self.pi2.start()
+        eventually(lambda: int(backed_up.read_text()) > time.time() - 3600, self.pi2.events, 60)
+        eventually(lambda: "overdue" not in self.pi1.headline(), self.pi1.headline)
 
     def test_2_a_running_server_goes_back_and_forth(self) -> None:
         self.pi2.sql("UPDATE kine SET value = 'later' WHERE name = 'secret'")
@@ -205,6 +218,7 @@ class Datastore(FlockTest):
 
 class WithoutSystemd(Datastore):
     make = BareFlock
+    test_1_it_is_verified_and_becomes_overdue = None
     test_3_a_new_card_waits_and_is_restored = None
     test_4_an_empty_cluster_does_not_outrank_the_old_one = None
     test_6_upgrades_copy_first_and_neither_skip_nor_go_back = None

@@ -99,6 +99,8 @@ class Volumes(FlockTest):
         eventually(lambda: self.item().get("copies"), self.pi2.events, START_S)
         self.assertTrue((self.newest_copy() / "running").exists())
         self.assertEqual(self.doctor()["result"], "ok")
+        eventually(lambda: self.item().get("lastVerified"), self.item)
+        self.assertGreater(int((self.pi2.state / "data/k3s/backed-up").read_text()), 0)
 
     def test_3_a_database_is_copied_with_its_pod_stopped(self) -> None:
         self.annotate("covey.dev/backup=stop")

@@ -13,6 +13,7 @@
 #include "agent/sys/os_folder.h"
 #include "proto/base/rfc3339.h"
 
+#define BACKUP_TIME "backed-up" /* in K3S_DATA_DIR: Unix seconds */
 #define FILES_MAX 20000 /* that count for the size of a folder */
 #define NAME_TEXT 120   /* bytes of a name; operations put a prefix before it */
 #define HEX "0123456789abcdef"
@@ -111,6 +112,29 @@ int os_storage_data_dir(const char *state_dir, char path[PATH_MAX], struct err *
             return err_errno(err, ERR_IO, errno, "create %s", path);
     }
     return ERR_NONE;
+}
+
+int64_t os_storage_backup_time(const char *state_dir)
+{
+    char path[PATH_MAX], line[12]; /* too short for a time that could overflow */
+
+    if (os_path_format(path, NULL, "%s/" K3S_DATA_DIR "/" BACKUP_TIME, state_dir) != ERR_NONE ||
+        os_file_read_into(AT_FDCWD, path, 0, line, sizeof line) < 0)
+        return 0;
+    return strtoll(line, NULL, 10);
+}
+
+int os_storage_set_backup_time(const char *state_dir, int64_t time, struct err *err)
+{
+    char folder[PATH_MAX], path[PATH_MAX], line[24];
+    int rc = os_storage_data_dir(state_dir, folder, err);
+
+    snprintf(line, sizeof line, "%lld", (long long)time);
+    if (rc == ERR_NONE)
+        rc = os_path_format(path, err, "%s/" BACKUP_TIME, folder);
+    return rc == ERR_NONE
+               ? os_file_replace(AT_FDCWD, path, line, strlen(line), 0600, OS_DURABLE, err)
+               : rc;
 }
 
 int os_storage_aside_path(const char *path, char aside[PATH_MAX], struct err *err)

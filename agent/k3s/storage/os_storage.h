@@ -51,6 +51,11 @@ int os_storage_set_volume_id(const char *state_dir, const char *volume, const ch
 /* Creates K3S_DATA_DIR and writes its path. Errors: ERR_IO, ERR_LIMIT. */
 int os_storage_data_dir(const char *state_dir, char path[PATH_MAX], struct err *err);
 
+/* When the nightly job last found or made every copy that was due, or else when it first tried to.
+ * 0: nothing on this node needs copies. Errors: those of os_file_replace. */
+int64_t os_storage_backup_time(const char *state_dir);
+int os_storage_set_backup_time(const char *state_dir, int64_t time, struct err *err);
+
 /* Finds an unused name for setting @path aside. Errors: ERR_LIMIT. */
 int os_storage_aside_path(const char *path, char aside[PATH_MAX], struct err *err);
 

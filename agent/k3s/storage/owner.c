@@ -12,10 +12,9 @@
 
 #define FAILURES_QUIET 2 /* the status reports more failures in a row */
 
-static void set_trouble(struct k3s_jobs *jobs, const char *what)
+static void set_trouble(struct k3s_jobs *jobs, const char *subject, const char *what)
 {
-    struct node_event event = {.type = NODE_TROUBLE,
-                               .trouble = {.subject = "backup/k3s", .what = what}};
+    struct node_event event = {.type = NODE_TROUBLE, .trouble = {.subject = subject, .what = what}};
 
     queue_submit(jobs->queue, &event);
 }
@@ -37,7 +36,7 @@ static void finish_nightly(struct k3s_jobs *jobs, bool failed, const char *messa
     jobs->last_night = jobs->nightly.copied;
     if (message[0] != '\0' && jobs->nightly.failures <= 1)
         journal_report(jobs->journal, failed ? EFFECT_WARNING : EFFECT_INFO, "k3s", "%s", message);
-    set_trouble(jobs, jobs->nightly.failures > FAILURES_QUIET ? message : NULL);
+    set_trouble(jobs, "backup/k3s", jobs->nightly.failures > FAILURES_QUIET ? message : NULL);
 }
 
 static void finish_job(struct k3s_jobs *jobs, bool failed, const char *message)
@@ -56,6 +55,8 @@ static void finish_job(struct k3s_jobs *jobs, bool failed, const char *message)
         jobs->requested.failed = failed;
         if (failed) /* the nightly job removes a taint that this one may have left */
             jobs->last_night = jobs->nightly.copied = 0;
+        else /* the user may have fixed what made the nightly job fail */
+            jobs->nightly.retry_at = MONO_ZERO;
         snprintf(jobs->requested.message, sizeof jobs->requested.message, "%s", message);
         journal_report(jobs->journal, failed ? EFFECT_WARNING : EFFECT_INFO, "k3s", "%s", message);
     }
@@ -135,6 +136,28 @@ static bool is_tainted(const struct k3s_jobs *jobs)
            access(path, F_OK) == 0;
 }
 
+static bool has_data(void)
+{
+    return os_storage_has_datastore() || access(K3S_VOLUMES_DIR, F_OK) == 0;
+}
+
+void k3s_jobs_report_overdue(struct k3s_jobs *jobs, bool is_wanted)
+{
+    static const char what[] = "the backup of k3s' data is overdue: see agentctl data";
+    int64_t last = is_wanted ? os_storage_backup_time(jobs->self->config->state_dir) : 0;
+    bool is_overdue = false;
+
+    if (last > 0) {
+        const struct backup_plan plan = make_plan(jobs);
+
+        is_overdue = backup_overdue_at(&plan, last) <= os_clock_wall_ms() / 1000 && has_data();
+    }
+    if (is_overdue == jobs->is_overdue)
+        return;
+    jobs->is_overdue = is_overdue;
+    set_trouble(jobs, "backup/k3s-overdue", is_overdue ? what : NULL);
+}
+
 /* To the scheduler, the other nodes are one holder, whose copy is the last successful job. That
  * copy is lost if one of its folders has none. The job skips what is not due, so it may run at any
  * time.
@@ -147,8 +170,7 @@ void k3s_jobs_check(struct k3s_jobs *jobs)
     char failures[16];
     bool has_copy;
 
-    if (jobs->running != K3S_JOB_NONE || jobs->self->stopping ||
-        (!os_storage_has_datastore() && access(K3S_VOLUMES_DIR, F_OK) != 0))
+    if (jobs->running != K3S_JOB_NONE || jobs->self->stopping || !has_data())
         return;
     find_holders(jobs, 0, &others.present, &has_copy);
     for (size_t i = 0; i < jobs->folder_count && others.newest != 0; i++) {

@@ -31,6 +31,7 @@ struct k3s_jobs {
     int64_t last_night; /* when the last successful nightly job began; 0: it must run */
     uint64_t folders[VALUE_COPIES_MAX]; /* that the nightly job has named; it may name more */
     size_t folder_count;
+    bool is_overdue; /* as last reported */
     struct {
         uint64_t number; /* 0: none yet */
         bool is_new, failed;
@@ -40,6 +41,10 @@ struct k3s_jobs {
 
 /* Starts the nightly job if it is due. Call it periodically while k3s is running. */
 void k3s_jobs_check(struct k3s_jobs *jobs);
+
+/* Reports whether the nightly job is overdue. Call it periodically, also while k3s is not running.
+ * @is_wanted: the applied commit gives this node a role in k3s. */
+void k3s_jobs_report_overdue(struct k3s_jobs *jobs, bool is_wanted);
 
 /* Whether the cluster's only server may start here. Without a datastore it would create an empty
  * cluster, so it waits while another node has a copy; jobs->hold_reason then says what to do. */

@@ -66,6 +66,8 @@ static const struct example examples[] = {
     {"WorkloadNotReady", STATUS_DEGRADED, .app = {.desired = 2, .ready = 1}},
     {"SuspendedWorkloadNotReady", STATUS_FAILED, .app = {.desired = 1, .suspended = &suspension}},
     {"BackupOverdue", STATUS_OK, .app.backup_overdue = NOON},
+    {"K3sBackupOverdue", STATUS_OK,
+     .trouble = {"backup/k3s-overdue", "pi2", .value.what = "is overdue"}},
     {"BackupFailed", STATUS_OK, .trouble = {"backup/db.0", "pi2", .value.what = "has failed"}},
     {"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "is bad"}},
     {"CronOverdue", STATUS_OK, .app = {.runs = &old_run, .run_count = 1}},

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/k3s/job.h"
 
@@ -35,7 +36,7 @@ static bool has_volumes(const struct job *job)
 }
 
 /* A single Pi has nowhere to copy to. That is no failure; doctor says what has no copy. */
-static int run_nightly(struct job *job, struct err *err)
+static int copy_what_is_due(struct job *job, struct err *err)
 {
     char id[K3S_ID_TEXT];
     int rc = pods_unblock(job, err);
@@ -49,6 +50,16 @@ static int run_nightly(struct job *job, struct err *err)
     if (has_volumes(job) && volumes_backup(job, NULL, err) != ERR_NONE)
         rc = err->code;
     return rc;
+}
+
+static int run_nightly(struct job *job, struct err *err)
+{
+    int64_t began = os_clock_wall_ms() / 1000;
+    int rc = copy_what_is_due(job, err);
+
+    return rc == ERR_NONE
+               ? os_storage_set_backup_time(job->state_dir, job->needs_copies ? began : 0, err)
+               : rc;
 }
 
 static int run_new(struct job *job, struct err *err)

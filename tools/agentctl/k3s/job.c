@@ -154,9 +154,12 @@ static const char *choose_holder(const struct job *job, const char *name, const 
 }
 
 /* Without a holder the copy counts as due, so that the job fails and is tried again. */
-bool job_is_due(const struct job *job, const char *name, const char *folder)
+bool job_is_due(struct job *job, const char *name, const char *folder)
 {
     printf("folder %s\n", folder);
+    job->needs_copies = true;
+    if (os_storage_backup_time(job->state_dir) == 0) /* so that a first copy can become overdue */
+        (void)os_storage_set_backup_time(job->state_dir, os_clock_wall_ms() / 1000, NULL);
     return choose_holder(job, name, folder, true) != NULL ||
            choose_holder(job, name, folder, false) == NULL;
 }

@@ -19,6 +19,7 @@ struct job {
     char dir[PATH_MAX]; /* K3S_DATA_DIR */
     int lock;           /* on that directory */
     char out[PATH_MAX]; /* below it: what is being sent */
+    bool needs_copies;  /* job_is_due has been asked about something */
     unsigned failures;  /* of the nightly job before this one, in a row */
     struct text done;   /* the message of a successful job */
     /* kubectl.c; set by its first call */
@@ -41,7 +42,7 @@ const json_t *job_item(const struct job *job, const char *name);
 bool job_can_hold(const struct job *job, const json_t *node);
 
 /* Whether the nightly job must copy this folder now. It also names the folder to agentd. */
-bool job_is_due(const struct job *job, const char *name, const char *folder);
+bool job_is_due(struct job *job, const char *name, const char *folder);
 
 /* Fails unless another node can take a copy now. Call it before disturbing a pod. */
 int job_require_holder(const struct job *job, const struct copy_request *request, struct err *err);
