@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import time
+from collections import defaultdict
 from collections.abc import Callable
 from pathlib import Path
+from statistics import median
 
 from flock import Flock, await_true
-from report import Report
+from report import SMOKE, Report
 
 PASSWORD = "the benchmark's password"
 GOAL = 1.2
+ROUNDS = 5
 CLUSTER = """apiVersion: covey.dev/v1
 kind: Cluster
 metadata: {name: bench}
@@ -41,7 +45,8 @@ def fill(home: Path, files: int, size: int) -> None:
 
 
 def compare(flock: Flock, report: Report, home: Path, disk: Path, size: int) -> None:
-    """Both repositories exist and have a snapshot before the clock starts."""
+    """Both repositories have a snapshot before the clock starts. They have the same key, because
+    restic init chooses the cost of opening a key by how fast the machine is at that moment."""
     environment = {**os.environ, "RESTIC_PASSWORD": PASSWORD, "RESTIC_CACHE_DIR": f"{disk}/cache"}
 
     def restic(*arguments: str) -> None:
@@ -51,13 +56,25 @@ def compare(flock: Flock, report: Report, home: Path, disk: Path, size: int) -> 
     def covey() -> None:
         flock.pis["pi1"].agentctl("offsite", "backup")
 
-    restic("init")
-    restic("backup", str(home))
+    def plain() -> None:
+        restic("backup", str(home))
+
+    shutil.copytree(disk / "covey", disk / "plain")
+    plain()
     covey()
-    fill(home, size // 100000, 100000)
-    for what in (f"off-site backup of {size // 10**6} MB (peer: restic)", "  again, unchanged"):
-        peer = seconds_of(lambda: restic("backup", str(home)))
-        report.add(what, seconds_of(covey), "s", peer=peer, goal=GOAL * peer)
+    rows = (f"off-site backup of {size // 10**6} MB (peer: restic)", "  again, unchanged")
+    times: dict[tuple[str, Callable[[], None]], list[float]] = defaultdict(list)
+    for number in range(1 if SMOKE else ROUNDS):
+        fill(home, size // 100000, 100000)
+        for row in rows:
+            for action in (plain, covey) if number % 2 else (covey, plain):
+                times[row, action].append(seconds_of(action))
+        for pack in disk.glob("*/data/*/*"):  # no backup reads the data again, and it fills memory
+            if pack.stat().st_size > 10**7:
+                pack.unlink()
+    for row in rows:
+        peer, own = median(times[row, plain]), times[row, covey]
+        report.add(row, median(own), "s", peer=peer, goal=GOAL * peer, samples=own)
 
 
 def measure_offsite(flock: Flock, report: Report, size: int) -> None:
