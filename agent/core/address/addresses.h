@@ -214,6 +214,9 @@ void voting_members_changed(struct addresses *addresses); /* a member's state ma
 /* True if no majority can vote: voters do not respond, were revoked, or have lost the voter set.
  * @text then says why a VIP has no holder, and what to do. */
 bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX]);
+/* The absent voter without which @node cannot hold @vip (rule 20), or NULL. */
+const struct peer *voting_find_missing(const struct addresses *addresses,
+                                       const struct held_vip *vip, node_id node);
 void voting_stored(struct addresses *addresses, const struct voters_state *stored);
 void voting_tick(struct addresses *addresses);
 mono_t voting_deadline(const struct addresses *addresses);

@@ -49,7 +49,8 @@ static void rebalance_vip(struct addresses *addresses, struct held_vip *vip,
         vip->handed = false;
     }
     if (vip->handed || node_id_none(best) || node_id_equal(best, addresses->core->config.self) ||
-        mono_diff(addresses->core->now, vip->steady) < BALANCE_STEADY_MS)
+        mono_diff(addresses->core->now, vip->steady) < BALANCE_STEADY_MS ||
+        voting_find_missing(addresses, vip, best) != NULL)
         return;
     vip->steady = addresses->core->now; /* if the hand-over fails, retry after the same delay */
     lease_run(addresses, &move);

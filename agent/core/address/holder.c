@@ -210,6 +210,7 @@ int addresses_may_move(const struct addresses *addresses, mono_t now, const stru
 {
     const struct held_vip *vip = find_desired_vip(addresses, address);
     const struct peer *peer = flock_find(addresses->flock, to);
+    const struct peer *missing;
     struct lease_view view;
     char text[ADDR_TEXT];
 
@@ -234,6 +235,12 @@ int addresses_may_move(const struct addresses *addresses, mono_t now, const stru
     if (!services_may_hold(addresses, vip, to))
         return err_set(err, ERR_CONFLICT, "%s cannot hold %s: k3s runs no ready pod of %s there",
                        peer->head.name, text, vip->name);
+    missing = voting_find_missing(addresses, vip, to);
+    if (missing != NULL)
+        return err_set(err, ERR_CONFLICT,
+                       "%s joined while %s was absent, and cannot hold %s until that node is back "
+                       "or revoked: see agentctl members",
+                       peer->head.name, missing->head.name, text);
     if (leases_get(addresses->leases, now, vip->lease, &view) && view.state == LEASE_HELD) {
         *owner = addresses->core->config.self;
         return peer->self ? err_set(err, ERR_CONFLICT, "%s holds %s already", peer->head.name, text)

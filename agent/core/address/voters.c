@@ -129,6 +129,17 @@ static node_id find_late_voter(const struct addresses *addresses)
     return NODE_NONE;
 }
 
+const struct peer *voting_find_missing(const struct addresses *addresses,
+                                       const struct held_vip *vip, node_id node)
+{
+    const node_id *former = addresses->adopted.voters;
+    const struct peer *late = flock_find(addresses->flock, find_late_voter(addresses));
+
+    if (vip->strict || node_id_equal(node, former[0]) || node_id_equal(node, former[1]))
+        return NULL;
+    return late != NULL && !flock_present(late) ? late : NULL;
+}
+
 /* Stores the next voter set, if one is due. */
 static void choose_next_set(struct addresses *addresses)
 {

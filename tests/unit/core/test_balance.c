@@ -196,10 +196,32 @@ static void nobody_looks_while_nothing_is_held(void **state)
     assert_false(mono_is_never(node->addresses.balance_at));
 }
 
+/* It could not get the lease, and nobody would answer until this node has it again. */
+static void none_goes_to_a_third_node_while_a_former_voter_is_absent(void **state)
+{
+    const struct node_event_peer absent = {.id = {12}, .head = {.name = "pi0", .serial = 3}};
+    const struct voter_set three = {.number = 3, .count = 3, .voters = {self, absent.id, best}};
+    node_id owner;
+    (void)state;
+
+    flock_admit(&node->flock, &absent);
+    node->addresses.adopted = three;
+    node->addresses.voters.state = (struct voters_state){.current = three, .previous.number = 3};
+    assert_int_equal(offered_within(STEADY + 2 * LOOK), -1);
+    assert_int_equal(node_may_move(node, node->core.now, &vip->address, best, &owner, NULL),
+                     ERR_CONFLICT);
+    node->addresses.voters.state.previous.number = 2; /* the joint stage has ended */
+    assert_int_equal(node_may_move(node, node->core.now, &vip->address, best, &owner, NULL),
+                     ERR_NONE);
+    assert_true(offered_within(LOOK) >= 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(none_goes_to_a_third_node_while_a_former_voter_is_absent,
+                                        set_up, tear_down),
         TEST(it_goes_to_the_preferred_node_after_half_a_minute),
         TEST(who_was_away_meanwhile_waits_anew),
         TEST(who_is_not_fit_gets_nothing),
