@@ -205,6 +205,25 @@ static const struct held_vip *find_desired_vip(const struct addresses *addresses
     return NULL;
 }
 
+/* A record that arrived before the commit with @vip has not set its owner, as on a new node. */
+static node_id find_holder(const struct addresses *addresses, const struct held_vip *vip)
+{
+    char key[RECORD_KEY_MAX];
+
+    vip_key(vip, key);
+    for (size_t i = 0; node_id_none(vip->owner) && i < addresses->flock->peer_count; i++) {
+        const struct peer *peer = &addresses->flock->peers[i];
+        struct record_view view;
+        struct value_vip value;
+
+        if (!peer->self && flock_present(peer) &&
+            records_get(addresses->flock->records, peer->id, key, &view) == ERR_NONE &&
+            value_vip_decode(view.value, view.value_len, &value) == ERR_NONE && value.holding)
+            return peer->id;
+    }
+    return vip->owner;
+}
+
 int addresses_may_move(const struct addresses *addresses, mono_t now, const struct addr *address,
                        node_id to, node_id *owner, struct err *err)
 {
@@ -246,9 +265,9 @@ int addresses_may_move(const struct addresses *addresses, mono_t now, const stru
         return peer->self ? err_set(err, ERR_CONFLICT, "%s holds %s already", peer->head.name, text)
                           : ERR_NONE;
     }
-    *owner = vip->owner;
+    *owner = find_holder(addresses, vip);
     return err_set(err, ERR_CONFLICT, "%s is held by %s", text,
-                   node_id_none(vip->owner) ? "nobody" : flock_name(addresses->flock, vip->owner));
+                   node_id_none(*owner) ? "nobody" : flock_name(addresses->flock, *owner));
 }
 
 void holder_move(struct addresses *addresses, const struct node_event_move *event)

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "agent/core/node_parts.h"
+#include "proto/record/value_codec.h"
 
 #define START 100000
 #define STEADY 30000
@@ -216,10 +217,41 @@ static void none_goes_to_a_third_node_while_a_former_voter_is_absent(void **stat
     assert_true(offered_within(LOOK) >= 0);
 }
 
+static void a_move_finds_a_holder_whose_record_came_before_the_commit(void **state)
+{
+    static const char key[] = "vip/10.77.0.211";
+    const struct addr address = {.family = 4, .ip = {10, 77, 0, 211}};
+    const struct value_vip value = {.holding = true, .epoch = 1};
+    struct msg msg = {.type = MSG_DELTA, .delta = {.author = best, .to = 1, .count = 1}};
+    const struct node_event event = {.type = NODE_MESSAGE, .message = {.from = best, .msg = &msg}};
+    uint8_t bytes[RECORD_VALUE_MAX];
+    struct node_out out;
+    node_id owner;
+    size_t len;
+    (void)state;
+
+    assert_int_equal(value_vip_encode(&value, bytes, sizeof bytes, &len), ERR_NONE);
+    msg.delta.records[0] = (struct msg_record){.key = key,
+                                               .key_len = sizeof key - 1,
+                                               .value = bytes,
+                                               .value_len = (uint16_t)len,
+                                               .version = 1};
+    assert_int_equal(node_step(node, node->core.now, &event, &out), ERR_NONE);
+    peer()->state = MEMBER_ALIVE;
+    vip = vip_append(&node->addresses, &address);
+    assert_non_null(vip);
+    vip->desired = true;
+    assert_int_equal(node_may_move(node, node->core.now, &address, self, &owner, NULL),
+                     ERR_CONFLICT);
+    assert_int_equal(owner.v, best.v);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_move_finds_a_holder_whose_record_came_before_the_commit,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(none_goes_to_a_third_node_while_a_former_voter_is_absent,
                                         set_up, tear_down),
         TEST(it_goes_to_the_preferred_node_after_half_a_minute),
