@@ -234,19 +234,11 @@ static void fill_apps(const struct work *work, struct status *status, size_t roo
     }
 }
 
-/* If only a peer is not ready, this node's deadline stands in for that peer's. */
 static int64_t find_rollback_time(const struct work *work, mono_t now, int64_t wall)
 {
-    const struct rollout *r = &work->commits->rollout;
-    mono_t at = r->fails_at.ms != 0 ? mono_min(r->fails_at, r->deadline) : r->deadline;
-    bool trying = false;
+    mono_t at = rollout_estimate_rollback(&work->commits->rollout, now);
 
-    for (size_t i = 0; i < work->flock->peer_count; i++)
-        trying = trying || (flock_present(&work->flock->peers[i]) &&
-                            work->flock->peers[i].commit.health == VALUE_HEALTH_TRYING);
-    if (!trying || r->state != ROLLOUT_WAITING || !r->roll_back || r->marks.good[0][0] == '\0')
-        return 0;
-    return wall + mono_diff(at, now) / 1000;
+    return mono_is_never(at) ? 0 : wall + mono_diff(at, now) / 1000;
 }
 
 int status_make(const struct work *work, mono_t now, int64_t wall, struct status **out)

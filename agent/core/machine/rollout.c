@@ -112,6 +112,8 @@ void rollout_applied(struct rollout *r, mono_t now, const char *commit, int64_t 
     r->roll_back = roll_back;
     r->ready_since = MONO_NEVER;
     r->stable_at = r->fails_at = (mono_t){0};
+    r->waits = false;
+    r->peers_timed = 0;
     r->extensions = 0;
     r->instead[0] = '\0';
     if (timeout_ms == 0 || same(r->marks.good[0], commit)) {
@@ -211,6 +213,10 @@ enum rollout_verdict rollout_look(struct rollout *r, mono_t now, const struct ro
         view->peers_left.ms != 0 ? mono_add(view->peers_left, 2 * r->timeout_ms) : (mono_t){0};
     r->stable_at = view->stable_at;
     r->fails_at = view->fails_at;
+    r->waits = view->waits;
+    if ((view->peers_timed & ~r->peers_timed) != 0)
+        r->peers_deadline = mono_add(now, r->timeout_ms);
+    r->peers_timed = view->peers_timed;
     stable = view->ready && mono_reached(now, stable_from(r));
     if (r->state == ROLLOUT_UNHEALTHY) { /* it may recover, if nobody gave it up */
         if (!stable || rollout_is_bad(r, r->commit))
@@ -244,6 +250,17 @@ mono_t rollout_deadline(const struct rollout *r, mono_t now)
         if (!mono_reached(now, times[i])) /* what has passed was looked at */
             next = mono_min(next, times[i]);
     return next;
+}
+
+mono_t rollout_estimate_rollback(const struct rollout *r, mono_t now)
+{
+    mono_t at = r->peers_timed != 0 ? r->peers_deadline : MONO_NEVER;
+
+    if (r->state != ROLLOUT_WAITING || !can_roll_back(r))
+        return MONO_NEVER;
+    if (!r->waits && rollout_health(r, now) == VALUE_HEALTH_TRYING)
+        at = mono_min(at, r->deadline);
+    return r->fails_at.ms != 0 ? mono_min(at, r->fails_at) : at;
 }
 
 uint8_t rollout_health(const struct rollout *r, mono_t now)

@@ -55,6 +55,7 @@ struct rollout_view {
     mono_t fails_at;   /* what is not ready has failed at this time; 0 ms: at the timeout */
     char log[INSTANCE_MAX]; /* the process that is not ready; "": none */
     int64_t log_since;      /* Unix seconds: its first start with this commit */
+    uint64_t peers_timed;   /* one bit for each peer whose health timeout is running */
 };
 
 struct rollout {
@@ -67,6 +68,9 @@ struct rollout {
     mono_t ready_since;     /* MONO_NEVER: not ready */
     mono_t taken_over;      /* what ran with those who left has come here, and had its time */
     mono_t stable_at, fails_at; /* of the last view */
+    bool waits;                 /* likewise */
+    uint64_t peers_timed;       /* likewise */
+    mono_t peers_deadline;      /* the end of the timeout that began last on one of those */
     unsigned extensions;
     char instead[COMMIT_TEXT];    /* the bad commit in whose place .commit is tried; "": none */
     struct value_failure unready; /* what the last view found; .commit "": all was ready */
@@ -102,6 +106,10 @@ enum rollout_verdict rollout_look(struct rollout *rollout, mono_t now,
                                   const struct rollout_view *view);
 
 mono_t rollout_deadline(const struct rollout *rollout, mono_t now);
+
+/* When the commit is rolled back if nothing changes; MONO_NEVER while no timeout is running. For
+ * display only: peers do not publish their deadlines, so those are estimates. */
+mono_t rollout_estimate_rollback(const struct rollout *rollout, mono_t now);
 
 /* What the record says (enum value_commit_health). */
 uint8_t rollout_health(const struct rollout *rollout, mono_t now);

@@ -288,19 +288,22 @@ static bool is_blocked(const struct work *work, const struct instance *instance)
            instance->placement == PLACEMENT_WAITING;
 }
 
-/* Whether a peer with the same commit is waiting for a rollout slot or for packages. */
-static bool is_peer_waiting(const struct work *work)
+/* Finds the peers with the same commit that wait for a turn or for packages, and those whose health
+ * timeout is running. */
+static void view_peer_timeouts(const struct work *work, struct rollout_view *seen)
 {
     const char *commit = work->commits->rollout.commit;
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
-        if (!peer->self && peer->head.role != VALUE_ROLE_WITNESS && flock_present(peer) &&
-            strcmp(peer->commit.commit, commit) == 0 &&
-            (turn_awaited(work, peer) || prerequisites_peer_installs(work, peer)))
-            return true;
+        if (peer->self || peer->head.role == VALUE_ROLE_WITNESS || !flock_present(peer) ||
+            strcmp(peer->commit.commit, commit) != 0)
+            continue;
+        if (turn_awaited(work, peer) || prerequisites_peer_installs(work, peer))
+            seen->peers_wait = true;
+        else if (peer->commit.health == VALUE_HEALTH_TRYING)
+            seen->peers_timed |= UINT64_C(1) << (i % 64);
     }
-    return false;
 }
 
 /* ---- descriptions ---- */
@@ -438,5 +441,6 @@ void work_view(const struct work *work, struct commit_view *view)
     assert(seen->fails_at.ms == 0 || (!seen->ready && !seen->blocked));
     seen->waits = turns_restart_timeout(work) || (!seen->ready && only_installing);
     seen->peers_trying = is_peer_trying(work);
-    seen->peers_wait = is_peer_waiting(work) || seen->peers_trying;
+    seen->peers_wait = seen->peers_trying;
+    view_peer_timeouts(work, seen);
 }

@@ -253,6 +253,29 @@ static void who_waits_for_its_turn_has_the_whole_time_from_then_on(void **state)
     assert_int_equal(rollout_look(&r, at(6 * TIMEOUT), &begun), ROLLOUT_BECOMES_BAD);
 }
 
+static void the_rollback_is_expected_when_the_running_timeout_ends(void **state)
+{
+    const struct rollout_view all_wait = {.waits = true};
+    const struct rollout_view first_tries = {.waits = true, .peers_timed = 1};
+    const struct rollout_view last_tries = {.ready = true, .peers_timed = 2};
+    struct rollout r = good_a();
+    (void)state;
+
+    rollout_applied(&r, at(10000), B, TIMEOUT, true);
+    rollout_look(&r, at(10000), &all_wait);
+    assert_true(mono_is_never(rollout_estimate_rollback(&r, at(10000))));
+    rollout_look(&r, at(11000), &first_tries);
+    rollout_look(&r, at(15000), &first_tries);
+    assert_int_equal(rollout_estimate_rollback(&r, at(15000)).ms, 11000 + TIMEOUT);
+    rollout_look(&r, at(16000), &ill);
+    assert_int_equal(rollout_estimate_rollback(&r, at(16000)).ms, 15000 + TIMEOUT);
+    rollout_look(&r, at(20000), &last_tries);
+    assert_int_equal(rollout_estimate_rollback(&r, at(25000)).ms, 20000 + TIMEOUT);
+    rollout_applied(&r, at(26000), C, TIMEOUT, true);
+    rollout_look(&r, at(26000), &first_tries);
+    assert_int_equal(rollout_estimate_rollback(&r, at(26000)).ms, 26000 + TIMEOUT);
+}
+
 static void marks_are_bounded_and_survive(void **state)
 {
     char commit[COMMIT_TEXT] = A;
@@ -340,6 +363,7 @@ int main(void)
         cmocka_unit_test(a_peers_mark_wins),
         cmocka_unit_test(what_waits_for_a_node_that_is_away_gets_more_time),
         cmocka_unit_test(who_waits_for_its_turn_has_the_whole_time_from_then_on),
+        cmocka_unit_test(the_rollback_is_expected_when_the_running_timeout_ends),
         cmocka_unit_test(marks_are_bounded_and_survive),
     };
 
