@@ -101,6 +101,17 @@ void html_put(struct html *html, const char *format, ...)
     va_end(args);
 }
 
+void html_highlight(struct html *html, const char *text, const char *match, size_t length)
+{
+    put_text(html, text, (size_t)(match - text));
+    if (length > 0) {
+        html_raw(html, "<mark>");
+        put_text(html, match, length);
+        html_raw(html, "</mark>");
+    }
+    put_text(html, match + length, SIZE_MAX);
+}
+
 /* The same words as ago() of app.js. */
 static void relative(int64_t seconds, char text[NUMBER_MAX + 8])
 {

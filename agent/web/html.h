@@ -24,6 +24,9 @@ void html_raw(struct html *html, const char *markup);
  * tests/unit/web/test_page.c sees that no page uses another. */
 void html_put(struct html *html, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* Writes @text escaped, and highlights the @length bytes at @match, which lie within it. */
+void html_highlight(struct html *html, const char *text, const char *match, size_t length);
+
 /* "5 min ago" or "in 40 s" seen from @now (Unix seconds; 0: the moment itself), with the moment in
  * the tooltip; @none where @at is 0. app.js keeps the words of these elements fresh. */
 void html_time(struct html *html, int64_t now, int64_t at, const char *none);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define COMMIT_SHORT 8
+#define COMMIT_SHORT 10
 
 struct page_look page_look_node(enum status_member_state state)
 {

@@ -4,15 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A form sends a space as "+". */
-static bool matches(const char *text, const char *search)
+/* Returns the first match in the text of @line, or NULL. A form sends a space as "+". */
+static const char *find_match(const json_t *line, const char *search)
 {
+    const char *text = page_json_text(line, "text"), *match = strcasestr(text, search);
     char spaced[PAGE_SEARCH_MAX];
 
     snprintf(spaced, sizeof spaced, "%s", search);
     for (char *plus = spaced; (plus = strchr(plus, '+')) != NULL;)
         *plus = ' ';
-    return strcasestr(text, search) != NULL || strcasestr(text, spaced) != NULL;
+    return match != NULL ? match : strcasestr(text, spaced);
 }
 
 /* Returns the last PAGE_LOG_LINES matching lines, and in *@end the line that ends the page. */
@@ -26,7 +27,7 @@ static json_t *select_lines(const struct page_log *log, json_t **end)
 
         if (*end == NULL && json_object_get(line, "cursor") != NULL)
             *end = json_incref(line);
-        else if (line != NULL && matches(page_json_text(line, "text"), log->search))
+        else if (line != NULL && find_match(line, log->search) != NULL)
             json_array_append(selected, line);
         if (json_array_size(selected) > PAGE_LOG_LINES)
             json_array_remove(selected, 0);
@@ -36,15 +37,18 @@ static json_t *select_lines(const struct page_log *log, json_t **end)
     return selected;
 }
 
-static void put_line(struct html *html, const json_t *line)
+static void put_line(struct html *html, const json_t *line, const char *search)
 {
+    const char *match = find_match(line, search);
     const char *level = page_json_text(line, "level");
     const char *time = page_json_text(line, "time");
     bool loud = strcmp(level, "error") == 0 || strcmp(level, "fatal") == 0;
 
-    html_put(html, "<li class=\"%s\"><span class=\"quiet\">%.10s %.8s %s</span> %s</li>\n",
+    html_put(html, "<li class=\"%s\"><span class=\"quiet\">%.10s %.8s %s</span> ",
              loud ? "loud" : "", time, strlen(time) > 10 ? time + 11 : "",
-             page_json_text(line, "instance"), page_json_text(line, "text"));
+             page_json_text(line, "instance"));
+    html_highlight(html, page_json_text(line, "text"), match, strnlen(match, strlen(search)));
+    html_raw(html, "</li>\n");
 }
 
 void page_log_lines(struct html *html, const struct page_log *log)
@@ -61,7 +65,7 @@ void page_log_lines(struct html *html, const struct page_log *log)
              "data-cursor=\"%s\">",
              resumable ? page_json_text(end, "cursor") : "");
     for (size_t i = 0; i < json_array_size(lines); i++)
-        put_line(html, json_array_get(lines, i));
+        put_line(html, json_array_get(lines, i), log->search);
     html_put(html, "</ol><p class=\"empty\" id=\"none\">%s</p><p class=\"reason\" id=\"problems\">",
              log->lines == NULL       ? log->problem
              : log->search[0] != '\0' ? "No recent line contains that."

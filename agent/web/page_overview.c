@@ -19,19 +19,26 @@ struct tile {
     enum { HEALTHY, DEGRADED, DOWN } state;
 };
 
-static bool is_app_listed_earlier(const struct status *status, size_t i)
+/* Returns the app that follows @previous by name; NULL stands before the first and after the last.
+ */
+static const char *find_next_app(const struct status *status, const char *previous)
 {
-    for (size_t k = 0; k < i; k++)
-        if (strcmp(status->apps[k].app, status->apps[i].app) == 0)
-            return true;
-    return false;
+    const char *next = NULL;
+
+    for (size_t i = 0; i < status->app_count; i++) {
+        const char *app = status->apps[i].app;
+        if ((previous == NULL || strcmp(app, previous) > 0) &&
+            (next == NULL || strcmp(app, next) < 0))
+            next = app;
+    }
+    return next;
 }
 
-static struct tile make_tile(const struct status *status, size_t first)
+static struct tile make_tile(const struct status *status, const char *app)
 {
-    struct tile tile = {.app = status->apps[first].app};
+    struct tile tile = {.app = app};
 
-    for (size_t i = first; i < status->app_count; i++) {
+    for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *a = &status->apps[i];
         if (a->off || strcmp(a->app, tile.app) != 0)
             continue;
@@ -119,11 +126,8 @@ static void put_apps(struct html *html, const struct page *page)
     else
         html_raw(html, "<ul class=\"plain tiles\">\n");
     for (int healthy = 0; healthy < 2; healthy++) /* unhealthy apps come first */
-        for (size_t i = 0; i < status->app_count; i++) {
-            struct tile tile;
-            if (is_app_listed_earlier(status, i))
-                continue;
-            tile = make_tile(status, i);
+        for (const char *app = NULL; (app = find_next_app(status, app)) != NULL;) {
+            struct tile tile = make_tile(status, app);
             if (tile.workloads == 0 || (tile.state == HEALTHY) != (healthy == 1))
                 continue;
             if (shown++ < APPS_SHOWN)
@@ -234,11 +238,11 @@ static void put_commit(struct html *html, const struct status *status)
         agents++;
         applied += status_is_present(n) && strcmp(n->commit.commit, self->commit.commit) == 0;
     }
-    html_put(
-        html,
-        "<p class=\"pushed\">Commit <code>%.8s</code> <a href=\"/deployments\">“<bdi>%s</bdi>”</a> "
-        "<span class=\"quiet\">runs on %zu of %zu node%s; applied here ",
-        self->commit.commit, self->commit.subject, applied, agents, agents == 1 ? "" : "s");
+    html_put(html,
+             "<p class=\"pushed\">Commit <code>%.10s</code> <a "
+             "href=\"/deployments\">“<bdi>%s</bdi>”</a> "
+             "<span class=\"quiet\">runs on %zu of %zu node%s; applied here ",
+             self->commit.commit, self->commit.subject, applied, agents, agents == 1 ? "" : "s");
     html_time(html, status->now, self->commit.applied, "never");
     html_raw(html, "</span> ");
     if (self->commit.next[0] != '\0')

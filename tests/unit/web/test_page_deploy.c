@@ -158,10 +158,20 @@ static void a_log_is_searched_and_followed(void **state)
 
     (void)state;
     assert_int_equal(page_log(NULL, &log, &html, &size), ERR_NONE);
-    expect("No such &lt;file&gt;");
+    expect("<mark>No such</mark> &lt;file&gt;");
     expect("data-cursor=\"pi1~7\"");
     assert_null(strstr(html, "ready"));
     assert_null(strstr(html, "<html"));
+}
+
+static void apps_are_in_the_order_of_their_names(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < f.status.app_count; i++)
+        f.apps[i].app = strcmp(f.apps[i].name, "rest-api") == 0 ? "alpha" : "omega";
+    render("/");
+    expect(">alpha<");
+    assert_non_null(strstr(strstr(html, ">alpha<"), ">omega<"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -176,6 +186,7 @@ int main(void)
         TEST(availability_names_the_time_that_was_measured),
         TEST(no_text_turns_the_words_after_it),
         TEST(a_log_is_searched_and_followed),
+        TEST(apps_are_in_the_order_of_their_names),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
