@@ -42,7 +42,7 @@ packages_of() {
         "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic ;;
     fresh) echo git mmdebstrap ;;
     fuzz) echo clang "libclang-rt-19-dev|libclang-rt-14-dev" ;;
-    picture) echo chromium ;;
+    picture) echo chromium-headless-shell ;;
     native) echo build-essential debhelper git ;; # for package.sh --native
     package) echo git mmdebstrap ca-certificates ;;
     release) echo apt-utils gpg gpg-agent ;;
@@ -63,7 +63,7 @@ packages_of() {
 }
 
 is_installed() {
-    [[ $(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null) == installed ]]
+    [[ $statuses == *" $1=installed "* ]]
 }
 
 can_be_installed() {
@@ -77,7 +77,7 @@ choose() {
     local names name
     IFS='|' read -ra names <<<"$1"
     for name in "${names[@]}"; do is_installed "$name" && { echo "$name" && return; }; done
-    for name in "${names[@]}"; do can_be_installed "$name" && { echo "$name" && return; }; done
+    for name in "${names[@]:0:${#names[@]}-1}"; do can_be_installed "$name" && { echo "$name" && return; }; done
     echo "${names[-1]}"
 }
 
@@ -140,4 +140,5 @@ if (($# == 0)); then
     exit 2
 fi
 for group in "$@"; do packages_of "$group" >/dev/null; done
+statuses=$(dpkg-query -W -f ' ${Package}=${db:Status-Status} ')
 "$action" "$@"

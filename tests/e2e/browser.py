@@ -1,6 +1,6 @@
 """A headless Chromium, driven through its debugging pipe (Chrome DevTools Protocol: messages of JSON,
 each ended by a zero byte, on the browser's file descriptors 3 and 4). Needs nothing but Python and
-Debian's chromium."""
+Debian's chromium-headless-shell."""
 import base64
 import fcntl
 import json
@@ -17,7 +17,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from polling import WAIT_S, eventually  # noqa: E402
 
 FLAGS = [
-    "--headless=new", "--remote-debugging-pipe", "--disable-gpu", "--disable-dev-shm-usage",
+    "--remote-debugging-pipe", "--disable-gpu", "--disable-dev-shm-usage",
     "--no-first-run", "--disable-extensions", "--disable-sync", "--disable-background-networking",
     "--disable-component-update", "--disable-default-apps", "--hide-scrollbars",
     "--force-color-profile=srgb",
@@ -73,9 +73,9 @@ class Browser:
     such as nsenter."""
 
     def __init__(self, within=()):
-        binary = shutil.which("chromium")
+        binary = shutil.which("chromium-headless-shell")
         if binary is None:
-            raise SystemExit("chromium is missing: apt-get install chromium")
+            raise SystemExit("Chromium is missing: apt-get install chromium-headless-shell")
         self.profile = tempfile.mkdtemp(prefix="covey-browser-")
         self.log = open(os.path.join(self.profile, "log"), "wb")
         in_read, self.out = os.pipe()
@@ -138,7 +138,7 @@ class Browser:
                 return None
             data = os.read(self.source, 1 << 20)
             if not data:
-                raise Gone("the browser ended; it needs 'chromium --headless=new' to work here")
+                raise Gone("the browser ended; it needs chromium-headless-shell to work here")
             self.buffer += data
         message, self.buffer = self.buffer.split(b"\0", 1)
         return json.loads(message)

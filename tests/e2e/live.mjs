@@ -17,14 +17,14 @@ const axe = readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8');
 const { PI1, PI2, KILL, PUSH_HANGS, PUSH_FIX, IDLE_S } = process.env;
 const VIEWS = ['', 'deployments', 'apps', 'nodes', 'addresses', 'events', 'log?name=web'];
 const BOUND = 30_000; // for what must come, on a busy machine
-const IDLE_PERIODS = 5; // on a busy machine a lease may lapse in one, which is news for the page
 const IDLE_MAX = 200; // bytes a second, with all headers of TCP and IP
 const WHOLE_MAX = 60 * 1024;
 let browser;
 
 before(async () => {
   const args = process.getuid() === 0 ? ['--no-sandbox'] : []; // the sandbox is refused to root
-  browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args, timeout: 2 * BOUND });
+  browser = await chromium.launch({ executablePath: '/usr/bin/chromium-headless-shell',
+    args: ['--disable-gpu', ...args], timeout: 2 * BOUND });
 });
 after(() => browser?.close());
 
@@ -55,15 +55,12 @@ test('an idle page is quiet', async (t) => {
   const page = await visit(t, PI1);
   await live(page);
   await page.waitForTimeout(2000); // the view that follows the first
-  let rate = Infinity;
-  for (let period = 0; period < IDLE_PERIODS && rate > IDLE_MAX; period += 1) {
-    const first = carried();
-    await page.waitForTimeout(IDLE_S * 1000);
-    let sum = 0;
-    for (const [port, bytes] of carried()) sum += bytes - (first.get(port) ?? 0);
-    rate = sum / IDLE_S;
-    t.diagnostic(`${rate.toFixed(0)} B/s`);
-  }
+  const first = carried();
+  await page.waitForTimeout(IDLE_S * 1000);
+  let sum = 0;
+  for (const [port, bytes] of carried()) sum += bytes - (first.get(port) ?? 0);
+  const rate = sum / IDLE_S;
+  t.diagnostic(`${rate.toFixed(0)} B/s`);
   assert.ok(await page.locator('.age.live').isVisible());
   assert.ok(rate > 1 && rate <= IDLE_MAX, `${rate} B/s`);
 });

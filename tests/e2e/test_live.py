@@ -26,6 +26,11 @@ class Live(flock.FlockTest):
     def prepare(cls) -> None:
         cls.flock.apply({"cluster.yaml": flock.CLUSTER, "apps/lab/front.yaml": flock.VIP,
                          "apps/lab/web.yaml": http_workload("web")})
+        # The page is idle only after these, each of which is news for it.
+        for pi in cls.flock.pis:
+            flock.eventually(lambda pi=pi: pi.commit()["health"] == "good", pi.commit)
+            flock.eventually(lambda pi=pi: pi.vip()["gatewayRegister"] == "kept", pi.vip)
+        cls.flock.hand_to(cls.pi2)
 
     def test_page(self) -> None:
         node = subprocess.check_output([HERE / "playwright.sh"], text=True).strip()

@@ -276,28 +276,20 @@ class PageTest(unittest.TestCase):
         page.until(lambda: any("Content Security Policy" in c for c in page.complaints()),
                    "the browser's complaint")
 
-    def test_fits_every_width(self):
-        page = self.page()
-        for shown in self.everywhere(page):
-            for width in (320, 600, 981, 1920):
-                page.resize(width, 700)
-                self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), width,
-                                     f"{shown} at {width}")
-
-    def test_can_be_read_in_light_and_dark(self):
-        page = self.page()
-        grounds = set()
-        for dark in (False, True):
-            page.colours(dark)
-            for shown in self.everywhere(page):
-                self.assertEqual(page.evaluate(CONTRAST), [], f"{shown}, dark: {dark}")
-            grounds.add(page.evaluate("getComputedStyle(document.body).backgroundColor"))
-        self.assertEqual(len(grounds), 2)
-
-    def test_can_be_heard(self):
+    def test_every_view_can_be_heard_and_read_and_fits_every_width(self):
         page = self.page()
         for shown in self.everywhere(page):
             self.assertEqual(page.evaluate(STRUCTURE), [], shown)
+            grounds = set()
+            for dark in (True, False):
+                page.colours(dark)
+                self.assertEqual(page.evaluate(CONTRAST), [], f"{shown}, dark: {dark}")
+                grounds.add(page.evaluate("getComputedStyle(document.body).backgroundColor"))
+            self.assertEqual(len(grounds), 2, shown)
+            for width in (320, 600, 981, 1920, 1280):
+                page.resize(width, 700)
+                self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), width,
+                                     f"{shown} at {width}")
 
     def test_tables_stay_tables_on_a_phone(self):
         page = self.page(width=320)

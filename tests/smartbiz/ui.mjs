@@ -22,7 +22,8 @@ let browser;
 before(async () => {
   // The sandbox is refused to root.
   const args = process.getuid() === 0 ? ['--no-sandbox'] : [];
-  browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args, timeout: 2 * BOUND });
+  browser = await chromium.launch({ executablePath: '/usr/bin/chromium-headless-shell',
+    args: ['--disable-gpu', ...args], timeout: 2 * BOUND });
 });
 after(() => browser?.close());
 
