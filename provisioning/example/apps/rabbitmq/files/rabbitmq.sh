@@ -85,7 +85,14 @@ run)
     configure
     exec "$scripts/rabbitmq-server"
     ;;
-ready) exec "$scripts/rabbitmq-diagnostics" --quiet check_running ;;
+ready)
+    # The tool takes a second of processor time or more, which would slow a broker that is starting.
+    if ! bash -c ": </dev/tcp/127.0.0.1/$PORT" 2>/dev/null; then
+        echo "rabbitmq: the broker does not listen on port $PORT" >&2
+        exit 1
+    fi
+    exec "$scripts/rabbitmq-diagnostics" --quiet check_running
+    ;;
 ctl)
     shift
     exec "$scripts/rabbitmqctl" "$@"
