@@ -3,12 +3,14 @@ power of the database's primary, and ends it.
 
     /usr/bin/python3 tests/e2e/test_monitoring.py build/debug"""
 
+import json
 import os
 import re
 import signal
 import subprocess
 import sys
 import unittest
+import urllib.request
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
@@ -36,6 +38,16 @@ def empty_panels() -> list[str]:
 
 
 class Monitoring(unittest.TestCase):
+    def every_target_answers(self, prometheus: str) -> None:
+        def targets() -> list[dict]:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(f"{prometheus}/api/v1/targets?state=active", timeout=FILL_S) as answer:
+                return json.load(answer)["data"]["activeTargets"]
+
+        eventually(lambda: all(t["health"] == "up" for t in targets()), targets, FILL_S)
+        self.assertIn(("smartbiz", "smartbiz-api.0"),
+                      [(t["labels"].get("app"), t["labels"]["instance"]) for t in targets()])
+
     def orders_survive_a_power_cut(self) -> None:
         def read_until(pattern: str) -> re.Match[str]:
             assert orders.stdout is not None
@@ -75,7 +87,8 @@ class Monitoring(unittest.TestCase):
             self.assertRegex(said, r"(?m)^\W*pi2 +\w")  # the status, as it was at that moment
             eventually(lambda: "All good: 2 nodes" in demo("ctl", "pi1", "status", check=False),
                        lambda: demo("ctl", "pi1", "status", check=False), FILL_S)
-            self.assertRegex(said, r"Prometheus +http://127\.0\.0\.1:\d+/targets")
+            self.every_target_answers(
+                re.search(r"Prometheus +(http://127\.0\.0\.1:\d+)/targets", said)[1])
             eventually(lambda: not empty_panels(), empty_panels, FILL_S, pause=FILL_PAUSE_S)
             self.orders_survive_a_power_cut()
             self.assertIn("Stopping the demo", demo("down"))

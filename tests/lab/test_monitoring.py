@@ -1,5 +1,5 @@
-"""Prometheus and Alertmanager by one git push, beside the whole example: every panel of every
-dashboard shows something, and a Pi that has no power is one alert."""
+"""Prometheus and Alertmanager by one git push: a Pi that has no power is one alert.
+e2e.monitoring checks the dashboards and the targets of the whole example."""
 
 import http.server
 import json
@@ -12,20 +12,6 @@ from test_alerts import HTTP, People, serve
 from test_secret import Flock
 
 CLUSTER = flock.CLUSTER.replace("{disk: sd}", '{disk: sd, data: "true"}')
-DASHBOARDS = "provisioning/example/apps/grafana/files"
-MISSING = {"covey_node_temperature_celsius"}  # what this machine does not say
-FAST = "".join(f'    - {{name: {name}, value: "{value}"}}\n' for name, value in (
-    ("INTERVAL_MIN", "0.1"), ("INTERVAL_MAX", "0.2"), ("DELAY_MIN", "0.01"), ("DELAY_MAX", "0.02")))
-
-
-def panels() -> list[tuple[str, str]]:
-    """Title and query of each panel."""
-    found = []
-    for file in sorted((flock.ROOT / DASHBOARDS).glob("*.json")):
-        for panel in json.loads(file.read_text())["panels"]:
-            found += [(f"{file.stem}: {panel['title']}", target["expr"])
-                      for target in panel.get("targets", ())]
-    return found
 
 
 class Monitoring(flock.FlockTest):
@@ -34,9 +20,8 @@ class Monitoring(flock.FlockTest):
     @classmethod
     def prepare(cls) -> None:
         serve(cls.flock, HTTP, http.server.ThreadingHTTPServer, People)
-        cls.flock.switch_on("postgres", "smartbiz", "rabbitmq", "orders", "monitoring", "alerts")
+        cls.flock.switch_on("monitoring", "alerts")
         example = flock.ROOT / "provisioning/example/apps"
-        orders = (cls.flock.desired / "apps/orders/orders.yaml").read_text()
         settings = "apps/monitoring/files/prometheus.yml"
         quick = (cls.flock.desired / settings).read_text()
         quick = quick.replace("_interval: 30s", "_interval: 1s")
@@ -45,13 +30,8 @@ class Monitoring(flock.FlockTest):
             at = f"http://{flock.ADDRESS['client']}:{HTTP}/{document}"
             hooks[document] = (cls.flock.desired / document).read_text().replace(
                 "  env:\n", f"  env:\n    - {{name: WEBHOOK_URL, value: {at}}}\n")
-        web = (example / "web/metrics-app.yaml").read_text()
         cls.flock.push({"cluster.yaml": CLUSTER, settings: quick, **hooks,
-                        "apps/orders/orders.yaml": orders.replace("  env:\n", "  env:\n" + FAST),
-                        "apps/web/vip.yaml": (example / "web/vip.yaml").read_text(),
-                        "apps/web/metrics-app.yaml": web.replace(
-                            "  nodeSelector: {network: wifi}\n", "").replace(
-                                "value: 10", "value: 1")})
+                        "apps/web/vip.yaml": (example / "web/vip.yaml").read_text()})
 
     def ask(self, port: int, path: str, **query: str) -> Any:
         """What the server on pi2 answers a member; None: it does not yet."""
@@ -73,32 +53,10 @@ class Monitoring(flock.FlockTest):
         return answer is None or not any(
             sample["value"][1] != "NaN" for sample in answer["data"]["result"])
 
-    def test_every_panel_shows_something(self) -> None:
-        left = panels()
-        self.assertGreater(len(left), 40)
-
-        def all_shown() -> bool:
-            left[:] = [(title, query) for title, query in left
-                       if not MISSING & {query} and self.is_empty(query)]
-            return not left
-        eventually(all_shown, lambda: f"empty: {left}\n" + json.dumps(
-            self.ask(9090, "/api/v1/targets", state="active"))[:3000], seconds=150)
-
-        # A scrape has only the interval of a second, so any of them may fail now and then.
-        targets: list[dict[str, Any]] = []
-        answered = set()
-
-        def down() -> list[dict[str, str]]:
-            answer = eventually(lambda: self.ask(9090, "/api/v1/targets", state="active"),
-                                "no list of targets")
-            targets[:] = answer["data"]["activeTargets"]
-            answered.update(t["scrapeUrl"] for t in targets if t["health"] == "up")
-            return [t["labels"] for t in targets
-                    if t["health"] == "down" and t["scrapeUrl"] not in answered]
-        eventually(lambda: not down(), lambda: f"not everything that is named answers: {down()}")
-        labels = next(t["labels"] for t in targets if t["labels"]["job"] == "smartbiz-api")
-        self.assertEqual((labels["app"], labels["instance"]), ("smartbiz", "smartbiz-api.0"))
-
+    def test_a_dead_pi_is_one_alert(self) -> None:
+        eventually(lambda: not self.is_empty("count(covey_event_loop_lag_seconds_count) == 2"),
+                   "Prometheus to scrape both agents", seconds=150)
+        self.flock.settle()
         self.pi1.kill()
         eventually(lambda: [a for a in self.ask(9090, "/api/v1/alerts")["data"]["alerts"]
                             if a["labels"]["alertname"] == "PiAway"

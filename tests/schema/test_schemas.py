@@ -8,7 +8,6 @@ can judge. Besides, every value of every accepted document is replaced by others
 may never refuse what agentd accepts; where it accepts what agentd refuses, agentd's reason must be a
 rule that spans several fields or a number hidden in a text (BEYOND).
 """
-import copy
 import json
 import os
 import pathlib
@@ -83,10 +82,10 @@ def documents(name):
 
 def mutants(value, path=()):
     """Copies of the document @value with one thing changed each."""
-    root = value
+    root, text = value, json.dumps(value)
 
     def changed(change):
-        new = copy.deepcopy(root)
+        new = json.loads(text)
         at = new
         for part in here[:-1]:
             at = at[part]
@@ -135,6 +134,25 @@ def agentd(program, texts):
             yield None if word == "accepted" else reason
 
 
+VALID = set()  # parts of documents that have passed, each with its part of a schema
+
+
+def check_properties(validator, properties, instance, schema):
+    """Mutants have most of their parts in common, so each valid part is checked only once."""
+    for name in properties.keys() & instance.keys() if isinstance(instance, dict) else ():
+        key = id(properties[name]), repr(instance[name])
+        if key not in VALID:
+            error = next(validator.descend(instance[name], properties[name], path=name), None)
+            if error is None:
+                VALID.add(key)
+            else:
+                yield error
+
+
+Validator = jsonschema.validators.extend(jsonschema.Draft7Validator,
+                                         {"properties": check_properties})
+
+
 def main():
     program, folder = sys.argv[1], pathlib.Path(sys.argv[2])
     schemas, failures = {}, []
@@ -145,7 +163,8 @@ def main():
         if not shipped.exists() or json.loads(shipped.read_text()) != made:
             failures.append(f"{shipped} is old: covey-schema json {kind} > {shipped}")
         jsonschema.Draft7Validator.check_schema(made)
-        schemas[kind] = jsonschema.Draft7Validator(made)
+        del made["$schema"]  # it would select the plain validator again
+        schemas[kind] = Validator(made)
 
     tried = []  # kind, text, value, expected of agentd, expected of the schema
     for name, both in (("accepted.yaml", (True, True)), ("refused.yaml", (False, False)),
