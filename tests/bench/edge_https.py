@@ -11,7 +11,7 @@ import flock as lab
 from front import AUTH, HASH, basic, route
 from https_lab import cluster, fetch_ca
 from report import Report, cpu_seconds, median
-from test_secret import PatientFlock
+from test_secret import Flock
 
 Load = Callable[[subprocess.Popen], dict[str, Any]]
 
@@ -46,6 +46,10 @@ frontend clear
 backend api
     server api {address}:{api}
 """
+
+
+class PatientFlock(Flock):
+    configs = dict.fromkeys(Flock.names, lab.LONG_LEASES)
 
 
 def begin_load(flock: lab.Flock, address: str, port: int, seconds: int) -> subprocess.Popen:

@@ -1,10 +1,10 @@
 #!/usr/bin/python3
 """New connections to a Service, one every 20 ms, as a client beside the flock makes them.
 
-    connections.py ADDRESS PORT HOST
+    connections.py ADDRESS PORT HOST LIMIT
 
 goes on until its standard input ends. Each that is over is a line: when it began (seconds of the
-monotonic clock), and what the page said, or "-" if there was none within 0.9 s."""
+monotonic clock), and what the page said, or "-" if there was none within LIMIT seconds."""
 
 import asyncio
 import subprocess
@@ -21,11 +21,12 @@ MANY = 100  # connections in a row
 class Connections:
     """What a client sees of an address while a with statement lasts."""
 
-    def __init__(self, flock: Any, address: str, port: int = 80, host: str = "") -> None:
+    def __init__(self, flock: Any, address: str, port: int = 80, host: str = "",
+                 limit_s: float = LIMIT_S) -> None:
         self.seen: list[tuple[float, str]] = []
         self.process = subprocess.Popen(
             ["nsenter", f"--net=/run/netns/{flock.prefix}-client", "--",
-             __file__, address, str(port), host or address],
+             __file__, address, str(port), host or address, str(limit_s)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.reader = threading.Thread(target=self.read)
         self.reader.start()
@@ -72,10 +73,10 @@ async def ask(address: str, port: str, host: str) -> str:
         writer.close()
 
 
-async def connect(address: str, port: str, host: str) -> None:
+async def connect(address: str, port: str, host: str, limit_s: str) -> None:
     begun = time.monotonic()
     try:
-        said = await asyncio.wait_for(ask(address, port, host), LIMIT_S)
+        said = await asyncio.wait_for(ask(address, port, host), float(limit_s))
     except (OSError, TimeoutError, IndexError):
         said = "-"
     print(f"{begun:.3f} {said or '-'}", flush=True)

@@ -103,14 +103,14 @@ class Addresses(FlockTest):
         eventually(self.serves_everywhere, self.told, START_S)
 
     @contextlib.contextmanager
-    def clients_of(self, pi: K3sPi) -> Iterator[dict[str, Connections]]:
+    def clients_of(self, pi: K3sPi, **options: Any) -> Iterator[dict[str, Connections]]:
         """It holds both addresses, and each has a client that is answered."""
         addresses = {name: self.address(name) for name in ("any", "local")}
         for address in addresses.values():
             eventually(lambda address=address: address in pi.addresses()
                        or pi.ctl("vip", "move", address, pi.name).status == 0, self.told)
         with contextlib.ExitStack() as open_ones:
-            clients = {name: open_ones.enter_context(Connections(self.flock, address))
+            clients = {name: open_ones.enter_context(Connections(self.flock, address, **options))
                        for name, address in addresses.items()}
             for client in clients.values():
                 eventually(client.good, lambda client=client: client.seen[-20:])
@@ -178,19 +178,24 @@ class Addresses(FlockTest):
                         pi.state, pi.run, pi.log, check=False)
             self.assertEqual(found.stdout, "")
 
+    def await_answers(self, clients: dict[str, Connections]) -> None:
+        since = time.monotonic()
+        for client in clients.values():
+            eventually(lambda client=client: client.good(since),
+                       lambda client=client: client.seen[-MANY:])
+
     def kill_agentd(self, holder: K3sPi, pi: K3sPi, late: bool) -> int:
         """How many connections fail. It is back at once, or when it has been called dead."""
-        with self.clients_of(holder) as clients:
+        with self.clients_of(holder, limit_s=4) as clients:
             when = time.monotonic()
             pi.kill()
             if late:
                 eventually(lambda: self.flock.other(pi).member(pi.name)["state"] == "dead", "alive")
+            if late and holder is not pi:  # the holder must not forget the pods meanwhile
+                self.await_answers(clients)
             pi.start()
             self.flock.settle()
-            back = time.monotonic()
-            for client in clients.values():
-                eventually(lambda client=client: client.good(back),
-                           lambda client=client: client.seen[-MANY:])
+            self.await_answers(clients)
         for name, client in clients.items():
             print(f"{name} on {holder.name}, agentd of {pi.name} killed, back "
                   f"{'late' if late else 'at once'}: {client.figures(when)}", flush=True)
@@ -198,8 +203,7 @@ class Addresses(FlockTest):
 
     def test_1b_agentd_is_killed(self) -> None:
         """That of k3s' only server knows the pods, the other Pi's only hears of them."""
-        # Each round fails if pi2 forgets the pods. A stall of the machine only spoils its own.
-        self.assertIn(0, (self.kill_agentd(self.pi2, self.pi1, late=True) for _ in range(3)))
+        self.assertEqual(self.kill_agentd(self.pi2, self.pi1, late=True), 0)
         self.kill_agentd(self.pi2, self.pi2, late=False)
         self.kill_agentd(self.pi1, self.pi1, late=False)
         self.kill_agentd(self.pi1, self.pi1, late=True)

@@ -16,10 +16,8 @@ modprobe -a bridge veth tun dummy sch_netem nf_tables nft_ct nft_nat nft_chain_n
 mapfile -t names <"$results/tests"
 for name in "${names[@]}"; do
     mkdir "$results/$name" 2>/dev/null || continue
-    if try "$name" "$results/$name/first.log"; then
+    if try "$name" "$results/$name/test.log"; then
         verdict=passed
-    elif try "$name" "$results/$name/second.log"; then
-        verdict="passed when repeated"
     else
         verdict=FAILED
     fi

@@ -38,6 +38,7 @@ covey_schedule(SLOTS 1 TESTS lab.builds=70 lab.packages=70 lab.programs=30)
 covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.acme=55 lab.https=30)
 covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
 covey_schedule(SLOTS 1 TESTS lab.data_back=30 lab.offsite=70 lab.offsite_fire=80)
+set_tests_properties(lab.notice PROPERTIES RUN_SERIAL TRUE)
 # It needs PHP, MariaDB and more: the package group "recipes".
 set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long")
 # Its server has to be built with Go first.

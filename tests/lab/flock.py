@@ -18,6 +18,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -32,6 +33,7 @@ ADDRESS = {"ap": "10.77.0.1", "pi1": "10.77.0.11", "pi2": "10.77.0.12", "pi3": "
 PORT = 8801
 LIMIT_S = 580  # of a whole program, so that it ends in order before ctest ends it
 LOG_LINES = 40
+BOOT_S = 7  # B in docs/design/leases.md is 5.2 s
 
 CLUSTER = """\
 apiVersion: covey.dev/v1
@@ -56,6 +58,7 @@ spec: {mode: solo}
 LONG_LEASES = "lease_min: 4s\n"
 
 programs = None  # the folder of agentd, agentctl and the workloads; set by main()
+leases = ""  # for an agent.yaml that sets no length; main() sets it, so benchmarks keep the default
 
 
 def workload(name, command, kind="Workload", **spec):
@@ -124,7 +127,8 @@ class Pi:
         self.config.write_text(f"node: {self.name}\ninterface: wlan0\n"
                                f"state_dir: {self.state}\nrun_dir: {self.run}\n"
                                f"workload_path: {programs}:/usr/bin:/bin\n"
-                               f"kubeconfig: {self.kubeconfig}\n{extra}")
+                               f"kubeconfig: {self.kubeconfig}\n{extra}"
+                               + ("" if "lease_m" in extra else f"\n{leases}"))
 
     def spawn(self, *arguments):
         """agentd in this Pi's network, with other arguments: as start, but for starts that fail."""
@@ -145,6 +149,7 @@ class Pi:
                    lambda: f"agentd of {self.name} does not answer: {self.log_tail(5)}")
         if self.process.poll() is not None:
             raise AssertionError(f"agentd of {self.name} ended: {self.log_tail(5)}")
+        self.flock.changed = time.monotonic()
 
     def kill(self, number=signal.SIGKILL):
         """Ends the agent alone and returns its exit status; the workloads go on."""
@@ -292,6 +297,12 @@ class Flock:
             token = self.must(self.pi1, "token", "create").stdout
             self.must(pi, "join", "-", input=token)
         self.settle()
+        self.changed = time.monotonic()
+
+    def await_votes(self):
+        """Until every Pi may vote and hold a lease alone. The protocol forbids that for a fixed
+        time after a boot or a join, and no command shows its end."""
+        time.sleep(max(0, self.changed + BOOT_S - time.monotonic()))
 
     @staticmethod
     def must(pi, *arguments, **options):
@@ -566,10 +577,11 @@ def out_of_time(_number, _frame):
 
 
 def main():
-    global programs
+    global programs, leases
     if len(sys.argv) < 2 or not Path(sys.argv[1], "agentd").exists():
         sys.exit(f"usage: {sys.argv[0]} FOLDER-OF-PROGRAMS [TESTS]")
     programs = for_every_user(Path(sys.argv[1]).resolve())
+    leases = LONG_LEASES
     lab("lab_possible")
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(1))

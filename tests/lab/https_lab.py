@@ -9,7 +9,7 @@ import threading
 import flock
 from flock import eventually, run
 from front import FrontTest, exchange
-from test_secret import PatientFlock
+from test_secret import Flock
 
 NO_CHECK_TIME = 0x200000  # OpenSSL's flag: certificates of seconds may expire on a busy machine
 CLIENT = flock.ADDRESS["client"]
@@ -26,7 +26,7 @@ def fetch_ca(pis, pi):
 
 
 class HttpsTest(FrontTest):
-    make = PatientFlock
+    make = Flock
     ca = ""  # the only one that the client trusts
 
     def connect_tls(self, host):

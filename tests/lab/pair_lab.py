@@ -1,7 +1,6 @@
 """What the tests of spec.pair share: the toy service ledger.py, and a client that writes to it."""
 
 import socket
-import time
 from pathlib import Path
 from typing import Any
 
@@ -11,8 +10,9 @@ from flock import eventually, workload
 
 ADDRESS = "10.77.0.215"
 PORT = 7000
-ATTEMPTS = 6
-BOOT_S = 7  # a Pi neither votes nor claims a lease in its first 5.2 s (B in docs/design/leases.md)
+# A standby must win the lease within 5 s of the primary's last word. This length leaves it 3 s to
+# spare, where the lab's usual one leaves less than 1 s.
+FAILOVER_LEASES = "lease_min: 2s\nlease_max: 2s\n"
 PYTHON = ["/usr/bin/python3", "-S"]
 
 
@@ -35,15 +35,11 @@ def ledger(pair: bool = True, **spec: Any) -> dict[str, str | None]:
                 readinessProbe={"tcpSocket": {}, "periodSeconds": 1, "timeoutSeconds": 10}, **spec)}
 
 
-class PatientFlock(flock.Flock):
-    """The longest leases, which outlast the stalls of a busy test machine."""
-
-    configs = dict.fromkeys(("pi1", "pi2", "pi3"), "lease_min: 4s\n")
+class FailoverFlock(flock.Flock):
+    configs = dict.fromkeys(flock.Three.names, FAILOVER_LEASES)
 
 
 class PairTest(DataTest):
-    make = PatientFlock
-
     @classmethod
     def prepare(cls) -> None:
         cls.acknowledged: list[str] = []
@@ -89,18 +85,8 @@ class PairTest(DataTest):
         return eventually(roles, self.pair, 120)
 
     def lose(self, pi: flock.Pi) -> None:
-        """Cuts the power of a paired Pi, and waits until the other one serves alone. On a busy
-        machine the other may miss its 6 s and then rightly wait, so the cut is repeated."""
-        def outcome() -> str | bool:
-            pair = self.pair()
-            return (pair.get("state") in ("alone", "waiting") and pair["primary"] != pi.name
-                    and pair["state"])
-
-        for _ in range(ATTEMPTS):
-            self.power_off(pi)
-            if eventually(outcome, self.pair, 120) == "alone":
-                return
-            self.power_on(pi)
-            time.sleep(BOOT_S)  # after an earlier cut the pair would rightly wait again
-            self.paired()
-        self.fail(f"the pair never goes on without {pi.name}")
+        """Cuts the power of a paired Pi, and waits until the other one serves alone."""
+        self.flock.await_votes()
+        self.paired()
+        self.power_off(pi)
+        self.assertNotEqual(self.expect("alone")["primary"], pi.name)

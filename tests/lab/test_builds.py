@@ -58,8 +58,6 @@ class Quiet(http.server.SimpleHTTPRequestHandler):
 
 
 class BuildsTest(FlockTest):
-    make = flock.Steady
-
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": flock.CLUSTER,

@@ -12,7 +12,6 @@ LINKS = 6
 
 class Three(Flock):
     names = ("pi1", "pi2", "pi3")
-    configs = flock.Steady.configs
 
 
 class DeadReplica(FrontTest):

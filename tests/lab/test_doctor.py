@@ -5,13 +5,13 @@ import os
 import unittest
 
 import flock
-from flock import CLUSTER, LONG_LEASES, VIP, Steady, eventually, main, run
+from flock import CLUSTER, VIP, Flock, eventually, main, run
 
 
 class Doctor(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.flock = Steady()
+        cls.flock = Flock()
         cls.pi = cls.flock.pi1
         cls.namespace = f"{cls.flock.prefix}-pi1"
         try:
@@ -85,7 +85,7 @@ class Doctor(unittest.TestCase):
 
     def test_an_agent_may_set_what_it_would_complain_of(self):
         pi = self.flock.pi2
-        pi.write_config(LONG_LEASES + "arp_settings: set\n")
+        pi.write_config("arp_settings: set\n")
         pi.kill()
         pi.start()
         self.flock.settle()

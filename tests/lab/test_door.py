@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from flock import (ADDRESS, CLUSTER, ROOT, WAIT_S, Pi, Steady, Three, eventually, http_workload,
+from flock import (ADDRESS, CLUSTER, ROOT, WAIT_S, Pi, Three, eventually, http_workload,
                    kill_all, main, run, workload)
 
 NAMES = ("front", "second", "third", "fourth")
@@ -49,17 +49,13 @@ def name_of(pid: str) -> str:
         return ""
 
 
-class SteadyThree(Steady, Three):
-    """An agent that is killed is back before its leases end."""
-
-
 class Door(unittest.TestCase):
     flock: Three
     addresses: list[str]
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.flock = SteadyThree(found=False)
+        cls.flock = Three(found=False)
         cls.addClassCleanup(cls.flock.down)
         cls.flock.form()
         vips = VIPS.replace("mode: solo", f"mode: solo, ports: {json.dumps(PORTS)}", 1)

@@ -25,8 +25,6 @@ def files(mode):
 
 
 class Drift(flock.FlockTest):
-    make = flock.Steady  # an address that moves is restored in every mode
-
     @classmethod
     def prepare(cls):
         cls.flock.apply(files("correct"))

@@ -26,7 +26,6 @@ class Pi(own_mounts.Pi):
 
 class Flock(own_mounts.Flock):
     make_pi = Pi
-    configs = flock.Steady.configs
 
 
 class Hardware(flock.FlockTest):

@@ -4,7 +4,7 @@ import flock
 from flock import eventually, lab
 from front import AUTH, basic, mirror, route
 from https_lab import HttpsTest, cluster, fetch_ca
-from test_secret import PatientFlock
+from test_secret import Flock
 
 TLS = {"issuer": "cluster"}
 ANN = basic("ann:secret")
@@ -26,7 +26,7 @@ class Pi(flock.Pi):
         (self.folder / "systemd/timesync/synchronized").touch()
 
 
-class Pis(PatientFlock):
+class Pis(Flock):
     make_pi = Pi
 
 

@@ -36,21 +36,13 @@ class Network:
                                 start_new_session=True, **options)
 
 
-# With leases of two seconds a busy machine has one second, not a quarter, in which to hear of the gateway.
-PATIENT = "lease_min: 2s\n"
-
-
-class Patient(Flock):
-    configs = {"pi1": PATIENT, "pi2": PATIENT}
-
-
 class Witnessed(Flock):
     names = flock.Three.names
-    configs = {**Patient.configs, "pi3": "role: witness\n"}
+    configs = {"pi3": "role: witness\n"}
 
 
 class Isolated(unittest.TestCase):
-    make = Patient
+    make = Flock
     silence_s = SILENCE_S
 
     def setUp(self):

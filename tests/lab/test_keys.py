@@ -15,8 +15,6 @@ AWAY = 6  # epochs that are made while a node is away: more than are kept
 class Keys(flock.FlockTest):
     """pi1 founds the flock; pi2 and a third Pi, on the client's machine, join."""
 
-    make = flock.Steady
-
     @classmethod
     def prepare(cls):
         cls.third = flock.Pi(cls.flock, "client")

@@ -39,7 +39,7 @@ class Watcher(threading.Thread):
                                       check=False).stdout
 
     def run(self):
-        while not self.ending.is_set():
+        while not self.ending.wait(0.02):
             # Each is asked before and after the other: only what holds all the time counts.
             first = self.answers(self.pis[0])
             second = first and self.answers(self.pis[1])

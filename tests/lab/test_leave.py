@@ -11,15 +11,7 @@ FILES = {"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
          "apps/web/metrics-app.yaml": http_workload("metrics-app", "metrics-app", 8000)}
 
 
-class Flock(flock.Flock):
-    """A holder that is alone loses its lease when it stalls for half of the lease's length."""
-
-    configs = dict.fromkeys(flock.Flock.names, "lease_min: 1s\n")
-
-
 class Leave(flock.FlockTest):
-    make = Flock
-
     @classmethod
     def prepare(cls):
         cls.flock.apply(FILES)

@@ -10,7 +10,7 @@ import time
 
 import flock
 from flock import eventually, run, workload
-from test_secret import PatientFlock
+from test_secret import Flock
 
 SECRET = {
     "ann": "$2y$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a",  # each "secret"
@@ -69,7 +69,7 @@ def route(name: str, service: str, **spec: object) -> str:
 
 
 class Lock(flock.FlockTest):
-    make = PatientFlock
+    make = Flock
     vip: str
 
     @classmethod
@@ -253,12 +253,13 @@ class Lock(flock.FlockTest):
             answer.read()
             return answer.status
 
-        for client in range(10, 15):  # a busy machine may be slower than the limit
-            began = time.monotonic()
-            answers = [ask(f"192.0.2.{client}") for _ in range(502)]
-            if time.monotonic() - began < WINDOW_S:
-                break
-        self.assertEqual(answers, 500 * [200] + 2 * [429])
+        began = time.monotonic()
+        served = 0
+        while (status := ask("192.0.2.10")) == 200:
+            served += 1
+            self.assertLessEqual(served, 500 * (1 + (time.monotonic() - began) // WINDOW_S))
+        self.assertEqual(status, 429)
+        self.assertGreaterEqual(served, 500)
         self.assertEqual(ask("192.0.2.9"), 200)
 
     def test_3b_the_client_by_the_proxy_protocol(self) -> None:

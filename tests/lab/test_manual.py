@@ -8,7 +8,7 @@ import shutil
 import flock
 from flock import ADDRESS, ROOT, eventually
 from test_alerts import HTTP, People, serve
-from test_secret import PatientFlock
+from test_secret import Flock
 
 PORT = 8081
 EXAMPLE = ROOT / "provisioning/example"
@@ -34,7 +34,7 @@ def documents(page: str) -> dict[str, str]:
 class Manual(flock.FlockTest):
     """One after the other, as somebody reads them."""
 
-    make = PatientFlock  # /run is a tmpfs
+    make = Flock  # /run is a tmpfs
 
     def type(self, block: str, host: str = "client") -> str:
         """On a machine beside the Pis, in the repository, with pi1's agent."""

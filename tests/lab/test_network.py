@@ -7,15 +7,7 @@ from flock import ADDRESS, CLUSTER, VIP, eventually, run
 OWN_POOL = CLUSTER.replace("10.77.0.210-10.77.0.230", "10.77.0.11-10.77.0.20")
 
 
-class Flock(flock.Flock):
-    """With leases that outlast a stall of a busy test machine."""
-
-    configs = dict.fromkeys(flock.Flock.names, "lease_min: 2s\n")
-
-
 class Network(flock.FlockTest):
-    make = Flock
-
     @classmethod
     def prepare(cls) -> None:
         cls.flock.apply({"cluster.yaml": CLUSTER})

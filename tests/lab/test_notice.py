@@ -1,5 +1,6 @@
 """A replica is out of every front door before it is told to end. The program here dies of its
-signal at once, and is asked what no door may ask twice."""
+signal at once, and is asked what no door may ask twice. The notice is only 0.2 s, so this test
+runs alone."""
 
 import json
 import subprocess
@@ -7,12 +8,11 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from flock import CLUSTER, ROOT, VIP, FlockTest, Steady, eventually, main, workload
+from flock import CLUSTER, ROOT, VIP, FlockTest, eventually, main, workload
 
 LOAD = ROOT / "tests/lib/http_load.py"
 TALKER = Path(__file__).with_name("talker.py").read_text(encoding="utf-8")
 VIPS = f"{VIP}---\n{VIP.replace('front', 'back')}"
-ATTEMPTS = 3
 
 
 def talker(version: int, replicas: int = 2) -> dict[str, str]:
@@ -24,9 +24,7 @@ def talker(version: int, replicas: int = 2) -> dict[str, str]:
 
 
 class Notice(FlockTest):
-    make = Steady
     urls: list[str]
-    version = 0
 
     @classmethod
     def prepare(cls) -> None:
@@ -37,20 +35,7 @@ class Notice(FlockTest):
         eventually(lambda: cls.flock.inside("client", "curl", "-sfm5", "--fail-early", *cls.urls,
                                             check=False).returncode == 0, "a door is not open")
 
-    def loses_nothing(self, change: Callable[[], object], ended: int, left: int,
-                      undo: Callable[[], object] = lambda: None) -> None:
-        """The notice is 0.2 s, which a door on a busy machine may miss, so the change is repeated.
-        Without a notice, every attempt loses requests."""
-        for _ in range(ATTEMPTS):
-            result = self.load_during(change, ended, left)
-            if result["failed"] == 0:
-                break
-            print(f"requests were lost: {result}", file=sys.stderr)
-            undo()
-        self.assertEqual(result["failed"], 0, result)
-        self.assertGreater(result["ok"], 0)
-
-    def load_during(self, change: Callable[[], object], ended: int, left: int) -> dict:
+    def loses_nothing(self, change: Callable[[], object], ended: int, left: int) -> None:
         """While @change ends that many processes, and leaves that many."""
         def pids() -> set[int]:
             return {pid for pi in self.flock.pis for _, pid in pi.processes()}
@@ -64,22 +49,18 @@ class Notice(FlockTest):
             change()
             eventually(lambda: (len(before - pids()), len(pids())) == (ended, left), pids)
             self.flock.settle()
-            return json.loads(load.communicate("")[0])
+            result = json.loads(load.communicate("")[0])
+        self.assertEqual(result["failed"], 0, result)
+        self.assertGreater(result["ok"], 0)
 
     def test_1_a_push_replaces_it(self) -> None:
-        def push() -> None:
-            type(self).version += 1
-            self.flock.push(talker(self.version))
-
-        for _ in range(3):
-            self.loses_nothing(push, 2, 2)
+        self.loses_nothing(lambda: self.flock.push(talker(1)), 2, 2)
 
     def test_2_somebody_restarts_it(self) -> None:
         self.loses_nothing(lambda: self.flock.must(self.pi1, "restart", "talker"), 2, 2)
 
     def test_3_there_is_one_less(self) -> None:
-        self.loses_nothing(lambda: self.flock.push(talker(self.version, replicas=1)), 1, 1,
-                           undo=lambda: self.flock.apply(talker(self.version)))
+        self.loses_nothing(lambda: self.flock.push(talker(1, replicas=1)), 1, 1)
 
 
 if __name__ == "__main__":

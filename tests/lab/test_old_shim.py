@@ -2,29 +2,25 @@
 
 At the word of that release's agent such a shim keeps a process ready for the next run, and waits a
 second for the word to begin it when the workload has ended. This agent knows no such word: what it
-starts anew may not wait for it.
+starts anew may not wait for it. Here the shim is built to wait for a day, so that no time is measured.
 """
 
 import os
+import re
 import shutil
 import signal
 import socket
 import subprocess
-import time
 from pathlib import Path
 
 import flock
 from flock import ROOT, eventually
 
 RELEASE = "b555b41"
-COUNT = 4  # one that restarts within the second is proof; a busy machine may delay others
-STABLE_S = 30  # a start at once follows
-WAITS_S = 1  # such a shim, for the word
 # An existing user, because that shim cannot add one to the workload's /etc/passwd.
-FILES = {"cluster.yaml": flock.CLUSTER} | {
-    f"apps/x/old{n}.yaml": flock.workload(f"old{n}", ["/bin/sleep", "1000000"],
-                                          user="nobody", nodeSelector={"disk": "ssd"})
-    for n in range(COUNT)}
+FILES = {"cluster.yaml": flock.CLUSTER,
+         "apps/x/old.yaml": flock.workload("old", ["/bin/sleep", "1000000"], user="nobody",
+                                           nodeSelector={"disk": "ssd"})}
 
 
 def build(folder: Path) -> None:
@@ -33,8 +29,12 @@ def build(folder: Path) -> None:
                              stdout=subprocess.PIPE, check=True)
     folder.mkdir()
     subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+    header = folder / "agent/shim/shim.h"
+    text, count = re.subn(r"(?<=#define SHIM_NEXT_MS) +1000", " 86400000", header.read_text())
+    assert count == 1
+    header.write_text(text)
     sources = [str(p) for part in ("agent/shim", "proto/base") for p in (folder / part).glob("*.c")]
-    subprocess.run(["cc", "-std=c11", "-O1", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64",
+    subprocess.run(["cc", "-std=c11", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64",
                     f'-DCOVEY_VERSION="{RELEASE}"', f"-I{folder}", *sources, "-o",
                     folder / "agent-shim"], check=True)
 
@@ -68,25 +68,14 @@ class OldShim(flock.FlockTest):
                 if "\nstandby=7\n" in record:
                     return dict(line.split("=", 1) for line in record.splitlines()[1:])
 
-    def restart_s(self, name: str, record: dict[str, str]) -> float:
-        """How long it takes from its end to the start of the next."""
-        os.kill(int(record["pid"]), signal.SIGKILL)
-        began = time.monotonic()
-        eventually(lambda: [pid for instance, pid in self.pi1.processes()
-                            if instance == name and pid != int(record["pid"])],
-                   f"{name} is not back")
-        return time.monotonic() - began
-
     def test_the_next_agent_lets_it_wait_for_nothing(self):
-        records = {f"old{n}.0": self.prepare_next(f"old{n}.0") for n in range(COUNT)}
+        before = int(self.prepare_next("old.0")["pid"])
         self.pi1.kill()
         self.pi1.start()
         self.flock.settle()
-        latest = max(int(record["started_ms"]) for record in records.values()) / 1000
-        eventually(lambda: time.clock_gettime(time.CLOCK_BOOTTIME) - latest > STABLE_S + 1,
-                   "a stable run", seconds=2 * STABLE_S)
-        took = [self.restart_s(name, record) for name, record in records.items()]
-        self.assertLess(min(took), WAITS_S, f"each waits for its shim: {took}")
+        os.kill(before, signal.SIGKILL)
+        eventually(lambda: dict(self.pi1.processes()).get("old.0", before) != before,
+                   "old.0 is not back")
 
 
 if __name__ == "__main__":

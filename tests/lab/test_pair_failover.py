@@ -2,13 +2,15 @@
 
 import flock
 from flock import eventually, workload
-from pair_lab import ADDRESS, PORT, PairTest, ledger
+from pair_lab import ADDRESS, PORT, FailoverFlock, PairTest, ledger
 
 CLIENT = workload("client", ["sh", "-c", "echo $LEDGER; exec sleep 1d"], replicas=2, data="scratch",
                   env=[{"name": "LEDGER", "value": "${service:ledger/ledger}"}])
 
 
 class Failover(PairTest):
+    make = FailoverFlock
+
     def test_either_pi_may_die(self) -> None:
         self.flock.push({"cluster.yaml": flock.CLUSTER, "apps/client/client.yaml": CLIENT,
                          **ledger()})

@@ -2,12 +2,12 @@
 
 import flock
 from flock import eventually
-from pair_lab import PairTest, PatientFlock, ledger
+from pair_lab import FailoverFlock, PairTest, ledger
 
 
-class Witnessed(PatientFlock):
+class Witnessed(FailoverFlock):
     names = flock.Three.names
-    configs = {**PatientFlock.configs, "pi3": "role: witness\n"}
+    configs = {**FailoverFlock.configs, "pi3": "role: witness\n"}
 
 
 class WithWitness(PairTest):

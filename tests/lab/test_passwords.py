@@ -18,7 +18,7 @@ from front import (
     route,
     server,
 )
-from test_secret import PatientFlock
+from test_secret import Flock
 
 ANN = basic("ann:secret")
 H2C = ("Connection: Upgrade, HTTP2-Settings", "HTTP2-Settings: AAMAAABk")
@@ -64,7 +64,7 @@ def is_answered_over_h2(link, stream, host, credentials):
 
 
 class Passwords(FrontTest):
-    make = PatientFlock
+    make = Flock
 
     @classmethod
     def prepare(cls):

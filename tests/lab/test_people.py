@@ -10,8 +10,6 @@ ON_PI2 = {"covey.dev/node": "pi2"}
 
 
 class People(flock.FlockTest):
-    make = flock.Steady  # a singleton whose lease has lapsed is not there to be restarted
-
     @classmethod
     def prepare(cls) -> None:
         cls.flock.apply(

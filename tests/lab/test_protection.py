@@ -3,13 +3,13 @@
 import flock
 from flock import eventually, workload
 from front import AUTH, FrontTest, basic, mirror, route
-from test_secret import PatientFlock
+from test_secret import Flock
 
 ROUTE = "apps/web/route.yaml"
 
 
 class Protection(FrontTest):
-    make = PatientFlock
+    make = Flock
 
     def accept(self, files):
         commit = self.flock.apply(files)

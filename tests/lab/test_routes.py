@@ -7,7 +7,7 @@ import socket
 import flock
 from flock import eventually
 from front import AUTH, FrontTest, basic, document, exchange, joined, mirror, route, server
-from test_secret import PatientFlock
+from test_secret import Flock
 
 NGHTTPD = (
     'cd "$CONFIG_DIR" && '
@@ -17,7 +17,7 @@ H2C = "--http2-prior-knowledge"
 
 
 class Routes(FrontTest):
-    make = PatientFlock
+    make = Flock
     files: list[dict[str, str]]
 
     @classmethod

@@ -31,12 +31,6 @@ class Flock(flock.Flock):
     run_in_memory = True
 
 
-class PatientFlock(Flock):
-    """With leases that outlast the stalls of a busy test machine, so that an address stays."""
-
-    configs = dict.fromkeys(Flock.names, flock.LONG_LEASES)
-
-
 def digest(text):
     return hashlib.sha256(text.encode()).hexdigest()
 

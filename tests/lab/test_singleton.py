@@ -14,14 +14,8 @@ def only(number):
                     env=[{"name": "ROUND", "value": str(number)}])
 
 
-class Three(flock.Three):
-    """With leases that outlast a stall of a busy test machine: the process ends with its lease."""
-
-    configs = dict.fromkeys(flock.Three.names, "lease_min: 2s\n")
-
-
 class Singleton(flock.FlockTest):
-    make = Three
+    make = flock.Three
 
     @classmethod
     def prepare(cls):

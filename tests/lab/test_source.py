@@ -17,8 +17,6 @@ def block(language: str) -> str:
 
 
 class Source(flock.FlockTest):
-    make = flock.Steady
-
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP})

@@ -79,8 +79,6 @@ def server(name, port, version, conf="good", env=None, **spec):
 
 
 class StartFirst(flock.FlockTest):
-    make = flock.Steady
-
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": CLUSTER, "apps/web/vip.yaml": flock.VIP})

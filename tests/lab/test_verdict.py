@@ -28,8 +28,6 @@ CRASH = "echo 'config.ini:3: no such key' >&2; echo 'covey: ready: only a log li
 
 
 class Verdict(flock.FlockTest):
-    make = flock.Steady
-
     def git_push(self, *options):
         return self.flock.git("push", *options, self.pi2.repository, "HEAD:main").stderr
 

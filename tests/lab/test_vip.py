@@ -77,31 +77,26 @@ class Addresses(unittest.TestCase):
                        ["10.77.0.210", "front", old.name, new.name, old.name, "0"],
                        lambda: hooks_told(old))
 
-    def move_to_sleeping(self, old, new):
-        """The exit status of a move whose new node stands still until the invitation has lapsed; None
-        when it was called dead before the move began."""
-        new.process.send_signal(signal.SIGSTOP)
-        lapsed = time.monotonic() + 2 * INVITED_S
-        try:
-            move = subprocess.Popen(
-                [flock.programs / "agentctl", "--socket", old.run / "agent.sock", "--timeout", "60",
-                 "vip", "move", "front", new.name], stderr=subprocess.PIPE, text=True)
-            eventually(lambda: old.member(new.name)["state"] == "dead" and
-                       (time.monotonic() > lapsed or move.poll() is not None), old.headline)
-        finally:
-            new.process.send_signal(signal.SIGCONT)
-        said = move.communicate(timeout=70)[1]
-        return None if "is not responding" in said else move.returncode
-
     def test_a_move_is_asked_for_until_it_is_done(self):
+        """The new node stands still until its invitation has lapsed. So does the old one until the
+        request waits in its socket, or it might call the new one dead first and refuse."""
+        def is_asked():
+            return self.flock.inside(old.name, "ss", "-Hxl", "src", socket).stdout.split()[2] != "0"
+
         old = self.owner()
         new = self.flock.other(old)
-        for _ in range(3):
-            status = self.move_to_sleeping(old, new)
-            if status is not None:
-                break
-            eventually(lambda: old.member(new.name)["state"] == "alive", old.headline)
-        self.assertEqual(status, 0)
+        socket = old.run / "agent.sock"
+        for pi in (old, new):
+            pi.process.send_signal(signal.SIGSTOP)
+        move = subprocess.Popen([flock.programs / "agentctl", "--socket", socket, "--timeout", "60",
+                                 "vip", "move", "front", new.name])
+        eventually(is_asked, "agentctl does not connect")
+        old.process.send_signal(signal.SIGCONT)
+        lapsed = time.monotonic() + 2 * INVITED_S
+        eventually(lambda: old.member(new.name)["state"] == "dead" and time.monotonic() > lapsed,
+                   old.headline)
+        new.process.send_signal(signal.SIGCONT)
+        self.assertEqual(move.wait(70), 0)
         self.assertIn("10.77.0.210", new.addresses())
 
     def test_a_new_address_of_the_pi_is_listed_first(self):

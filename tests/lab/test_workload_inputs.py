@@ -38,8 +38,6 @@ WWW = {
 
 
 class Inputs(flock.FlockTest):
-    make = flock.Steady
-
     @classmethod
     def prepare(cls):
         cls.www = cls.flock.desired / "apps/site/files/www"

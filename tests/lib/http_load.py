@@ -15,6 +15,7 @@ import time
 from urllib.parse import urlparse
 
 TIMEOUT_S = 5
+PAUSE_S = 0.01  # between the requests of one connection, or the load would take a whole core
 FAILURES_SHOWN = 5
 
 
@@ -39,6 +40,7 @@ class Load:
         target = urlparse(url)
         connection = None
         while time.monotonic() < self.end:
+            time.sleep(PAUSE_S)
             began = time.monotonic()
             try:
                 connection = connection or http.client.HTTPConnection(

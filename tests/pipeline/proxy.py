@@ -3,6 +3,8 @@
 import asyncio
 import threading
 
+HEARTBEAT = b"\x08\0\0\0\0\0\0\xce"  # the whole AMQP frame
+
 
 class Proxy:
     """Listens on a port of its own and forwards to another; runs in a thread."""
@@ -10,6 +12,7 @@ class Proxy:
     def __init__(self, to_port):
         self.to_port = to_port
         self.cut = False
+        self.heartbeats = 0  # that clients have sent
         self.writers = set()
         self.loop = asyncio.new_event_loop()
         self.port = 0
@@ -27,8 +30,10 @@ class Proxy:
         ready.set()
         self.loop.run_forever()
 
-    async def _pump(self, reader, writer):
+    async def _pump(self, reader, writer, from_client=False):
         while data := await reader.read(65536):
+            if from_client:
+                self.heartbeats += data.count(HEARTBEAT)
             while self.cut:  # what has not arrived is kept by the sender's kernel
                 await asyncio.sleep(0.02)
             writer.write(data)
@@ -42,7 +47,7 @@ class Proxy:
             far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.to_port)
             self.writers |= {writer, far_writer}
             pumps = [
-                asyncio.ensure_future(self._pump(reader, far_writer)),
+                asyncio.ensure_future(self._pump(reader, far_writer, from_client=True)),
                 asyncio.ensure_future(self._pump(far_reader, writer)),
             ]
             await asyncio.wait(pumps, return_when=asyncio.FIRST_COMPLETED)

@@ -140,22 +140,18 @@ def a_silent_broker_is_left_by_its_heartbeat(case):
 
 
 def idle_connections_live_on_heartbeats(case):
-    service = case.start("notification-service", RABBITMQ_HEARTBEAT=1)
-    generator = case.start(
-        "order-generator", RABBITMQ_HEARTBEAT=1, INTERVAL_MIN=3600, INTERVAL_MAX=3600
-    )
-    # The broker ends a connection that was silent for two heartbeats; twice that is waited for.
-    # A process that gets no processor misses heartbeats too, so the time counts from the last loss.
-    since = {}
-
-    def lasted():
-        now = time.monotonic()
-        losses = sum(len(s.logged("lost the connection to RabbitMQ")) for s in (service, generator))
-        return now > since.setdefault(losses, time.monotonic()) + 5
-
-    eventually(lasted, "five seconds without a lost connection", 60)
-    for each in (service, generator):
-        each.wait_ready()
+    """The broker ends a connection that is silent for two heartbeats, so three are waited for."""
+    proxies = {name: Proxy(case.broker.port) for name in ("notification-service", "order-generator")}
+    try:
+        services = [case.start(name, RABBITMQ_PORT=proxy.port, RABBITMQ_HEARTBEAT=3,
+                               INTERVAL_MIN=3600, INTERVAL_MAX=3600)
+                    for name, proxy in proxies.items()]  # fmt: skip
+        eventually(lambda: all(proxy.heartbeats >= 3 for proxy in proxies.values()), "no heartbeats")
+        for service in services:
+            assert not service.logged("lost the connection to RabbitMQ"), service.lines()
+    finally:
+        for proxy in proxies.values():
+            proxy.close()
 
 
 def variables_that_are_wrong_are_all_named(case):

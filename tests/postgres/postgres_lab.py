@@ -22,14 +22,12 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lab"))
 import flock
 import test_secret
 from flock import ROOT, Pi, eventually, run
-from pair_lab import BOOT_S
+from pair_lab import FAILOVER_LEASES
 
 EXAMPLE = ROOT / "provisioning/example"
 DOCUMENT = "apps/postgres/postgres.yaml"
 CLUSTER = flock.CLUSTER.replace("{disk: ssd}", '{data: "true"}')
 SETTLE_S = 180
-DECIDED_S = 20  # after a power cut, a copy that still waits will not go on alone
-ATTEMPTS = 6
 PSQL = max(Path("/usr/lib/postgresql").glob("*/bin/psql"))  # starts faster than Debian's wrapper
 LIBC = ctypes.CDLL(None, use_errno=True)
 CLONE_NEWNS = 0x20000
@@ -46,10 +44,6 @@ def enter(prefix: str, host: str) -> None:
 
 class Cluster(test_secret.Flock):
     """Two Pis whose power can be cut."""
-
-    def form(self) -> None:
-        super().form()
-        self.booted = time.monotonic()
 
     def alive(self) -> list[Pi]:
         return [pi for pi in self.pis if pi.process.poll() is None]
@@ -68,11 +62,6 @@ class Cluster(test_secret.Flock):
     def power_on(self, pi: Pi) -> None:
         flock.lab("lab_host_up", self.prefix, pi.name)
         pi.start()
-        self.booted = time.monotonic()
-
-    def await_votes(self) -> None:
-        """Until every Pi may vote. After an earlier power cut the pair would rightly wait."""
-        time.sleep(max(0, self.booted + BOOT_S - time.monotonic()))
 
     def erase_card(self, pi: Pi) -> None:
         shutil.rmtree(pi.state)
@@ -150,52 +139,30 @@ class Cluster(test_secret.Flock):
         return self.named(pair["primary"]), self.named(pair["standby"])
 
     def make_primary(self, pi: Pi) -> None:
-        """A switchover is refused or dropped while a busy machine holds the standby up."""
-        for _ in range(ATTEMPTS):
-            if self.paired()[0] is pi:
-                return
-            result = pi.ctl("--timeout", "30", "data", "switchover", "postgres")
-        assert self.paired()[0] is pi, result.stderr
+        if self.paired()[0] is not pi:
+            self.switches_over(lambda _: self.must(pi, "data", "switchover", "postgres"))
 
-    def switches_over(self, action: Callable[[Pi], object]) -> tuple[Pi, Pi]:
-        """Runs @action with the primary until the roles are swapped, and returns them. After a
-        stall of a busy machine the standby may not be current, and the primary rightly stays."""
-        for _ in range(ATTEMPTS):
-            primary, standby = self.paired()
-            action(primary)
-            if self.paired()[0] is standby:
-                return standby, primary
-            print(f"{primary.name} has remained the primary", file=sys.stderr)
-        raise AssertionError(f"no switchover in {ATTEMPTS} attempts")
+    def switches_over(self, action: Callable[[Pi], object]) -> None:
+        """Runs @action with the primary, and checks that it swaps the roles."""
+        self.await_votes()
+        primary, standby = self.paired()
+        action(primary)
+        assert self.paired()[0] is standby, f"{primary.name} has remained the primary"
 
     def lose(self, name: str | None = None) -> Pi:
         """Cuts the power of this Pi (or of the primary) while the pair is whole, and returns it
-        once the other runs alone. On an overloaded machine the other may get the lease too late. It
-        then rightly waits, so the power returns and the cut is repeated."""
-        for _ in range(ATTEMPTS):
-            eventually(
-                lambda: all(self.pair(pi).get("automatic") for pi in self.alive()),
-                self.describe,
-                SETTLE_S,
-            )
-            self.await_votes()
-            primary, _ = self.paired()
-            victim = self.named(name) if name else primary
-            self.power_off(victim)
-            late = time.monotonic() + DECIDED_S
-
-            def outcome() -> dict | None:
-                pair = self.pair()
-                if pair.get("state") == "alone" and pair["primary"] != victim.name:
-                    return pair
-                return pair if pair.get("state") == "waiting" and time.monotonic() > late else None
-
-            pair = eventually(outcome, self.describe, SETTLE_S)
-            if pair["state"] == "alone":
-                return victim
-            print(f"no failover in time: {pair['message']}", file=sys.stderr)
-            self.power_on(victim)
-        raise AssertionError(f"no failover in {ATTEMPTS} attempts")
+        once the other runs alone."""
+        eventually(
+            lambda: all(self.pair(pi).get("automatic") for pi in self.alive()),
+            self.describe,
+            SETTLE_S,
+        )
+        self.await_votes()
+        primary, _ = self.paired()
+        victim = self.named(name) if name else primary
+        self.power_off(victim)
+        assert self.await_state("alone")["primary"] != victim.name, self.describe()
+        return victim
 
     def server_pid(self, pi: Pi) -> int | None:
         try:
@@ -239,12 +206,6 @@ class Cluster(test_secret.Flock):
 
         eventually(answered, lambda: f"{last}\n{self.describe()}", SETTLE_S)
         return last[0].stdout.splitlines()
-
-
-class Patient(Cluster):
-    """For tests that expect certain roles: this lease outlasts the stalls of a busy machine."""
-
-    configs = dict.fromkeys(("pi1", "pi2"), "lease_min: 4s\n")
 
 
 class WithCards(Cluster):
@@ -371,12 +332,13 @@ class Shop:
     """Three clients: one through the front door, and one on each Pi at that Pi's own smartbiz-api,
     which would find a primary that wrongly went on there."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, pause: float = 0.1) -> None:
         self.cluster = cluster
         front = next(vip["address"] for vip in cluster.pi1.items("vip") if vip["name"] == "front")
-        self.clients = [Client(cluster.prefix, "client", f"{front}/api", cluster.login)]
+        self.clients = [Client(cluster.prefix, "client", f"{front}/api", cluster.login, pause)]
         self.clients += [
-            Client(cluster.prefix, pi.name, f"{pi.address}:8000") for pi in cluster.pis[:2]
+            Client(cluster.prefix, pi.name, f"{pi.address}:8000", pause=pause)
+            for pi in cluster.pis[:2]
         ]
         for client in self.clients:
             client.start()
@@ -418,14 +380,14 @@ class Shop:
 class ShopTest(flock.FlockTest):
     """The shop takes orders throughout. After each test the pair must have them all."""
 
-    make = Patient
+    make = Cluster
 
     @classmethod
     def prepare(cls) -> None:
         cls.flock.switch_on_pair("smartbiz")
         cls.flock.push({})
         cls.flock.paired()
-        cls.shop = Shop(cls.flock)
+        cls.shop = Shop(cls.flock, pause=0.4)
         cls.addClassCleanup(cls.shop.close)
 
     def setUp(self) -> None:

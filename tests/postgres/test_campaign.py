@@ -1,11 +1,15 @@
 """The one-minute form of campaign.py."""
 
 from campaign import Campaign
-from postgres_lab import WithCards, flock
+from postgres_lab import FAILOVER_LEASES, WithCards, flock
+
+
+class Cards(WithCards):
+    configs = dict.fromkeys(WithCards.names, FAILOVER_LEASES)
 
 
 class ShortCampaign(flock.FlockTest):
-    make = WithCards
+    make = Cards
 
     def test_no_acknowledged_order_is_lost_or_doubled(self) -> None:
         campaign = Campaign(self.flock, seed=1)

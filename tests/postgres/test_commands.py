@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-from postgres_lab import DOCUMENT, SETTLE_S, Patient, Pi, eventually, flock, run
+from postgres_lab import DOCUMENT, SETTLE_S, Cluster, Pi, eventually, flock, run
 
 # At this rate, 20 MB that do not compress take longer to copy than this program may run.
 HELD = "    - {name: COPY_RATE, value: 32k}\n"
@@ -41,7 +41,7 @@ POD = (
 
 
 class Commands(flock.FlockTest):
-    make = Patient
+    make = Cluster
 
     @classmethod
     def prepare(cls) -> None:
@@ -120,15 +120,6 @@ class Commands(flock.FlockTest):
 
     def test_3_a_system_upgrade_switches_over_first(self) -> None:
         """Also if the cluster is unhealthy for another reason, so that health is not waited for."""
-
-        def upgrade() -> str:
-            self.flock.make_primary(self.pi2)  # which is upgraded first
-            noted.write_text("")
-            result = self.pi1.ctl("upgrade", "--all", "--system", env=environment)
-            self.assertIn("all 2 are upgraded", result.stdout, result.stderr)
-            return noted.read_text()
-
-        noted = self.flock.folder / "upgraded"
         apt = self.script("apt-get", APT)
         environment = {
             "COVEY_SSH": str(self.script("login", LOGIN)),
@@ -137,8 +128,10 @@ class Commands(flock.FlockTest):
         unready = flock.workload("unready", ["true"], nodeSelector={"no": "node"})
         self.flock.push({"apps/unready/unready.yaml": unready})
         self.expect("unready", str(flock.programs / "agentctl"), "status")
-        # A primary rightly stays if a stall of the machine has cost it its standby.
-        self.assertIn("pi2 stopped\npi1 stopped\n", (upgrade() for _ in range(3)))
+        self.flock.make_primary(self.pi2)  # which is upgraded first
+        result = self.pi1.ctl("upgrade", "--all", "--system", env=environment)
+        self.assertIn("all 2 are upgraded", result.stdout, result.stderr)
+        self.assertEqual((self.flock.folder / "upgraded").read_text(), "pi2 stopped\npi1 stopped\n")
 
     def test_4_the_owner_accepts_the_loss(self) -> None:
         self.flock.make_primary(self.pi1)

@@ -22,12 +22,12 @@ class OrdinaryDays(ShopTest):
             before = eventually(lambda: clients(standby), "no smartbiz-api is ready", SETTLE_S)
             self.flock.must(primary, "drain")
             self.flock.must(primary, "--timeout", str(SETTLE_S), "wait", "drained")
-            if not self.flock.server_pid(primary):
-                self.assertEqual(self.flock.await_state("alone")["primary"], standby.name)
-                self.shop.takes_orders()
-                # Of two replicas, one may have been here only until its own Pi could take it.
-                self.assertTrue(before & {pid for _, pid in standby.processes()})
-                self.assertNotEqual(standby.ctl("data", "switchover", "postgres").status, 0)
+            self.assertIsNone(self.flock.server_pid(primary))
+            self.assertEqual(self.flock.await_state("alone")["primary"], standby.name)
+            self.shop.takes_orders()
+            # Of two replicas, one may have been here only until its own Pi could take it.
+            self.assertTrue(before & {pid for _, pid in standby.processes()})
+            self.assertNotEqual(standby.ctl("data", "switchover", "postgres").status, 0)
             self.flock.must(primary, "undrain")
 
         self.flock.switches_over(drain)
@@ -35,7 +35,7 @@ class OrdinaryDays(ShopTest):
     def test_2_a_changed_document_reaches_both_copies(self) -> None:
         def change(_primary: Pi) -> None:
             before = [self.flock.server_pid(pi) for pi in self.flock.pis]
-            self.edit("  env:\n", f"  env:\n    - {{name: AFTER_{before[0]}, value: once}}\n")
+            self.edit("  env:\n", "  env:\n    - {name: REVISION, value: second}\n")
             eventually(
                 lambda: not {self.flock.server_pid(pi) for pi in self.flock.pis} & {None, *before},
                 self.flock.describe,

@@ -3,7 +3,7 @@ other Pi, an automatic rollback, and a mistake that needs the dump."""
 
 from pathlib import Path
 
-from postgres_lab import CLUSTER, DOCUMENT, PSQL, SETTLE_S, Patient, eventually, flock, run
+from postgres_lab import CLUSTER, DOCUMENT, PSQL, SETTLE_S, Cluster, eventually, flock, run
 
 
 def with_timeout(text: str, seconds: int) -> str:
@@ -11,7 +11,7 @@ def with_timeout(text: str, seconds: int) -> str:
 
 
 class Troubles(flock.FlockTest):
-    make = Patient
+    make = Cluster
 
     @classmethod
     def prepare(cls) -> None:

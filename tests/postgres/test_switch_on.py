@@ -3,11 +3,11 @@
 import shutil
 import tarfile
 
-from postgres_lab import CLUSTER, DOCUMENT, EXAMPLE, ROOT, SETTLE_S, Patient, eventually, flock
+from postgres_lab import CLUSTER, DOCUMENT, EXAMPLE, ROOT, SETTLE_S, Cluster, eventually, flock
 
 
 class SwitchOn(flock.FlockTest):
-    make = Patient
+    make = Cluster
 
     @classmethod
     def prepare(cls) -> None:

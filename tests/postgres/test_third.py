@@ -1,10 +1,11 @@
 """The shop on a pair in a cluster with a witness, and with a third Pi."""
 
-from postgres_lab import CLUSTER, Cluster, ShopTest, flock
+from postgres_lab import CLUSTER, FAILOVER_LEASES, Cluster, ShopTest, flock
 
 
 class WithThirdPi(Cluster):
     names = ("pi1", "pi2", "pi3")
+    configs = dict.fromkeys(names, FAILOVER_LEASES)
 
     def switch_on_pair(self, *apps: str) -> None:
         """Among three Pis the owner chooses two."""
@@ -15,7 +16,7 @@ class WithThirdPi(Cluster):
 
 class WithWitness(Cluster):
     names = ("pi1", "pi2", "pi3")
-    configs = {"pi3": "role: witness\n"}
+    configs = {**WithThirdPi.configs, "pi3": "role: witness\n"}
 
 
 class Witness(ShopTest):

@@ -9,7 +9,7 @@ import sys
 import time
 import unittest
 
-from rig import LONG_QUERY_S, Api, Postgres, Program, ROOT, eventually
+from rig import LONG_QUERY_S, Api, Postgres, Program, ROOT
 
 BIN = sys.argv.pop(1)
 serial = itertools.count(1)
@@ -474,11 +474,7 @@ class ApiTest(unittest.TestCase):
     # --- time
 
     def test_a_statement_that_takes_too_long_is_given_up(self):
-        def retried(*request):
-            """On a busy machine any statement may take longer than this API allows."""
-            return eventually(lambda: (reply := api.call(*request)).status == 200 and reply, str(request))
-
-        api = Api(BIN, self.postgres, DB_TIMEOUT="1")
+        api = Api(BIN, self.postgres, DB_TIMEOUT="5")
         self.addCleanup(api.close)
         article = self.article()
         lock = subprocess.Popen(["psql", "-qX", "-h", self.postgres.folder, "-U", "smartbiz", "-d", "smartbiz"],
@@ -489,12 +485,12 @@ class ApiTest(unittest.TestCase):
             self.assertEqual(lock.stdout.readline().strip(), "locked")
             reply = api.call("POST", f"/articles/{article['id']}/stock", {"change": 1})
             self.assertEqual((reply.status, reply.headers["Retry-After"]), (503, "1"), reply)
-            retried("GET", f"/articles/{article['id']}")
+            self.assertEqual(api.call("GET", f"/articles/{article['id']}").status, 200)
         finally:
             lock.stdin.close()
             lock.wait()
             lock.stdout.close()
-        retried("POST", f"/articles/{article['id']}/stock", {"change": 1}, {"Idempotency-Key": "after-the-lock"})
+        self.assertEqual(api.call("POST", f"/articles/{article['id']}/stock", {"change": 1}).status, 200)
         self.assertEqual(self.stock(article), 11)
         self.assertEqual(api.stop(), 0)
 

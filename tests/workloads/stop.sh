@@ -18,37 +18,37 @@ slow_request() {
 }
 clients=()
 
-# Requests in flight are answered, new connections refused, idle ones do not delay the end.
-# On a busy machine the requests may be over before this script has looked; it then takes longer ones.
+# Requests in flight are answered, and idle connections do not delay the end.
 in_flight_or_over() {
     in_flight 2 || { gone "${clients[0]}" && gone "${clients[1]}"; }
 }
-waited=false
-for seconds in 2 8; do
-    start rest-api PROCESS_MIN=$seconds PROCESS_MAX=$seconds PROCESS_FAILURE_RATE=0
-    exec 3<>"/dev/tcp/127.0.0.1/$port"
-    printf 'GET /health HTTP/1.1\r\nHost: x\r\n\r\n' >&3
-    read -r -t 10 answer <&3
-    same "idle connection" "${answer%$'\r'}" "HTTP/1.1 200 OK"
-    wait_for in_flight 0
-    clients=()
-    slow_request one
-    slow_request two
-    wait_for in_flight_or_over
-    kill -TERM "$pid"
-    wait_for refused
-    gone "$pid" || waited=true
-    wait "${clients[@]}"
-    status=0
-    wait "$pid" || status=$?
-    exec 3>&-
-    same "exit code" "$status" 0
-    same "first" "$(cat "$dir/one.code") $(jq -r .status "$dir/one.body")" "200 success"
-    same "second" "$(cat "$dir/two.code") $(jq -r .status "$dir/two.body")" "200 success"
-    same "cut" "$(jq 'select(.message == "stopped").requests_cut' "$log")" 0
-    if $waited; then break; fi
-done
-$waited || fail "it did not wait for the requests in flight"
+start rest-api PROCESS_MIN=2 PROCESS_MAX=2 PROCESS_FAILURE_RATE=0
+exec 3<>"/dev/tcp/127.0.0.1/$port"
+printf 'GET /health HTTP/1.1\r\nHost: x\r\n\r\n' >&3
+read -r -t 10 answer <&3
+same "idle connection" "${answer%$'\r'}" "HTTP/1.1 200 OK"
+wait_for in_flight 0
+slow_request one
+slow_request two
+wait_for in_flight_or_over
+kill -TERM "$pid"
+wait "${clients[@]}"
+status=0
+wait "$pid" || status=$?
+exec 3>&-
+same "exit code" "$status" 0
+same "first" "$(cat "$dir/one.code") $(jq -r .status "$dir/one.body")" "200 success"
+same "second" "$(cat "$dir/two.code") $(jq -r .status "$dir/two.body")" "200 success"
+same "cut" "$(jq 'select(.message == "stopped").requests_cut' "$log")" 0
+
+# While it waits for a request, new connections are refused.
+start rest-api PROCESS_MIN=60 PROCESS_MAX=60 SHUTDOWN_TIMEOUT=60
+clients=()
+slow_request waiting
+wait_for in_flight 1
+kill -TERM "$pid"
+wait_for refused
+if gone "$pid" || gone "${clients[0]}"; then fail "it did not wait for the request in flight"; fi
 
 # What does not finish in time is told so.
 start rest-api PROCESS_MIN=60 PROCESS_MAX=60 SHUTDOWN_TIMEOUT=0

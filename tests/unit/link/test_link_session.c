@@ -57,13 +57,10 @@ static void a_session_outlives_the_time_for_a_step(void **state)
 {
     struct world *w = *state;
 
-    link_restart(w, 50);
-    for (unsigned i = 0; i < 100 && w->b.messages == 0; i++) { /* a busy machine takes longer */
-        say(&w->a, &w->b, "one");
-        run_for(w, 60);
-    }
-    assert_true(w->b.messages > 0);
-    run_for(w, 200);
+    link_restart(w, 2000);
+    say(&w->a, &w->b, "one");
+    link_run_until(w, &w->b.messages, 1);
+    run_for(w, 2200);
     uv_link_send(w->b.link, w->a.identity.id, &(struct addr){0}, "two", 3);
     link_run_until(w, &w->a.messages, 1);
     assert_said(&w->a, &w->b, "two");
