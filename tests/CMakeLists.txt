@@ -2,7 +2,7 @@ pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
 # covey_schedule(SLOTS n TESTS test=seconds...): how ctest runs these tests beside others.
 #
-# tests/run.sh gives ctest four slots per core, or three with --all. A test that mostly waits takes
+# tests/run.sh gives ctest five slots per core, or three with --all. A test that mostly waits takes
 # one slot, and a test that keeps a core busy takes four. The seconds are its usual duration; long
 # tests start first.
 function(covey_schedule)
@@ -60,7 +60,7 @@ set_tests_properties(unit.card unit.row unit.powershell PROPERTIES LABELS "unit;
 add_test(NAME unit.wifi_watcher
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_wifi.py)
 set_tests_properties(unit.wifi_watcher PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
-covey_schedule(SLOTS 2 TESTS unit.card=20)
+covey_schedule(SLOTS 1 TESTS unit.card=50)
 
 foreach(subject IN ITEMS setup software first_boot readme)
   add_test(NAME lab.${subject}
@@ -68,8 +68,8 @@ foreach(subject IN ITEMS setup software first_boot readme)
             ${CMAKE_BINARY_DIR})
   set_tests_properties(lab.${subject} PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
 endforeach()
-covey_schedule(SLOTS 1 TESTS lab.setup=8 lab.first_boot=20)
-covey_schedule(SLOTS 2 TESTS lab.software=15 lab.readme=50)
+covey_schedule(SLOTS 1 TESTS lab.setup=70 lab.first_boot=60 lab.software=60)
+covey_schedule(SLOTS 2 TESTS lab.readme=50)
 
 add_test(NAME unit.dashboards
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/monitoring/test_dashboards.py)

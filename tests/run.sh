@@ -6,8 +6,8 @@ export LC_ALL=C
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 results=$root/build/results
 cores=$(nproc)
-# Most tests wait for real agents, so ctest's "processor" is a quarter of a core (see covey_schedule).
-slots=$((cores < 8 ? 4 * cores : 32))
+# Most tests wait for real agents, so ctest's "processor" is a fifth of a core (see covey_schedule).
+slots=$((cores < 8 ? 5 * cores : 40))
 ONLY_WITH_ALL='^(k3s|long|bench|lint|package)$' # labels
 LONG_SIMULATIONS='^sim\..*\.long$'
 # shellcheck source-path=SCRIPTDIR source=../provisioning/lab.sh
@@ -149,7 +149,7 @@ trap stop_jobs EXIT
 
 if $all; then
     # Fewer at once: the Kubernetes tests and the background jobs keep the cores busy anyway.
-    slots=$((slots * 3 / 4))
+    slots=$((slots * 3 / 5))
     step "All tests. On two cores this takes over 40 minutes the first time."
 elif (($# == 0)); then
     step "On two cores this takes about 12 minutes, or 16 the first time. --all runs more tests."

@@ -493,12 +493,6 @@ class Three(Flock):
     names = ("pi1", "pi2", "pi3")
 
 
-class Steady(Flock):
-    """For tests that need a virtual IP to stay where it is on a busy machine."""
-
-    configs = dict.fromkeys(ADDRESS, LONG_LEASES)
-
-
 class Capture:
     """Every frame on the access point's port of a Pi, both directions, kept by the kernel."""
 

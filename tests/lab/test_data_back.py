@@ -16,8 +16,6 @@ def notes(name: str, **spec) -> dict[str, str]:
 
 
 class Back(data_lab.DataTest):
-    make = flock.Steady
-
     def names(self, name: str) -> list[str]:
         path = Path(self.kept(name).state, f"instances/{name}.0/names")
         eventually(lambda: path.read_text().split()[-1] == name, f"{name} has not written")

@@ -26,8 +26,6 @@ def backdate(copy: Path, seconds: int) -> Path:
 
 
 class Verify(CopyTest, DataTest):
-    make = flock.Steady
-
     def deploy(self, name: str, **backup) -> Path:
         self.flock.apply({f"apps/{name}/workload.yaml": workload(
             name, SLEEP, **ON_PI1, backup=backup,

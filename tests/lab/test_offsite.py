@@ -25,7 +25,6 @@ APPS = {
 class Offsite(offsite_lab.OffsiteTest):
     """One after the other."""
 
-    make = flock.Steady
 
     @classmethod
     def prepare(cls):

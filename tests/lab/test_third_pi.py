@@ -7,16 +7,12 @@ import flock
 from flock import CLUSTER, VIP, eventually
 
 
-class Lab(flock.Three):
-    configs = flock.Steady.configs
-
-
 class ThirdPi(unittest.TestCase):
     def join(self, lab, pi):
         return lab.must(pi, "join", "-", input=lab.must(lab.pi1, "token", "create").stdout)
 
     def test_the_absent_voter_is_named(self):
-        lab = Lab(found=False)
+        lab = flock.Three(found=False)
         self.addCleanup(lab.down)
         pi1, pi2, pi3 = lab.pis
         for pi in lab.pis:

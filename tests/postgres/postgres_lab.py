@@ -22,7 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lab"))
 import flock
 import test_secret
 from flock import ROOT, Pi, eventually, run
-from pair_lab import FAILOVER_LEASES
+from pair_lab import FAILOVER_LEASES  # noqa: F401 (for the tests beside this file)
 
 EXAMPLE = ROOT / "provisioning/example"
 DOCUMENT = "apps/postgres/postgres.yaml"

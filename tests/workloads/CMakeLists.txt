@@ -13,4 +13,4 @@ set_tests_properties(workloads.notifications PROPERTIES LABELS workloads TIMEOUT
 add_test(NAME workloads.source
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_source.py $<TARGET_FILE_DIR:agentctl>)
 set_tests_properties(workloads.source PROPERTIES LABELS workloads TIMEOUT ${COVEY_TEST_TIMEOUT})
-covey_schedule(SLOTS 2 TESTS workloads.source=15)
+covey_schedule(SLOTS 1 TESTS workloads.source=25)
