@@ -2,7 +2,7 @@
 
 At the word of that release's agent such a shim keeps a process ready for the next run, and waits a
 second for the word to begin it when the workload has ended. This agent knows no such word: what it
-starts anew may not wait for it. Here the shim is built to wait for a day, so that no time is measured.
+starts anew may not wait for it. Here the shim is built to wait for a day, so nothing is timed.
 """
 
 import os
