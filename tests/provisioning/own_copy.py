@@ -21,6 +21,9 @@ mount -t sysfs sys /mnt/new/sys
 mount -t tmpfs tmpfs /mnt/new/run
 mkdir -p /mnt/new/var/cache/covey
 mount -t tmpfs -o size=2g,mode=755 cache /mnt/new/var/cache/covey # from-source.sh checks the room
+# Each run of apt would read this machine's package lists, and each login its shell settings.
+mount -t tmpfs -o mode=755 lists /mnt/new/var/lib/apt/lists
+rm -f /mnt/new/root/.bashrc
 for folder in "$1" "$2"; do
     mkdir -p "/mnt/new/$folder"
     mount --bind "$folder" "/mnt/new/$folder"

@@ -173,4 +173,5 @@ class Software(unittest.TestCase):
 
 if __name__ == "__main__":
     enter(__file__, BUILD)
+    run("umount", "/var/lib/apt/lists")  # one case needs to see Debian's own packages
     unittest.main(argv=[sys.argv[0], "-v"])
