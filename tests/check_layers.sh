@@ -49,7 +49,7 @@ agent/k3s/client agent/k3s/rules
 agent/k3s/reconcile
 agent/k3s/adopt
 agent/k3s
-agent/door/plan
+agent/door/plan agent/data/machine
 agent/data agent/door agent/mdns
 agent/daemon
 agent/main.+agent/no_tls.

@@ -132,6 +132,8 @@ const struct desired *node_desired(const struct node *node);
 const struct data_claim *node_claim(const struct node *node, const char *instance);
 /* All claims, tombstones too, sorted by instance. */
 const struct data_claim *node_claims(const struct node *node, size_t *count);
+/* The applied workload that @process belongs to, or NULL. Valid until the next step. */
+const struct desired_workload *node_workload_of(const struct node *node, const char *process);
 /* This node's folder of @instance, as NODE_FOLDER reported it last. */
 struct data_folder node_folder(const struct node *node, const char *instance);
 /* The folders to check: those that may get their first file, and with @all every other that exists.

@@ -1,5 +1,7 @@
 /* The queries of node.h about data folders. */
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "agent/core/node_parts.h"
 #include "agent/core/status_parts.h"
@@ -15,6 +17,14 @@ const struct data_claim *node_claims(const struct node *node, size_t *count)
 {
     *count = node->data.claims.count;
     return node->data.claims.items;
+}
+
+const struct desired_workload *node_workload_of(const struct node *node, const char *process)
+{
+    char name[INSTANCE_MAX];
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(process, "."), process);
+    return node_desired(node) != NULL ? desired_workload(node_desired(node), name) : NULL;
 }
 
 struct data_folder node_folder(const struct node *node, const char *instance)

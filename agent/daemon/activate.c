@@ -118,6 +118,7 @@ int agent_enter(void *context, struct err *err)
         return rc;
     }
     certifier_open(&agent->certifier);
+    data_runner_enter(&agent->data);
     queue_open(&agent->queue, agent->self.node, &watcher);
     queue_submit(&agent->queue, &first);      /* executes the effects of resumed leases */
     uv_vip_poll_gateway(agent->executor.vip); /* resolves the gateway */

@@ -97,7 +97,7 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         kube_runner_address_moved(executor->kube);
         break;
     case EFFECT_START:
-        copier_note_start(executor->copier, effect->start.instance);
+        data_machine_note_start(executor->data, effect->start.instance);
         if (folders_allow_start(executor->folders, &effect->start))
             uv_instances_start(executor->instances, &effect->start);
         break;
@@ -216,6 +216,8 @@ static void post_event(void *context, const struct node_event *event)
 {
     struct executor *executor = context;
 
+    if (event->type == NODE_EXITED && executor->queue->node != NULL)
+        data_machine_note_exit(executor->data, &event->instance);
     if (!copier_take_event(executor->copier, event))
         queue_submit(executor->queue, event);
 }

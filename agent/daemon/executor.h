@@ -4,6 +4,7 @@
 
 #include "agent/builds/owner.h"
 #include "agent/data/copy/owner.h"
+#include "agent/data/machine/machine.h"
 #include "agent/door/owner.h"
 #include "agent/folders/owner.h"
 #include "agent/daemon/hooks.h"
@@ -32,6 +33,7 @@ struct executor {
     struct k3s_runner *k3s;
     struct kube_runner *kube;
     struct copier *copier;
+    struct data_machine *data;
     struct folders *folders;
     struct provider provider;
     struct builder builder;

@@ -144,7 +144,7 @@ void agent_free(struct agent *agent)
     wire_leave(&agent->wire);
     uv_sync_free(agent->repository.sync);
     os_fence_drop(agent->executor.fence);
-    data_runner_free(&agent->data);
+    data_machine_free(&agent->data.machine);
     persist_free(&agent->persist);
     history_recorder_free(&agent->recorder);
     keys_wipe(&agent->self.identity, sizeof agent->self.identity);

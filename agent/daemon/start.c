@@ -78,7 +78,8 @@ static void on_periodic(uv_timer_t *timer)
                              agent->self.name, agent->self.backup, sizeof agent->self.backup);
     kube_runner_sync(&agent->kube);
     copier_check(&agent->copier);
-    data_runner_check(&agent->data);
+    if (agent->self.node != NULL)
+        data_machine_check(&agent->data.machine);
     offsite_runner_check(&agent->offsite);
     os_notify("WATCHDOG=1");
 }
@@ -260,7 +261,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
 .jobs = {self, journal, queue, .agentctl = a->agentctl}};
     a->kube = (struct kube_runner){self, journal, queue, .program = a->applier,
                                    .services = {.self = self, .journal = journal, .queue = queue}};
-    a->copier = (struct copier){self, journal, queue, &a->wire, &a->folders, .program = a->data_program};
+    a->copier = (struct copier){self, journal, queue, &a->wire, .program = a->data_program};
     a->executor = (struct executor){
         self,      journal,        queue,     &a->persist,     &a->wire,
         &a->trust, &a->repository, &a->hooks, &a->door,        &a->names,
@@ -278,7 +279,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                           &a->door, &a->retention, &a->recorder,   .upgrade = &a->upgrade};
     a->api.kube = &a->kube;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};
-    a->api.data = &a->data;
+    a->api.data = a->executor.data = &a->data.machine;
     a->offsite = (struct offsite_runner){self, journal, queue, .agentctl = a->agentctl};
     a->api.offsite = &a->offsite;
 }

@@ -2,6 +2,26 @@
 
 #include <string.h>
 
+#include "proto/base/rfc3339.h"
+
+json_t *listing_time(int64_t seconds)
+{
+    char text[RFC3339_TEXT] = "";
+
+    if (seconds >= 0 && seconds <= RFC3339_MAX / RFC3339_SECOND)
+        rfc3339_format(seconds * RFC3339_SECOND, 0, text);
+    return json_string(text);
+}
+
+json_t *listing_copy_entry(const struct listing_copy *copy)
+{
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:I, s:b}", "name", copy->name, "from",
+                     copy->from, "kind", copy->kind, "id", copy->id, "folder", copy->folder, "path",
+                     json_sprintf("data/copies/%s/%s/%s", copy->name, copy->folder, copy->id),
+                     "time", listing_time(copy->time), "bytes", (json_int_t)copy->bytes, "damaged",
+                     copy->damaged);
+}
+
 static const char *text_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));

@@ -33,6 +33,18 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
+
+struct listing_copy {
+    const char *name, *from, *kind, *id, *folder;
+    int64_t time; /* Unix seconds */
+    uint64_t bytes;
+    bool damaged;
+};
+
+/* The ENTRY of a copy, and a "time". NULL: out of memory. */
+json_t *listing_copy_entry(const struct listing_copy *copy);
+json_t *listing_time(int64_t seconds);
 
 /* @expected has one item for each instance that the desired state or a claim names, with the
  * members up to "folder", "claim", "nodes", "off" and "reason" (why it does not run); "node" is

@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/data/listing.h"
 #include "agent/folders/os_folders.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
-#include "proto/base/rfc3339.h"
 
 #define BLOCK 512       /* of st_blocks */
 #define ENTRIES_MIN 500 /* of each folder are measured, even if the time is over */
@@ -59,15 +59,6 @@ static int64_t measure(const struct inventory *inventory, const char *path, json
     return measured.written;
 }
 
-static json_t *time_json(int64_t seconds)
-{
-    char text[RFC3339_TEXT] = "";
-
-    if (seconds >= 0 && seconds <= RFC3339_MAX / RFC3339_SECOND)
-        rfc3339_format(seconds * RFC3339_SECOND, 0, text);
-    return json_string(text);
-}
-
 /* @path is absolute. The entry is added to the list and borrowed. */
 static json_t *add_folder(const struct inventory *inventory, const char *path, const char *instance,
                           const char *kind, uint64_t id)
@@ -81,7 +72,7 @@ static json_t *add_folder(const struct inventory *inventory, const char *path, c
                       "path", path + strlen(inventory->state_dir) + 1);
     if (json_array_append_new(inventory->entries, entry) != 0)
         return NULL;
-    json_object_set_new(entry, "time", time_json(measure(inventory, path, entry)));
+    json_object_set_new(entry, "time", listing_time(measure(inventory, path, entry)));
     return entry;
 }
 
@@ -123,27 +114,20 @@ static void add_aside(const struct inventory *inventory, const char *path)
     entry = add_folder(inventory, path, instance, "aside",
                        os_folders_aside_id(inventory->state_dir, instance, name));
     json_object_set_new(entry, "id", json_sprintf("aside-%s", name));
-    json_object_set_new(entry, "time", time_json(strtoll(name, NULL, 10)));
-}
-
-json_t *inventory_copy_entry(const struct copy_info *copy)
-{
-    return json_pack(
-        "{s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:I, s:b}", "name", copy->name, "from", copy->from,
-        "kind", copy_kind_name(copy->kind), "id", copy->id, "folder", copy->folder, "path",
-        json_sprintf("data/copies/%s/%s/%s", copy->name, copy->folder, copy->id), "time",
-        time_json(copy->time), "bytes", (json_int_t)copy->bytes, "damaged", copy->damaged);
+    json_object_set_new(entry, "time", listing_time(strtoll(name, NULL, 10)));
 }
 
 static void add_copy(const struct inventory *inventory, const struct copy_info *copy)
 {
     const struct copy_verdict verdict =
         copy->is_newest ? os_copies_verdict(inventory->state_dir, copy) : (struct copy_verdict){0};
-    json_t *entry = inventory_copy_entry(copy);
+    json_t *entry = listing_copy_entry(
+        &(struct listing_copy){copy->name, copy->from, copy_kind_name(copy->kind), copy->id,
+                               copy->folder, copy->time, copy->bytes, copy->damaged});
 
     if (verdict.time != 0)
         json_object_set_new(entry, "verification",
-                            json_pack("{s:o, s:s, s:s}", "time", time_json(verdict.time), "copy",
+                            json_pack("{s:o, s:s, s:s}", "time", listing_time(verdict.time), "copy",
                                       verdict.id, "problem", verdict.problem));
     json_array_append_new(inventory->entries, entry);
 }

@@ -12,8 +12,6 @@
 /* Returns the "entries" of listing.h, or NULL and @err. */
 json_t *os_inventory_list(const char *state_dir, struct err *err);
 
-json_t *inventory_copy_entry(const struct copy_info *copy); /* NULL: out of memory */
-
 /* Deletes the entry whose "path" is @path. A folder is only renamed, to be staged as @staged, so
  * that a power cut leaves no partial folder in the list. Errors: ERR_INVALID, ERR_NOTFOUND,
  * ERR_BUSY, ERR_IO. */

@@ -1,353 +1,153 @@
-/* Accepts the requests of agentctl data, and reports on the operations that they have started. */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+/* Implements machine/io.h with the daemon's clock, link, folders and copier. */
+#include "agent/data/owner.h"
 
-#include "agent/core/data/lineage.h"
 #include "agent/data/os_inventory.h"
-#include "agent/data/owner_inside.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 
-const char *data_text(const json_t *object, const char *name)
+static mono_t read_now(void *io)
 {
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text != NULL ? text : "";
+    (void)io;
+    return os_clock_now();
 }
 
-static bool is_running(const struct data_job *job)
+static int64_t read_wall(void *io)
 {
-    return job->operation.step != OPERATION_DONE;
+    (void)io;
+    return os_clock_wall_ms() / 1000;
 }
 
-static void on_tick(uv_timer_t *timer)
+static uint64_t draw(void *io)
 {
-    struct data_runner *runner = timer->data;
-    bool needed = false;
+    uint64_t number;
 
-    if (runner->self->stopping)
-        return;
-    for (struct data_job *job = runner->jobs; job != NULL; job = job->next) {
-        data_job_tick(job);
-        needed = needed || is_running(job);
-    }
-    data_holds_expire(runner);
-    if (!needed && runner->holds == NULL)
-        uv_timer_stop(timer);
+    (void)io;
+    keys_random(&number, sizeof number);
+    return number;
 }
 
-void data_runner_wake(struct data_runner *runner)
+static void on_timer(uv_timer_t *timer)
 {
-    if (!uv_is_active((uv_handle_t *)&runner->timer) && !runner->self->stopping)
-        uv_timer_start(&runner->timer, on_tick, DATA_TICK_MS, DATA_TICK_MS);
+    data_machine_tick(timer->data);
 }
 
-/* ---- the state of an operation ---- */
-
-static json_t *describe_step(const struct data_job *job)
+static void wake(void *io, int64_t ms)
 {
-    const char *self = job->runner->self->name;
+    struct data_runner *runner = io;
 
-    switch (job->operation.step) {
-    case OPERATION_COPY:
-        return strcmp(job->source_name, self) == 0
-                   ? json_sprintf("Copying on %s", self)
-                   : json_sprintf("Copying from %s to %s", job->source_name, self);
-    case OPERATION_LOAD_DUMP:
-        return json_sprintf(job->asking ? "Running backup.restore on %s"
-                                        : "Waiting for the packages and builds on %s",
-                            self);
-    case OPERATION_STOP:
-        return json_sprintf("Stopping %s on %s", job->name, job->owner_name);
-    case OPERATION_COPY_AGAIN:
-        return json_string("Copying what has changed meanwhile");
-    case OPERATION_SEND:
-        return json_sprintf("Copying %s", job->name);
-    case OPERATION_TEST:
-        return json_sprintf("Restoring the newest copy into a scratch folder on %s", self);
-    case OPERATION_STORE:
-        return json_sprintf("Storing it as a copy on %s", self);
-    default:
-        return json_string("");
-    }
+    uv_timer_start(&runner->timer, on_timer, (uint64_t)ms, 0);
 }
 
-static json_t *describe_copy(const struct data_job *job)
+static void report(void *io, enum effect_severity severity, const char *subject, const char *text)
 {
-    struct copy_info copy = {.kind = job->dump ? COPY_DUMP : COPY_FILES,
-                             .time = os_clock_wall_ms() / 1000,
-                             .bytes = job->total};
-    json_t *entry;
+    const struct data_runner *runner = io;
 
-    if (job->copy[0] == '\0')
-        return NULL;
-    if (job->operation.type != OPERATION_IMPORT) /* the copy is on another node */
-        return json_pack("{s:s}", "id", job->copy);
-    memcpy(copy.name, job->name, sizeof copy.name);
-    memcpy(copy.id, job->copy, sizeof copy.id);
-    data_folder_format(job->folder, copy.folder);
-    entry = inventory_copy_entry(&copy);
-    json_object_set_new(entry, "node", json_string(job->runner->self->name));
-    return entry;
+    journal_report(runner->journal, severity, subject, "%s", text);
 }
 
-static json_t *describe_job(const struct data_job *job)
+static void submit(void *io, const struct node_event *event)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:o*, s:o}", "apiVersion",
-                     "covey.dev/v1", "kind", "DataOperation", "id", job->id, "type",
-                     operation_type_name(job->operation.type), "name", job->name, "node",
-                     job->runner->self->name, "step", operation_step_name(job->operation.step),
-                     "doing", describe_step(job), "bytes", (json_int_t)job->bytes, "totalBytes",
-                     (json_int_t)job->total, "copy", describe_copy(job), "error",
-                     json_string(job->operation.failed ? job->err.text : ""));
+    const struct data_runner *runner = io;
+
+    queue_submit(runner->folders->queue, event);
 }
 
-json_t *data_runner_operations(const struct data_runner *runner)
+static void ask(void *io, node_id node, const char *query, data_answered *done, void *context)
 {
-    json_t *list = json_array();
+    const struct data_runner *runner = io;
 
-    for (const struct data_job *job = runner->jobs; job != NULL; job = job->next)
-        if (is_running(job) && job->operation.step != OPERATION_CLEAN)
-            json_array_append_new(list, describe_job(job));
-    return list;
+    wire_query(runner->wire, node, query, done, context);
 }
 
-static struct data_job *find_job(struct data_runner *runner, const json_t *request, struct err *err)
+/* ---- folders ---- */
+
+static int assign(void *io, const char *instance, node_id node, uint64_t folder, data_done *done,
+                  void *context, struct err *err)
 {
-    for (struct data_job *job = runner->jobs; job != NULL; job = job->next)
-        if (strcmp(job->id, data_text(request, "id")) == 0)
-            return job;
-    err_set(err, ERR_NOTFOUND, "the agent of %s was restarted", runner->self->name);
-    return NULL;
+    const struct data_runner *runner = io;
+
+    return folders_assign(runner->folders, instance, node, folder, done, context, err);
 }
 
-static json_t *verb_progress(struct data_runner *runner, const json_t *request, struct err *err)
+static int install(void *io, const char *instance, const char *staged, uint64_t folder,
+                   data_done *done, void *context, struct err *err)
 {
-    struct data_job *job = find_job(runner, request, err);
+    const struct data_runner *runner = io;
+    char path[PATH_MAX];
 
-    if (job == NULL)
-        return NULL;
-    job->polled_ms = uv_now(runner->self->loop);
-    return describe_job(job);
-}
-
-static json_t *verb_cancel(struct data_runner *runner, const json_t *request, struct err *err)
-{
-    struct data_job *job = find_job(runner, request, err);
-
-    return job != NULL && data_job_cancel(job, err) == ERR_NONE ? describe_job(job) : NULL;
-}
-
-/* ---- starting an operation ---- */
-
-static int read_type(const json_t *request, struct data_job *job, struct err *err)
-{
-    for (enum operation_type type = 0; type < OPERATION_TYPES; type++)
-        if (strcmp(data_text(request, "type"), operation_type_name(type)) == 0) {
-            job->operation = operation_begin(type);
-            return ERR_NONE;
-        }
-    return err_set(err, ERR_INVALID, "there is no data operation \"%.32s\"",
-                   data_text(request, "type"));
-}
-
-static int read_source(const json_t *request, struct data_job *job, struct err *err)
-{
-    snprintf(job->source, sizeof job->source, "%s", data_text(request, "source"));
-    if (!copy_source_shared(job->source))
-        return err_set(err, ERR_INVALID, "\"%.100s\" is neither a data folder nor a copy",
-                       job->source);
-    job->source_node = job->runner->self->identity.id;
-    if (job->operation.type == OPERATION_REMOVE)
-        return ERR_NONE;
-    snprintf(job->source_name, sizeof job->source_name, "%s", data_text(request, "sourceNode"));
-    return data_find_node(job->runner->self, job->source_name, &job->source_node, err);
-}
-
-/* The node of the claim stops the instance and changes the claim. If it is dead or revoked, this
- * node changes the claim. */
-static void choose_owner(struct data_job *job, const struct data_claim *claim)
-{
-    const struct self *self = job->runner->self;
-    node_id found = NODE_NONE;
-    bool alive = claim != NULL &&
-                 data_find_node(self, claim->node_name, &found, NULL) == ERR_NONE &&
-                 node_id_equal(found, claim->node);
-
-    job->owner = alive ? found : self->identity.id;
-    snprintf(job->owner_name, sizeof job->owner_name, "%s", alive ? claim->node_name : self->name);
-}
-
-static int read_move(struct data_job *job, const struct data_claim *claim, struct err *err)
-{
-    if (claim == NULL || claim->state != DATA_KEPT ||
-        node_id_equal(job->owner, job->runner->self->identity.id))
-        return err_set(err, ERR_CONFLICT, "%s has no folder on another node that is alive",
-                       job->name);
-    job->folder = claim->folder;
-    job->source_node = job->owner;
-    memcpy(job->source_name, job->owner_name, sizeof job->source_name);
-    snprintf(job->source, sizeof job->source, "instances/%s", job->name);
-    return ERR_NONE;
-}
-
-/* The new folder's identity records whose folder it was, so that a rollback can hand it back. */
-static void note_takeover(struct data_job *job)
-{
-    static const char prefix[] = "instances/";
-    const char *from = job->source + strlen(prefix);
-
-    job->takes_over = strncmp(job->source, prefix, strlen(prefix)) == 0 &&
-                      strcmp(from, job->name) != 0 &&
-                      data_owning_workload(job->runner->self, from) == NULL;
-    if (job->takes_over)
-        job->folder = lineage_mark(job->folder, from);
-}
-
-/* Reads the request of an operation that gives the instance a folder on this node. */
-static int read_install(const json_t *request, struct data_job *job, struct err *err)
-{
-    const struct self *self = job->runner->self;
-    const struct desired_workload *workload = data_owning_workload(self, job->name);
-    const struct data_claim *claim = data_kept_claim(self, job->name);
-    const json_t *epoch = json_object_get(request, "epoch");
-    node_id folder;
-
-    /* A card that has just joined needs a few seconds to catch up, and agentctl retries. */
-    job->epoch = data_epoch(self, job->name);
-    if (workload == NULL ||
-        (epoch != NULL && (claim == NULL || json_integer_value(epoch) > job->epoch)))
-        return err_set(err, ERR_UNREACHABLE, "%s does not know %s yet: see agentctl status",
-                       self->name, job->name);
-    if (!node_may_run(self->node, workload, self->identity.id) &&
-        (claim == NULL || !node_id_equal(claim->node, self->identity.id)))
-        return err_set(err, ERR_UNREACHABLE,
-                       "%s lacks a label or a secret that %s needs: see agentctl status",
-                       self->name, workload->name);
-    if (json_integer_value(epoch) != job->epoch)
-        return err_set(err, ERR_CONFLICT, "the folder of %s has just changed. Run this again",
-                       job->name);
-    if (job->operation.type == OPERATION_RESTORE_DUMP && workload->backup.restore.command == NULL)
-        return err_set(err, ERR_CONFLICT,
-                       "that copy is a dump, and %s has no command to load one. Add backup.restore "
-                       "to its spec: agentctl explain Workload.spec.backup.restore",
-                       workload->name);
-    snprintf(job->staged, sizeof job->staged, "%s", job->name);
-    choose_owner(job, claim);
-    if (job->operation.type == OPERATION_MOVE && workload->pair != NULL)
-        return err_set(err, ERR_CONFLICT, "%s is a pair: use agentctl data switchover %s",
-                       workload->name, workload->name);
-    if (job->operation.type == OPERATION_MOVE)
-        return read_move(job, claim, err);
-    if (job->operation.type == OPERATION_NEW)
-        return ERR_NONE;
-    if (node_id_parse(data_text(request, "folder"), &folder) == ERR_NONE && folder.v != 0)
-        job->folder = folder.v;
-    if (read_source(request, job, err) != ERR_NONE)
+    if (staged != NULL && os_staged_path(runner->machine.state_dir, staged, path, err) != ERR_NONE)
         return err->code;
-    note_takeover(job);
-    return ERR_NONE;
+    return folders_install(runner->folders, instance, staged != NULL ? path : NULL, folder, done,
+                           context, err);
 }
 
-static int read_request(const json_t *request, struct data_job *job, struct err *err)
+static int set_aside(void *io, const char *instance, data_done *done, void *context,
+                     struct err *err)
 {
-    const char *name = data_text(request, "name");
-    node_id id;
+    const struct data_runner *runner = io;
 
-    if (read_type(request, job, err) != ERR_NONE)
-        return err->code;
-    if (!copy_name_valid(name) ||
-        snprintf(job->staged, sizeof job->staged, "%s_%s", operation_type_name(job->operation.type),
-                 name) >= (int)sizeof job->staged)
-        return err_set(err, ERR_INVALID, "\"%.100s\" is not the name of an instance", name);
-    snprintf(job->name, sizeof job->name, "%s", name);
-    keys_random(&id, sizeof id);
-    node_id_format(id, job->id);
-    while (job->folder == 0)
-        keys_random(&job->folder, sizeof job->folder);
-    job->dump = json_is_true(json_object_get(request, "dump"));
-    switch (job->operation.type) {
-    case OPERATION_IMPORT:
-    case OPERATION_BACKUP:
-    case OPERATION_VERIFY:
-        return ERR_NONE;
-    case OPERATION_EXPORT:
-    case OPERATION_REMOVE:
-        return read_source(request, job, err);
-    default:
-        return read_install(request, job, err);
-    }
+    return folders_set_aside(runner->folders, instance, done, context, err);
 }
 
-/* Checks that @job can run beside the others, and forgets the oldest finished one if need be. */
-static int make_room(struct data_runner *runner, const struct data_job *job, struct err *err)
-{
-    struct data_job **oldest = NULL;
-    struct data_job *finished;
-    size_t count = 0;
+struct discard {
+    const struct data_runner *runner;
+    const char *path, *staged;
+    data_done *done;
+    void *context;
+    struct err err;
+};
 
-    for (struct data_job **at = &runner->jobs; *at != NULL; at = &(*at)->next, count++) {
-        /* The worker finishes a cleanup before it begins the next job. */
-        if ((*at)->operation.step < OPERATION_CLEAN && strcmp((*at)->name, job->name) == 0)
-            return err_set(err, ERR_BUSY, "another operation on %s is running: see agentctl data",
-                           job->name);
-        if (!is_running(*at) && !(*at)->renewing)
-            oldest = at;
-    }
-    if (count < DATA_OPERATIONS_MAX)
-        return ERR_NONE;
-    if (oldest == NULL)
-        return err_set(err, ERR_BUSY, "%s runs %d data operations already", runner->self->name,
-                       DATA_OPERATIONS_MAX);
-    finished = *oldest;
-    *oldest = finished->next;
-    free(finished);
-    return ERR_NONE;
+static void run_discard(void *value, struct store *store)
+{
+    struct discard *task = value;
+    const char *state_dir = task->runner->machine.state_dir;
+
+    (void)store;
+    task->err.code = task->path != NULL
+                         ? os_inventory_delete(state_dir, task->path, task->staged, &task->err)
+                         : os_staged_remove(state_dir, task->staged, &task->err);
 }
 
-static json_t *verb_start(struct data_runner *runner, const json_t *request, struct err *err)
+static void on_discarded(void *value)
 {
-    struct data_job *job = calloc(1, sizeof *job);
+    const struct discard *task = value;
 
-    if (job == NULL) {
-        err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-        return NULL;
-    }
-    job->runner = runner;
-    job->began_ms = uv_now(runner->self->loop);
-    if (read_request(request, job, err) != ERR_NONE || make_room(runner, job, err) != ERR_NONE) {
-        free(job);
-        return NULL;
-    }
-    job->next = runner->jobs;
-    runner->jobs = job;
-    data_runner_wake(runner);
-    data_job_run(job);
-    return describe_job(job);
+    if (task->path != NULL && !task->runner->self->stopping)
+        copier_publish(task->runner->copier);
+    task->done(task->context, task->err.code, &task->err);
 }
 
-json_t *data_runner_answer(struct data_runner *runner, const json_t *request, struct err *err)
+static int discard(void *io, const char *path, const char *staged, data_done *done, void *context,
+                   struct err *err)
 {
-    static const struct {
-        const char *name;
-        data_verb *answer;
-    } verbs[] = {{"start", verb_start},          {"progress", verb_progress},
-                 {"cancel", verb_cancel},        {"hold", data_verb_hold},
-                 {"switch", data_verb_switch},   {"release", data_verb_release},
-                 {"retire", data_verb_retire},   {"forget", data_verb_forget},
-                 {"promote", data_verb_promote}, {"switchover", data_verb_switchover}};
+    const struct discard task = {io, path, staged, done, .context = context};
 
-    if (runner->self->stopping) {
-        err_set(err, ERR_UNREACHABLE, "the agent of %s is stopping", runner->self->name);
-        return NULL;
-    }
-    err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++)
-        if (strcmp(verbs[i].name, data_text(request, "verb")) == 0)
-            return verbs[i].answer(runner, request, err);
-    err_set(err, ERR_INVALID, "this agent does not know that data request");
-    return NULL;
+    return task_start(task.runner->worker, run_discard, on_discarded, &task, sizeof task, err);
+}
+
+/* ---- copies ---- */
+
+static int copy(void *io, node_id from, node_id to, const struct copy_request *request,
+                const struct copy_watcher *watcher, struct copy_job **job, struct err *err)
+{
+    const struct data_runner *runner = io;
+
+    return copier_start(runner->copier, from, to, request, watcher, job, err);
+}
+
+static int load_dump(void *io, const char *instance, const struct copy_watcher *watcher,
+                     struct err *err)
+{
+    const struct data_runner *runner = io;
+
+    return copier_restore(runner->copier, instance, watcher, err);
+}
+
+static int verify(void *io, const char *name, const struct copy_watcher *watcher, struct err *err)
+{
+    const struct data_runner *runner = io;
+
+    return copier_verify_now(runner->copier, name, watcher, err);
 }
 
 /* ---- opening ---- */
@@ -364,18 +164,36 @@ int data_runner_open(struct data_runner *runner, struct err *err)
     int rc = worker_create(runner->self->loop, NULL, &runner->worker, err);
 
     uv_timer_init(runner->self->loop, &runner->timer);
-    runner->timer.data = runner;
+    runner->timer.data = &runner->machine;
     return rc == ERR_NONE ? task_start(runner->worker, run_sweep, NULL, (const void *)&state_dir,
                                        sizeof state_dir, err)
                           : rc;
 }
 
-void data_runner_free(struct data_runner *runner)
+void data_runner_enter(struct data_runner *runner)
 {
-    while (runner->jobs != NULL) {
-        struct data_job *job = runner->jobs;
-        runner->jobs = job->next;
-        free(job);
-    }
-    data_holds_free(runner);
+    static const struct data_io io = {.now = read_now,
+                                      .wall = read_wall,
+                                      .draw = draw,
+                                      .wake = wake,
+                                      .report = report,
+                                      .submit = submit,
+                                      .ask = ask,
+                                      .assign = assign,
+                                      .install = install,
+                                      .set_aside = set_aside,
+                                      .discard = discard,
+                                      .copy = copy,
+                                      .cancel = copier_cancel,
+                                      .load_dump = load_dump,
+                                      .verify = verify};
+    const struct self *self = runner->self;
+
+    runner->machine = (struct data_machine){.io = &io,
+                                            .context = runner,
+                                            .node = self->node,
+                                            .id = self->identity.id,
+                                            .name = self->name,
+                                            .state_dir = self->config->state_dir,
+                                            .stopping = &self->stopping};
 }

@@ -3,65 +3,16 @@
 #include <string.h>
 
 #include "agent/core/data/lineage.h"
-#include "agent/data/owner_inside.h"
-
-const struct data_claim *data_kept_claim(const struct self *self, const char *instance)
-{
-    const struct data_claim *claim = node_claim(self->node, instance);
-
-    return claim != NULL && (claim->state == DATA_KEPT || claim->state == DATA_RENAMED) ? claim
-                                                                                        : NULL;
-}
-
-uint32_t data_epoch(const struct self *self, const char *instance)
-{
-    const struct data_claim *claim = data_kept_claim(self, instance);
-
-    return claim != NULL ? claim->epoch : 0;
-}
-
-const struct desired_workload *data_owning_workload(const struct self *self, const char *instance)
-{
-    const struct desired *desired = node_desired(self->node);
-    const struct desired_workload *workload;
-    char name[NODE_NAME_MAX + 1];
-    uint32_t replica;
-
-    if (desired == NULL || !data_instance_parse(instance, name, &replica))
-        return NULL;
-    workload = desired_workload(desired, name);
-    return workload != NULL && (replica < workload->replicas || workload->replicas == 0) ? workload
-                                                                                         : NULL;
-}
-
-int data_find_node(const struct self *self, const char *name, node_id *id, struct err *err)
-{
-    struct status *status = self_status(self);
-    int rc = err_set(err, ERR_NOTFOUND, "there is no node %.64s. See agentctl members", name);
-
-    if (status == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    for (size_t i = 0; i < status->node_count && rc != ERR_NONE; i++) {
-        const struct status_node *node = &status->nodes[i];
-        if (strcmp(node->name, name) != 0)
-            continue;
-        *id = node->id;
-        rc = node->self || status_is_present(node)
-                 ? ERR_NONE
-                 : err_set(err, ERR_UNREACHABLE, "%s does not answer", name);
-    }
-    status_free(status);
-    return rc;
-}
+#include "agent/data/owner.h"
 
 /* Whether only the claim keeps its instance on its node, and the manifest does not. */
 static bool is_unpinned(const struct self *self, const struct status *status,
                         const struct data_claim *claim)
 {
-    const struct desired_workload *workload = data_owning_workload(self, claim->instance);
+    const struct desired_workload *workload = data_owning_workload(self->node, claim->instance);
 
     if (workload == NULL || workload->data == DESIRED_DATA_SCRATCH ||
-        data_kept_claim(self, claim->instance) == NULL)
+        data_kept_claim(self->node, claim->instance) == NULL)
         return false;
     for (size_t i = 0; i < status->node_count; i++)
         if (status->nodes[i].role != VALUE_ROLE_WITNESS &&
@@ -158,7 +109,7 @@ static void add_awaiting(json_t *item, const struct self *self, const struct dat
 
     for (const struct data_claim *claim = claims; claim < claims + count; claim++) {
         if (claim->state != DATA_RENAMED || claim->folder != orphan->folder ||
-            data_owning_workload(self, claim->instance) == NULL)
+            data_owning_workload(self->node, claim->instance) == NULL)
             continue;
         json_object_set_new(item, "awaitedBy", json_string(claim->instance));
         if (lineage_is_from(claim->folder, claim->instance))
@@ -184,8 +135,8 @@ static void add_backup(json_t *item, const struct self *self, const struct statu
 static json_t *describe_instance(const struct self *self, const struct status *status,
                                  const char *name)
 {
-    const struct desired_workload *workload = data_owning_workload(self, name);
-    const struct data_claim *claim = data_kept_claim(self, name);
+    const struct desired_workload *workload = data_owning_workload(self->node, name);
+    const struct data_claim *claim = data_kept_claim(self->node, name);
     const struct data_claim *noted = node_claim(self->node, name);
     json_t *item = json_pack("{s:s}", "name", name);
 

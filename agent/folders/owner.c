@@ -394,7 +394,7 @@ int folders_set_aside(struct folders *folders, const char *instance, folders_don
     return start_change(&change, instance, NULL, err);
 }
 
-/* ---- starts and holds ---- */
+/* ---- starts ---- */
 
 bool folders_allow_start(struct folders *folders, const struct effect_start *effect)
 {
@@ -415,24 +415,4 @@ bool folders_allow_start(struct folders *folders, const struct effect_start *eff
     failed.instance.reason = "its data folder is missing or was emptied";
     queue_submit(folders->queue, &failed);
     return false;
-}
-
-static void change_hold(struct folders *folders, const char *instance, bool on)
-{
-    struct node_event event = {.type = NODE_HOLD, .hold.on = on};
-
-    if (check_instance(folders, instance, NULL) != ERR_NONE)
-        return;
-    memcpy(event.hold.instance, instance, strlen(instance));
-    queue_submit(folders->queue, &event);
-}
-
-void folders_hold(struct folders *folders, const char *instance)
-{
-    change_hold(folders, instance, true);
-}
-
-void folders_release(struct folders *folders, const char *instance)
-{
-    change_hold(folders, instance, false);
 }

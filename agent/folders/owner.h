@@ -49,12 +49,6 @@ void folders_store_mark(struct folders *folders, const struct effect_pair_mark *
 bool folders_allow_start(struct folders *folders, const struct effect_start *effect);
 
 /* ---- steps of operations ---- */
-/* Stops @instance on this node and keeps it stopped until each hold is released. node_is_stopped
- * says when its processes are gone. Holds are not stored: after a restart of agentd the instance
- * runs again wherever its claim says. */
-void folders_hold(struct folders *folders, const char *instance);
-void folders_release(struct folders *folders, const char *instance);
-
 /* The three calls below call @done once, never before they return, unless they return an error:
  * ERR_INVALID (@instance, or an id of 0), ERR_BUSY (agentd is stopping), ERR_NOMEM. */
 

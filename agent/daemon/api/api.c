@@ -360,7 +360,7 @@ static const struct {
     {"GET", "/v1/data", api_get_data, true},
     /* The progress of a data operation. Query: node, id. */
     {"GET", "/v1/data/operations", api_get_data_operation, true},
-    /* Starts a data operation, such as a move or a restore (agent/data/owner.h). */
+    /* Starts a data operation, such as a move or a restore (agent/data/machine/machine.h). */
     {"POST", "/v1/data/operations", api_post_data, true},
     /* Cancels a data operation. Body: node, id. */
     {"POST", "/v1/data/cancel", api_post_data, true},

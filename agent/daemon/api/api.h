@@ -44,7 +44,7 @@ struct api {
     const struct history_recorder *recorder;
     struct upgrade *upgrade;
     const struct kube_runner *kube;
-    struct data_runner *data;
+    struct data_machine *data;
     struct offsite_runner *offsite;
 
     struct worker *fetcher; /* waits for other programs, so that urgent workers do not */

@@ -1,5 +1,5 @@
 /* The routes of agentctl data. The list is collected from all nodes on demand. An operation is
- * forwarded to the node that performs it (agent/data/owner.h). */
+ * forwarded to the node that performs it (agent/data/machine/machine.h). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +43,7 @@ static void on_inventory(void *value)
     node_id_format(task->api->self->identity.id, id);
     api_finish_query(task->entries != NULL
                          ? json_pack("{s:s, s:o, s:o}", "nodeId", id, "entries", task->entries,
-                                     "operations", data_runner_operations(task->api->data))
+                                     "operations", data_machine_operations(task->api->data))
                          : NULL,
                      &task->err, task->done, task->context);
 }
@@ -141,7 +141,7 @@ void api_get_data_page(struct api *api, struct http_request *request)
 
 json_t *api_answer_data(struct api *api, const json_t *arguments, struct err *err)
 {
-    return data_runner_answer(api->data, arguments, err);
+    return data_machine_answer(api->data, arguments, err);
 }
 
 static void on_forwarded(void *request, int code, uint8_t *data, size_t size, const char *reason)
@@ -171,7 +171,7 @@ static void forward(struct api *api, struct http_request *request, const char *v
         size = json_dumpb(arguments, line + used, room, JSON_COMPACT);
     if (size == 0 || size > room)
         uv_http_text(request, 400, "expected a JSON object of at most %zu bytes\n", room);
-    else if (name != NULL && data_find_node(api->self, name, &node, &err) != ERR_NONE)
+    else if (name != NULL && data_find_node(api->data, name, &node, &err) != ERR_NONE)
         api_reply_error(request, &err);
     else
         wire_query(api->wire, node, line, on_forwarded, request);

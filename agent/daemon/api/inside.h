@@ -96,7 +96,7 @@ api_handler api_get_upgrade, api_post_upgrade;
 /* drain_restart.c: {"drain": true[, "node": "pi2"]}, {"name": "rest-api", "node": "pi2"} */
 api_handler api_post_drain, api_post_restart, api_post_run;
 /* data.c: GET /v1/data[?all=1], GET /v1/data/operations?node=NODE&id=ID, and the POST requests of
- * agent/data/owner.h */
+ * agent/data/machine/machine.h */
 api_handler api_get_data, api_get_data_operation, api_post_data, api_get_data_page;
 api_answer api_answer_data;
 void api_answer_inventory(struct api *api, wire_done *done, void *context);

@@ -19,8 +19,6 @@
 #include "agent/data/copy/request.h"
 #include "agent/data/copy/retention.h"
 
-#define COPY_TIME_TEXT 17 /* "20260131T093000Z" and the terminating zero */
-
 #define COPY_PROBLEM_MAX 256
 
 struct copy_verdict { /* of a test restore */

@@ -292,12 +292,7 @@ void copier_serve(void *context, node_id peer, const char *line, struct link_req
 
 const struct desired_workload *copier_workload(const struct copier *copier, const char *instance)
 {
-    const struct desired *desired =
-        copier->self->node != NULL ? node_desired(copier->self->node) : NULL;
-    char name[INSTANCE_MAX];
-
-    snprintf(name, sizeof name, "%.*s", (int)strcspn(instance, "."), instance);
-    return desired != NULL ? desired_workload(desired, name) : NULL;
+    return copier->self->node != NULL ? node_workload_of(copier->self->node, instance) : NULL;
 }
 
 void copier_open(struct copier *copier, struct uv_instances *instances)
@@ -313,11 +308,7 @@ void copier_open(struct copier *copier, struct uv_instances *instances)
 
 bool copier_take_event(struct copier *copier, const struct node_event *event)
 {
-    if (copier->instances == NULL)
-        return false;
-    if (event->type == NODE_EXITED)
-        backups_note_exit(copier, &event->instance);
-    return restores_take_event(copier, event);
+    return copier->instances != NULL && restores_take_event(copier, event);
 }
 
 /* TCP needs minutes to notice a dead or revoked peer, and a workload may be stopped meanwhile. */
@@ -349,7 +340,6 @@ void copier_check(struct copier *copier)
         copier->publish_at = mono_add(os_clock_now(), PUBLISH_MS);
         copier_publish(copier);
     }
-    backups_check(copier);
     lost_dumps_check(copier);
     verifier_check(copier);
 }
@@ -365,7 +355,6 @@ void copier_close(struct copier *copier)
     }
     copier->jobs = NULL;
     copier->instances = NULL;
-    backups_free(copier);
     lost_dumps_free(copier);
     verifier_free(copier);
     restores_free(copier);

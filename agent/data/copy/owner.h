@@ -1,4 +1,4 @@
-/* Copies directories between nodes, makes the backups of spec.backup, and runs backup.restore.
+/* Copies directories between nodes, verifies copies, and runs backup.restore.
  *
  * One agent asks the other over the link, and both hand that TCP connection to agent-data, so the
  * files need no port of their own and never pass through agentd. docs/design/copies.md has the
@@ -7,41 +7,21 @@
 #define COVEY_DATA_COPY_OWNER_H
 
 #include "agent/data/copy/os_copies.h"
-#include "agent/folders/owner.h"
+#include "agent/data/copy/result.h"
 #include "agent/link/wire.h"
 
 #define COPY_JOBS_MAX 8 /* transfers that a node takes part in at a time */
 
-struct copy_job;
 struct uv_instances;
-
-struct copy_result {
-    struct err err;          /* err.code is ERR_NONE once the files are complete and synced */
-    char id[COPY_TIME_TEXT]; /* of the new copy; "" for a staged directory */
-    uint64_t files, bytes;
-};
-
-/* None of these is called from within the function that starts or cancels the job. */
-struct copy_watcher {
-    /* May be NULL. @bytes stays below @total where the receiver already has some of the files. */
-    void (*progress)(void *context, uint64_t bytes, uint64_t total);
-    /* May be NULL. The source has been read; the receiver still has to sync. */
-    void (*sent)(void *context);
-    /* Called once, also after copier_cancel, but not after copier_close. The job is gone then. */
-    void (*done)(void *context, const struct copy_result *result);
-    void *context;
-};
 
 struct copier {
     struct self *self;
     struct journal *journal;
     struct queue *queue;
     struct wire *wire;
-    struct folders *folders;
     const char *program;            /* agent-data */
     struct uv_instances *instances; /* NULL until this node is in a cluster */
     struct copy_job *jobs;
-    struct backups *backups;
     struct lost_dump *lost_dumps;
     struct verifier *verifier;
     struct restore *restores;
@@ -66,11 +46,6 @@ void copier_cancel(struct copy_job *job);
 int copier_restore(struct copier *copier, const char *instance, const struct copy_watcher *watcher,
                    struct err *err);
 
-/* Backs up @instance without waiting for its schedule. Its folder, or its backup job if it has one,
- * must be on this node. Errors: ERR_NOTFOUND, ERR_CONFLICT, ERR_BUSY, ERR_UNREACHABLE. */
-int copier_backup_now(struct copier *copier, const char *instance,
-                      const struct copy_watcher *watcher, struct err *err);
-
 /* Verifies the newest copy of @name on this node now. Only watcher->done is called. Errors:
  * ERR_NOTFOUND, ERR_BUSY (another verification is running). */
 int copier_verify_now(struct copier *copier, const char *name, const struct copy_watcher *watcher,
@@ -82,7 +57,6 @@ void copier_publish(struct copier *copier);
 /* ---- for the daemon ---- */
 
 void copier_open(struct copier *copier, struct uv_instances *instances);
-void copier_note_start(struct copier *copier, const char *process); /* before EFFECT_START */
 /* Sees every event about a process. True: it was backup.restore's, and is not for the node. */
 bool copier_take_event(struct copier *copier, const struct node_event *event);
 /* Serves a peer's request that starts with "copy ". */

@@ -1,5 +1,5 @@
-/* Shared by owner*.c: owner.c runs agent-data, owner_backup.c makes the backups, owner_lost.c
- * replaces lost dumps, owner_verify.c verifies copies, and owner_restore.c runs the hooks. */
+/* Shared by owner*.c: owner.c runs agent-data, owner_lost.c replaces lost dumps, owner_verify.c
+ * verifies copies, and owner_restore.c runs the hooks. */
 #ifndef COVEY_DATA_COPY_OWNER_INSIDE_H
 #define COVEY_DATA_COPY_OWNER_INSIDE_H
 
@@ -11,10 +11,6 @@ int copier_run(struct copier *copier, const char *verb, const char *argument,
 
 /* The applied workload that @instance belongs to, or NULL. Valid until the node's next step. */
 const struct desired_workload *copier_workload(const struct copier *copier, const char *instance);
-
-void backups_check(struct copier *copier); /* starts and stops what is due */
-void backups_note_exit(struct copier *copier, const struct node_event_instance *event);
-void backups_free(struct copier *copier);
 
 void lost_dumps_check(struct copier *copier);
 void lost_dumps_free(struct copier *copier);
@@ -35,10 +31,6 @@ void verifier_free(struct copier *copier);
 int copier_test_hook(struct copier *copier, const char *instance, bool is_verify, bool is_dump,
                      const struct copy_watcher *watcher, struct err *err);
 void copier_stop_test(struct copier *copier, const char *instance);
-
-/* Says why the process of the field @hook has failed, with the error that it has printed. */
-void copier_explain_exit(const char *hook, const struct node_event_instance *event,
-                         struct err *err);
 
 bool restores_take_event(struct copier *copier, const struct node_event *event);
 void restores_free(struct copier *copier);

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/work/exit_reason.h"
 #include "agent/data/copy/owner_inside.h"
 #include "agent/instance/uv_instances.h"
 #include "agent/sys/os_clock.h"
@@ -245,34 +244,6 @@ int copier_restore(struct copier *copier, const char *instance, const struct cop
     return rc;
 }
 
-/* The program's own error, or NULL. */
-static const char *find_quote(const struct node_event_instance *event)
-{
-    size_t len = strlen(EXIT_REASON_QUOTED);
-
-    return event->reason != NULL && strncmp(event->reason, EXIT_REASON_QUOTED, len) == 0
-               ? event->reason + len
-               : NULL;
-}
-
-void copier_explain_exit(const char *hook, const struct node_event_instance *event, struct err *err)
-{
-    const struct supervise_exit *exit = &event->exit;
-    const char *quote = find_quote(event);
-    const char *reason = event->reason != NULL && quote == NULL ? event->reason : "";
-    const char *line = quote != NULL ? quote : "";
-
-    if (exit->kind == SUPERVISE_EXIT_LEASE)
-        err_set(err, ERR_TIMEOUT, "%s did not finish within its timeoutSeconds", hook);
-    else if (exit->kind == SUPERVISE_EXIT_CODE || exit->kind == SUPERVISE_EXIT_SIGNAL)
-        err_set(err, ERR_IO, "%s ended with %s %d%s%.100s%s%s. See agentctl logs %.*s", hook,
-                exit->kind == SUPERVISE_EXIT_CODE ? "exit code" : "signal", exit->value,
-                reason[0] != '\0' ? " " : "", reason, line[0] != '\0' ? ": " : "", line,
-                (int)strcspn(event->instance, "."), event->instance);
-    else
-        err_set(err, ERR_IO, "%s failed: %s", hook, reason);
-}
-
 /* The result of a test goes into the status, which has room for little more than the error. */
 static void judge_exit(struct restore *restore, const struct node_event_instance *event)
 {
@@ -281,11 +252,11 @@ static void judge_exit(struct restore *restore, const struct node_event_instance
     if (restore->failure.code != ERR_NONE ||
         (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0))
         return;
-    copier_explain_exit(hook, event, &restore->failure);
+    copy_explain_exit(hook, event, &restore->failure);
     if (!restore->is_test)
         return;
-    if (find_quote(event) != NULL)
-        err_set(&restore->failure, ERR_CORRUPT, "%s: %s", hook, find_quote(event));
+    if (copy_find_quote(event) != NULL)
+        err_set(&restore->failure, ERR_CORRUPT, "%s: %s", hook, copy_find_quote(event));
     restore->failure.code = ERR_CORRUPT;
 }
 

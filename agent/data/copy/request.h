@@ -12,6 +12,7 @@
 
 #define COPY_PATH_MAX 1024 /* bytes of a source path, terminating zero included */
 #define COPY_ID_TEXT 65    /* bytes of a folder id, likewise */
+#define COPY_TIME_TEXT 17  /* "20260131T093000Z" and the terminating zero */
 #define COPY_KEY 32
 #define COPY_LINE_MAX 2048
 #define COPY_KEEP_MAX 1000

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/data/operation.h"
+#include "agent/data/machine/operation.h"
 #include "proto/base/text.h"
 
 #define NEVER OPERATION_DONE

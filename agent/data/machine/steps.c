@@ -1,22 +1,17 @@
 /* Performs the steps of an operation. Each step ends in exactly one call of finish_step. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/core/node_prerequisites.h"
-#include "agent/data/os_inventory.h"
-#include "agent/data/owner_inside.h"
-#include "agent/runtime/task.h"
+#include "agent/data/machine/inside.h"
 #include "proto/base/unicode.h"
 
+#define QUERY_MAX (INSTANCE_MAX + 256)
 #define RENEW_MS 2000         /* between renewals of the hold */
 #define OFFER_MS 30000        /* an export is removed when agentctl has not asked for so long */
 #define SWITCH_FAILURES_MAX 3 /* requests without an answer; repeating one is safe */
-
-static const char *state_dir_of(const struct data_job *job)
-{
-    return job->runner->self->config->state_dir;
-}
 
 /* The instance whose folder is the source, or NULL if that is a copy or was set aside. */
 static const char *source_instance(const struct data_job *job)
@@ -46,23 +41,22 @@ static void explain_failure(struct data_job *job, enum operation_step step, cons
 
 static void report_outcome(const struct data_job *job)
 {
-    struct journal *journal = job->runner->journal;
+    const struct data_machine *machine = job->machine;
     enum operation_type type = job->operation.type;
 
     if (job->operation.failed)
-        journal_report(journal, EFFECT_WARNING, job->name, "%s", job->err.text);
+        data_report(machine, EFFECT_WARNING, job->name, "%s", job->err.text);
     else if (type == OPERATION_MOVE)
-        journal_report(journal, EFFECT_INFO, job->name, "its data was moved from %s to %s",
-                       job->source_name, job->runner->self->name);
+        data_report(machine, EFFECT_INFO, job->name, "its data was moved from %s to %s",
+                    job->source_name, job->machine->name);
     else if (type == OPERATION_RESTORE || type == OPERATION_RESTORE_DUMP)
-        journal_report(journal, EFFECT_INFO, job->name, "its data was restored from %s on %s",
-                       job->source, job->source_name);
+        data_report(machine, EFFECT_INFO, job->name, "its data was restored from %s on %s",
+                    job->source, job->source_name);
     else if (type == OPERATION_NEW)
-        journal_report(journal, EFFECT_INFO, job->name,
-                       "agentctl data new gave it an empty folder");
+        data_report(machine, EFFECT_INFO, job->name, "agentctl data new gave it an empty folder");
     else if (type == OPERATION_REMOVE)
-        journal_report(journal, EFFECT_INFO, job->name, "agentctl data remove has deleted %s",
-                       job->source);
+        data_report(machine, EFFECT_INFO, job->name, "agentctl data remove has deleted %s",
+                    job->source);
 }
 
 /* @err is read only if @rc is an error. */
@@ -71,16 +65,16 @@ static void finish_step(void *context, int rc, const struct err *err)
     struct data_job *job = context;
     struct operation before = job->operation;
 
-    if (job->runner->self->stopping)
+    if (*job->machine->stopping)
         return;
     operation_advance(&job->operation, rc == ERR_NONE);
     if (job->operation.failed && !before.failed)
         explain_failure(job, before.step, before.cancelled ? NULL : err);
     /* This node's own hold keeps the instance from starting while its folder is replaced. */
     if (job->operation.stopped && !before.stopped)
-        folders_hold(job->runner->folders, job->name);
+        data_set_held(job->machine, job->name, true);
     if (before.step == OPERATION_RELEASE)
-        folders_release(job->runner->folders, job->name);
+        data_set_held(job->machine, job->name, false);
     job->bytes = job->total = job->attempts = 0;
     if (job->operation.step == OPERATION_DONE)
         report_outcome(job);
@@ -90,68 +84,40 @@ static void finish_step(void *context, int rc, const struct err *err)
 
 /* ---- steps on the disk ---- */
 
-struct disk_task {
-    struct data_job *job;
-    struct err err;
-};
-
-/* The job's paths do not change, and its step does not while the task runs. */
-static void run_disk_task(void *value, struct store *store)
+/* @path NULL: the staged directory. */
+static int start_discard(struct data_job *job, const char *path, struct err *err)
 {
-    struct disk_task *task = value;
-    const struct data_job *job = task->job;
-
-    (void)store;
-    task->err.code =
-        job->operation.step == OPERATION_DELETE
-            ? os_inventory_delete(state_dir_of(job), job->source, job->staged, &task->err)
-            : os_staged_remove(state_dir_of(job), job->staged, &task->err);
-}
-
-static void on_disk_task(void *value)
-{
-    struct disk_task *task = value;
-
-    if (task->job->operation.step == OPERATION_DELETE && !task->job->runner->self->stopping)
-        copier_publish(task->job->runner->copier);
-    finish_step(task->job, task->err.code, &task->err);
-}
-
-static int start_disk_task(struct data_job *job, struct err *err)
-{
-    struct disk_task task = {.job = job};
-
-    return task_start(job->runner->worker, run_disk_task, on_disk_task, &task, sizeof task, err);
+    return job->machine->io->discard(job->machine->context, path, job->staged, finish_step, job,
+                                     err);
 }
 
 static int start_delete(struct data_job *job, struct err *err)
 {
-    const struct self *self = job->runner->self;
+    const struct data_machine *machine = job->machine;
     const char *instance = source_instance(job);
-    const struct data_claim *claim = instance != NULL ? data_kept_claim(self, instance) : NULL;
+    const struct data_claim *claim =
+        instance != NULL ? data_kept_claim(machine->node, instance) : NULL;
 
-    if (instance != NULL && (!node_is_stopped(self->node, instance) ||
-                             (claim != NULL && node_id_equal(claim->node, self->identity.id) &&
-                              data_owning_workload(self, instance) != NULL)))
-        return err_set(err, ERR_CONFLICT, "the folder of %s on %s is in use", instance, self->name);
-    return start_disk_task(job, err);
+    if (instance != NULL && (!node_is_stopped(machine->node, instance) ||
+                             (claim != NULL && node_id_equal(claim->node, machine->id) &&
+                              data_owning_workload(machine->node, instance) != NULL)))
+        return err_set(err, ERR_CONFLICT, "the folder of %s on %s is in use", instance,
+                       machine->name);
+    return start_discard(job, job->source, err);
 }
 
 static int start_install(struct data_job *job, struct err *err)
 {
-    char staged[PATH_MAX];
-    int rc = os_staged_path(state_dir_of(job), job->staged, staged, err);
+    const struct data_machine *machine = job->machine;
 
-    if (rc == ERR_NONE && data_epoch(job->runner->self, job->name) != job->epoch)
-        rc = err_set(err, ERR_CONFLICT, "another operation has changed its folder meanwhile");
-    if (rc == ERR_NONE && job->takes_over &&
-        data_owning_workload(job->runner->self, source_instance(job)) != NULL)
-        rc = err_set(err, ERR_CONFLICT, "%s is in the repository again", source_instance(job));
-    if (rc != ERR_NONE)
-        return rc;
-    return folders_install(job->runner->folders, job->name,
-                           job->operation.type == OPERATION_NEW ? NULL : staged, job->folder,
-                           finish_step, job, err);
+    assert(job->operation.stopped && job->held);
+    if (data_epoch(machine->node, job->name) != job->epoch)
+        return err_set(err, ERR_CONFLICT, "another operation has changed its folder meanwhile");
+    if (job->takes_over && data_owning_workload(machine->node, source_instance(job)) != NULL)
+        return err_set(err, ERR_CONFLICT, "%s is in the repository again", source_instance(job));
+    return machine->io->install(machine->context, job->name,
+                                job->operation.type == OPERATION_NEW ? NULL : job->staged,
+                                job->folder, finish_step, job, err);
 }
 
 /* ---- steps that agent-data performs ---- */
@@ -180,8 +146,8 @@ static struct copy_watcher watcher_of(struct data_job *job)
 
 static int start_copy(struct data_job *job, struct err *err)
 {
-    const struct self *self = job->runner->self;
-    const struct desired_workload *workload = data_owning_workload(self, job->name);
+    const struct data_machine *machine = job->machine;
+    const struct desired_workload *workload = data_owning_workload(machine->node, job->name);
     const struct copy_watcher watcher = watcher_of(job);
     /* The first pass of a move need not be consistent, but files may vanish during it. */
     struct copy_request request = {
@@ -192,8 +158,8 @@ static int start_copy(struct data_job *job, struct err *err)
 
     memcpy(request.source, job->source, sizeof request.source);
     memcpy(request.name, job->staged, sizeof request.name);
-    return copier_start(job->runner->copier, job->source_node, self->identity.id, &request,
-                        &watcher, &job->transfer, err);
+    return job->machine->io->copy(job->machine->context, job->source_node, machine->id, &request,
+                                  &watcher, &job->transfer, err);
 }
 
 /* While a scheduled copy or verification is running, each tick tries again. */
@@ -201,8 +167,8 @@ static int start_backup(struct data_job *job, struct err *err)
 {
     const struct copy_watcher watcher = watcher_of(job);
     int rc = job->operation.step == OPERATION_TEST
-                 ? copier_verify_now(job->runner->copier, job->name, &watcher, err)
-                 : copier_backup_now(job->runner->copier, job->name, &watcher, err);
+                 ? job->machine->io->verify(job->machine->context, job->name, &watcher, err)
+                 : backups_start(job->machine, job->name, &watcher, err);
 
     job->asking = rc == ERR_NONE;
     return rc == ERR_BUSY ? ERR_NONE : rc;
@@ -212,53 +178,56 @@ static int start_backup(struct data_job *job, struct err *err)
 static int start_store(struct data_job *job, struct err *err)
 {
     const struct copy_watcher watcher = watcher_of(job);
-    node_id self = job->runner->self->identity.id;
+    node_id self = job->machine->id;
     struct copy_request request = {
         .kind = job->dump ? COPY_DUMP : COPY_FILES, .keep = 1, .max_bytes = INT64_MAX};
 
     if (snprintf(request.source, sizeof request.source, "%s/data/staging/%s/files",
-                 state_dir_of(job), job->staged) >= (int)sizeof request.source)
+                 job->machine->state_dir, job->staged) >= (int)sizeof request.source)
         return err_set(err, ERR_LIMIT, "the path of the state directory is too long");
     memcpy(request.name, job->name, sizeof request.name);
     data_folder_format(job->folder, request.folder);
-    return copier_start(job->runner->copier, self, self, &request, &watcher, &job->transfer, err);
+    return job->machine->io->copy(job->machine->context, self, self, &request, &watcher,
+                                  &job->transfer, err);
 }
 
 /* On a new card, the packages that backup.restore needs may still be installing. Each tick then
  * tries again. */
 static int start_load_dump(struct data_job *job, struct err *err)
 {
-    const struct self *self = job->runner->self;
-    const struct desired_workload *workload = data_owning_workload(self, job->name);
+    const struct data_machine *machine = job->machine;
+    const struct desired_workload *workload = data_owning_workload(machine->node, job->name);
     const struct copy_watcher watcher = watcher_of(job);
     char reason[VALUE_REASON_MAX] = "";
     enum prerequisite_state state =
         workload != NULL && workload->replicas > 0 &&
-                node_may_run(self->node, workload, self->identity.id)
-            ? node_check_prerequisites(self->node, workload, reason, sizeof reason)
+                node_may_run(machine->node, workload, machine->id)
+            ? node_check_prerequisites(machine->node, workload, reason, sizeof reason)
             : PREREQUISITE_MET;
 
     if (job->operation.cancelled || state == PREREQUISITE_BLOCKED || state == PREREQUISITE_FAILED)
         return err_set(err, ERR_IO, "%s", reason);
     job->asking = state == PREREQUISITE_MET;
-    return job->asking ? copier_restore(job->runner->copier, job->name, &watcher, err) : ERR_NONE;
+    return job->asking
+               ? job->machine->io->load_dump(job->machine->context, job->name, &watcher, err)
+               : ERR_NONE;
 }
 
 /* ---- steps that another node, or this one, performs on request ---- */
 
 static void send_request(struct data_job *job, node_id node, const char *verb, const char *name,
-                         wire_done *done)
+                         data_answered *done)
 {
-    char folder[DATA_FOLDER_TEXT], self[NODE_ID_TEXT], line[LINK_REQUEST_MAX];
+    char folder[DATA_FOLDER_TEXT], self[NODE_ID_TEXT], line[QUERY_MAX];
 
     data_folder_format(job->folder, folder);
-    node_id_format(job->runner->self->identity.id, self);
+    node_id_format(job->machine->id, self);
     /* copy_name_valid has left nothing in the name that JSON would escape. */
     snprintf(line, sizeof line,
              "data {\"verb\":\"%s\",\"name\":\"%s\",\"id\":\"%s\",\"epoch\":%u,\"renew\":%s,"
              "\"nodeId\":\"%s\",\"folder\":\"%s\"}",
              verb, name, job->id, (unsigned)job->epoch, job->held ? "true" : "false", self, folder);
-    wire_query(job->runner->wire, node, line, done, job);
+    job->machine->io->ask(job->machine->context, node, line, done, job);
 }
 
 static void on_renewed(void *context, int code, uint8_t *data, size_t size, const char *reason)
@@ -285,10 +254,10 @@ static void on_answer(void *context, int code, uint8_t *data, size_t size, const
     json_decref(answer);
     free(data);
     job->asking = false;
-    if (job->runner->self->stopping)
+    if (*job->machine->stopping)
         return;
     job->held = job->held || (step == OPERATION_STOP && code == ERR_NONE);
-    if (step == OPERATION_STOP && !node_is_stopped(job->runner->self->node, job->name))
+    if (step == OPERATION_STOP && !node_is_stopped(job->machine->node, job->name))
         done = false;
     if (code != ERR_NONE && code != ERR_CONFLICT && step == OPERATION_SWITCH &&
         ++job->attempts < SWITCH_FAILURES_MAX)
@@ -304,7 +273,7 @@ static void ask_for_step(struct data_job *job)
     enum operation_step step = job->operation.step;
 
     job->asking = true;
-    job->renewed_ms = uv_now(job->runner->self->loop);
+    job->renewed_ms = data_now(job->machine).ms;
     if (step == OPERATION_RETIRE)
         send_request(job, job->source_node, "retire", source_instance(job), on_answer);
     else
@@ -322,8 +291,8 @@ static bool needs_retiring(const struct data_job *job)
 
     if (job->operation.type == OPERATION_REMOVE) /* its node then drops the folder's identity */
         return instance != NULL;
-    return instance != NULL && (strcmp(instance, job->name) != 0 ||
-                                !node_id_equal(job->source_node, job->runner->self->identity.id));
+    return instance != NULL &&
+           (strcmp(instance, job->name) != 0 || !node_id_equal(job->source_node, job->machine->id));
 }
 
 /* ---- all steps ---- */
@@ -334,7 +303,7 @@ static int begin_step(struct data_job *job, struct err *err)
     switch (job->operation.step) {
     case OPERATION_PREPARE:
     case OPERATION_CLEAN:
-        return start_disk_task(job, err);
+        return start_discard(job, NULL, err);
     case OPERATION_DELETE:
         return start_delete(job, err);
     case OPERATION_COPY:
@@ -350,7 +319,7 @@ static int begin_step(struct data_job *job, struct err *err)
     case OPERATION_INSTALL:
         return start_install(job, err);
     case OPERATION_OFFER:
-        job->polled_ms = uv_now(job->runner->self->loop);
+        job->polled_ms = data_now(job->machine).ms;
         return ERR_NONE;
     case OPERATION_RETIRE:
         if (!needs_retiring(job))
@@ -374,7 +343,7 @@ void data_job_run(struct data_job *job)
 void data_job_tick(struct data_job *job)
 {
     enum operation_step step = job->operation.step;
-    uint64_t now = uv_now(job->runner->self->loop);
+    int64_t now = data_now(job->machine).ms;
 
     if ((step == OPERATION_STOP || step == OPERATION_SWITCH || step == OPERATION_SEND ||
          step == OPERATION_TEST || step == OPERATION_LOAD_DUMP) &&
@@ -400,6 +369,6 @@ int data_job_cancel(struct data_job *job, struct err *err)
             "the operation on %s cannot be cancelled any more and will run to completion",
             job->name);
     else if (job->transfer != NULL)
-        copier_cancel(job->transfer);
+        job->machine->io->cancel(job->transfer);
     return ERR_NONE;
 }

@@ -6,8 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/data/copy/owner_inside.h"
-#include "agent/sys/os_clock.h"
+#include "agent/data/machine/inside.h"
 
 #define STOP_POLL_MS 100
 #define RECORD_WAIT_MS 5000
@@ -22,33 +21,26 @@ enum backup_state {
     BACKUP_COPYING,
 };
 
-struct task {
-    struct copier *copier;
-    struct task *next;
+struct backup_task {
+    struct data_machine *machine;
+    struct backup_task *next;
     char source[DATA_INSTANCE_MAX]; /* the instance whose folder is read: its own, or its job's */
     char instance[DATA_INSTANCE_MAX];
     uint64_t folder; /* 0: not known yet */
     bool is_dump, stops, held;
     enum backup_state state;
     struct copy_job *job;
-    struct copy_watcher watcher; /* of copier_backup_now */
+    struct copy_watcher watcher; /* of backups_start */
     int64_t requested;           /* when that asked for a dump, in Unix seconds */
     struct backup_plan plan;     /* of the present or the last attempt */
     struct backup schedule;
 };
 
-struct backups {
-    uv_timer_t timer;
-    struct task *list;
-};
-
-static void on_timer(uv_timer_t *timer);
-
 /* ---- the list ---- */
 
-static struct task *find_backup(const struct copier *copier, const char *source)
+static struct backup_task *find_backup(const struct data_machine *machine, const char *source)
 {
-    struct task *b = copier->backups != NULL ? copier->backups->list : NULL;
+    struct backup_task *b = machine->backups;
 
     while (b != NULL && strcmp(b->source, source) != 0)
         b = b->next;
@@ -56,114 +48,107 @@ static struct task *find_backup(const struct copier *copier, const char *source)
 }
 
 /* Returns NULL without memory. */
-static struct task *add_backup(struct copier *copier, const char *source)
+static struct backup_task *add_backup(struct data_machine *machine, const char *source)
 {
-    struct task *b = find_backup(copier, source);
+    struct backup_task *b = find_backup(machine, source);
 
     if (b != NULL)
         return b;
-    if (copier->backups == NULL) {
-        copier->backups = calloc(1, sizeof *copier->backups);
-        if (copier->backups == NULL)
-            return NULL;
-        uv_timer_init(copier->self->loop, &copier->backups->timer);
-        copier->backups->timer.data = copier;
-    }
     b = calloc(1, sizeof *b);
     if (b == NULL)
         return NULL;
-    *b = (struct task){.copier = copier, .next = copier->backups->list};
+    *b = (struct backup_task){.machine = machine, .next = machine->backups};
     snprintf(b->source, sizeof b->source, "%s", source);
     memcpy(b->instance, b->source, sizeof b->instance);
-    copier->backups->list = b;
+    machine->backups = b;
     return b;
 }
 
 /* @reason NULL: the backup works, or is no longer wanted. */
-static void report_trouble(const struct task *b, const char *reason)
+static void report_trouble(const struct backup_task *b, const char *reason)
 {
     char subject[DATA_INSTANCE_MAX + 8], what[ERR_TEXT_MAX];
 
     snprintf(subject, sizeof subject, "backup/%s", b->source);
     snprintf(what, sizeof what, "the backup of %s failed: %.250s", b->instance,
              reason != NULL ? reason : "");
-    queue_submit(b->copier->queue,
-                 &(struct node_event){.type = NODE_TROUBLE,
-                                      .trouble = {subject, reason != NULL ? what : NULL}});
+    b->machine->io->submit(
+        b->machine->context,
+        &(struct node_event){.type = NODE_TROUBLE,
+                             .trouble = {subject, reason != NULL ? what : NULL}});
 }
 
 /* The id of the kept folder of @instance, wherever it is; 0: it has none. */
-static uint64_t find_folder(const struct copier *copier, const char *instance)
+static uint64_t find_folder(const struct data_machine *machine, const char *instance)
 {
-    const struct data_claim *claim = node_claim(copier->self->node, instance);
+    const struct data_claim *claim = node_claim(machine->node, instance);
 
     return claim != NULL && claim->state == DATA_KEPT ? claim->folder : 0;
 }
 
 /* The same, if this node has that folder. */
-static uint64_t find_own_folder(const struct copier *copier, const char *instance)
+static uint64_t find_own_folder(const struct data_machine *machine, const char *instance)
 {
-    const struct node *node = copier->self->node;
-    uint64_t folder = find_folder(copier, instance);
+    const struct node *node = machine->node;
+    uint64_t folder = find_folder(machine, instance);
 
-    return folder != 0 &&
-                   node_id_equal(node_claim(node, instance)->node, copier->self->identity.id) &&
+    return folder != 0 && node_id_equal(node_claim(node, instance)->node, machine->id) &&
                    node_folder(node, instance).id == folder
                ? folder
                : 0;
 }
 
 /* The settings that @b follows. NULL: they, or its folder, are gone. */
-static const struct desired_backup *find_settings(const struct task *b)
+static const struct desired_backup *find_settings(const struct backup_task *b)
 {
-    const struct desired_workload *w = copier_workload(b->copier, b->instance);
-    const struct desired_workload *job = b->is_dump ? copier_workload(b->copier, b->source) : NULL;
+    const struct desired_workload *w = node_workload_of(b->machine->node, b->instance);
+    const struct desired_workload *job =
+        b->is_dump ? node_workload_of(b->machine->node, b->source) : NULL;
 
     if (w == NULL || w->backup.schedule == NULL || b->folder == 0)
         return NULL;
     if (b->is_dump)
         return job != NULL && job->apart_from != NULL &&
-                       find_folder(b->copier, b->instance) == b->folder
+                       find_folder(b->machine, b->instance) == b->folder
                    ? &w->backup
                    : NULL;
-    return w->backup.folder && find_own_folder(b->copier, b->instance) == b->folder ? &w->backup
-                                                                                    : NULL;
+    return w->backup.folder && find_own_folder(b->machine, b->instance) == b->folder ? &w->backup
+                                                                                     : NULL;
 }
 
 /* ---- one attempt ---- */
 
 static void release_instance(void *context)
 {
-    struct task *b = context;
+    struct backup_task *b = context;
 
     if (!b->held)
         return;
     b->held = false;
-    folders_release(b->copier->folders, b->instance);
+    data_set_held(b->machine, b->instance, false);
 }
 
 static void on_progress(void *context, uint64_t bytes, uint64_t total)
 {
-    const struct task *b = context;
+    const struct backup_task *b = context;
 
     if (b->watcher.progress != NULL)
         b->watcher.progress(b->watcher.context, bytes, total);
 }
 
-static void report_success(const struct task *b, const struct copy_result *result)
+static void report_success(const struct backup_task *b, const struct copy_result *result)
 {
-    const struct value_head *head = node_peer(b->copier->self->node, b->schedule.target);
+    const struct value_head *head = node_peer(b->machine->node, b->schedule.target);
     char subject[DATA_INSTANCE_MAX + 8];
 
     snprintf(subject, sizeof subject, "app/%s", b->instance);
-    journal_report(b->copier->journal, EFFECT_INFO, subject,
-                   "%s is backed up: %s %s on %s, %" PRIu64 " KiB", b->instance,
-                   b->is_dump ? "dump" : "copy", result->id,
-                   head != NULL ? head->name : b->copier->self->name, result->bytes / 1024);
+    data_report(b->machine, EFFECT_INFO, subject, "%s is backed up: %s %s on %s, %" PRIu64 " KiB",
+                b->instance, b->is_dump ? "dump" : "copy", result->id,
+                head != NULL ? head->name : b->machine->name, result->bytes / 1024);
 }
 
-/* Answers copier_backup_now. */
-static void tell_watcher(struct task *b, const struct copy_result *result)
+/* Answers backups_start. */
+static void tell_watcher(struct backup_task *b, const struct copy_result *result)
 {
     const struct copy_watcher watcher = b->watcher;
 
@@ -174,7 +159,7 @@ static void tell_watcher(struct task *b, const struct copy_result *result)
 
 static void on_done(void *context, const struct copy_result *result)
 {
-    struct task *b = context;
+    struct backup_task *b = context;
     const struct desired_backup *settings = find_settings(b);
     /* An empty folder needs no copy, and a job without backup.restore may dump elsewhere. */
     bool is_empty = result->err.code == ERR_TRUNCATED &&
@@ -184,17 +169,17 @@ static void on_done(void *context, const struct copy_result *result)
     b->job = NULL;
     if (b->state == BACKUP_COPYING) /* else the next dump has begun */
         b->state = failed && b->is_dump ? BACKUP_DUMPED : BACKUP_IDLE;
-    backup_end(&b->schedule, &b->plan, !failed, os_clock_now());
+    backup_end(&b->schedule, &b->plan, !failed, data_now(b->machine));
     if (result->err.code == ERR_NONE)
         report_success(b, result);
     release_instance(b);
     report_trouble(b, failed && settings != NULL ? result->err.text : NULL);
     if (b->state != BACKUP_DUMPING)
         tell_watcher(b, result);
-    uv_timer_start(&b->copier->backups->timer, on_timer, 0, 0); /* another backup may be waiting */
+    data_wake(b->machine, 0); /* another backup may be waiting */
 }
 
-static void start_copy(struct task *b)
+static void start_copy(struct backup_task *b)
 {
     const struct copy_watcher watcher = {on_progress, release_instance, on_done, b};
     const struct desired_backup *settings = find_settings(b);
@@ -216,27 +201,27 @@ static void start_copy(struct task *b)
     request.keep_weekly = settings->keep_weekly;
     request.max_bytes = settings->max_bytes;
     request.max_rate = b->is_dump ? 0 : settings->max_rate;
-    if (copier_start(b->copier, b->copier->self->identity.id, b->schedule.target, &request,
-                     &watcher, &b->job, &failure.err) != ERR_NONE)
+    if (b->machine->io->copy(b->machine->context, b->machine->id, b->schedule.target, &request,
+                             &watcher, &b->job, &failure.err) != ERR_NONE)
         on_done(b, &failure);
 }
 
 /* The copy starts from the timer, when the instance has stopped if it must. */
-static void begin_attempt(struct task *b, node_id target, bool stops)
+static void begin_attempt(struct backup_task *b, node_id target, bool stops)
 {
     b->state = BACKUP_STOPPING;
-    backup_begin(&b->schedule, target, os_clock_wall_ms() / 1000);
+    backup_begin(&b->schedule, target, data_wall(b->machine));
     b->held = b->stops = stops;
     if (stops)
-        folders_hold(b->copier->folders, b->instance);
-    uv_timer_start(&b->copier->backups->timer, on_timer, 0, 0);
+        data_set_held(b->machine, b->instance, true);
+    data_wake(b->machine, 0);
 }
 
 /* ---- folders ---- */
 
-static bool is_ready_here(const struct copier *copier, const char *instance)
+static bool is_ready_here(const struct data_machine *machine, const char *instance)
 {
-    struct status *status = self_status(copier->self);
+    struct status *status = data_status(machine);
     bool ready = false;
 
     for (size_t i = 0; status != NULL && i < status->instance_count; i++)
@@ -249,10 +234,11 @@ static bool is_ready_here(const struct copier *copier, const char *instance)
 
 /* Returns the node that gets a copy of @b's folder now, or NODE_NONE. The first copy is made at
  * once, unless that would stop its workload out of hours. */
-static node_id choose_target(struct task *b, const struct desired_backup *settings, bool if_due)
+static node_id choose_target(struct backup_task *b, const struct desired_backup *settings,
+                             bool if_due)
 {
-    const struct node *node = b->copier->self->node;
-    mono_t now = os_clock_now();
+    const struct node *node = b->machine->node;
+    mono_t now = data_now(b->machine);
     size_t count;
     struct backup_holder *holders = node_backup_holders(node, b->folder, now, &count);
     node_id target;
@@ -263,31 +249,31 @@ static node_id choose_target(struct task *b, const struct desired_backup *settin
     b->plan = node_backup_plan(node, settings->schedule, settings->time_zone, b->folder);
     b->plan.since = node_claim(node, b->instance)->since;
     b->plan.stops = b->plan.waits = settings->stop;
-    chosen =
-        if_due ? backup_step(&b->schedule, &b->plan, holders, count, now, os_clock_wall_ms() / 1000)
-               : backup_choose(&b->schedule, &b->plan, holders, count);
+    chosen = if_due
+                 ? backup_step(&b->schedule, &b->plan, holders, count, now, data_wall(b->machine))
+                 : backup_choose(&b->schedule, &b->plan, holders, count);
     target = chosen >= 0 ? holders[chosen].id : NODE_NONE;
     free(holders);
     return target;
 }
 
-static void copy_if_due(struct task *b, const struct desired_backup *settings)
+static void copy_if_due(struct backup_task *b, const struct desired_backup *settings)
 {
     node_id target = choose_target(b, settings, true);
 
-    if (!node_id_none(target) && is_ready_here(b->copier, b->instance))
+    if (!node_id_none(target) && is_ready_here(b->machine, b->instance))
         begin_attempt(b, target, settings->stop);
     /* The scheduler notices the loss of a copy only if it has seen that copy in a record. */
     else if (b->schedule.copied != 0 && !b->schedule.is_published &&
-             mono_diff(os_clock_now(), b->schedule.retry_at) < RECORD_WAIT_MS)
-        uv_timer_start(&b->copier->backups->timer, on_timer, STOP_POLL_MS, 0);
+             mono_diff(data_now(b->machine), b->schedule.retry_at) < RECORD_WAIT_MS)
+        data_wake(b->machine, STOP_POLL_MS);
 }
 
 /* Returns the backup of the folder of @instance, or NULL if this node has no such kept folder. */
-static struct task *track_folder(struct copier *copier, const char *instance)
+static struct backup_task *track_folder(struct data_machine *machine, const char *instance)
 {
-    uint64_t folder = find_own_folder(copier, instance);
-    struct task *b = folder != 0 ? add_backup(copier, instance) : NULL;
+    uint64_t folder = find_own_folder(machine, instance);
+    struct backup_task *b = folder != 0 ? add_backup(machine, instance) : NULL;
 
     /* After a restore or data new, the history of the previous folder does not count. */
     if (b != NULL && b->folder != folder && b->state == BACKUP_IDLE) {
@@ -297,15 +283,15 @@ static struct task *track_folder(struct copier *copier, const char *instance)
     return b;
 }
 
-static int request_copy(struct copier *copier, const struct desired_workload *w,
+static int request_copy(struct data_machine *machine, const struct desired_workload *w,
                         const char *instance, const struct copy_watcher *watcher, struct err *err)
 {
-    struct task *b = track_folder(copier, instance);
+    struct backup_task *b = track_folder(machine, instance);
     node_id target;
 
     if (b == NULL)
         return err_set(err, ERR_NOTFOUND, "the folder of %.100s is not on %s", instance,
-                       copier->self->name);
+                       machine->name);
     if (b->state != BACKUP_IDLE)
         return err_set(err, ERR_BUSY, "a backup of %.100s is running already", instance);
     target = choose_target(b, &w->backup, false);
@@ -319,17 +305,17 @@ static int request_copy(struct copier *copier, const struct desired_workload *w,
 /* ---- dumps ---- */
 
 /* Returns NULL unless @process may be a backup job. */
-static struct task *track_dump(struct copier *copier, const char *process)
+static struct backup_task *track_dump(struct data_machine *machine, const char *process)
 {
     size_t len = strlen(process), suffix = strlen(DUMP_SUFFIX);
-    const struct desired_workload *job = copier_workload(copier, process);
-    struct task *b;
+    const struct desired_workload *job = node_workload_of(machine->node, process);
+    struct backup_task *b;
 
     if (len <= suffix || len >= DATA_INSTANCE_MAX ||
         strcmp(process + len - suffix, DUMP_SUFFIX) != 0 ||
         (job != NULL && job->apart_from == NULL))
         return NULL;
-    b = add_backup(copier, process);
+    b = add_backup(machine, process);
     if (b != NULL) {
         b->is_dump = true;
         snprintf(b->instance, sizeof b->instance, "%.*s.0", (int)(len - suffix), process);
@@ -337,36 +323,36 @@ static struct task *track_dump(struct copier *copier, const char *process)
     return b;
 }
 
-static void set_dump_state(struct task *b, enum backup_state state)
+static void set_dump_state(struct backup_task *b, enum backup_state state)
 {
     if (b->state == BACKUP_STOPPING) /* the last dump was about to be stored */
-        backup_end(&b->schedule, &b->plan, true, os_clock_now());
+        backup_end(&b->schedule, &b->plan, true, data_now(b->machine));
     b->state = state;
 }
 
-void copier_note_start(struct copier *copier, const char *process)
+void data_machine_note_start(struct data_machine *machine, const char *process)
 {
-    struct task *b = track_dump(copier, process);
+    struct backup_task *b = track_dump(machine, process);
 
     if (b == NULL)
         return;
     if (b->job != NULL)
-        copier_cancel(b->job);
+        b->machine->io->cancel(b->job);
     set_dump_state(b, BACKUP_DUMPING);
-    b->folder = find_folder(copier, b->instance);
+    b->folder = find_folder(machine, b->instance);
 }
 
-static void report_failed_dump(struct task *b, const struct node_event_instance *event)
+static void report_failed_dump(struct backup_task *b, const struct node_event_instance *event)
 {
     struct copy_result result = {0};
 
-    copier_explain_exit("backup.exec", event, &result.err);
+    copy_explain_exit("backup.exec", event, &result.err);
     tell_watcher(b, &result);
 }
 
-void backups_note_exit(struct copier *copier, const struct node_event_instance *event)
+void data_machine_note_exit(struct data_machine *machine, const struct node_event_instance *event)
 {
-    struct task *b = track_dump(copier, event->instance);
+    struct backup_task *b = track_dump(machine, event->instance);
 
     if (b == NULL)
         return;
@@ -376,56 +362,57 @@ void backups_note_exit(struct copier *copier, const struct node_event_instance *
     b->schedule.retry_at = MONO_ZERO;
     if (b->state == BACKUP_IDLE && b->watcher.done != NULL)
         report_failed_dump(b, event);
-    uv_timer_start(&copier->backups->timer, on_timer, 0, 0);
+    data_wake(machine, 0);
 }
 
 /* A run that has failed is tried again by itself, and its next attempt then answers the request. */
-static int request_dump(struct copier *copier, const struct desired_workload *w,
+static int request_dump(struct data_machine *machine, const struct desired_workload *w,
                         const struct copy_watcher *watcher, struct err *err)
 {
     char job[INSTANCE_MAX], process[INSTANCE_MAX];
     struct value_run run = {0};
     const char *refusal;
-    struct task *b;
+    struct backup_task *b;
     int64_t tick = 0;
 
     snprintf(job, sizeof job, "%.100s-backup", w->name);
     snprintf(process, sizeof process, "%.100s" DUMP_SUFFIX, w->name);
-    b = track_dump(copier, process);
+    b = track_dump(machine, process);
     if (b == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    b->folder = b->state == BACKUP_IDLE ? find_folder(copier, b->instance) : b->folder;
+    b->folder = b->state == BACKUP_IDLE ? find_folder(machine, b->instance) : b->folder;
     if (b->folder == 0)
         return err_set(err, ERR_CONFLICT,
                        "only the dumps of a kept folder become copies. Add data: keep to its spec");
     if ((b->state != BACKUP_IDLE && b->state != BACKUP_DUMPED) || b->schedule.running)
         return err_set(err, ERR_BUSY, "a backup of %s is running already", w->name);
-    queue_submit(copier->queue, &(struct node_event){.type = NODE_RUN, .cron.workload = job});
-    refusal = node_requested_run(copier->self->node, job, &tick);
-    node_find_run(copier->self->node, job, tick, &run);
+    machine->io->submit(machine->context,
+                        &(struct node_event){.type = NODE_RUN, .cron.workload = job});
+    refusal = node_requested_run(machine->node, job, &tick);
+    node_find_run(machine->node, job, tick, &run);
     if (refusal != NULL && run.state != VALUE_RUN_RUNNING && run.state != VALUE_RUN_CLAIMED)
         return err_set(err, ERR_CONFLICT, "%s was not started: %s", job, refusal);
     if (b->state == BACKUP_DUMPED) /* the new dump replaces the one that could not be stored */
         b->state = BACKUP_IDLE;
     b->watcher = *watcher;
-    b->requested = os_clock_wall_ms() / 1000;
+    b->requested = data_wall(b->machine);
     return ERR_NONE;
 }
 
-static void expire_request(struct task *b, bool is_wanted)
+static void expire_request(struct backup_task *b, bool is_wanted)
 {
-    const struct self *self = b->copier->self;
-    const struct desired_workload *job = copier_workload(b->copier, b->source);
+    const struct data_machine *machine = b->machine;
+    const struct desired_workload *job = node_workload_of(b->machine->node, b->source);
     struct copy_result result = {0};
     const char *node;
 
     if (b->watcher.done == NULL || b->state == BACKUP_DUMPING || b->schedule.running ||
         (is_wanted && b->state != BACKUP_IDLE))
         return;
-    if (!is_wanted || os_clock_wall_ms() / 1000 - b->requested >= DUMP_START_S)
+    if (!is_wanted || data_wall(b->machine) - b->requested >= DUMP_START_S)
         err_set(&result.err, ERR_TIMEOUT, "no dump was stored. See agentctl cron");
-    else if (job != NULL && node_cron_owner(self->node, job->name, &node, NULL) == ERR_NONE &&
-             strcmp(node, self->name) != 0)
+    else if (job != NULL && node_cron_owner(machine->node, job->name, &node, NULL) == ERR_NONE &&
+             strcmp(node, machine->name) != 0)
         err_set(&result.err, ERR_CONFLICT, "%s has moved to %s. Run this again", job->name, node);
     else
         return;
@@ -434,70 +421,68 @@ static void expire_request(struct task *b, bool is_wanted)
 
 /* ---- the schedule ---- */
 
-int copier_backup_now(struct copier *copier, const char *instance,
-                      const struct copy_watcher *watcher, struct err *err)
+int backups_start(struct data_machine *machine, const char *instance,
+                  const struct copy_watcher *watcher, struct err *err)
 {
-    const struct desired_workload *w = copier_workload(copier, instance);
+    const struct desired_workload *w = node_workload_of(machine->node, instance);
 
     if (w == NULL || w->backup.schedule == NULL)
         return err_set(err, ERR_NOTFOUND, "%.100s has no backup. Add \"backup: {}\" to its spec",
                        instance);
-    return w->backup.folder ? request_copy(copier, w, instance, watcher, err)
-                            : request_dump(copier, w, watcher, err);
+    return w->backup.folder ? request_copy(machine, w, instance, watcher, err)
+                            : request_dump(machine, w, watcher, err);
 }
 
-static bool has_turn(const struct task *b)
+static bool has_turn(const struct backup_task *b)
 {
-    return backup_has_turn(&b->schedule, os_clock_wall_ms() / 1000);
+    return backup_has_turn(&b->schedule, data_wall(b->machine));
 }
 
 /* False: @b is no longer needed. */
-static bool advance_backup(struct task *b, bool may_start)
+static bool advance_backup(struct backup_task *b, bool may_start)
 {
     const struct desired_backup *settings;
 
     if (b->is_dump && b->folder == 0) /* an earlier agent has started the job */
-        b->folder = find_folder(b->copier, b->instance);
+        b->folder = find_folder(b->machine, b->instance);
     settings = find_settings(b);
     expire_request(b, settings != NULL);
     if (b->state == BACKUP_STOPPING) {
-        if (!b->stops || node_is_stopped(b->copier->self->node, b->instance))
+        if (!b->stops || node_is_stopped(b->machine->node, b->instance))
             start_copy(b);
         else
-            uv_timer_start(&b->copier->backups->timer, on_timer, STOP_POLL_MS, 0);
+            data_wake(b->machine, STOP_POLL_MS);
     } else if (b->job != NULL) {
         if (settings == NULL)
-            copier_cancel(b->job);
+            b->machine->io->cancel(b->job);
     } else if (settings == NULL) {
         return b->state == BACKUP_DUMPING;
-    } else if (b->state == BACKUP_DUMPED && mono_reached(os_clock_now(), b->schedule.retry_at)) {
-        begin_attempt(b, b->copier->self->identity.id, false);
+    } else if (b->state == BACKUP_DUMPED &&
+               mono_reached(data_now(b->machine), b->schedule.retry_at)) {
+        begin_attempt(b, b->machine->id, false);
     } else if (!b->is_dump && may_start) {
         copy_if_due(b, settings);
     }
     return true;
 }
 
-void backups_check(struct copier *copier)
+void backups_check(struct data_machine *machine)
 {
     const struct data_claim *claims;
     bool may_start = true;
     size_t count;
 
-    if (copier->self->node == NULL || copier->self->stopping ||
-        node_desired(copier->self->node) == NULL)
+    if (node_desired(machine->node) == NULL)
         return;
-    claims = node_claims(copier->self->node, &count);
+    claims = node_claims(machine->node, &count);
     for (size_t i = 0; i < count; i++) {
-        const struct desired_workload *w = copier_workload(copier, claims[i].instance);
+        const struct desired_workload *w = node_workload_of(machine->node, claims[i].instance);
         if (w != NULL && w->backup.folder)
-            (void)track_folder(copier, claims[i].instance);
+            (void)track_folder(machine, claims[i].instance);
     }
-    if (copier->backups == NULL)
-        return;
-    for (const struct task *b = copier->backups->list; b != NULL; b = b->next)
+    for (const struct backup_task *b = machine->backups; b != NULL; b = b->next)
         may_start = may_start && !has_turn(b);
-    for (struct task **at = &copier->backups->list, *b; (b = *at) != NULL;) {
+    for (struct backup_task **at = &machine->backups, *b; (b = *at) != NULL;) {
         if (advance_backup(b, may_start)) {
             may_start = may_start && !has_turn(b);
             at = &b->next;
@@ -509,22 +494,11 @@ void backups_check(struct copier *copier)
     }
 }
 
-static void on_timer(uv_timer_t *timer)
+void backups_free(struct data_machine *machine)
 {
-    backups_check(timer->data);
-}
-
-void backups_free(struct copier *copier)
-{
-    struct backups *backups = copier->backups;
-
-    if (backups == NULL)
-        return;
-    while (backups->list != NULL) {
-        struct task *b = backups->list;
-        backups->list = b->next;
+    while (machine->backups != NULL) {
+        struct backup_task *b = machine->backups;
+        machine->backups = b->next;
         free(b);
     }
-    copier->backups = NULL;
-    uv_close((uv_handle_t *)&backups->timer, (uv_close_cb)free); /* it is the first member */
 }

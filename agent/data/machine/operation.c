@@ -1,4 +1,4 @@
-#include "agent/data/operation.h"
+#include "agent/data/machine/operation.h"
 
 #define PLAN_MAX 8
 

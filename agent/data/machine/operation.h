@@ -8,8 +8,8 @@
  * - OPERATION_SWITCH is the only step that changes where the instance runs. The node that has the
  *   instance performs it, and only if the instance has not run since OPERATION_STOP.
  * - A stop expires unless the operation renews it, so the instance then runs on as before. */
-#ifndef COVEY_DATA_OPERATION_H
-#define COVEY_DATA_OPERATION_H
+#ifndef COVEY_DATA_MACHINE_OPERATION_H
+#define COVEY_DATA_MACHINE_OPERATION_H
 
 #include <stdbool.h>
 

@@ -2,19 +2,19 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/data/owner_inside.h"
+#include "agent/data/machine/inside.h"
 
 /* Asks the pair's machine on this node for @type, if @check finds that it may. */
-static json_t *submit_request(struct data_runner *runner, const json_t *request,
+static json_t *submit_request(struct data_machine *machine, const json_t *request,
                               enum node_pair_type type,
                               int (*check)(const struct status_pair *, const struct value_pair *,
                                            const char *, struct err *),
                               struct err *err)
 {
     struct node_event event = {.type = NODE_PAIR, .pair.type = type};
-    struct status *status = self_status(runner->self);
+    struct status *status = data_status(machine);
     const char *name = data_text(request, "name");
-    struct value_pair own = node_pair_copy(runner->self->node, name);
+    struct value_pair own = node_pair_copy(machine->node, name);
     const struct status_pair *pair = NULL;
     int rc = ERR_NONE;
 
@@ -27,15 +27,15 @@ static json_t *submit_request(struct data_runner *runner, const json_t *request,
         rc = err_set(err, ERR_NOTFOUND, "%.64s is not a pair. agentctl status lists the pairs",
                      name);
     else
-        rc = check(pair, &own, runner->self->name, err);
+        rc = check(pair, &own, machine->name, err);
     status_free(status);
     if (rc != ERR_NONE)
         return NULL;
     snprintf(event.pair.instance, sizeof event.pair.instance, "%.*s.0", NODE_NAME_MAX, name);
-    journal_report(runner->journal, EFFECT_WARNING, event.pair.instance, "%s",
-                   type == NODE_PAIR_SWITCH ? "agentctl data switchover was run"
-                                            : "agentctl data promote has chosen this node's copy");
-    queue_submit(runner->folders->queue, &event);
+    data_report(machine, EFFECT_WARNING, event.pair.instance, "%s",
+                type == NODE_PAIR_SWITCH ? "agentctl data switchover was run"
+                                         : "agentctl data promote has chosen this node's copy");
+    machine->io->submit(machine->context, &event);
     return json_pack("{s:b}", "done", true);
 }
 
@@ -67,12 +67,12 @@ static int check_promote(const struct status_pair *pair, const struct value_pair
     return ERR_NONE;
 }
 
-json_t *data_verb_switchover(struct data_runner *runner, const json_t *request, struct err *err)
+json_t *data_verb_switchover(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    return submit_request(runner, request, NODE_PAIR_SWITCH, check_switchover, err);
+    return submit_request(machine, request, NODE_PAIR_SWITCH, check_switchover, err);
 }
 
-json_t *data_verb_promote(struct data_runner *runner, const json_t *request, struct err *err)
+json_t *data_verb_promote(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    return submit_request(runner, request, NODE_PAIR_PROMOTE, check_promote, err);
+    return submit_request(machine, request, NODE_PAIR_PROMOTE, check_promote, err);
 }

@@ -5,17 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/data/owner_inside.h"
+#include "agent/data/machine/inside.h"
 
 enum hold_state { HOLD_STOPPING, HOLD_SWITCHING, HOLD_SWITCHED };
 
 struct data_hold {
     struct data_hold *next;
-    struct data_runner *runner;
+    struct data_machine *machine;
     char name[DATA_INSTANCE_MAX];
     char id[NODE_ID_TEXT]; /* of the operation */
     uint32_t epoch;
-    uint64_t renewed_ms; /* by the loop's clock */
+    int64_t renewed_ms;
     enum hold_state state;
     bool leaves; /* the claim goes to another node */
 };
@@ -36,19 +36,19 @@ static bool is_instance(const char *name, struct err *err)
     return false;
 }
 
-static struct data_hold *find_by_name(const struct data_runner *runner, const char *name)
+static struct data_hold *find_by_name(const struct data_machine *machine, const char *name)
 {
-    struct data_hold *hold = runner->holds;
+    struct data_hold *hold = machine->holds;
 
     while (hold != NULL && strcmp(hold->name, name) != 0)
         hold = hold->next;
     return hold;
 }
 
-static struct data_hold *find_own(const struct data_runner *runner, const json_t *request,
+static struct data_hold *find_own(const struct data_machine *machine, const json_t *request,
                                   struct err *err)
 {
-    struct data_hold *hold = find_by_name(runner, data_text(request, "name"));
+    struct data_hold *hold = find_by_name(machine, data_text(request, "name"));
 
     if (hold != NULL && strcmp(hold->id, data_text(request, "id")) == 0)
         return hold;
@@ -59,16 +59,16 @@ static struct data_hold *find_own(const struct data_runner *runner, const json_t
     return NULL;
 }
 
-static struct data_hold *add_hold(struct data_runner *runner, const json_t *request,
+static struct data_hold *add_hold(struct data_machine *machine, const json_t *request,
                                   struct err *err)
 {
     const char *name = data_text(request, "name");
-    uint32_t epoch = data_epoch(runner->self, name);
+    uint32_t epoch = data_epoch(machine->node, name);
     struct data_hold *hold;
 
     if (!is_instance(name, err))
         return NULL;
-    if (find_by_name(runner, name) != NULL ||
+    if (find_by_name(machine, name) != NULL ||
         json_integer_value(json_object_get(request, "epoch")) != epoch) {
         err_set(err, ERR_CONFLICT, "another operation is changing the folder. Retry in %d s",
                 DATA_HOLD_MS / 1000);
@@ -77,67 +77,66 @@ static struct data_hold *add_hold(struct data_runner *runner, const json_t *requ
     hold = calloc(1, sizeof *hold);
     if (hold == NULL)
         return NULL;
-    *hold = (struct data_hold){.next = runner->holds, .runner = runner, .epoch = epoch};
+    *hold = (struct data_hold){.next = machine->holds, .machine = machine, .epoch = epoch};
     snprintf(hold->name, sizeof hold->name, "%s", name);
     snprintf(hold->id, sizeof hold->id, "%s", data_text(request, "id"));
-    runner->holds = hold;
-    folders_hold(runner->folders, name);
-    data_runner_wake(runner);
+    machine->holds = hold;
+    data_set_held(machine, name, true);
+    data_wake(machine, DATA_TICK_MS);
     return hold;
 }
 
 static void end_hold(struct data_hold *hold)
 {
-    struct data_hold **at = &hold->runner->holds;
+    struct data_hold **at = &hold->machine->holds;
 
     while (*at != hold)
         at = &(*at)->next;
     *at = hold->next;
-    folders_release(hold->runner->folders, hold->name);
+    data_set_held(hold->machine, hold->name, false);
     free(hold);
 }
 
-json_t *data_verb_hold(struct data_runner *runner, const json_t *request, struct err *err)
+json_t *data_verb_hold(struct data_machine *machine, const json_t *request, struct err *err)
 {
     struct data_hold *hold = json_is_true(json_object_get(request, "renew"))
-                                 ? find_own(runner, request, err)
-                                 : add_hold(runner, request, err);
+                                 ? find_own(machine, request, err)
+                                 : add_hold(machine, request, err);
 
     if (hold == NULL)
         return NULL;
-    hold->renewed_ms = uv_now(runner->self->loop);
-    return answer_done(node_is_stopped(runner->self->node, hold->name));
+    hold->renewed_ms = data_now(machine).ms;
+    return answer_done(node_is_stopped(machine->node, hold->name));
 }
 
-json_t *data_verb_release(struct data_runner *runner, const json_t *request, struct err *err)
+json_t *data_verb_release(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    struct data_hold *hold = find_own(runner, request, err);
+    struct data_hold *hold = find_own(machine, request, err);
 
     if (hold != NULL && hold->state != HOLD_SWITCHING)
         end_hold(hold);
     return answer_done(true);
 }
 
-void data_holds_expire(struct data_runner *runner)
+void data_holds_expire(struct data_machine *machine)
 {
-    for (struct data_hold *hold = runner->holds, *next; hold != NULL; hold = next) {
+    for (struct data_hold *hold = machine->holds, *next; hold != NULL; hold = next) {
         next = hold->next;
-        if (hold->state == HOLD_SWITCHING ||
-            uv_now(runner->self->loop) - hold->renewed_ms < DATA_HOLD_MS)
+        if (hold->state == HOLD_SWITCHING || data_now(machine).ms - hold->renewed_ms < DATA_HOLD_MS)
             continue;
         if (hold->state == HOLD_STOPPING)
-            journal_report(runner->journal, EFFECT_WARNING, hold->name,
-                           "a move or restore was interrupted, so it keeps its folder on %s",
-                           runner->self->name);
+            data_report(machine, EFFECT_WARNING, hold->name,
+                        "a move or restore was interrupted, so it keeps its folder on %s",
+                        machine->name);
         end_hold(hold);
     }
 }
 
-void data_holds_free(struct data_runner *runner)
+void data_holds_free(struct data_machine *machine)
 {
-    while (runner->holds != NULL) {
-        struct data_hold *hold = runner->holds;
-        runner->holds = hold->next;
+    while (machine->holds != NULL) {
+        struct data_hold *hold = machine->holds;
+        machine->holds = hold->next;
         free(hold);
     }
 }
@@ -162,15 +161,16 @@ static void on_assigned(void *context, int rc, const struct err *err)
     (void)err;
     if (rc != ERR_NONE)
         hold->state = HOLD_STOPPING;
-    else if (!hold->leaves || folders_set_aside(hold->runner->folders, hold->name, on_set_aside,
-                                                hold, &ignored) != ERR_NONE)
+    else if (!hold->leaves ||
+             hold->machine->io->set_aside(hold->machine->context, hold->name, on_set_aside, hold,
+                                          &ignored) != ERR_NONE)
         hold->state = HOLD_SWITCHED;
 }
 
-json_t *data_verb_switch(struct data_runner *runner, const json_t *request, struct err *err)
+json_t *data_verb_switch(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    const struct data_claim *claim = data_kept_claim(runner->self, data_text(request, "name"));
-    struct data_hold *hold = find_own(runner, request, err);
+    const struct data_claim *claim = data_kept_claim(machine->node, data_text(request, "name"));
+    struct data_hold *hold = find_own(machine, request, err);
     node_id node, folder;
 
     if (node_id_parse(data_text(request, "nodeId"), &node) != ERR_NONE || node_id_none(node) ||
@@ -182,16 +182,17 @@ json_t *data_verb_switch(struct data_runner *runner, const json_t *request, stru
         return claim != NULL && node_id_equal(claim->node, node) && claim->folder == folder.v
                    ? answer_done(true)
                    : NULL;
-    hold->renewed_ms = uv_now(runner->self->loop);
+    hold->renewed_ms = data_now(machine).ms;
     if (hold->state != HOLD_STOPPING)
         return answer_done(hold->state == HOLD_SWITCHED);
-    if (data_epoch(runner->self, hold->name) != hold->epoch ||
-        !node_is_stopped(runner->self->node, hold->name)) {
+    if (data_epoch(machine->node, hold->name) != hold->epoch ||
+        !node_is_stopped(machine->node, hold->name)) {
         err_set(err, ERR_CONFLICT, "another operation has changed the folder meanwhile");
         return NULL;
     }
-    hold->leaves = !node_id_equal(node, runner->self->identity.id);
-    if (folders_assign(runner->folders, hold->name, node, folder.v, on_assigned, hold, err) != 0)
+    hold->leaves = !node_id_equal(node, machine->id);
+    if (machine->io->assign(machine->context, hold->name, node, folder.v, on_assigned, hold, err) !=
+        0)
         return NULL;
     hold->state = HOLD_SWITCHING;
     return answer_done(false);
@@ -201,40 +202,39 @@ json_t *data_verb_switch(struct data_runner *runner, const json_t *request, stru
 
 static void on_finished(void *context, int rc, const struct err *err)
 {
-    const struct data_runner *runner = context;
+    const struct data_machine *machine = context;
 
-    if (rc != ERR_NONE && !runner->self->stopping)
-        journal_report(runner->journal, EFFECT_WARNING, "data", "%s", err->text);
+    if (rc != ERR_NONE && !*machine->stopping)
+        data_report(machine, EFFECT_WARNING, "data", "%s", err->text);
 }
 
-json_t *data_verb_forget(struct data_runner *runner, const json_t *request, struct err *err)
+json_t *data_verb_forget(struct data_machine *machine, const json_t *request, struct err *err)
 {
     const char *name = data_text(request, "name");
-    const struct data_claim *claim = node_claim(runner->self->node, name);
+    const struct data_claim *claim = node_claim(machine->node, name);
 
-    if (data_owning_workload(runner->self, name) != NULL) {
+    if (data_owning_workload(machine->node, name) != NULL) {
         err_set(err, ERR_CONFLICT, "%s belongs to a workload", name);
         return NULL;
     }
     if (claim != NULL && claim->state != DATA_RELEASED &&
-        folders_assign(runner->folders, name, NODE_NONE, claim->folder, on_finished, runner, err) !=
-            ERR_NONE)
+        machine->io->assign(machine->context, name, NODE_NONE, claim->folder, on_finished, machine,
+                            err) != ERR_NONE)
         return NULL;
     return answer_done(true);
 }
 
-json_t *data_verb_retire(struct data_runner *runner, const json_t *request, struct err *err)
+json_t *data_verb_retire(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    const struct self *self = runner->self;
     const char *name = data_text(request, "name");
-    const struct data_claim *claim = data_kept_claim(self, name);
-    bool claimed_here = claim != NULL && node_id_equal(claim->node, self->identity.id);
+    const struct data_claim *claim = data_kept_claim(machine->node, name);
+    bool claimed_here = claim != NULL && node_id_equal(claim->node, machine->id);
 
     if (!is_instance(name, err))
         return NULL;
-    if (claimed_here && data_owning_workload(self, name) != NULL)
+    if (claimed_here && data_owning_workload(machine->node, name) != NULL)
         return answer_done(true); /* it is in use */
-    if (folders_set_aside(runner->folders, name, on_finished, runner, err) != ERR_NONE)
+    if (machine->io->set_aside(machine->context, name, on_finished, machine, err) != ERR_NONE)
         return NULL;
-    return claimed_here ? data_verb_forget(runner, request, err) : answer_done(true);
+    return claimed_here ? data_verb_forget(machine, request, err) : answer_done(true);
 }

@@ -1,0 +1,80 @@
+/* Declarations private to the data machine. */
+#ifndef COVEY_DATA_MACHINE_INSIDE_H
+#define COVEY_DATA_MACHINE_INSIDE_H
+
+#include "agent/data/machine/machine.h"
+#include "agent/data/machine/operation.h"
+
+#define DATA_TICK_MS 250
+
+struct data_job { /* an operation that runs on this node */
+    struct data_job *next;
+    struct data_machine *machine;
+    struct operation operation;
+    struct err err; /* why it has failed */
+    char id[NODE_ID_TEXT];
+    char name[INSTANCE_MAX];
+    char staged[INSTANCE_MAX];
+    uint32_t epoch;  /* of the claim when it began; 0: there was none */
+    uint64_t folder; /* the identity that the folder gets */
+    node_id owner;   /* stops the instance and changes its claim */
+    char owner_name[NODE_NAME_MAX + 1];
+    node_id source_node;
+    char source_name[NODE_NAME_MAX + 1];
+    char source[COPY_PATH_MAX];
+    bool dump;       /* an import is the output of backup.exec */
+    bool takes_over; /* the source is the folder of a workload that was renamed or removed */
+
+    struct copy_job *transfer; /* while one runs */
+    uint64_t bytes, total;
+    char copy[COPY_TIME_TEXT]; /* the id of the copy that it has made */
+    bool asking;               /* the step's request is not answered yet */
+    bool renewing;             /* likewise the renewal of the hold */
+    bool held;                 /* the owner has granted the hold */
+    unsigned attempts;         /* of this step */
+    int64_t began_ms, renewed_ms, polled_ms;
+};
+
+/* machine.c */
+mono_t data_now(const struct data_machine *machine);
+int64_t data_wall(const struct data_machine *machine);
+struct status *data_status(const struct data_machine *machine); /* status_free; NULL: no memory */
+uint32_t data_epoch(const struct node *node, const char *instance); /* of its kept claim, or 0 */
+void data_wake(struct data_machine *machine, int64_t ms); /* asks for a tick within that time */
+void data_report(const struct data_machine *machine, enum effect_severity severity,
+                 const char *subject, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+/* Stops @instance on this node and keeps it stopped until each hold is released. node_is_stopped
+ * says when its processes are gone. Holds are not stored: after a restart of agentd the instance
+ * runs again wherever its claim says. */
+void data_set_held(const struct data_machine *machine, const char *instance, bool on);
+
+/* requests.c */
+const char *data_text(const json_t *object, const char *name); /* "" if it is missing */
+
+/* steps.c */
+void data_job_run(struct data_job *job);  /* begins the current step */
+void data_job_tick(struct data_job *job); /* at least every DATA_TICK_MS */
+int data_job_cancel(struct data_job *job, struct err *err);
+
+/* holds.c */
+typedef json_t *data_verb(struct data_machine *machine, const json_t *request, struct err *err);
+data_verb data_verb_hold, data_verb_switch, data_verb_release, data_verb_retire, data_verb_forget;
+void data_holds_expire(struct data_machine *machine);
+void data_holds_free(struct data_machine *machine);
+
+/* pair.c */
+data_verb data_verb_switchover, data_verb_promote;
+
+/* hand_back.c */
+void data_hand_back(struct data_machine *machine);
+
+/* backups.c */
+void backups_check(struct data_machine *machine); /* starts and stops what is due */
+/* Backs up @instance without waiting for its schedule. Its folder, or its backup job if it has one,
+ * must be on this node. Errors: ERR_NOTFOUND, ERR_CONFLICT, ERR_BUSY, ERR_UNREACHABLE. */
+int backups_start(struct data_machine *machine, const char *instance,
+                  const struct copy_watcher *watcher, struct err *err);
+void backups_free(struct data_machine *machine);
+
+#endif

@@ -1,0 +1,49 @@
+/* Everything that the data machine needs from outside. agent/data/owner.c implements it for agentd,
+ * and tests/sim/cluster_data_io.c on a virtual clock. The first argument is data_machine.context.
+ *
+ * A function with a callback calls it exactly once, unless it returns an error. Only ask may call
+ * it before it returns. */
+#ifndef COVEY_DATA_MACHINE_IO_H
+#define COVEY_DATA_MACHINE_IO_H
+
+#include "agent/core/node.h"
+#include "agent/data/copy/result.h"
+
+/* @err is valid during the call, and only if @rc is an error. */
+typedef void data_done(void *context, int rc, const struct err *err);
+/* It takes ownership of @data (malloc). */
+typedef void data_answered(void *context, int code, uint8_t *data, size_t size, const char *reason);
+
+struct data_io {
+    mono_t (*now)(void *io);
+    int64_t (*wall)(void *io);  /* Unix seconds */
+    uint64_t (*draw)(void *io); /* a random number */
+    /* Calls data_machine_tick after @ms, in the place of a call that was asked for earlier. */
+    void (*wake)(void *io, int64_t ms);
+    void (*report)(void *io, enum effect_severity severity, const char *subject, const char *text);
+    void (*submit)(void *io, const struct node_event *event); /* a step of the node */
+    /* Sends the query "data {…}" to the data_machine_answer of @node, which may be this node. */
+    void (*ask)(void *io, node_id node, const char *query, data_answered *done, void *context);
+
+    /* As in agent/folders/owner.h, but @staged is the name of a staged directory. */
+    int (*assign)(void *io, const char *instance, node_id node, uint64_t folder, data_done *done,
+                  void *context, struct err *err);
+    int (*install)(void *io, const char *instance, const char *staged, uint64_t folder,
+                   data_done *done, void *context, struct err *err);
+    int (*set_aside)(void *io, const char *instance, data_done *done, void *context,
+                     struct err *err);
+    /* Deletes the folder or copy @path as os_inventory_delete does, or if that is NULL, the staged
+     * directory. Both strings stay valid until @done is called. */
+    int (*discard)(void *io, const char *path, const char *staged, data_done *done, void *context,
+                   struct err *err);
+
+    /* As copier_start, copier_cancel, copier_restore and copier_verify_now (copy/owner.h). */
+    int (*copy)(void *io, node_id from, node_id to, const struct copy_request *request,
+                const struct copy_watcher *watcher, struct copy_job **job, struct err *err);
+    void (*cancel)(struct copy_job *job);
+    int (*load_dump)(void *io, const char *instance, const struct copy_watcher *watcher,
+                     struct err *err);
+    int (*verify)(void *io, const char *name, const struct copy_watcher *watcher, struct err *err);
+};
+
+#endif
