@@ -83,6 +83,7 @@ static void view_peers(const struct commits *commits, struct rollout_view *view)
         uint8_t health = peer->commit.health;
         bool has_it = strcmp(peer->commit.commit, commit) == 0;
         bool has_tried = health == VALUE_HEALTH_READY || commits_peer_proven(peer);
+        view->peers_missed = view->peers_missed || peer->facts.draining;
         if (peer->self || peer->head.role == VALUE_ROLE_WITNESS)
             continue;
         view->peers_missed = view->peers_missed || !has_it || (!has_tried && !flock_present(peer));
@@ -294,7 +295,8 @@ void commits_evaluate(struct commits *commits, struct commit_view *view)
     view_peers(commits, &view->rollout);
     failure_prepare(commits, view);
     apply_verdict(commits, rollout_look(r, commits->core->now, &view->rollout), view);
-    if (commits->held.event.desired == NULL &&
+    /* A hold for a canary takes the place of the health in the record. One for builds does not. */
+    if ((commits->held.event.desired == NULL || commits->held.unbuilt) &&
         rollout_health(r, commits->core->now) != commits->own.health)
         commits_publish(commits);
 }
