@@ -208,6 +208,18 @@ static void on_finished(void *context, int rc, const struct err *err)
         data_report(machine, EFFECT_WARNING, "data", "%s", err->text);
 }
 
+json_t *data_verb_confirm(struct data_machine *machine, const json_t *request, struct err *err)
+{
+    const char *name = data_text(request, "name");
+
+    if (find_by_name(machine, name) == NULL &&
+        data_epoch(machine->node, name) <= json_integer_value(json_object_get(request, "epoch")))
+        return answer_done(true);
+    err_set(err, ERR_CONFLICT, "a move or restore may still choose that folder. Retry in %d s",
+            DATA_HOLD_MS / 1000);
+    return NULL;
+}
+
 json_t *data_verb_forget(struct data_machine *machine, const json_t *request, struct err *err)
 {
     const char *name = data_text(request, "name");

@@ -59,7 +59,8 @@ int data_job_cancel(struct data_job *job, struct err *err);
 
 /* holds.c */
 typedef json_t *data_verb(struct data_machine *machine, const json_t *request, struct err *err);
-data_verb data_verb_hold, data_verb_switch, data_verb_release, data_verb_retire, data_verb_forget;
+data_verb data_verb_hold, data_verb_switch, data_verb_release, data_verb_confirm, data_verb_retire,
+    data_verb_forget;
 void data_holds_expire(struct data_machine *machine);
 void data_holds_free(struct data_machine *machine);
 

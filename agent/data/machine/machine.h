@@ -10,6 +10,7 @@
  *   hold      {name, id, epoch, renew}: stops the instance for the operation id; answers {done}
  *   switch    {name, id, nodeId, folder}: changes the claim, if that hold has never ended
  *   release   {name, id}
+ *   confirm   {name, epoch}: fails if the claim is newer than that, or is about to change
  *   retire    {name, folder}: sets aside a folder that is not in use, after it was restored
  *   forget    {name}: releases the claim of an instance that no workload has
  *   switchover, promote  {name}: of a pair */

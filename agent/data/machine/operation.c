@@ -23,7 +23,9 @@ static const struct {
     [OPERATION_EXPORT] = {"export",
                           {OPERATION_PREPARE, OPERATION_COPY, OPERATION_OFFER, OPERATION_CLEAN}},
     [OPERATION_IMPORT] = {"import", {OPERATION_STORE, OPERATION_CLEAN}},
-    [OPERATION_REMOVE] = {"remove", {OPERATION_PREPARE, OPERATION_DELETE, OPERATION_RETIRE}},
+    [OPERATION_REMOVE] = {"remove",
+                          {OPERATION_PREPARE, OPERATION_CONFIRM, OPERATION_DELETE,
+                           OPERATION_RETIRE}},
     [OPERATION_BACKUP] = {"backup", {OPERATION_SEND, OPERATION_DONE}},
     [OPERATION_VERIFY] = {"verify", {OPERATION_TEST, OPERATION_DONE}},
 };
@@ -76,15 +78,23 @@ const char *operation_type_name(enum operation_type type)
 
 const char *operation_step_name(enum operation_step step)
 {
-    static const char *const names[] = {
-        [OPERATION_PREPARE] = "prepare",     [OPERATION_COPY] = "copy",
-        [OPERATION_LOAD_DUMP] = "load-dump", [OPERATION_RETIRE] = "retire",
-        [OPERATION_STOP] = "stop",           [OPERATION_COPY_AGAIN] = "copy-again",
-        [OPERATION_INSTALL] = "install",     [OPERATION_SWITCH] = "switch",
-        [OPERATION_OFFER] = "offer",         [OPERATION_SEND] = "send",
-        [OPERATION_TEST] = "test",           [OPERATION_RELEASE] = "release",
-        [OPERATION_CLEAN] = "clean",         [OPERATION_STORE] = "store",
-        [OPERATION_DELETE] = "delete",       [OPERATION_DONE] = "done"};
+    static const char *const names[] = {[OPERATION_PREPARE] = "prepare",
+                                        [OPERATION_COPY] = "copy",
+                                        [OPERATION_LOAD_DUMP] = "load-dump",
+                                        [OPERATION_RETIRE] = "retire",
+                                        [OPERATION_STOP] = "stop",
+                                        [OPERATION_COPY_AGAIN] = "copy-again",
+                                        [OPERATION_INSTALL] = "install",
+                                        [OPERATION_SWITCH] = "switch",
+                                        [OPERATION_OFFER] = "offer",
+                                        [OPERATION_SEND] = "send",
+                                        [OPERATION_TEST] = "test",
+                                        [OPERATION_RELEASE] = "release",
+                                        [OPERATION_CLEAN] = "clean",
+                                        [OPERATION_STORE] = "store",
+                                        [OPERATION_CONFIRM] = "confirm",
+                                        [OPERATION_DELETE] = "delete",
+                                        [OPERATION_DONE] = "done"};
 
     return names[step];
 }

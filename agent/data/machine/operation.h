@@ -38,10 +38,11 @@ enum operation_step {
     OPERATION_SEND,       /* make a scheduled copy now */
     OPERATION_TEST,       /* make a test restore of the newest copy now */
     OPERATION_STORE,      /* store the staged directory as a copy */
-    OPERATION_DELETE,     /* delete a copy, or a folder that is not in use */
-    OPERATION_RELEASE,    /* let the instance run again */
-    OPERATION_RETIRE,     /* set the source aside if it is a folder that is not in use */
-    OPERATION_CLEAN,      /* remove what is still staged */
+    OPERATION_CONFIRM, /* ask the claim's node whether the folder may yet become the current one */
+    OPERATION_DELETE,  /* delete a copy, or a folder that is not in use */
+    OPERATION_RELEASE, /* let the instance run again */
+    OPERATION_RETIRE,  /* set the source aside if it is a folder that is not in use */
+    OPERATION_CLEAN,   /* remove what is still staged */
     OPERATION_DONE,
 };
 

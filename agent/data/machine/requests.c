@@ -311,11 +311,17 @@ json_t *data_machine_answer(struct data_machine *machine, const json_t *request,
     static const struct {
         const char *name;
         data_verb *answer;
-    } verbs[] = {{"start", verb_start},          {"progress", verb_progress},
-                 {"cancel", verb_cancel},        {"hold", data_verb_hold},
-                 {"switch", data_verb_switch},   {"release", data_verb_release},
-                 {"retire", data_verb_retire},   {"forget", data_verb_forget},
-                 {"promote", data_verb_promote}, {"switchover", data_verb_switchover}};
+    } verbs[] = {{"start", verb_start},
+                 {"progress", verb_progress},
+                 {"cancel", verb_cancel},
+                 {"hold", data_verb_hold},
+                 {"switch", data_verb_switch},
+                 {"release", data_verb_release},
+                 {"confirm", data_verb_confirm},
+                 {"retire", data_verb_retire},
+                 {"forget", data_verb_forget},
+                 {"promote", data_verb_promote},
+                 {"switchover", data_verb_switchover}};
 
     if (*machine->stopping) {
         err_set(err, ERR_UNREACHABLE, "the agent of %s is stopping", machine->name);

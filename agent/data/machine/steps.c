@@ -284,6 +284,40 @@ static void ask_for_step(struct data_job *job)
                      job->name, on_answer);
 }
 
+static void on_confirmed(void *context, int code, uint8_t *data, size_t size, const char *reason)
+{
+    struct data_job *job = context;
+    struct err err;
+
+    (void)size;
+    free(data);
+    if (code == ERR_NONE || code == ERR_INVALID) /* release 0.2 does not know the request */
+        finish_step(job, ERR_NONE, NULL);
+    else
+        finish_step(job,
+                    err_set(&err, code, "%s must confirm that it has the current folder: %s",
+                            job->owner_name, reason),
+                    &err);
+}
+
+/* An interrupted move leaves a folder with the claim's id. Its last request may still arrive, or
+ * may have changed the claim without this node knowing. */
+static void start_confirm(struct data_job *job)
+{
+    const struct node *node = job->machine->node;
+    const char *instance = source_instance(job);
+    const struct data_claim *claim = instance != NULL ? data_kept_claim(node, instance) : NULL;
+
+    if (claim == NULL || node_folder(node, instance).id != claim->folder ||
+        node_peer(node, claim->node) == NULL) {
+        finish_step(job, ERR_NONE, NULL);
+        return;
+    }
+    job->epoch = claim->epoch;
+    memcpy(job->owner_name, claim->node_name, sizeof job->owner_name);
+    send_request(job, claim->node, "confirm", instance, on_confirmed);
+}
+
 /* Whether the source is a folder that would otherwise stay where an instance could start on it. */
 static bool needs_retiring(const struct data_job *job)
 {
@@ -304,6 +338,9 @@ static int begin_step(struct data_job *job, struct err *err)
     case OPERATION_PREPARE:
     case OPERATION_CLEAN:
         return start_discard(job, NULL, err);
+    case OPERATION_CONFIRM:
+        start_confirm(job);
+        return ERR_NONE;
     case OPERATION_DELETE:
         return start_delete(job, err);
     case OPERATION_COPY:

@@ -42,7 +42,7 @@ static void test_order(void **state)
     expect(OPERATION_NEW, NEVER, NEVER, "prepare stop install switch release clean ok");
     expect(OPERATION_EXPORT, NEVER, NEVER, "prepare copy offer clean ok");
     expect(OPERATION_IMPORT, NEVER, NEVER, "store clean ok");
-    expect(OPERATION_REMOVE, NEVER, NEVER, "prepare delete retire clean ok");
+    expect(OPERATION_REMOVE, NEVER, NEVER, "prepare confirm delete retire clean ok");
     expect(OPERATION_BACKUP, NEVER, NEVER, "send ok");
 }
 
