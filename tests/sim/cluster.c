@@ -181,6 +181,9 @@ static void run_task(struct cluster *c, size_t slot)
     case TASK_HEADLINE:
         headline_task(c);
         break;
+    case TASK_DATA:
+        data_task(m);
+        break;
     case TASK_SHOP:
         shop_task(m, &task);
         break;
@@ -468,10 +471,13 @@ void cluster_admit(struct cluster *c, size_t node)
 void cluster_drain(struct cluster *c, size_t node, bool on)
 {
     struct node_event event = {.type = NODE_DRAIN, .drain = on};
+    struct machine *m = &c->machines[node];
 
     world_trace(c, "pi%zu drains: %d", node + 1, on);
-    c->machines[node].drained = on;
-    agent_post(&c->machines[node], &event);
+    if (m->drained && !on)
+        m->undrained_at = m->paused_until > world_now(c) ? m->paused_until : world_now(c);
+    m->drained = on;
+    agent_post(m, &event);
 }
 
 void cluster_leave(struct cluster *c, size_t node)

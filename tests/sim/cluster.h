@@ -21,6 +21,7 @@
 #define CLUSTER_NODES_MAX 250
 #define CLUSTER_NEVER INT64_MAX
 #define CLUSTER_TEXT_MAX 320
+#define CLUSTER_EACH_MINUTE "* * * * *"
 
 struct cluster_options {
     size_t nodes;
@@ -47,6 +48,7 @@ struct cluster_data {
     bool by_default;   /* cluster.yaml has the default */
     bool renamed;      /* db has the name "renamed" */
     bool singleton, hand_over;
+    const char *backup; /* spec.backup of db; NULL: none */
     unsigned zone; /* of db's nodeSelector: 1 is a, 2 is b; 0: it has none */
 };
 
@@ -82,6 +84,7 @@ struct cluster_spec {
     struct cluster_data data;
     enum cluster_shop shop; /* a replicated database; .fails applies to it too */
     unsigned shop_revision;
+    bool dumps; /* of the shop */
 };
 
 struct cluster;
@@ -160,7 +163,7 @@ int cluster_applier(const struct cluster *c);
 /* Whether the status of @node has a k3s-applier problem that contains @text. */
 bool cluster_reports_problem(const struct cluster *c, size_t node, const char *text);
 
-/* cluster_data.c. The calls that damage a card or move data let time pass. */
+/* cluster_data.c. The calls that damage a card let time pass. */
 enum cluster_damage {
     CLUSTER_REPLACED,    /* a new card with a new identity; the first node's is restored instead */
     CLUSTER_RESTORED,    /* a new card with the old identity, from a backup */
@@ -174,15 +177,23 @@ unsigned cluster_voters(const struct cluster *c, size_t node); /* current cards 
 /* Whether the status of @node says that nobody holds the first address, and contains @text. */
 bool cluster_explains_vip(const struct cluster *c, size_t node, const char *text);
 void cluster_delete_folder(struct cluster *c, size_t node, bool only_files); /* a random one */
-/* Moves a random instance to @node. @interrupt: the source loses power while it commits. */
-void cluster_move_data(struct cluster *c, size_t node, bool interrupt);
-void cluster_restore_data(struct cluster *c); /* of every instance that waits */
-void cluster_remove_old_folders(struct cluster *c); /* that moves have left behind */
 /* What @instance has in its own folder: another number after each start; 0: it is not kept yet. */
 uint64_t cluster_content(const struct cluster *c, const char *instance);
+unsigned cluster_count_folders(const struct cluster *c, const char *instance); /* with files */
 int cluster_runs_on(struct cluster *c, const char *instance); /* -1: on no node, or on several */
 uint64_t cluster_claim_writes(const struct cluster *c);       /* to all cards */
 size_t cluster_claim_records(const struct cluster *c);        /* that the first node holds */
+
+/* cluster_operator.c: the commands of agentctl data. The first three pick a random instance and
+ * only begin the operation, which then meets whatever faults follow. */
+void cluster_move_data(struct cluster *c, size_t node);
+void cluster_undo_data(struct cluster *c, size_t node); /* restores a copy over a folder in use */
+void cluster_back_up(struct cluster *c);
+void cluster_restore_data(struct cluster *c);       /* of every instance that waits */
+void cluster_remove_old_folders(struct cluster *c); /* that operations have left behind */
+bool cluster_holds_data(const struct cluster *c);   /* an operation keeps an instance stopped */
+/* No operation or hold is left, and each folder with a backup has a copy on another card. */
+bool cluster_data_at_rest(struct cluster *c);
 
 /* cluster_pair.c: the workload "shop". */
 uint64_t cluster_shop_commits(const struct cluster *c); /* that were acknowledged */
@@ -236,6 +247,7 @@ struct cluster_stats {
     uint64_t solo_overlaps; /* of those that docs/design/leases.md allows */
     uint64_t late_writes;   /* of a fence, undone by the second look at the clock */
     uint64_t agent_starts;
+    uint64_t backups, installs; /* copies stored; folders put in place by a move or a restore */
     uint64_t events[3]; /* by severity */
 };
 const struct cluster_stats *cluster_stats(const struct cluster *c);

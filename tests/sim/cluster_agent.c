@@ -77,6 +77,7 @@ void agent_begin(struct machine *m)
         return;
     }
     m->working = true; /* everything is posted before the first step */
+    data_begin(m);
     machine_scan(m);
     card_scan(m);
     shop_scan(m);
@@ -96,6 +97,7 @@ void agent_end(struct machine *m)
 {
     if (m->node == NULL)
         return;
+    data_end(m);
     node_free(m->node);
     plan_free(&m->builds.plan);
     m->node = NULL;
@@ -298,6 +300,7 @@ static void carry_out(struct machine *m, const struct effect *effect)
     case EFFECT_OWNER:
         break;
     case EFFECT_START:
+        data_machine_note_start(&m->data.machine, effect->start.instance);
         if (card_allow_start(m, &effect->start))
             machine_start(m, &effect->start);
         break;
@@ -403,7 +406,7 @@ static void plan_pause(struct machine *m)
     struct cluster *c = m->cluster;
 
     m->pause_at = SIZE_MAX;
-    if (m->out.count == 0 || !world_chance(c, c->chances.pause))
+    if (m->out.count == 0 || m->data.is_running || !world_chance(c, c->chances.pause))
         return;
     m->pause_at = rng_index(c->rng, m->out.count + 1);
     m->pause_ms = world_range(c, 1, longest[rng_below(c->rng, 4)]);
@@ -437,6 +440,7 @@ static bool take_posted(struct machine *m)
         p = machine_process(m, posted->name);
         if (p != NULL && p->state == PROCESS_ENDED)
             p->state = PROCESS_NONE;
+        data_machine_note_exit(&m->data.machine, &posted->event.instance);
     }
     step(m, &posted->event);
     free(posted);

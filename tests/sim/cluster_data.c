@@ -1,8 +1,9 @@
-/* Data folders and claims on the nodes' cards, the operator's commands about them, and the
- * invariant: no kept instance starts on a folder that is not its own.
+/* Data folders and claims on the nodes' cards, and the invariant: no kept instance starts on a
+ * folder that is not its own.
  *
- * The check does not trust folder ids or claims. Each folder has a content, which every start
- * changes. The own folder of an instance is the one with the content that its last start left. */
+ * The check does not trust folder ids or claims. Each folder has a content, which a process changes
+ * when it starts and whenever the folder has been copied. The own folder of an instance is the one
+ * with the content that its last write left, so a move that loses a write is found too. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,15 +12,17 @@
 #include "tests/sim/cluster_internal.h"
 
 #define SCAN_MS 200
-#define STEP_MS 20
-#define OPERATION_MS 20000
 #define REVOKE_AFTER_MS 20000 /* the old card's last datagrams are gone by then */
 
 static const char *const instances[SIM_FOLDERS] = {"db.0", "db.1", "notes.0", "renamed.0",
                                                    "renamed.1"};
 
-/* SIM_FOLDERS: it has no folder in this model. */
-static size_t find_index(const char *process)
+const char *card_instance(size_t i)
+{
+    return instances[i];
+}
+
+size_t card_find(const char *process)
 {
     char name[INSTANCE_MAX];
     size_t i = 0;
@@ -43,7 +46,7 @@ static struct data_folder read_folder(const struct machine *m, size_t i)
     return seen;
 }
 
-static void scan_folder(struct machine *m, size_t i)
+void card_scan_folder(struct machine *m, size_t i)
 {
     struct sim_folder *folder = &m->card.folders[i];
 
@@ -69,7 +72,7 @@ void card_scan(struct machine *m)
 {
     for (size_t i = 0; i < SIM_FOLDERS; i++)
         if (m->card.folders[i].exists)
-            scan_folder(m, i);
+            card_scan_folder(m, i);
 }
 
 void card_effect(struct machine *m, const struct effect *effect)
@@ -82,7 +85,8 @@ void card_effect(struct machine *m, const struct effect *effect)
         return;
     }
     task = world_task(m, TASK_CARD, world_range(c, 5, 80), m->life);
-    task->fails = world_chance(c, c->chances.store_fails) && !c->operating;
+    /* A move away from a card that takes no writes is allowed, and promises less. */
+    task->fails = world_chance(c, c->chances.store_fails) && m->data.machine.holds == NULL;
     if (effect->type == EFFECT_FOLDER) {
         task->event.type = NODE_FOLDER;
         task->folder = effect->folder;
@@ -95,7 +99,7 @@ void card_effect(struct machine *m, const struct effect *effect)
 
 void card_task(struct machine *m, struct task *task)
 {
-    size_t i = find_index(task->folder.instance);
+    size_t i = card_find(task->folder.instance);
     struct sim_folder *folder;
 
     if (task->event.type == NODE_CLAIMS) {
@@ -115,17 +119,16 @@ void card_task(struct machine *m, struct task *task)
     folder = &m->card.folders[i];
     if (task->folder.id != 0 && !task->fails && folder->id == task->folder.previous)
         *folder = (struct sim_folder){task->folder.id, folder->content, .exists = true};
-    scan_folder(m, i);
+    card_scan_folder(m, i);
 }
 
-/* Whether every card has the claim that the instance is kept on this folder. */
-static bool is_known_everywhere(const struct machine *m, size_t i)
+bool card_is_known_everywhere(const struct machine *m, size_t i)
 {
     const struct cluster *c = m->cluster;
     const struct data_claim *claim = node_claim(m->node, instances[i]);
 
     for (size_t k = 0; k < c->options.nodes; k++)
-        if (c->machines[k].card.digest != m->node->data.known)
+        if (c->machines[k].member && c->machines[k].card.digest != m->node->data.known)
             return false;
     return claim != NULL && claim->state == DATA_KEPT && node_id_equal(claim->node, m->id);
 }
@@ -134,22 +137,24 @@ static void check_start(struct machine *m, size_t i, const struct effect_start *
 {
     struct cluster *c = m->cluster;
     struct sim_folder *folder = &m->card.folders[i];
-    bool is_renamed = strcmp(start->workload->name, "renamed") == 0;
-    uint64_t *own = &c->contents[is_renamed ? i - find_index("renamed.0") : i];
+    uint64_t *own = &c->contents[i % SIM_KEPT]; /* a renamed instance has the same data */
+    uint64_t *restored = &c->restored[i % SIM_KEPT];
 
-    if (*own != 0 && folder->content != *own)
+    if (*restored != 0 && folder->content == *restored)
+        *restored = 0;
+    else if (*own != 0 && folder->content != *own)
         cluster_break(c, "pi%zu starts %s on %s", m->index + 1, start->instance,
                       folder->content == 0 ? "an empty folder" : "a folder that is not its own");
     folder->exists = true;
     folder->content = ++c->serials;
     /* With the cluster's default, the promise begins when the first file has been reported. */
-    if (*own != 0 || start->workload->data == DESIRED_DATA_KEEP || is_known_everywhere(m, i))
+    if (*own != 0 || start->workload->data == DESIRED_DATA_KEEP || card_is_known_everywhere(m, i))
         *own = folder->content;
 }
 
 bool card_allow_start(struct machine *m, const struct effect_start *start)
 {
-    size_t i = find_index(start->instance);
+    size_t i = card_find(start->instance);
     struct node_event seen = {.type = NODE_FOLDER};
     struct node_event failed = {.type = NODE_EXITED};
 
@@ -169,6 +174,25 @@ bool card_allow_start(struct machine *m, const struct effect_start *start)
     return true;
 }
 
+bool card_is_open(const struct machine *m, size_t i)
+{
+    for (const struct program *p = m->processes; p < m->processes + PROCESSES_MAX; p++)
+        if ((p->state == PROCESS_STARTING || p->state == PROCESS_RUNNING) &&
+            card_find(p->name) == i)
+            return true;
+    return false;
+}
+
+uint64_t card_read(struct machine *m, size_t i)
+{
+    struct cluster *c = m->cluster;
+    uint64_t content = m->card.folders[i].content;
+
+    if (content != 0 && content == c->contents[i % SIM_KEPT] && card_is_open(m, i))
+        c->contents[i % SIM_KEPT] = m->card.folders[i].content = ++c->serials;
+    return content;
+}
+
 void card_free(struct machine *m)
 {
     text_free(&m->card.claims);
@@ -184,7 +208,8 @@ static bool are_others_current(const struct machine *m)
     const struct cluster *c = m->cluster;
 
     for (size_t k = 0; k < c->options.nodes; k++)
-        if (!c->machines[k].card.synced || c->machines[k].card.digest != m->card.digest)
+        if (c->machines[k].member &&
+            (!c->machines[k].card.synced || c->machines[k].card.digest != m->card.digest))
             return false;
     return true;
 }
@@ -200,6 +225,7 @@ static void give_new_identity(struct machine *m)
     m->voters = (struct voters_state){0};
     m->marks = (struct rollout_marks){0};
     m->head = -1;
+    m->builds.result_count = 0;
     memset(m->repo, 0, sizeof m->repo);
     for (size_t k = 0; k < c->options.nodes; k++) {
         m->known[k] = c->machines[k].known[m->index] = false;
@@ -275,123 +301,23 @@ void cluster_delete_folder(struct cluster *c, size_t node, bool only_files)
     folder->content = 0;
     folder->exists = only_files;
     if (world_chance(c, 0.5)) /* otherwise only the check before a start sees it */
-        scan_folder(m, i);
-}
-
-/* ---- the operator ---- */
-
-static void post_hold(struct machine *m, size_t i, bool on)
-{
-    struct node_event event = {.type = NODE_HOLD, .hold.on = on};
-
-    snprintf(event.hold.instance, sizeof event.hold.instance, "%s", instances[i]);
-    agent_post(m, &event);
-}
-
-/* Runs until the agent is idle and has stopped the instance. False: it has restarted or hangs. */
-static bool await_stopped(struct machine *m, uint64_t life, size_t i)
-{
-    for (int64_t waited = 0; waited < OPERATION_MS; waited += STEP_MS) {
-        if (!cluster_run(m->cluster, STEP_MS) || m->life != life)
-            return false;
-        if (!m->busy && m->first == NULL && node_is_stopped(m->node, instances[i]) &&
-            !node_is_assigning(m->node))
-            return true;
-    }
-    return false;
-}
-
-static void assign_folder(struct machine *at, struct machine *to, size_t i,
-                          struct sim_folder folder)
-{
-    struct node_event event = {.type = NODE_ASSIGN,
-                               .assign = {.node = to->id, .folder = folder.id}};
-
-    to->card.folders[i] = folder;
-    scan_folder(to, i);
-    snprintf(event.assign.instance, sizeof event.assign.instance, "%s", instances[i]);
-    agent_post(at, &event);
-}
-
-/* The running node that has the instance's own folder and knows that it is kept there. */
-static struct machine *find_holder(struct cluster *c, size_t i)
-{
-    for (size_t k = 0; c->contents[i] != 0 && k < c->options.nodes; k++) {
-        struct machine *m = &c->machines[k];
-        const struct data_claim *claim = m->node != NULL ? node_claim(m->node, instances[i]) : NULL;
-
-        if (claim != NULL && claim->state == DATA_KEPT && node_id_equal(claim->node, m->id) &&
-            m->card.folders[i].content == c->contents[i])
-            return m;
-    }
-    return NULL;
-}
-
-void cluster_move_data(struct cluster *c, size_t node, bool interrupt)
-{
-    size_t i = rng_index(c->rng, SIM_KEPT);
-    struct machine *from = find_holder(c, i), *to = &c->machines[node];
-    uint64_t life = from != NULL ? from->life : 0;
-
-    if (from == NULL || from == to || !to->member || !is_known_everywhere(from, i))
-        return;
-    world_trace(c, "%s is moved from pi%zu to pi%zu", instances[i], from->index + 1, node + 1);
-    c->operating = true;
-    post_hold(from, i, true);
-    if (await_stopped(from, life, i) && from->card.folders[i].id != 0) {
-        assign_folder(from, to, i, from->card.folders[i]);
-        if (interrupt && cluster_run(c, world_range(c, 0, 100)))
-            cluster_power_cut(c, from->index, world_range(c, 500, 20000));
-        else
-            (void)await_stopped(from, life, i);
-    }
-    if (from->life == life)
-        post_hold(from, i, false);
-    c->operating = false;
-}
-
-void cluster_restore_data(struct cluster *c)
-{
-    for (size_t i = 0; i < SIM_KEPT; i++) {
-        struct machine *to = &c->machines[rng_index(c->rng, c->options.nodes)];
-        const struct data_claim *claim =
-            to->node != NULL ? node_claim(to->node, instances[i]) : NULL;
-        struct sim_folder copy = {++c->serials, c->serials, .exists = true};
-        char text[STATUS_DATA_TEXT_MAX];
-
-        if (claim == NULL || !data_describe_wait(&to->node->data, claim, text, sizeof text))
-            continue;
-        world_trace(c, "%s %s", instances[i], text);
-        if (find_holder(c, i) != NULL && claim->state == DATA_KEPT) {
-            cluster_break(c, "%s has its folder, and yet it %s", instances[i], text);
-            return;
-        }
-        c->contents[i] = copy.content;
-        assign_folder(to, to, i, copy);
-    }
-}
-
-void cluster_remove_old_folders(struct cluster *c)
-{
-    for (size_t i = 0; i < SIM_KEPT; i++) {
-        const struct machine *holder = find_holder(c, i);
-
-        for (struct machine *m = c->machines; m < c->machines + c->options.nodes; m++) {
-            if (holder == NULL || m == holder || !m->card.folders[i].exists || m->node == NULL ||
-                !is_known_everywhere(holder, i))
-                continue;
-            world_trace(c, "pi%zu: the old folder of %s is removed", m->index + 1, instances[i]);
-            m->card.folders[i] = (struct sim_folder){0};
-            scan_folder(m, i);
-        }
-    }
+        card_scan_folder(m, i);
 }
 
 /* ---- at rest ---- */
 
 uint64_t cluster_content(const struct cluster *c, const char *instance)
 {
-    return c->contents[find_index(instance)];
+    return c->contents[card_find(instance)];
+}
+
+unsigned cluster_count_folders(const struct cluster *c, const char *instance)
+{
+    unsigned count = 0;
+
+    for (size_t k = 0; k < c->options.nodes; k++)
+        count += c->machines[k].card.folders[card_find(instance)].content != 0;
+    return count;
 }
 
 uint64_t cluster_claim_writes(const struct cluster *c)
@@ -413,7 +339,7 @@ int cluster_runs_on(struct cluster *c, const char *instance)
             const struct program *program = &c->machines[k].processes[p];
 
             if (program->state != PROCESS_RUNNING ||
-                find_index(program->name) != find_index(instance) ||
+                card_find(program->name) != card_find(instance) ||
                 shop_is_named(program->name) != shop_is_named(instance))
                 continue;
             if (found >= 0 && found != (int)k)

@@ -106,18 +106,21 @@ static size_t write_others(const struct cluster_spec *spec, char *text, size_t s
 static void write_data(const struct cluster_data *data, char *text, size_t size)
 {
     static const char *const selectors[] = {"{}", "{zone: a}", "{zone: b}"};
+    char backup[96] = "";
 
     if (data->replicas == 0)
         return;
+    if (data->backup != NULL)
+        snprintf(backup, sizeof backup, "  backup: %s\n", data->backup);
     snprintf(text, size,
              "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: %s}\nspec:\n"
-             "  command: [db]\n  replicas: %u\n  singleton: %s\n  nodeSelector: %s\n%s"
+             "  command: [db]\n  replicas: %u\n  singleton: %s\n  nodeSelector: %s\n%s%s"
              "  env: [{name: REVISION, value: \"%u\"}]\n  ports: [{name: sql, port: 5432}]\n"
              "  updateStrategy: {handOver: %s}\n  terminationGracePeriodSeconds: 5\n"
              "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: notes}\nspec:\n"
              "  command: [notes]\n  env: [{name: REVISION, value: \"%u\"}]\n",
              data->renamed ? "renamed" : "db", data->replicas, data->singleton ? "true" : "false",
-             selectors[data->zone], data->keep ? "  data: keep\n" : "", data->revision,
+             selectors[data->zone], data->keep ? "  data: keep\n" : "", backup, data->revision,
              data->hand_over ? "true" : "false", data->revision);
 }
 
@@ -127,6 +130,7 @@ static size_t write_shop(const struct cluster_spec *spec, char *text, size_t siz
         "  replicas: 2\n  pair:\n    address: 10.77.0.229\n"
         "    follow: {exec: {command: [follow]}}\n    pair: {exec: {command: [pair]}}\n"
         "    alone: {exec: {command: [alone]}}\n    keepsUp: {exec: {command: [keeps-up]}}\n";
+    static const char dumps[] = "  backup: {schedule: \"* * * * *\", exec: {command: [dump]}}\n";
 
     if (spec->shop == CLUSTER_NO_SHOP)
         return 0;
@@ -135,9 +139,9 @@ static size_t write_shop(const struct cluster_spec *spec, char *text, size_t siz
         "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: shop}\nspec:\n"
         "  command: [shop]\n  data: keep\n  ports: [{name: sql, port: 5432}]\n"
         "  env: [{name: REVISION, value: \"%s%u\"}]\n  terminationGracePeriodSeconds: 5\n"
-        "  readinessProbe: {tcpSocket: {}, periodSeconds: 1}\n%s",
+        "  readinessProbe: {tcpSocket: {}, periodSeconds: 1}\n%s%s",
         spec->fails ? PROCESS_SICK : "", spec->shop_revision,
-        spec->shop == CLUSTER_SHOP_PAIR ? pair : "");
+        spec->shop == CLUSTER_SHOP_PAIR ? pair : "", spec->dumps ? dumps : "");
 }
 
 static void write_vips(const struct cluster_spec *spec, char *text, size_t size)

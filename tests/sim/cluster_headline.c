@@ -6,6 +6,9 @@
 #include "tests/sim/cluster_internal.h"
 
 #define LOOK_MS 1000
+#define REST_MS 3000 /* after a true first line, because computing one is slow */
+#define OVERDUE_S                                                                                  \
+    (BACKUP_SKEW_S + 60 + BACKUP_GRACE_MIN_S) /* of a backup that is due each minute */
 
 /* Nobody can know that a process is sick unless it has a probe. */
 static unsigned count_working(const struct cluster *c, const struct desired_workload *w)
@@ -28,6 +31,20 @@ static bool has_current_standby(const struct cluster *c)
     for (size_t i = 0; i < c->options.nodes; i++)
         copies += c->machines[i].powered && cluster_shop_has_all(c, i);
     return copies > 1;
+}
+
+static bool is_backup_overdue(const struct machine *m, const char *instance)
+{
+    const struct data_claim *claim = node_claim(m->node, instance);
+    const struct desired_workload *w = node_workload_of(m->node, instance);
+    const struct machine *holder;
+
+    if (claim == NULL || w == NULL || !w->backup.folder ||
+        strcmp(w->backup.schedule, CLUSTER_EACH_MINUTE) != 0)
+        return false;
+    holder = operator_find_copy(m->cluster, claim);
+    return world_wall(m->cluster) - OVERDUE_S >
+           (holder != NULL ? holder->card.backups[card_find(instance)].time : claim->since);
 }
 
 /* Writes what contradicts "All good" on @m into @text. False: nothing does. */
@@ -56,6 +73,9 @@ static bool find_untruth(const struct machine *m, char text[CLUSTER_TEXT_MAX])
         if (address->family == 0 || cluster_vip_owner(c, machine_vip(address)) < 0)
             snprintf(text, CLUSTER_TEXT_MAX, "nobody holds %.100s", desired->vips[i].name);
     }
+    for (size_t i = 0; i < SIM_KEPT; i++)
+        if (is_backup_overdue(m, card_instance(i)))
+            snprintf(text, CLUSTER_TEXT_MAX, "%s has no recent backup", card_instance(i));
     return text[0] != '\0';
 }
 
@@ -84,6 +104,8 @@ void headline_task(struct cluster *c)
     for (struct machine *m = c->machines; m < c->machines + c->options.nodes; m++) {
         char untruth[CLUSTER_TEXT_MAX];
 
+        if (world_now(c) - m->truthful_at < REST_MS)
+            continue;
         if (m->node == NULL || world_now(c) < m->paused_until || !find_untruth(m, untruth) ||
             !cluster_says_all_good(c, m->index))
             m->truthful_at = world_now(c);

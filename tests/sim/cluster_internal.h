@@ -7,6 +7,7 @@
 #include "agent/builds/plan.h"
 #include "agent/core/node.h"
 #include "agent/core/node_parts.h"
+#include "agent/data/machine/machine.h"
 #include "proto/wire/codec.h"
 #include "tests/sim/cluster.h"
 
@@ -107,8 +108,22 @@ struct posted { /* an event of the agent's own, waiting for its turn */
 
 struct sim_folder {
     uint64_t id;
-    uint64_t content; /* changes with each start; 0: it has no files */
+    uint64_t content; /* changes with each write; 0: it has no files */
     bool exists, was_used;
+};
+
+struct sim_backup { /* the newest copy of an instance's folder on one card */
+    uint64_t folder, content;
+    int64_t time; /* Unix seconds; 0: there is none */
+};
+
+struct sim_data { /* what agent/data/owner.c has */
+    struct data_machine machine;
+    struct data_call *calls;
+    struct copy_job *transfers;
+    uint64_t staged[SIM_FOLDERS]; /* the content */
+    int64_t tick_at, check_at;    /* true time */
+    bool is_running;              /* the agent cannot be paused in the midst of that */
 };
 
 struct shop_copy {
@@ -121,6 +136,7 @@ struct shop_copy {
 
 struct card { /* what agent/folders stores */
     struct sim_folder folders[SIM_FOLDERS];
+    struct sim_backup backups[SIM_FOLDERS + 1]; /* the last is a dump of the shop */
     struct shop_copy shop;
     struct text claims, unwritten;
     uint64_t digest; /* of .claims */
@@ -200,7 +216,9 @@ struct machine {
     struct addr *addrs; /* where each node was last heard */
     int64_t *heard;     /* true time */
     struct sync sync;
+    struct sim_data data;
     bool drained;
+    int64_t undrained_at; /* true time when its agent could learn that; 0: never */
     int64_t truthful_at; /* true time when its first line was last seen not to be untrue */
     char shop_hook; /* the first letter of the running hook; 0: none */
     int64_t shop_hook_ends;
@@ -223,6 +241,7 @@ enum task_kind {
     TASK_CRON,     /* claims and promises are in the store */
     TASK_VOTERS,   /* a voter set is in the store */
     TASK_CARD,     /* claims or an identity are on the card, or a folder is scanned */
+    TASK_DATA,     /* something may be due for the data machine */
     TASK_SHOP,     /* peer: which step; see cluster_pair.c */
     TASK_SERVICES, /* agent-kube tells of all Services */
     TASK_ANNOUNCE, /* serial: the address; one try */
@@ -268,12 +287,12 @@ struct cluster {
     uint64_t serials;
     uint64_t starts, jobs;
     uint64_t contents[SIM_KEPT]; /* of each instance's own folder; 0: it has none yet */
+    uint64_t restored[SIM_KEPT]; /* the content that the operator wants instead; or 0 */
     uint64_t claim_writes;
     struct {
         uint64_t history, commits; /* what was acknowledged */
     } shop;
     bool gateway_forgets; /* it fails its test */
-    bool operating;  /* data is being moved: no write fails */
     struct started { /* runs of crons */
         uint64_t generation;
         size_t node;
@@ -330,6 +349,33 @@ void card_effect(struct machine *m, const struct effect *effect);
 void card_task(struct machine *m, struct task *task);
 bool card_allow_start(struct machine *m, const struct effect_start *start);
 void card_free(struct machine *m);
+const char *card_instance(size_t i);   /* the name of folder @i */
+size_t card_find(const char *process); /* SIM_FOLDERS: it has no folder in this model */
+void card_scan_folder(struct machine *m, size_t i);
+bool card_is_open(const struct machine *m, size_t i); /* a process runs on that folder */
+uint64_t card_read(struct machine *m, size_t i);      /* its content; that process then writes */
+/* Whether every card has the claim that the instance is kept on this folder. */
+bool card_is_known_everywhere(const struct machine *m, size_t i);
+
+/* cluster_data_io.c */
+void data_begin(struct machine *m);
+void data_end(struct machine *m);
+void data_task(struct machine *m);
+int64_t data_plan(struct machine *m, int64_t delay_ms); /* a TASK_DATA; returns its true time */
+bool data_is_idle(const struct machine *m);             /* the agent runs and waits for events */
+/* A request of agentctl, which is taken over. False: it was refused. */
+bool data_request(struct machine *m, json_t *request);
+
+/* cluster_copies.c */
+int copies_start(void *io, node_id from, node_id to, const struct copy_request *request,
+                 const struct copy_watcher *watcher, struct copy_job **out, struct err *err);
+void copies_cancel(struct copy_job *job);
+void copies_advance(struct machine *m);
+void copies_publish(struct machine *m);
+void copies_free(struct machine *m);
+
+/* cluster_operator.c. The running node with the newest copy of the folder of @claim, or NULL. */
+struct machine *operator_find_copy(const struct cluster *c, const struct data_claim *claim);
 
 /* cluster_pair.c */
 bool shop_is_named(const char *instance);

@@ -408,6 +408,13 @@ static bool keeps_serving(const struct machine *m, const struct program *p)
            strncmp(p->name, "rest-api.", strlen("rest-api.")) == 0;
 }
 
+/* An agent that is paused, and its peers, learn late that a drain has ended. */
+static bool seems_drained(const struct machine *m)
+{
+    return m->drained ||
+           (m->undrained_at > 0 && world_now(m->cluster) - m->undrained_at < VANISHED_MS);
+}
+
 /* A stateless workload that was ready keeps a ready instance unless its node fails. Only an agent
  * ends a process that works, so this is checked whenever one does. A version that is ready but will
  * crash does not count as a successor. */
@@ -421,7 +428,8 @@ static void check_successor(struct machine *m, const struct program *ended)
         const struct machine *other = &c->machines[i];
         if (other != m && other->off_at > 0 && world_now(c) - other->off_at < VANISHED_MS)
             return;
-        if (other != m && m->drained && (other->drained || c->disturbed || other->node == NULL))
+        if (other != m && seems_drained(m) &&
+            (seems_drained(other) || c->disturbed || other->node == NULL))
             return; /* the owner wants it to end, and there may be no other place */
         for (size_t k = 0; k < PROCESSES_MAX; k++)
             if (&other->processes[k] != ended && keeps_serving(other, &other->processes[k]))

@@ -77,6 +77,8 @@ static void add_stats(struct totals *totals, const struct cluster_stats *stats)
     totals->stats.solo_overlaps += stats->solo_overlaps;
     totals->stats.late_writes += stats->late_writes;
     totals->stats.agent_starts += stats->agent_starts;
+    totals->stats.backups += stats->backups;
+    totals->stats.installs += stats->installs;
     for (size_t i = 0; i < 3; i++)
         totals->stats.events[i] += stats->events[i];
 }
@@ -142,6 +144,9 @@ static void print_totals(const struct request *request, struct totals *totals)
                " agent starts\n",
                request->scenario->name, seeds - totals->failed, seeds, totals->virtual_hours,
                request->nodes, totals->stats.steps, totals->stats.agent_starts);
+    if (!request->json && totals->stats.installs > 0)
+        printf("  %" PRIu64 " backups, %" PRIu64 " folders moved or restored\n",
+               totals->stats.backups, totals->stats.installs);
     print_measures(request, totals);
     if (request->json)
         printf("}\n");

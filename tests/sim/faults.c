@@ -141,6 +141,33 @@ void faults_play(struct cluster *c, int64_t ms, unsigned kinds)
         one_fault(c, rng, kinds, &revision);
 }
 
+void faults_interrupt_data(struct cluster *c)
+{
+    struct rng *rng = cluster_rng(c);
+    size_t node = rng_index(rng, cluster_count(c));
+
+    for (int i = 0; i < 100 && !cluster_holds_data(c); i++)
+        cluster_run(c, 20);
+    if (!cluster_holds_data(c) || !cluster_run(c, rng_range(rng, 0, 2000)))
+        return;
+    switch (rng_below(rng, 6)) {
+    case 0:
+        cluster_power_cut(c, node, rng_range(rng, 500, 20000));
+        break;
+    case 1:
+        cluster_kill(c, node, rng_range(rng, 20, 500));
+        break;
+    case 2:
+        cluster_stop(c, node, rng_range(rng, 15000, 30000)); /* the hold may expire */
+        break;
+    case 3:
+        cluster_partition(c, rng_next(rng), 3);
+        break;
+    default:
+        break;
+    }
+}
+
 void faults_end(struct cluster *c)
 {
     cluster_heal(c);

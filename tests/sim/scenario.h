@@ -92,7 +92,7 @@ void play_data_return(struct scenario_run *run);
 /* scenarios_pair.c */
 void play_pair_faults(struct scenario_run *run);
 void play_pair_rules(struct scenario_run *run);
-void pair_replace_card(struct cluster *c, size_t node);
+void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damage);
 
 /* scenarios_everything.c */
 void play_everything(struct scenario_run *run);
@@ -111,6 +111,8 @@ void play_standby(struct scenario_run *run);
 struct cluster_spec spec_default(const struct cluster *c);
 struct cluster_spec spec_random(struct cluster *c, unsigned revision);
 void faults_play(struct cluster *c, int64_t ms, unsigned kinds);
+/* Waits briefly for a move or a restore to stop its instance, and then may cause one fault. */
+void faults_interrupt_data(struct cluster *c);
 void faults_end(struct cluster *c); /* everything runs, and nothing goes wrong from here on */
 
 #define FAULT_NETWORK 1u

@@ -504,7 +504,7 @@ const struct scenario scenarios[] = {
     {"data-rules", "adoption, a drain, a rollback and a dead node, one after the other", 3, 0,
      false, play_data_rules},
     {"everything", "a pair, kept folders, pushes, moves and all faults; \"All good\" is true", 3,
-     0.1, true, play_everything},
+     0.05, true, play_everything},
     {"data-return", "new workloads start once, although a node has only just returned", 2, 0, false,
      play_data_return},
     {"standby", "a workload with spec.pair loses no acknowledged commit, whatever happens", 2, 0.04,

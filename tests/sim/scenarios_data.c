@@ -66,7 +66,8 @@ static void play_data_fault(struct cluster *c, unsigned *revision)
         break;
     case 2:
     case 3:
-        cluster_move_data(c, node, rng_below(rng, 2) == 0);
+        cluster_move_data(c, node);
+        faults_interrupt_data(c);
         break;
     case 4:
     case 5:

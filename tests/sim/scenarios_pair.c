@@ -57,7 +57,7 @@ static struct cluster_spec make_spec(enum cluster_shop shop, unsigned revision)
 
 /* Replaces a card of a whole pair. If the other copy cannot know that it is current, the owner
  * promotes it, and loses nothing by that. */
-void pair_replace_card(struct cluster *c, size_t node)
+void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damage)
 {
     int primary = find_copy(c, PAIR_PAIRED);
     size_t other;
@@ -69,7 +69,7 @@ void pair_replace_card(struct cluster *c, size_t node)
     cluster_power_cut(c, node, CLUSTER_NEVER);
     if (!cluster_run(c, rng_range(cluster_rng(c), 0, 10000)) || !cluster_shop_has_all(c, other))
         return;
-    cluster_damage_card(c, node, CLUSTER_RESTORED);
+    cluster_damage_card(c, node, damage);
     if (cluster_run(c, QUIET_MS) && cluster_shop_copy(c, other).state == PAIR_WAITING)
         cluster_shop_promote(c, other);
     cluster_run(c, 1000);
@@ -92,7 +92,7 @@ static void play_fault(struct cluster *c, unsigned *revision)
         break;
     case 2:
         if (rng_below(rng, 2) == 0)
-            pair_replace_card(c, node);
+            pair_replace_card(c, node, CLUSTER_RESTORED);
         break;
     case 3:
     case 4:

@@ -1,0 +1,148 @@
+/* A model of agent-data: a transfer reads its source, takes time, and may fail. The invariant: a
+ * backup with "stop" never reads a folder that is in use. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/sim/cluster_internal.h"
+
+struct copy_job {
+    struct copy_job *next;
+    struct machine *from, *to;
+    uint64_t lives; /* the sum of both; a transfer ends with either agent */
+    struct copy_request request;
+    struct copy_watcher watcher;
+    struct copy_result result;
+    bool is_sent;
+    uint64_t content;
+    int64_t due; /* true time */
+};
+
+static int64_t plan_phase(struct machine *m)
+{
+    struct cluster *c = m->cluster;
+
+    return data_plan(m, world_range(c, 10, c->disturbed && world_chance(c, 0.1) ? 30000 : 500));
+}
+
+int copies_start(void *io, node_id from, node_id to, const struct copy_request *request,
+                 const struct copy_watcher *watcher, struct copy_job **out, struct err *err)
+{
+    struct machine *m = io;
+    struct cluster *c = m->cluster;
+    struct copy_job *job = world_must(malloc(sizeof *job));
+
+    (void)err;
+    *job = (struct copy_job){.next = m->data.transfers,
+                             .from = &c->machines[world_index(c, from)],
+                             .to = &c->machines[world_index(c, to)],
+                             .request = *request,
+                             .watcher = *watcher,
+                             .due = plan_phase(m)};
+    job->lives = job->from->life + job->to->life;
+    if (job->from->node == NULL || job->to->node == NULL || !node_id_equal(job->from->id, from) ||
+        !node_id_equal(job->to->id, to))
+        err_set(&job->result.err, ERR_UNREACHABLE, "the connection was refused");
+    else if (job->to != m)
+        (void)copy_check_sender(request, from, node_claim(job->to->node, request->name),
+                                &job->result.err);
+    *out = m->data.transfers = job;
+    return ERR_NONE;
+}
+
+void copies_cancel(struct copy_job *job)
+{
+    err_set(&job->result.err, ERR_CONFLICT, "the transfer was cancelled");
+}
+
+void copies_publish(struct machine *m)
+{
+    struct node_event event = {.type = NODE_COPIES};
+
+    for (const struct sim_backup *b = m->card.backups; b <= m->card.backups + SIM_FOLDERS; b++)
+        if (b->time != 0) {
+            event.copies.copies[event.copies.count].folder = b->folder;
+            event.copies.copies[event.copies.count++].time = b->time;
+        }
+    if (event.copies.count > 0)
+        agent_post(m, &event);
+}
+
+static void read_source(struct copy_job *job)
+{
+    const struct copy_request *request = &job->request;
+    struct machine *from = job->from;
+    size_t i = card_find(request->name);
+
+    if (request->kind == COPY_DUMP)
+        return;
+    if (copy_source_is_copy(request->source)) /* the one that the operator has chosen */
+        job->content = strtoull(strrchr(request->source, '/') + 1, NULL, 10);
+    else if (!from->card.folders[i].exists)
+        err_set(&job->result.err, ERR_NOTFOUND, "there is no such folder");
+    else if (request->kind == COPY_FILES && !request->live && card_is_open(from, i))
+        cluster_break(from->cluster, "pi%zu copies %s without stopping it", from->index + 1,
+                      request->name);
+    else
+        job->content = card_read(from, i);
+}
+
+static void store_result(const struct copy_job *job)
+{
+    struct cluster *c = job->to->cluster;
+    size_t i = card_find(job->request.name);
+
+    if (job->request.kind == COPY_STAGED) {
+        job->to->data.staged[i] = job->content;
+        return;
+    }
+    job->to->card.backups[i] =
+        (struct sim_backup){strtoull(job->request.folder, NULL, 16), job->content, world_wall(c)};
+    c->stats.backups++;
+    copies_publish(job->to);
+}
+
+/* Returns whether the transfer has ended. */
+static bool advance(struct machine *m, struct copy_job *job)
+{
+    struct cluster *c = m->cluster;
+
+    if (job->lives != job->from->life + job->to->life ||
+        !world_linked(c, job->from->index, job->to->index) ||
+        world_chance(c, c->chances.fetch_fails / 4))
+        err_set(&job->result.err, ERR_UNREACHABLE, "the connection was lost");
+    if (job->result.err.code != ERR_NONE)
+        return true;
+    if (job->is_sent) {
+        store_result(job);
+        return true;
+    }
+    read_source(job);
+    job->is_sent = true;
+    job->due = plan_phase(m);
+    if (job->watcher.sent != NULL)
+        job->watcher.sent(job->watcher.context);
+    return false;
+}
+
+void copies_advance(struct machine *m)
+{
+    for (struct copy_job **at = &m->data.transfers, *job; (job = *at) != NULL;) {
+        if (job->due > world_now(m->cluster) || !advance(m, job)) {
+            at = &job->next;
+            continue;
+        }
+        *at = job->next;
+        job->watcher.done(job->watcher.context, &job->result);
+        free(job);
+    }
+}
+
+void copies_free(struct machine *m)
+{
+    while (m->data.transfers != NULL) {
+        struct copy_job *job = m->data.transfers;
+
+        m->data.transfers = job->next;
+        free(job);
+    }
+}
