@@ -10,6 +10,8 @@
  *   "own"             what the machine has of its own in the network (struct value_clients)
  *   "voters"          the voter set, by who decides on it and by each voter (struct value_voters)
  *   "adopted"         the number of the voter set that the node has adopted (struct value_adopted)
+ *   "stage"           that the node follows rule 20 for its set of three voters (struct
+ *                     value_stage); none: it may take a lease with any two votes
  *   "register"        whether the gateway keeps its ARP cache by the last writer, as the node has
  *                     tested it (struct value_register)
  *   "door"            whether the node's front door is open (struct value_door); none: it has
@@ -177,6 +179,11 @@ struct value_voters {
 
 struct value_adopted {
     uint32_t number;
+};
+
+struct value_stage {
+    uint32_t number; /* of the voter set */
+    bool joint;      /* false: the joint stage is over, or the set needs none */
 };
 
 struct value_register {

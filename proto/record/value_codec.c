@@ -327,6 +327,28 @@ int value_adopted_decode(const uint8_t *data, size_t len, struct value_adopted *
     return finish_read(&u);
 }
 
+int value_stage_encode(const struct value_stage *v, uint8_t *out, size_t cap, size_t *len)
+{
+    struct pack p;
+
+    pack_begin(&p, out, cap);
+    pack_array(&p, 2);
+    pack_uint(&p, v->number);
+    pack_bool(&p, v->joint);
+    return pack_end(&p, len);
+}
+
+int value_stage_decode(const uint8_t *data, size_t len, struct value_stage *v)
+{
+    struct unpack u;
+
+    unpack_begin(&u, data, len);
+    unpack_fields(&u, 2);
+    v->number = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
+    v->joint = unpack_bool(&u);
+    return finish_read(&u);
+}
+
 int value_register_encode(const struct value_register *v, uint8_t *out, size_t cap, size_t *len)
 {
     struct pack p;

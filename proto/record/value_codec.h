@@ -8,6 +8,7 @@
  *   clients   [ip and MAC, one after the other]; own likewise
  *   voters    [number, [voter...]]
  *   adopted   [number]
+ *   stage     [number, joint]
  *   register  [kept]
  *   door      [open]
  *   paths     [[from, hears, rtt_ms, loss_pct]...]
@@ -64,6 +65,8 @@ int value_voters_decode(const uint8_t *data, size_t len, struct value_voters *v)
 
 int value_adopted_encode(const struct value_adopted *v, uint8_t *out, size_t cap, size_t *len);
 int value_adopted_decode(const uint8_t *data, size_t len, struct value_adopted *v);
+int value_stage_encode(const struct value_stage *v, uint8_t *out, size_t cap, size_t *len);
+int value_stage_decode(const uint8_t *data, size_t len, struct value_stage *v);
 int value_register_encode(const struct value_register *v, uint8_t *out, size_t cap, size_t *len);
 int value_register_decode(const uint8_t *data, size_t len, struct value_register *v);
 

@@ -19,6 +19,7 @@ static union {
     struct value_vip vip;
     struct value_voters voters;
     struct value_adopted adopted;
+    struct value_stage stage;
     struct value_keys keys;
     struct value_register registered;
     struct value_paths paths;
@@ -147,6 +148,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 26:
         TRY(failure)
+        break;
+    case 27:
+        TRY(stage)
         break;
     case 40:
         TRY(certificates)

@@ -155,6 +155,7 @@ static void test_small_ones(void **state)
     struct value_vip vip, vip_back;
     struct value_voters voters, voters_back;
     struct value_adopted adopted = {.number = UINT32_MAX}, adopted_back;
+    struct value_stage stage = {.number = UINT32_MAX, .joint = true}, stage_back;
     struct value_register kept = {.kept = true}, kept_back;
     struct value_door door = {.open = true}, door_back;
     struct value_load load = {7, 0, 254, VALUE_LOAD_NONE}, load_back;
@@ -207,6 +208,8 @@ static void test_small_ones(void **state)
 
     ROUND_TRIP(adopted, adopted, adopted_back);
     assert_int_equal(adopted_back.number, adopted.number);
+    ROUND_TRIP(stage, stage, stage_back);
+    assert_true(stage_back.number == stage.number && stage_back.joint);
     ROUND_TRIP(register, kept, kept_back);
     assert_true(kept_back.kept);
     ROUND_TRIP(door, door, door_back);
