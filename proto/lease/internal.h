@@ -5,7 +5,7 @@
  *   claim.c   the candidate: campaign, grants, lease end, release (rules 1, 4, 6, 7, 10)
  *   round.c   the requests to all voters and their answers (rule 3)
  *   handover.c  the hand-over (rule 13)
- *   solo.c    two voters and a gateway (rules 15, 16, 17, 20)
+ *   solo.c    two voters and a gateway (rules 15, 16, 17, 20, 21)
  *   register.c  the gateway's ARP cache (rules 18, 19)
  *   standby.c a candidate that is no voter, while another node holds the lease
  *   timing.c  lengths of lease, heartbeat and back-off
@@ -110,6 +110,7 @@ struct leases {
 
     struct voter_set set;
     bool joint; /* rule 20: the first two voters were a set of two, whose rule applies as well */
+    node_id stands_in_for; /* rule 21: the former voter whose place we take at the gateway */
     mono_t set_since;
     int self_index;      /* in the set; -1: no voter */
     mono_t silent_until; /* no vote before (rule 8) */
@@ -127,7 +128,7 @@ struct leases {
 
     /* Solo (set of two): silence of the peer. */
     mono_t heard;       /* last sign of life of the peer, or since when we listen */
-    mono_t third_heard; /* in the joint stage: last sign of life of the new voter */
+    mono_t third_heard; /* in the joint stage: last sign of life of the remaining voter */
     mono_t listening;   /* since when without a pause */
     mono_t spoken;      /* last message to the peer */
     bool answered;      /* that was an answer: the next one is due with its next request */
@@ -218,7 +219,7 @@ void handover_transfer(struct leases *l, mono_t now, node_id from, const struct 
 
 /* solo.c */
 bool solo_candidate(const struct leases *l); /* a solo lease may be claimed or held here */
-bool solo_set(const struct leases *l);       /* we are one of two voters, or were (rule 20) */
+bool solo_set(const struct leases *l);       /* one of two voters, or acting so (rules 20, 21) */
 node_id solo_peer(const struct leases *l);   /* only if solo_set() */
 mono_t solo_allowed_from(const struct leases *l, mono_t now, const struct claim *c);
 bool solo_allowed(const struct leases *l, mono_t now, const struct claim *c);
@@ -240,6 +241,8 @@ void solo_abstained(struct leases *l, mono_t now, struct claim *c, int voter,
 /* Rule 19: @c was held solo until it ran out, and the peer has not been heard since. */
 bool solo_regains(const struct leases *l, const struct claim *c);
 void solo_new_set(struct leases *l, mono_t now, const struct voter_set *old);
+int solo_begin_joint(struct leases *l, mono_t now);
+int solo_stand_in(struct leases *l, mono_t now, node_id former);
 /* Until when @c may be held, if the grants of a majority last until @granted. Sets *@solo if that
  * rests on the gateway. */
 mono_t solo_lease_end(const struct leases *l, const struct claim *c, mono_t granted, bool *solo);
