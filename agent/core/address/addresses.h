@@ -67,8 +67,10 @@ struct addresses {
 
     struct voters voters; /* state for choosing the next voter set, if this node does */
     struct voter_set adopted;
+    bool follows_stage;  /* this run has applied rule 20 to the adopted set */
     bool voters_storing; /* EFFECT_VOTERS is under way, or failed and waits for voters_retry */
     mono_t voters_retry;
+    node_id stands_in_for; /* as last sent in LEASES_STAND_IN */
 
     struct held_vip *vips;
     size_t vip_count;
@@ -214,6 +216,8 @@ void voting_members_changed(struct addresses *addresses); /* a member's state ma
 /* True if no majority can vote: voters do not respond, were revoked, or have lost the voter set.
  * @text then says why a VIP has no holder, and what to do. */
 bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX]);
+/* Whether this node answers the lease requests of @candidate (rule 21). */
+bool voting_answers(const struct addresses *addresses, node_id candidate);
 /* The absent voter without which @node cannot hold @vip (rule 20), or NULL. */
 const struct peer *voting_find_missing(const struct addresses *addresses,
                                        const struct held_vip *vip, node_id node);

@@ -257,9 +257,9 @@ int addresses_may_move(const struct addresses *addresses, mono_t now, const stru
     missing = voting_find_missing(addresses, vip, to);
     if (missing != NULL)
         return err_set(err, ERR_CONFLICT,
-                       "%s joined while %s was absent, and cannot hold %s until that node is back "
-                       "or revoked: see agentctl members",
-                       peer->head.name, missing->head.name, text);
+                       "a third node joined while %s was absent, so %s cannot hold %s until %s is "
+                       "back or revoked: see agentctl status",
+                       missing->head.name, peer->head.name, text, missing->head.name);
     if (leases_get(addresses->leases, now, vip->lease, &view) && view.state == LEASE_HELD) {
         *owner = addresses->core->config.self;
         return peer->self ? err_set(err, ERR_CONFLICT, "%s holds %s already", peer->head.name, text)

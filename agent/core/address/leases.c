@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "agent/core/address/addresses.h"
-#include "agent/desired/versions.h"
 #include "proto/base/array.h"
 
 /* ---- effects of the lease machine ---- */
@@ -192,28 +191,13 @@ void lease_heard(struct addresses *addresses, const struct node_event_message *e
     lease_run(addresses, &step);
 }
 
-/* Rule 20: a node of release 0.2 knows no joint stage, and would take a lease with any two votes.
- * So it gets none during that stage, unless it is one of the former two voters. */
-static bool must_await_joint_end(const struct addresses *addresses, node_id from)
-{
-    const node_id *former = addresses->adopted.voters;
-    const struct peer *peer;
-
-    if (!voters_joint(&addresses->voters.state) || node_id_equal(from, former[0]) ||
-        node_id_equal(from, former[1]))
-        return false;
-    peer = flock_find(addresses->flock, from);
-    return peer != NULL && peer->head.version[0] != '\0' &&
-           flock_schema(addresses->flock, peer) < SCHEMA_0_3;
-}
-
 void lease_message(struct addresses *addresses, const struct node_event_message *event)
 {
     struct leases_event step = {.type = LEASES_RESTARTED, .from = event->from};
 
     switch (event->msg->type) {
     case MSG_LEASE_REQUEST:
-        if (!must_await_joint_end(addresses, event->from))
+        if (voting_answers(addresses, event->from))
             break;
         lease_heard(addresses, event);
         return;

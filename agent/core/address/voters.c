@@ -48,6 +48,19 @@ static void publish_number(struct addresses *addresses)
         flock_publish(addresses->flock, "adopted", bytes, len);
 }
 
+static void publish_stage(struct addresses *addresses)
+{
+    struct value_stage value = {.number = addresses->adopted.number,
+                                .joint = voters_joint(&addresses->voters.state)};
+    uint8_t bytes[RECORD_VALUE_MAX];
+    size_t len;
+
+    if (!addresses->follows_stage || addresses->adopted.count != 3)
+        flock_unpublish(addresses->flock, "stage");
+    else if (value_stage_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
+        flock_publish(addresses->flock, "stage", bytes, len);
+}
+
 static struct voters_node describe_voter(const struct addresses *addresses, const struct peer *peer)
 {
     struct voters_node node = {.id = peer->id, .silent = !flock_present(peer)};
@@ -114,31 +127,136 @@ static void store_voters(struct addresses *addresses, const struct voters_state 
         voters_enter(&addresses->adopted, &effect->voters);
 }
 
-/* The former voter that the joint stage waits for (docs/design/last-pi.md, rule 20), or NODE_NONE.
- * A revoked one is waited for too: the next set drops it, which ends the stage. */
+/* ---- the joint stage: rules 20 and 21 of docs/design/last-pi.md ---- */
+
+static bool is_former_voter(const struct addresses *addresses, node_id node)
+{
+    const node_id *former = addresses->adopted.voters;
+
+    return node_id_equal(node, former[0]) || node_id_equal(node, former[1]);
+}
+
+static bool has_adopted(const struct addresses *addresses, node_id node)
+{
+    const struct peer *peer = flock_find(addresses->flock, node);
+
+    return peer != NULL && describe_voter(addresses, peer).adopted >= addresses->adopted.number;
+}
+
+/* The former voter that the joint stage waits for, or NODE_NONE. A revoked one is waited for too:
+ * the next set drops it, which ends the stage. */
 static node_id find_late_voter(const struct addresses *addresses)
 {
-    const struct voter_set *set = &addresses->adopted;
-
-    for (int i = 0; i < 2 && voters_joint(&addresses->voters.state); i++) {
-        const struct peer *peer = flock_find(addresses->flock, set->voters[i]);
-
-        if (peer == NULL || describe_voter(addresses, peer).adopted < set->number)
-            return set->voters[i];
-    }
+    for (int i = 0; i < 2 && voters_joint(&addresses->voters.state); i++)
+        if (!has_adopted(addresses, addresses->adopted.voters[i]))
+            return addresses->adopted.voters[i];
     return NODE_NONE;
+}
+
+/* False: @node has published no stage for the adopted set. */
+static bool read_stage(const struct addresses *addresses, node_id node, struct value_stage *stage)
+{
+    struct record_view view;
+
+    return records_get(addresses->flock->records, node, "stage", &view) == ERR_NONE &&
+           value_stage_decode(view.value, view.value_len, stage) == ERR_NONE &&
+           stage->number == addresses->adopted.number;
+}
+
+/* A node's version does not tell: an older release may have adopted the set before an upgrade. */
+static bool follows_stage(const struct addresses *addresses, node_id node)
+{
+    struct value_stage stage;
+
+    return read_stage(addresses, node, &stage);
+}
+
+bool voting_answers(const struct addresses *addresses, node_id candidate)
+{
+    return !voters_joint(&addresses->voters.state) || follows_stage(addresses, candidate) ||
+           (is_former_voter(addresses, addresses->core->config.self) &&
+            is_former_voter(addresses, candidate));
+}
+
+static bool has_set_of_two(const struct addresses *addresses, node_id node)
+{
+    struct value_voters value;
+    struct record_view view;
+
+    return records_get(addresses->flock->records, node, "voters", &view) == ERR_NONE &&
+           value_voters_decode(view.value, view.value_len, &value) == ERR_NONE && value.count == 2;
+}
+
+/* Whether an older release has adopted the set on this node, and the joint stage still lasts. */
+static bool has_missed_stage(const struct addresses *addresses)
+{
+    const struct voter_set *set = &addresses->adopted;
+    struct value_stage stage;
+
+    if (addresses->follows_stage || set->count != 3 ||
+        (has_adopted(addresses, set->voters[0]) && has_adopted(addresses, set->voters[1])))
+        return false;
+    for (int i = 0; i < set->count; i++) {
+        node_id voter = set->voters[i];
+
+        if ((read_stage(addresses, voter, &stage) && stage.joint) ||
+            (has_set_of_two(addresses, voter) && is_former_voter(addresses, voter)))
+            return true;
+    }
+    return false;
+}
+
+/* The former voter that can get no lease, because the other is late and this node, the new voter,
+ * does not answer it. NODE_NONE: there is none. */
+static node_id find_unanswered_voter(const struct addresses *addresses)
+{
+    const node_id *voters = addresses->adopted.voters;
+    node_id late = find_late_voter(addresses);
+    node_id other = voters[node_id_equal(late, voters[0]) ? 1 : 0];
+
+    if (node_id_none(late) || !node_id_equal(addresses->core->config.self, voters[2]) ||
+        !has_adopted(addresses, other) || voting_answers(addresses, other))
+        return NODE_NONE;
+    return other;
+}
+
+/* Takes the place of that voter at the gateway. The report is a trouble record, because the status
+ * of an older release shows those too. */
+static void stand_in(struct addresses *addresses)
+{
+    node_id former = find_unanswered_voter(addresses);
+    const struct peer *late = flock_find(addresses->flock, find_late_voter(addresses));
+    struct node_event_trouble trouble = {.subject = "voters"};
+    char text[VALUE_REASON_MAX + 3 * NODE_NAME_MAX];
+
+    if (!node_id_equal(former, addresses->stands_in_for))
+        lease_run(addresses, &(struct leases_event){.type = LEASES_STAND_IN, .from = former});
+    addresses->stands_in_for = former;
+    if (!node_id_none(former) && late != NULL && !flock_present(late)) {
+        snprintf(
+            text, sizeof text,
+            "%s can hold no virtual IP until it is upgraded or %s is back. Only if that node is "
+            "off for good: agentctl node revoke %s",
+            flock_name(addresses->flock, former), late->head.name, late->head.name);
+        trouble.what = text;
+    }
+    flock_trouble(addresses->flock, &trouble);
 }
 
 const struct peer *voting_find_missing(const struct addresses *addresses,
                                        const struct held_vip *vip, node_id node)
 {
-    const node_id *former = addresses->adopted.voters;
     const struct peer *late = flock_find(addresses->flock, find_late_voter(addresses));
+    bool is_self = node_id_equal(node, addresses->core->config.self);
 
-    if (vip->strict || node_id_equal(node, former[0]) || node_id_equal(node, former[1]))
+    if (late == NULL || flock_present(late) || (is_self && !node_id_none(addresses->stands_in_for)))
         return NULL;
-    return late != NULL && !flock_present(late) ? late : NULL;
+    return follows_stage(addresses, node) && (vip->strict || is_former_voter(addresses, node))
+               ? NULL
+               : late;
 }
+
+/* ---- choosing and adopting sets ---- */
 
 /* Stores the next voter set, if one is due. */
 static void choose_next_set(struct addresses *addresses)
@@ -190,6 +308,7 @@ void voting_seen(struct addresses *addresses)
     struct newest newest = {.addresses = addresses};
     struct voters_state state = {0};
 
+    stand_in(addresses);
     if (addresses->voters_storing)
         return;
     records_each(addresses->flock->records, NODE_NONE, "voters", find_newest, &newest);
@@ -198,6 +317,9 @@ void voting_seen(struct addresses *addresses)
         store_voters(addresses, &state);
     } else if (voters_leave_joint(&addresses->voters, addresses->core->now,
                                   node_id_none(find_late_voter(addresses)), &state)) {
+        store_voters(addresses, &state);
+    } else if (has_missed_stage(addresses)) {
+        voters_enter_late(&addresses->voters, &state);
         store_voters(addresses, &state);
     } else if (chooses_voters(addresses)) {
         choose_next_set(addresses);
@@ -223,15 +345,18 @@ void voting_stored(struct addresses *addresses, const struct voters_state *store
     }
     addresses->voters_storing = false;
     if (stored->current.number == addresses->adopted.number) {
-        step.type = LEASES_JOINT_END;
+        step.type = step.on ? LEASES_JOINT_BEGIN : LEASES_JOINT_END;
         addresses->voters.state = *stored;
     } else {
         voters_init(&addresses->voters, stored);
     }
     addresses->adopted = stored->current;
+    addresses->follows_stage = true;
+    addresses->stands_in_for = NODE_NONE;
     lease_run(addresses, &step);
     /* Rule 11: a node reports a set only once it grants under no older one. */
     assert(leases_voters_number(addresses->leases) == addresses->adopted.number);
+    publish_stage(addresses); /* first, so that nobody takes this node for an older release */
     publish_set(addresses);
     publish_number(addresses);
     voting_seen(addresses);
@@ -337,6 +462,8 @@ void voting_create(struct addresses *addresses)
      * members that it has forgotten have contacted it. */
     if (addresses->adopted.number == 0)
         addresses->voters.due = mono_add(addresses->core->now, LEASE_SILENCE_BOOT);
+    addresses->follows_stage = voters_joint(&addresses->voters.state);
+    publish_stage(addresses);
     publish_number(addresses);
     publish_set(addresses);
 }
