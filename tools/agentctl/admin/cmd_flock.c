@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/desired/versions.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/lib/agentctl.h"
 
@@ -40,7 +41,27 @@ json_int_t duration(const char *text)
     return *end != '\0' && end[1] != '\0' ? 0 : value * unit;
 }
 
-static void warn_of_absent_nodes(const struct context *context)
+/* Rule 21 of docs/design/last-pi.md: the third node withholds its vote from an older release. */
+static void warn_of_older_node(const json_t *nodes, const char *absent)
+{
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(nodes, i, node)
+    {
+        const char *name = member_string(node, "name");
+
+        if (member_is(node, "state", "alive") &&
+            versions_schema(member_string(node, "version")) < SCHEMA_0_3)
+            fprintf(stderr,
+                    "agentctl: warning: %s runs Covey %s, which can hold no virtual IP until %s is "
+                    "back. Upgrade %s, or, only if %s is switched off for good, run there: "
+                    "agentctl node revoke %s\n",
+                    name, member_string(node, "version"), absent, name, absent, absent);
+    }
+}
+
+static void warn_of_absent_nodes(const struct context *context, bool has_joined)
 {
     const json_t *node;
     json_t *members = NULL;
@@ -53,12 +74,15 @@ static void warn_of_absent_nodes(const struct context *context)
     {
         const char *name = member_string(node, "name");
 
-        if (!member_is(node, "state", "alive"))
-            fprintf(stderr,
-                    "agentctl: warning: %s is not responding. A node that joins now may get no "
-                    "virtual IP until %s is back. For a new SD card in %s, use: agentctl node "
-                    "replace %s\n",
-                    name, name, name, name);
+        if (member_is(node, "state", "alive"))
+            continue;
+        fprintf(stderr,
+                "agentctl: warning: %s is not responding. A node that joins now may get no "
+                "virtual IP until %s is back. For a new SD card in %s, use: agentctl node "
+                "replace %s\n",
+                name, name, name, name);
+        if (has_joined && json_array_size(json_object_get(members, "items")) == 3)
+            warn_of_older_node(json_object_get(members, "items"), name);
     }
     json_decref(members);
 }
@@ -79,7 +103,7 @@ static int token_create(const struct context *context, int argc, char **argv)
     body = json_pack("{s:I, s:I}", "ttlSeconds", ttl, "uses", (json_int_t)uses);
     status = post(context, "/v1/tokens", body, "token");
     if (status == 0)
-        warn_of_absent_nodes(context);
+        warn_of_absent_nodes(context, false);
     json_decref(body);
     return status;
 }
@@ -194,7 +218,7 @@ static int cmd_join(const struct context *context, int argc, char **argv)
     status = post(&patient, "/v1/join", body, "message");
     fflush(stdout);
     if (status == 0 && !await_voters(context))
-        warn_of_absent_nodes(context);
+        warn_of_absent_nodes(context, true);
     json_decref(body);
     return status;
 }
