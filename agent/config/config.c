@@ -150,6 +150,8 @@ static int read_document(struct owner *owner, const char *file,
         return report_add(report, ERR_INVALID, file, root->line,
                           "not a configuration; expected keys and values, such as \"node: pi1\"");
     rc = schema_read(&reader, root, &config_table, &written);
+    if (tree_get(root, "lease_min") == NULL && written.lease_min > written.lease_max)
+        written.lease_min = written.lease_max; /* the default yields to what is written */
     if (rc == 0 && written.lease_min > written.lease_max)
         return report_add(report, ERR_INVALID, file, tree_line(root, "lease_max"),
                           "lease_max: %s is shorter than lease_min, %s",

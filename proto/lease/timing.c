@@ -157,7 +157,7 @@ static uint32_t judge_gap(struct leases *l, mono_t now, mono_t began, uint32_t a
 /* A lease has stood on one answer since @began; @age is that time, as a share of T sees it. */
 static void adapt(struct leases *l, mono_t now, mono_t began, uint32_t age)
 {
-    size_t i = row(l->term);
+    size_t i = row(l->term > l->term_min ? l->term : l->term_min); /* a saved T may be shorter */
 
     assert(age <= AGE_ABSENT);
     age = judge_gap(l, now, began, age);
@@ -166,7 +166,7 @@ static void adapt(struct leases *l, mono_t now, mono_t began, uint32_t age)
     if (age * 10 > l->term * 6) {
         while (i + 1 < LENGTHS && lengths[i].term < l->term_max && age * 10 > lengths[i].term * 6)
             i++;
-    } else if (mono_diff(now, l->calm_since) < (int64_t)l->calm) {
+    } else if (mono_diff(now, l->calm_since) < (int64_t)l->calm && l->term >= l->term_min) {
         return;
     } else if (l->worst_age * 10 <= l->term * 3 && l->term > l->term_min) {
         i--;

@@ -100,6 +100,15 @@ static void every_key_is_read(void **state)
     config_free(c);
 }
 
+static void the_default_lease_min_yields_to_a_shorter_lease_max(void **state)
+{
+    struct config *c = accepted("lease_max: 250ms\n");
+    (void)state;
+
+    assert_int_equal(c->lease_min_ms, 250);
+    config_free(c);
+}
+
 static void an_empty_file_means_the_defaults(void **state)
 {
     static const char *const empty[] = {"", "# only a comment\n", "---\n", "join:\nweb:\n"};
@@ -115,7 +124,7 @@ static void an_empty_file_means_the_defaults(void **state)
         assert_string_equal(c->state_dir, "/var/lib/covey");
         assert_string_equal(c->run_dir, "/run/covey");
         assert_int_equal(c->role, CONFIG_AGENT);
-        assert_int_equal(c->lease_min_ms, 250);
+        assert_int_equal(c->lease_min_ms, 500);
         assert_int_equal(c->lease_max_ms, 4000);
         assert_false(c->power_save);
         assert_int_equal(c->promiscuous, CONFIG_PROMISCUOUS_AUTO);
@@ -154,7 +163,7 @@ static void wrong_values_name_line_and_expectation(void **state)
             "with a port if it is not 8801, such as 192.168.1.10:8801");
     refused("state_dir: covey\n", "agent.yaml:1: state_dir: \"covey\" is not valid here; expected "
                                   "an absolute path, such as /var/lib/app");
-    refused("lease_max: 125ms\n",
+    refused("lease_max: 125ms\nlease_min: 250ms\n",
             "agent.yaml:1: lease_max: 125ms is shorter than lease_min, 250ms");
     refused("role: Agent\n", "agent.yaml:1: role: \"Agent\" is not valid here; did you mean "
                              "\"agent\"? (expected one of agent, witness)");
@@ -203,6 +212,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_key_is_read),
         cmocka_unit_test(an_empty_file_means_the_defaults),
+        cmocka_unit_test(the_default_lease_min_yields_to_a_shorter_lease_max),
         cmocka_unit_test(wrong_values_name_line_and_expectation),
         cmocka_unit_test(what_is_no_configuration_is_refused),
     };

@@ -66,15 +66,41 @@ static int64_t answer_all(int64_t now, int64_t until, int64_t rtt)
     return now;
 }
 
+/* Node 1 of three voters, at START. */
+static void make_with_minimum(uint32_t term_min_ms)
+{
+    struct leases_config config = {.self = one,
+                                   .boot = 1,
+                                   .term_min_ms = term_min_ms,
+                                   .first_since_boot = true,
+                                   .voters = {1, 3, {{1}, {2}, {3}}}};
+
+    leases_destroy(l);
+    l = leases_create(&config, at(START));
+}
+
+static void a_saved_length_grows_to_a_raised_minimum(void **state)
+{
+    int64_t now;
+    (void)state;
+
+    make_with_minimum(250);
+    want(START, LEASE_STRICT);
+    now = answer_all(START, START + 11 * 60 * 1000, 3);
+    restart_with_record(one, now);
+    assert_int_equal(leases_term(l), 250);
+    reply(now + 3, two, requested(), MSG_GRANT);
+    now = answer_all(now + 3, now + 200, 3);
+    assert_int_equal(leases_term(l), T);
+    assert_int_equal(view(now).reason, LEASE_WHY_RESUMED);
+}
+
 static void a_lease_shrinks_to_what_a_clean_link_allows(void **state)
 {
-    struct leases_config config = {
-        .self = one, .boot = 1, .first_since_boot = true, .voters = {1, 3, {{1}, {2}, {3}}}};
     int64_t now = START;
     (void)state;
 
-    leases_destroy(l);
-    l = leases_create(&config, at(now));
+    make_with_minimum(250);
     want(now, LEASE_STRICT);
     now = answer_all(now, START + 11 * 60 * 1000, 3);
     assert_int_equal(leases_term(l), 250);
@@ -471,6 +497,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_lease_grows_at_once_and_shrinks_after_ten_calm_minutes),
         TEST(missing_answers_are_asked_for_at_twice_the_pace),
+        TEST(a_saved_length_grows_to_a_raised_minimum),
         TEST(a_lease_shrinks_to_what_a_clean_link_allows),
         TEST(one_outage_lengthens_nothing),
         TEST(a_second_gap_lengthens_the_lease),
