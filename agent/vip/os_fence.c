@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
 
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
@@ -25,7 +26,27 @@ static const uint8_t families[] = {NFPROTO_INET, NFPROTO_ARP};
 
 struct os_fence {
     struct os_mnl netlink;
+    bool updates; /* the kernel can change the end of an element */
 };
+
+/* Since Linux 6.12. Older kernels acknowledge such a change and ignore it. */
+static bool kernel_updates_elements(void)
+{
+    struct utsname system;
+    char *rest;
+    long major;
+
+    if (uname(&system) != 0)
+        return false;
+    major = strtol(system.release, &rest, 10);
+    return major > 6 || (major == 6 && *rest == '.' && strtol(rest + 1, NULL, 10) >= 12);
+}
+
+static int connect_fence(struct os_fence *fence, struct err *err)
+{
+    fence->updates = kernel_updates_elements();
+    return os_mnl_open(&fence->netlink, NETLINK_NETFILTER, err);
+}
 
 /* One transaction of nftables: all of it or nothing. */
 struct batch {
@@ -56,7 +77,7 @@ static void batch_begin(struct batch *b, const struct os_mnl *netlink)
 }
 
 /* Adds or deletes (by @type) one element. @timeout_ms 0 is none. Without NLM_F_EXCL adding what is
- * there already succeeds and changes nothing. */
+ * there already succeeds; it sets the element's end if the kernel can. */
 static void batch_element(struct batch *b, uint16_t type, uint8_t family, const char *set,
                           uint32_t ip, uint64_t timeout_ms)
 {
@@ -74,8 +95,11 @@ static void batch_element(struct batch *b, uint16_t type, uint8_t family, const 
     key = mnl_attr_nest_start(message, NFTA_SET_ELEM_KEY);
     mnl_attr_put_u32(message, NFTA_DATA_VALUE, ip);
     mnl_attr_nest_end(message, key);
-    if (timeout_ms != 0)
+    if (timeout_ms != 0) {
         mnl_attr_put_u64(message, NFTA_SET_ELEM_TIMEOUT, htobe64(timeout_ms));
+        /* Without this, an unchanged timeout would leave the end as it was. */
+        mnl_attr_put_u64(message, NFTA_SET_ELEM_EXPIRATION, htobe64(timeout_ms));
+    }
     mnl_attr_nest_end(message, element);
     mnl_attr_nest_end(message, elements);
     b->len += message->nlmsg_len;
@@ -151,11 +175,10 @@ int os_fence_unguard(struct os_fence *fence, const struct addr *vip, struct err 
     return report(err, batch_commit(&b, &fence->netlink), "stop guarding", vip);
 }
 
-/* Sets the end of @ip's lease in both tables, or deletes it when @timeout_ms is 0. Each element is
- * added (no change if it is there), deleted and added again: a batch with a failing message is
- * undone, which costs the kernel a grace period of some 30 ms against microseconds for one that
- * succeeds, and adding alone would leave the end of an element as it was (before Linux 6.12).
- * Packets see the last step only. Returns 0 or an errno. */
+/* Sets the end of @ip's lease in both tables, or deletes it when @timeout_ms is 0. Where adding an
+ * element does not set its end, it is added, deleted and added again. The first step keeps the
+ * second from failing: undoing a batch costs the kernel a grace period of some 30 ms against
+ * microseconds for one that succeeds. Packets see the last step only. Returns 0 or an errno. */
 static int lease(struct os_fence *fence, uint32_t ip, uint64_t timeout_ms)
 {
     int attempts = 2;
@@ -169,6 +192,8 @@ static int lease(struct os_fence *fence, uint32_t ip, uint64_t timeout_ms)
         for (i = 0; i < FAMILIES; i++) {
             batch_element(&b, NFT_MSG_NEWSETELEM, families[i], SET_LEASED, ip,
                           timeout_ms != 0 ? timeout_ms : OS_FENCE_LEASE_MAX_MS);
+            if (timeout_ms != 0 && fence->updates)
+                continue;
             batch_element(&b, NFT_MSG_DELSETELEM, families[i], SET_LEASED, ip, 0);
             if (timeout_ms != 0)
                 batch_element(&b, NFT_MSG_NEWSETELEM, families[i], SET_LEASED, ip, timeout_ms);
@@ -381,7 +406,7 @@ int os_fence_setup(const char *interface, const struct addr *vips, size_t count,
     f = calloc(1, sizeof *f);
     if (f == NULL)
         return err_set(err, ERR_NOMEM, "set up the fence");
-    rc = os_mnl_open(&f->netlink, NETLINK_NETFILTER, err);
+    rc = connect_fence(f, err);
     if (rc != ERR_NONE)
         goto err_after_alloc;
     rc = os_fence_rules_apply(interface, vips, count, false, err);
@@ -435,8 +460,7 @@ static int finish_begun(const struct addr *vips, size_t count, struct os_fence *
                         struct err *err)
 {
     struct os_fence *f = calloc(1, sizeof *f);
-    int rc = f != NULL ? os_mnl_open(&f->netlink, NETLINK_NETFILTER, err)
-                       : err_set(err, ERR_NOMEM, "set up the fence");
+    int rc = f != NULL ? connect_fence(f, err) : err_set(err, ERR_NOMEM, "set up the fence");
 
     if (rc != ERR_NONE) {
         free(f);

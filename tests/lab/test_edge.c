@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/personality.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -393,6 +394,29 @@ static void a_lease_that_is_over_or_unbelievable_shuts_the_fence(void **state)
 
 /* Rule 5 of docs/design/leases.md: what is written is how long, so the clock is read before and
  * after. */
+/* With UNAME26 the kernel calls itself 2.6, so the fence is written as before Linux 6.12. */
+static void a_renewal_moves_the_end_both_ways_on_old_and_new_kernels(void **state)
+{
+    struct edge *e = *state;
+    struct edge_host *h = &e->host[HOLDER];
+    unsigned long own = (unsigned long)personality(0xffffffff);
+    const unsigned long personalities[] = {own | UNAME26, own};
+
+    for (size_t i = 0; i < 2; i++) {
+        os_fence_free(h->fence);
+        h->fence = NULL;
+        assert_int_not_equal(personality(personalities[i]), -1);
+        netlab_enter(e->lab.host[HOLDER]);
+        edge_ok(e, os_fence_setup("wlan0", &e->vip, 1, &h->fence, &e->err));
+        netlab_enter(e->lab.home);
+        open_fence(e, HOLDER, 4000);
+        open_fence(e, HOLDER, 9000);
+        assert_in_range(left_of(e, HOLDER), 4000 + SLACK_MS, 9000 + SLACK_MS);
+        open_fence(e, HOLDER, 4000);
+        assert_in_range(left_of(e, HOLDER), 1, 4000 + SLACK_MS);
+    }
+}
+
 static void a_fence_that_was_written_late_is_taken_back(void **state)
 {
     static const int64_t late[] = {0, 100, 0, 100, 0, 100};
@@ -499,6 +523,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(flushed_rules_are_noticed_and_set_again, edge_set_up,
                                         edge_tear_down),
         cmocka_unit_test_setup_teardown(a_lease_that_is_over_or_unbelievable_shuts_the_fence,
+                                        edge_set_up, edge_tear_down),
+        cmocka_unit_test_setup_teardown(a_renewal_moves_the_end_both_ways_on_old_and_new_kernels,
                                         edge_set_up, edge_tear_down),
         cmocka_unit_test_setup_teardown(a_fence_that_was_written_late_is_taken_back, edge_set_up,
                                         edge_tear_down),
