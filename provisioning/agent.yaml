@@ -25,7 +25,7 @@ role: agent
 
 # Limits for the lease on a virtual IP: 125ms, 250ms, 500ms, 1s, 2s or 4s. A lease starts at 500ms, grows
 # at once when packets are lost, and shrinks after ten minutes without loss. A shorter lease gives a
-# faster failover and costs more packets and CPU time: 10 packets per second at 500ms, 20 at 250ms.
+# faster failover and costs more packets and CPU time: 7 packets per second at 500ms, 20 at 250ms.
 lease_min: 500ms
 lease_max: 4s
 

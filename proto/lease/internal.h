@@ -123,6 +123,7 @@ struct leases {
     bool probing;   /* the last round asked the gateway too */
     mono_t last_round;
     mono_t next_round;
+    mono_t retry_until; /* a renewal that was postponed is repeated quickly until then */
     struct round rounds[ROUNDS_MAX];
     uint32_t listed_from[MSG_VOTERS_MAX]; /* round since when the voter is told everything anew */
 
@@ -149,6 +150,7 @@ struct leases {
     uint32_t worst_age;
     bool lapsed; /* a lease was lost for want of answers, and no voter was heard since */
     mono_t calm_since;
+    mono_t slow_from;              /* no renewal is postponed before */
     mono_t echoed[MSG_VOTERS_MAX]; /* send time of the latest request that the voter answered */
     bool met[MSG_VOTERS_MAX];      /* has answered in this life */
     mono_t back;                   /* when the last absence of the voters ended */
@@ -289,6 +291,7 @@ uint32_t timing_silence(uint32_t term);       /* S */
 uint32_t timing_step(const struct leases *l); /* between two ranks */
 uint32_t timing_campaign(const struct leases *l, const struct claim *c);
 uint32_t timing_backoff(struct leases *l, const struct claim *c);
+uint32_t timing_renewal(const struct leases *l); /* the longest time between two: h or 1.5 h */
 /* The one of which the peer knows, or has been silent for so long that it counts with it. */
 uint32_t timing_told(const struct leases *l, mono_t now);
 /* Reads count with no more than @term until T has passed once more. */

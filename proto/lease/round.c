@@ -65,6 +65,44 @@ static void ask_voter(struct leases *l, struct round *r, int voter)
     }
 }
 
+/* Whether the last round has renewed every lease by votes alone, and has nothing to repeat. */
+static bool is_renewed(const struct leases *l)
+{
+    for (int i = 0; i < l->claim_count; i++) {
+        const struct claim *c = &l->claims[i];
+        if (claim_active(c) && (c->state != LEASE_HELD || c->solo || !node_id_none(c->move_to) ||
+                                mono_before(c->end, mono_add(l->last_round, l->term))))
+            return false;
+    }
+    return true;
+}
+
+/* Ends the retries once a round has succeeded, and postpones the next round on a calm link. Its
+ * retries end after 2 h, so they arrive before the peer challenges (rule 18). */
+static void schedule_renewal(struct leases *l, mono_t now)
+{
+    uint32_t h = timing_heartbeat(l->term);
+    uint32_t interval = mono_reached(now, l->slow_from) ? timing_renewal(l) : h;
+
+    if ((interval == h && mono_is_zero(l->retry_until)) || !is_renewed(l))
+        return;
+    assert(interval + h / 4 < 2 * h);
+    l->next_round = mono_add(l->last_round, interval);
+    l->retry_until = interval > h ? mono_add(l->last_round, 2 * (int64_t)h) : MONO_ZERO;
+}
+
+/* Until when a round that begins now waits for its answers. Quick retries begin when the postponed
+ * renewal is due, even if a campaign has caused a round before. */
+static mono_t retry_at(const struct leases *l, mono_t now)
+{
+    int64_t h = timing_heartbeat(l->term);
+    mono_t usual = mono_add(now, timing_overdue(l, now) || register_holds(l) ? h / 2 : h);
+
+    if (mono_reached(now, l->retry_until))
+        return usual;
+    return mono_min(usual, mono_max(mono_add(now, h / 4), mono_add(l->retry_until, -h / 2)));
+}
+
 void round_begin(struct leases *l, mono_t now)
 {
     uint32_t h = timing_heartbeat(l->term);
@@ -75,7 +113,7 @@ void round_begin(struct leases *l, mono_t now)
         timing_stream_starts(l, now);
     l->round_now = false;
     l->last_round = now;
-    l->next_round = mono_add(now, timing_overdue(l, now) || register_holds(l) ? h / 2 : h);
+    l->next_round = retry_at(l, now);
     assert(mono_before(now, l->next_round));
     for (int i = 0; i < l->claim_count; i++) {
         struct claim *c = &l->claims[i];
@@ -92,6 +130,7 @@ void round_begin(struct leases *l, mono_t now)
     solo_asks(l, now);
     if (solo_set(l))
         solo_spoke(l, now, solo_peer(l), false);
+    schedule_renewal(l, now); /* a set of one */
 }
 
 /* The voter has renewed what a digest stood for. */
@@ -140,6 +179,7 @@ void round_reply(struct leases *l, mono_t now, node_id from, const struct msg_le
             claim_yield(l, now, c);
         }
     }
+    schedule_renewal(l, now);
 }
 
 /* The places of the voters have changed. */

@@ -171,11 +171,16 @@ static uint32_t pace(const struct leases *l)
     return own < peer ? own : peer;
 }
 
-/* An answer is followed by the next one a heartbeat later: a little patience for the request spares
- * a frame of our own each time. */
+/* An answer is followed by the next one a renewal later: a little patience for the request spares
+ * a frame of our own each time. So does waiting for a renewal of our own that was postponed. */
 static mono_t speak_at(const struct leases *l)
 {
-    return mono_add(l->spoken, pace(l) + (l->answered ? pace(l) / 4 : 0));
+    uint32_t h = pace(l);
+    uint32_t renewal = h == timing_heartbeat(l->term) ? timing_renewal(l) : h;
+
+    if (l->answered)
+        return mono_add(l->spoken, renewal + h / 4);
+    return mono_max(mono_add(l->spoken, h), mono_min(l->next_round, mono_add(l->spoken, renewal)));
 }
 
 mono_t solo_deadline(const struct leases *l)

@@ -9,6 +9,9 @@
  * next fail-over slower. */
 #define AGE_ABSENT LEASE_TERM_MAX
 
+#define SLOW_TERM 500       /* the only T at which a calm link gets fewer renewals */
+#define SLOW_AFTER_MS 60000 /* a link is calm so long after a gap of two heartbeats */
+
 static const struct {
     uint32_t term;
     uint32_t heartbeat;
@@ -32,6 +35,14 @@ bool timing_term_valid(uint32_t term)
 uint32_t timing_heartbeat(uint32_t term)
 {
     return lengths[row(term)].heartbeat;
+}
+
+/* With a shorter term_min, gaps of 1.5 h would keep T from shrinking. */
+uint32_t timing_renewal(const struct leases *l)
+{
+    uint32_t h = timing_heartbeat(l->term);
+
+    return l->term == SLOW_TERM && l->term_min == SLOW_TERM ? h + h / 2 : h;
 }
 
 uint32_t timing_silence(uint32_t term)
@@ -160,6 +171,8 @@ static void adapt(struct leases *l, mono_t now, mono_t began, uint32_t age)
     size_t i = row(l->term > l->term_min ? l->term : l->term_min); /* a saved T may be shorter */
 
     assert(age <= AGE_ABSENT);
+    if (age >= 2 * timing_heartbeat(l->term))
+        l->slow_from = mono_add(now, SLOW_AFTER_MS);
     age = judge_gap(l, now, began, age);
     if (age > l->worst_age)
         l->worst_age = age;

@@ -8,6 +8,7 @@
 #define LEASE 0x77u
 #define T 500
 #define F 50
+#define RENEWAL 150 /* on a calm link */
 #define START 10000 /* milliseconds since the machine booted: its silence has ended */
 
 extern const node_id one;

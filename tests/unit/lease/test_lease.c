@@ -31,14 +31,14 @@ static void rule_1_the_length_is_that_of_the_request(void **state)
     struct msg_lease later;
     (void)state;
 
-    run_until(START + 100);
+    run_until(START + RENEWAL);
     later = requested();
     run_until(START + 400);
     reply(START + 450, two, later, MSG_GRANT); /* so late that T grows */
     assert_true(leases_term(l) > T);
-    assert_int_equal(view(START + 450).end.ms, START + 100 + T);
+    assert_int_equal(view(START + 450).end.ms, START + RENEWAL + T);
     reply(START + 460, three, first, MSG_GRANT);
-    assert_int_equal(view(START + 460).end.ms, START + 100 + T);
+    assert_int_equal(view(START + 460).end.ms, START + RENEWAL + T);
 }
 
 static void rule_2_a_promise_outlives_the_lease_by_the_fence(void **state)
@@ -95,7 +95,7 @@ static void rule_5_the_fence_never_opens_beyond_the_lease(void **state)
     struct msg_lease request = hold(3, LEASE_STRICT);
     (void)state;
 
-    for (int64_t now = START + 100; now <= START + 3000; now += 100) {
+    for (int64_t now = START + RENEWAL; now <= START + 3000; now += RENEWAL) {
         run_until(now);
         request = requested();
         reply(now + 3, two, request, MSG_GRANT);

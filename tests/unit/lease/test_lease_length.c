@@ -111,6 +111,75 @@ static void a_lease_shrinks_to_what_a_clean_link_allows(void **state)
     assert_int_equal(view(now).state, LEASE_HELD);
 }
 
+/* ---- renewals on a calm link ---- */
+
+/* Returns when the next frame goes to node 2. */
+static int64_t next_frame(void)
+{
+    int64_t now;
+
+    do {
+        now = leases_deadline(l).ms;
+        timer(now);
+    } while (sent(MSG_LEASE_REQUEST, two) == NULL);
+    return now;
+}
+
+/* The peer challenges after 225 ms of silence. From 200 ms on, requests go as on any link. */
+static void a_calm_link_gets_late_renewals_and_quick_retries(void **state)
+{
+    static const int64_t times[] = {150, 175, 200, 300, 350};
+    (void)state;
+
+    hold(2, LEASE_SOLO);
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        assert_int_equal(next_frame(), START + times[i]);
+        assert_int_not_equal(requested().digest, 0);
+    }
+}
+
+static void a_gap_brings_back_the_heartbeat_for_a_minute(void **state)
+{
+    int64_t now;
+    (void)state;
+
+    hold(2, LEASE_SOLO);
+    run_until(START + 175);
+    reply(START + 178, two, requested(), MSG_GRANT); /* one retry is no gap */
+    assert_int_equal(next_frame(), START + 325);
+    run_until(START + 375);
+    reply(START + 378, two, requested(), MSG_GRANT);
+    assert_int_equal(next_frame(), START + 475);
+    assert_int_equal(next_frame(), START + 575); /* and no quick retries */
+    reply(START + 578, two, requested(), MSG_GRANT);
+    now = answer_all(START + 578, START + 60000, 3);
+    assert_int_equal(answer_all(now, now + 1, 3), now + 100);
+    now = answer_all(now + 100, START + 61000, 3);
+    assert_int_equal(answer_all(now, now + 1, 3), now + 150);
+}
+
+static void a_voter_awaits_a_late_renewal_before_it_speaks(void **state)
+{
+    (void)state;
+
+    make(one, 2, true, START);
+    assert_true(ask(START, two, 9, T));
+    want(START, LEASE_SOLO);
+    assert_int_equal(next_frame(), START + RENEWAL + 25);
+    assert_int_equal(next_frame(), START + RENEWAL + 125);
+}
+
+static void a_refused_renewal_postpones_nothing(void **state)
+{
+    (void)state;
+
+    hold(3, LEASE_STRICT);
+    run_until(START + 150);
+    reply(START + 153, two, requested(), MSG_REFUSE); /* the digest: the list follows at once */
+    reply(START + 156, two, requested(), MSG_REFUSE);
+    assert_int_equal(next_frame(), START + 178);
+}
+
 /* After @clean_ms of answers the link loses everything for @gap_ms. Returns when it is back. */
 static int64_t suffer_gap(int64_t now, int64_t clean_ms, int64_t gap_ms)
 {
@@ -499,6 +568,10 @@ int main(void)
         TEST(missing_answers_are_asked_for_at_twice_the_pace),
         TEST(a_saved_length_grows_to_a_raised_minimum),
         TEST(a_lease_shrinks_to_what_a_clean_link_allows),
+        TEST(a_calm_link_gets_late_renewals_and_quick_retries),
+        TEST(a_gap_brings_back_the_heartbeat_for_a_minute),
+        TEST(a_voter_awaits_a_late_renewal_before_it_speaks),
+        TEST(a_refused_renewal_postpones_nothing),
         TEST(one_outage_lengthens_nothing),
         TEST(a_second_gap_lengthens_the_lease),
         TEST(a_gap_is_remembered_while_another_holds_the_lease),

@@ -152,7 +152,7 @@ static void hold_by_grants(int64_t last)
     hold(2, LEASE_SOLO);
     step(START, (struct leases_event){.type = LEASES_REGISTER, .on = true});
     peer_speaks(START);
-    for (int64_t now = START + 100; now <= last; now += 100) {
+    for (int64_t now = START + RENEWAL; now <= last; now += RENEWAL) {
         run_until(now);
         assert_int_equal(out.register_count, 0);
         reply(now, two, requested(), MSG_GRANT);
@@ -161,7 +161,7 @@ static void hold_by_grants(int64_t last)
 
 static void a_holder_extends_only_by_reading(void **state)
 {
-    int64_t last = START + 2000;
+    int64_t last = START + 14 * RENEWAL;
     int64_t read, again;
     (void)state;
 
@@ -186,7 +186,7 @@ static void a_holder_extends_only_by_reading(void **state)
 /* An agent that has just begun says a word, answers what is there, and is busy for a while. */
 static void a_peer_that_is_back_is_asked_at_once(void **state)
 {
-    const int64_t last = START + 2000;
+    const int64_t last = START + 14 * RENEWAL;
     int64_t read;
     (void)state;
 

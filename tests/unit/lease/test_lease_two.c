@@ -142,13 +142,13 @@ static void rule_15_the_gateway_does_not_stand_in_for_later(void **state)
 
 static void rule_15_an_extension_needs_silence_and_ends_with_the_gateway(void **state)
 {
-    int64_t last = START + 2000;
+    int64_t last = START + 14 * RENEWAL;
     (void)state;
 
     hold(2, LEASE_SOLO);
     message(START, two, MSG_LEASE_REQUEST,
             (struct msg_lease){.set = 1, .lease_ms = T, .fence_ms = F});
-    for (int64_t now = START + 100; now <= last; now += 100) {
+    for (int64_t now = START + RENEWAL; now <= last; now += RENEWAL) {
         run_until(now);
         assert_false(out.probe); /* the peer speaks */
         reply(now, two, requested(), MSG_GRANT);
@@ -315,7 +315,7 @@ static void a_fence_that_will_not_open_ends_the_lease(void **state)
                           .type = LEASES_OPEN_FAILED, .lease = LEASE, .number = open->number});
         if (op(LEASE_CLOSE) != NULL)
             break;
-        now += 100;
+        now += RENEWAL;
         run_until(now);
         request = requested();
         reply(now + 1, two, request, MSG_GRANT);
@@ -417,27 +417,27 @@ static void a_steady_heartbeat_names_its_leases_by_a_digest(void **state)
     assert_int_equal(sent(MSG_LEASE_REQUEST, three)->item_count, 21); /* it has granted nothing */
     assert_true(sent(MSG_LEASE_REQUEST, three)->digest == 0);
     grant_all(START + 101, two);
-    run_until(START + 200);
+    run_until(START + 250);
     request = *sent(MSG_LEASE_REQUEST, two);
     assert_int_equal(request.item_count, 0);
-    reply(START + 203, two, request, MSG_GRANT);
+    reply(START + 253, two, request, MSG_GRANT);
     assert_int_equal(out.op_count, 21);
     for (uint64_t id = 1; id <= 21; id++) {
-        assert_true(leases_get(l, at(START + 203), id, &v));
-        assert_int_equal(v.end.ms, START + 200 + T);
+        assert_true(leases_get(l, at(START + 253), id, &v));
+        assert_int_equal(v.end.ms, START + 250 + T);
     }
-    run_until(START + 300);
+    run_until(START + 400);
     request = *sent(MSG_LEASE_REQUEST, two);
-    reply(START + 303, two, request, MSG_REFUSE); /* it has promised something else */
+    reply(START + 403, two, request, MSG_REFUSE); /* it has promised something else */
     assert_int_equal(out.op_count, 0);
     again = *sent(MSG_LEASE_REQUEST, two); /* then, at once, by name */
     assert_int_equal(again.item_count, 21);
     assert_true(again.digest == 0);
-    reply(START + 304, two, request, MSG_REFUSE); /* twice is once */
+    reply(START + 404, two, request, MSG_REFUSE); /* twice is once */
     assert_null(sent(MSG_LEASE_REQUEST, two));
     again.item_count = 5; /* and it is told the whole list, not what one datagram has answered */
-    reply(START + 305, two, again, MSG_GRANT);
-    run_until(START + 403);
+    reply(START + 405, two, again, MSG_GRANT);
+    run_until(START + 428);
     assert_int_equal(sent(MSG_LEASE_REQUEST, two)->item_count, 16);
 }
 
@@ -477,12 +477,12 @@ static void a_digest_of_an_older_session_renews_nothing(void **state)
     (void)state;
 
     hold(3, LEASE_STRICT);
-    run_until(START + 100);
+    run_until(START + RENEWAL);
     request = *sent(MSG_LEASE_REQUEST, two);
     assert_true(request.digest != 0);
-    step(START + 110, (struct leases_event){.type = LEASES_UNWANT, .lease = LEASE});
-    close_acknowledged(START + 111);
-    step(START + 112,
+    step(START + 160, (struct leases_event){.type = LEASES_UNWANT, .lease = LEASE});
+    close_acknowledged(START + 161);
+    step(START + 162,
          (struct leases_event){
              .type = LEASES_WANT, .lease = LEASE, .kind = LEASE_VIP, .mode = LEASE_STRICT});
     run_until(START + 400);
