@@ -12,6 +12,7 @@
 #include "agent/core/node_voters.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/runtime/task.h"
+#include "agent/sys/os_clock.h"
 
 #define GROUP "covey" /* may use the control socket */
 
@@ -216,6 +217,22 @@ static void get_status(struct api *api, struct http_request *request)
     api_reply_json(request, api_status(api));
 }
 
+/* The time until this node may vote and claim a lease alone, after a boot or a change of the voters
+ * (rules 8 and 15 of docs/design/leases.md). NULL if memory is short. */
+static json_t *lease_wait_ms(const struct node *node)
+{
+    struct node_saved *saved = malloc(sizeof *saved);
+    mono_t now = os_clock_now(), end;
+
+    if (saved == NULL)
+        return NULL;
+    node_export(node, now, saved);
+    end = mono_max(saved->leases.silent_until,
+                   mono_add(saved->leases.voters_since, LEASE_SILENCE_BOOT));
+    free(saved);
+    return json_integer(mono_diff(mono_max(end, now), now));
+}
+
 static void get_list(struct api *api, struct http_request *request)
 {
     static const struct {
@@ -232,9 +249,11 @@ static void get_list(struct api *api, struct http_request *request)
         if (strcmp(lists[i].path, request->path) != 0)
             continue;
         list = status_json_list(lists[i].kind, lists[i].items(status));
-        if (lists[i].items == status_json_nodes)
+        if (lists[i].items == status_json_nodes) {
             json_object_set_new(list, "votersAlive",
                                 json_boolean(node_voters_alive(api->self->node)));
+            json_object_set_new(list, "leaseWaitMs", lease_wait_ms(api->self->node));
+        }
         api_reply_json(request, list);
     }
     status_free(status);
@@ -260,7 +279,7 @@ static const struct {
 } routes[] = {
     /* The health of the cluster, with its nodes, virtual IPs and apps. */
     {"GET", "/v1/status", get_status, false},
-    /* The nodes and their state, and whether all voters are alive. */
+    /* The nodes and their state, whether all voters are alive, and the wait for leases. */
     {"GET", "/v1/members", get_list, true},
     /* The measured paths between nodes, with round-trip time and loss. */
     {"GET", "/v1/net", get_list, true},
