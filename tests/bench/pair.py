@@ -24,6 +24,7 @@ from report import SMOKE, Report, median, parse_options, run_main
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "postgres"))
 from postgres_lab import PSQL, ROOT, SETTLE_S, Client, eventually, flock, run
 from pair_systems import Covey, Patroni, System
+from capture import Capture
 
 CONNECTIONS = 8
 FAULTS = {
@@ -221,7 +222,7 @@ def measure_idle(
         cluster.make_primary(holder if together else cluster.other(holder))
         covey.paired()
         time.sleep(seconds / 2)  # for the gossip about the new roles to end
-        capture, began = cluster.capture(cluster.pi1), time.monotonic()
+        capture, began = Capture(cluster, cluster.pi1), time.monotonic()
         paired, peer = idle_bytes([covey, patroni], seconds)
         tcp = sum(len(frame) for frame in capture.take() if frame[12:24:11] == IPV4_TCP)
         capture.socket.close()

@@ -14,11 +14,9 @@ import re
 import shutil
 import signal
 import socket
-import struct
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
 
@@ -33,7 +31,6 @@ ADDRESS = {"ap": "10.77.0.1", "pi1": "10.77.0.11", "pi2": "10.77.0.12", "pi3": "
 PORT = 8801
 LIMIT_S = 580  # of a whole program, so that it ends in order before ctest ends it
 LOG_LINES = 40
-BOOT_S = 7  # B in docs/design/leases.md is 5.2 s
 
 CLUSTER = """\
 apiVersion: covey.dev/v1
@@ -56,6 +53,15 @@ spec: {mode: solo}
 
 # A lease of the default length ends when an agent gets no processor for a quarter of a second.
 LONG_LEASES = "lease_min: 4s\n"
+
+# What these commands of agentctl print as JSON. Tests poll them, and a request costs a tenth of a
+# process.
+PATHS = {("status",): "/v1/status", ("members",): "/v1/members", ("vip",): "/v1/vips",
+         ("apps",): "/v1/apps?pods=1"}
+ANSWER_S = 15  # as agentctl waits
+
+# OpenSSH's default, sntrup761, costs 0.4 s of processor time for each connection.
+SSH_KEX = "KexAlgorithms curve25519-sha256\n"
 
 programs = None  # the folder of agentd, agentctl and the workloads; set by main()
 leases = ""  # for an agent.yaml that sets no length; main() sets it, so benchmarks keep the default
@@ -149,7 +155,6 @@ class Pi:
                    lambda: f"agentd of {self.name} does not answer: {self.log_tail(5)}")
         if self.process.poll() is not None:
             raise AssertionError(f"agentd of {self.name} ended: {self.log_tail(5)}")
-        self.flock.changed = time.monotonic()
 
     def kill(self, number=signal.SIGKILL):
         """Ends the agent alone and returns its exit status; the workloads go on."""
@@ -171,8 +176,23 @@ class Pi:
         result.status = result.returncode
         return result
 
+    def get(self, path):
+        """A document of the control socket; {} while there is none."""
+        try:
+            with socket.socket(socket.AF_UNIX) as agent, agent.makefile("rb") as answer:
+                agent.settimeout(ANSWER_S)
+                agent.connect(str(self.run / "agent.sock"))
+                agent.sendall(f"GET {path} HTTP/1.0\r\n\r\n".encode())
+                head, _, body = answer.read().partition(b"\r\n\r\n")
+        except OSError:
+            return {}
+        is_whole = f"content-length: {len(body)}".encode() in head.lower().split(b"\r\n")
+        return json.loads(body) if head[9:12] == b"200" and is_whole else {}
+
     def json(self, *arguments):
         """The document that a command prints; {} while there is no answer."""
+        if arguments in PATHS:
+            return self.get(PATHS[arguments])
         result = self.ctl("-o", "json", *arguments)
         return json.loads(result.stdout) if result.stdout.startswith("{") else {}
 
@@ -255,6 +275,7 @@ class Flock:
 
     names = ("pi1", "pi2")
     make_pi = Pi
+    last_push = None  # the Pi and the commit
     configs = {}  # what stands in their agent.yaml besides
     run_in_memory = False  # agentd writes files with secrets only to a tmpfs
 
@@ -297,12 +318,20 @@ class Flock:
             token = self.must(self.pi1, "token", "create").stdout
             self.must(pi, "join", "-", input=token)
         self.settle()
-        self.changed = time.monotonic()
 
     def await_votes(self):
-        """Until every Pi may vote and hold a lease alone. The protocol forbids that for a fixed
-        time after a boot or a join, and no command shows its end."""
-        time.sleep(max(0, self.changed + BOOT_S - time.monotonic()))
+        """Until every running Pi has voted for the holder of a virtual IP, and may claim a lease
+        alone. The protocol forbids both for a time after a boot or a join."""
+        pis = [pi for pi in self.pis if pi.process.poll() is None]
+
+        def all_vote(vip):
+            return {vote["voter"] for vote in vip["votes"] if vote["grantedMs"]} \
+                >= {pi.name for pi in pis}
+
+        eventually(lambda: any(all_vote(vip) for pi in pis for vip in pi.items("vip")),
+                   lambda: [pi.items("vip") for pi in pis], 2 * WAIT_S)
+        for pi in pis:
+            eventually(lambda pi=pi: pi.json("members").get("leaseWaitMs") == 0, pi.headline)
 
     @staticmethod
     def must(pi, *arguments, **options):
@@ -331,7 +360,8 @@ class Flock:
 
     def git(self, *arguments, folder=None, check=True):
         return run("git", "-C", folder or self.desired, "-c", "user.name=lab", "-c",
-                   "user.email=lab@covey.invalid", *arguments, check=check,
+                   "user.email=lab@covey.invalid", "-c", "maintenance.auto=false", *arguments,
+                   check=check,
                    env={**os.environ, "GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1"})
 
     def write(self, files, message="a change"):
@@ -353,12 +383,29 @@ class Flock:
         if None in files.values():
             message += "\n\nAllow-Empty: yes"
         commit = self.write(files, message)
+        self.await_last_push(to or self.pi1)
         result = self.push_head(to)
-        if "cannot lock ref" in result.stderr:  # that Pi has just fetched an earlier commit
-            result = self.push_head(to)
         if result.returncode != 0:
             raise AssertionError(f"the push was refused: {result.stderr}")
+        self.last_push = (to or self.pi1, commit)
         return commit
+
+    def await_last_push(self, pi):
+        """Until @pi has fetched the commit that another Pi took last, or has lost that Pi. Git
+        refuses a push during which the branch moves."""
+        source, commit = self.last_push or (pi, None)
+
+        def fetched():
+            return self.git("merge-base", "--is-ancestor", commit, "main", folder=pi.repository,
+                            check=False).returncode == 0
+
+        def is_lost():
+            return source.process.poll() is not None \
+                or (pi.member(source.name) or {}).get("state") != "alive"
+
+        if source is not pi:
+            eventually(lambda: fetched() or is_lost(),
+                       lambda: f"{pi.name} does not fetch {commit}. {pi.headline()}")
 
     def push_head(self, to=None, *options, reference="HEAD:main"):
         """Returns when the commit is accepted, without waiting for its health check."""
@@ -415,9 +462,6 @@ class Flock:
                 libc.setns(own.fileno(), 0)
         self.sockets.append(made)
         return made
-
-    def capture(self, pi):
-        return Capture(self, pi)
 
     def cut(self, one=None, others=None):
         """The access point carries nothing between these Pis (pi1 and pi2), but each still reaches
@@ -491,40 +535,6 @@ class Flock:
 
 class Three(Flock):
     names = ("pi1", "pi2", "pi3")
-
-
-class Capture:
-    """Every frame on the access point's port of a Pi, both directions, kept by the kernel."""
-
-    BUFFER = 16 << 20
-
-    def __init__(self, flock, pi):
-        self.frames = []
-        self.socket = flock.socket("ap", socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
-        self.socket.setsockopt(socket.SOL_SOCKET, 33, self.BUFFER)  # SO_RCVBUFFORCE
-        self.socket.bind((f"port-{pi.name}", 3))
-        self.socket.setblocking(False)
-
-    def take(self):
-        """All frames so far."""
-        while True:
-            try:
-                self.frames.append(self.socket.recv(65536))
-            except BlockingIOError:
-                return self.frames
-
-    def datagrams(self, source, target):
-        """Payloads of the agents' datagrams from one address to another."""
-        found = []
-        for frame in self.take():
-            if len(frame) < 42 or frame[12:14] != b"\x08\x00" or frame[23] != 17:
-                continue
-            udp = 14 + (frame[14] & 15) * 4
-            length = struct.unpack_from("!H", frame, udp + 4)[0]
-            if (socket.inet_ntoa(frame[26:30]), socket.inet_ntoa(frame[30:34])) == (source, target) \
-                    and struct.unpack_from("!H", frame, udp + 2)[0] == PORT:
-                found.append(frame[udp + 8:udp + length])
-        return found
 
 
 class FlockTest(unittest.TestCase):

@@ -14,7 +14,6 @@ sys.path.append(str(ROOT / "tests/bench"))
 from vip_watch import Watch  # noqa: E402
 
 ADDRESS = "10.77.0.210"
-SILENCE_S = 6  # after a set of voters was adopted: docs/design/leases.md, rule 15
 
 
 class Network:
@@ -43,15 +42,12 @@ class Witnessed(Flock):
 
 class Isolated(unittest.TestCase):
     make = Flock
-    silence_s = SILENCE_S
 
     def setUp(self):
         self.flock = self.make()
-        formed = time.monotonic()
         self.addCleanup(self.flock.down)
         self.addCleanup(self.show_logs)
         self.flock.apply({"cluster.yaml": CLUSTER, "apps/edge/front.yaml": VIP})
-        eventually(lambda: time.monotonic() - formed > self.silence_s, "time stands still")
         self.owner = self.flock.owner()
         self.other = self.flock.other(self.owner)
 
@@ -68,6 +64,7 @@ class Isolated(unittest.TestCase):
 
     def isolate(self):
         """Returns what a client sees of it, when it has settled."""
+        self.flock.await_votes()
         watch = Watch(Network(self.flock), [ADDRESS])
         since = time.time()
         self.flock.cut()
@@ -119,8 +116,6 @@ class ByRegister(Isolated):
 
 
 class GatewayThatDoesNotKeep(Isolated):
-    silence_s = 0
-
     def setUp(self):
         self.real_up = flock.lab
 

@@ -5,6 +5,7 @@ so."""
 import shutil
 
 import flock
+from capture import Capture
 from flock import ADDRESS, eventually
 
 DATA = 1
@@ -13,7 +14,7 @@ DATA = 1
 class Versions(flock.FlockTest):
     @classmethod
     def prepare(cls):
-        cls.capture = cls.flock.capture(cls.pi1)
+        cls.capture = Capture(cls.flock, cls.pi1)
         cls.pushes = 0
 
     def program(self, source):

@@ -5,6 +5,7 @@ import signal
 import socket
 
 import flock
+from capture import Capture
 from flock import ADDRESS, PORT, eventually, http_workload
 
 SECRET = "a-word-that-nobody-else-says"
@@ -26,7 +27,7 @@ class Wire(flock.FlockTest):
 
     @classmethod
     def prepare(cls):
-        cls.capture = cls.flock.capture(cls.pi1)
+        cls.capture = Capture(cls.flock, cls.pi1)
         cls.sender = cls.flock.socket("client", socket.AF_INET, socket.SOCK_DGRAM)
         config = cls.pi2.config
         config.write_text(config.read_text().replace("node: pi2\n", f"node: {NAME}\n"))
