@@ -31,15 +31,15 @@ covey_schedule(SLOTS 1 TESTS
   lab.isolation=45 lab.join=40 lab.keys=65 lab.leave=55 lab.names=105 lab.network=70
   lab.paths=55 lab.people=45 lab.points=45 lab.pool=40 lab.push=75 lab.remote=65
   lab.remotes=50 lab.replace=55 lab.smartbiz=90)
-covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130 lab.stateful=50)
-covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_failover=45 lab.pair_witness=30)
+covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130)
+covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
 covey_schedule(SLOTS 1 TESTS lab.builds=70 lab.packages=70 lab.programs=30)
 covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.acme=55 lab.https=30)
 covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
 covey_schedule(SLOTS 1 TESTS lab.data_back=30 lab.offsite=70 lab.offsite_fire=80)
 covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 lab.faults=60
   lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=90)
-set_tests_properties(lab.notice PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RUN_SERIAL TRUE)
 # It needs PHP, MariaDB and more: the package group "recipes".
 set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long")
 # Its server has to be built with Go first.

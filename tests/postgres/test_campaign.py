@@ -5,6 +5,9 @@ from postgres_lab import FAILOVER_LEASES, WithCards, flock
 
 
 class Cards(WithCards):
+    """The leases are short enough for a takeover during a fault. No check depends on one, so a
+    lease that a busy machine breaks is only another fault."""
+
     configs = dict.fromkeys(WithCards.names, FAILOVER_LEASES)
 
 

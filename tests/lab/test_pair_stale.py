@@ -1,0 +1,59 @@
+"""A pair's copies that are not current: those that a new folder replaces, and a stale standby."""
+
+import flock
+from flock import eventually
+from pair_lab import PairTest, ledger
+
+
+class Stale(PairTest):
+    def test_a_stale_copy_never_serves_by_itself(self) -> None:
+        self.flock.push({"cluster.yaml": flock.CLUSTER, **ledger()})
+        primary, standby = self.paired()
+        self.write()
+
+        self.refused("use agentctl data switchover", "data", "move", "ledger", standby.name)
+
+        # A restore takes the same way. Neither of the old folders is deleted.
+        self.must("data", "new", "ledger")
+        for pi in (primary, standby):
+            aside = eventually(lambda pi=pi: list(pi.state.glob("data/aside/ledger.0/*/ledger")),
+                               pi.headline)
+            self.assertEqual(aside[0].read_text().split(), self.acknowledged)
+        self.acknowledged.clear()
+        primary, standby = self.paired()
+        self.write()
+
+        # The standby dies, and the primary goes on alone.
+        self.lose(standby)
+        self.write()
+
+        # The stale Pi boots alone. It waits, and goes on when the other arrives.
+        self.power_off(primary)
+        self.power_on(standby)
+        self.expect("waiting", "agentctl data promote ledger --accept-loss")
+        self.assertNotIn("ledger.0", dict(standby.processes()))
+        self.power_on(primary)
+        self.paired(primary)
+        self.write()
+
+        # It misses another word.
+        self.lose(standby)
+        self.write()
+
+        # The owner accepts the loss of that word. The other copy is set aside when it returns.
+        self.power_off(primary)
+        self.power_on(standby)
+        self.expect("waiting")
+        self.refused("add --accept-loss", "data", "promote", "ledger")
+        self.must("data", "promote", "ledger", "--accept-loss")
+        lost = self.acknowledged.pop()
+        self.assertNotIn(lost, eventually(lambda: self.ask("list"), "no list"))
+        self.power_on(primary)
+        self.paired(standby)
+        self.write()
+        aside = primary.state.glob("data/aside/ledger.0/*/ledger")
+        self.assertIn([*self.acknowledged[:-1], lost], [file.read_text().split() for file in aside])
+
+
+if __name__ == "__main__":
+    flock.main()
