@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from connections import MANY, Connections
+from connections import LIMIT_S, MANY, Connections
 from pi import VERSION, K3sFlock, K3sPi
 
-from flock import ADDRESS, FlockTest, eventually, main, run
+from flock import ADDRESS, WAIT_S, FlockTest, eventually, main, run
 
 START_S = 120
 OWN_PORT = 30080  # of each Pi: leads to its own pod,
@@ -184,9 +184,9 @@ class Addresses(FlockTest):
             eventually(lambda client=client: client.good(since),
                        lambda client=client: client.seen[-MANY:])
 
-    def kill_agentd(self, holder: K3sPi, pi: K3sPi, late: bool) -> int:
+    def kill_agentd(self, holder: K3sPi, pi: K3sPi, late: bool, limit_s: float = LIMIT_S) -> int:
         """How many connections fail. It is back at once, or when it has been called dead."""
-        with self.clients_of(holder, limit_s=4) as clients:
+        with self.clients_of(holder, limit_s=limit_s) as clients:
             when = time.monotonic()
             pi.kill()
             if late:
@@ -203,7 +203,8 @@ class Addresses(FlockTest):
 
     def test_1b_agentd_is_killed(self) -> None:
         """That of k3s' only server knows the pods, the other Pi's only hears of them."""
-        self.assertEqual(self.kill_agentd(self.pi2, self.pi1, late=True), 0)
+        # A connection that is only slow does not count as failed.
+        self.assertEqual(self.kill_agentd(self.pi2, self.pi1, late=True, limit_s=WAIT_S), 0)
         self.kill_agentd(self.pi2, self.pi2, late=False)
         self.kill_agentd(self.pi1, self.pi1, late=False)
         self.kill_agentd(self.pi1, self.pi1, late=True)

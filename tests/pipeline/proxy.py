@@ -12,6 +12,7 @@ class Proxy:
     def __init__(self, to_port):
         self.to_port = to_port
         self.cut = False
+        self.held = 0  # bytes for clients that have met a cut
         self.heartbeats = 0  # that clients have sent
         self.writers = set()
         self.loop = asyncio.new_event_loop()
@@ -34,6 +35,8 @@ class Proxy:
         while data := await reader.read(65536):
             if from_client:
                 self.heartbeats += data.count(HEARTBEAT)
+            elif self.cut:
+                self.held += len(data.replace(HEARTBEAT, b""))
             while self.cut:  # what has not arrived is kept by the sender's kernel
                 await asyncio.sleep(0.02)
             writer.write(data)

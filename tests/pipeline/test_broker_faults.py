@@ -1,6 +1,5 @@
 """A broker that refuses, blocks, closes, falls silent: told in plain words, and nothing is lost."""
 
-import time
 
 from broker import free_port, eventually
 from case import order, run
@@ -116,7 +115,7 @@ def a_connection_that_is_cut_loses_nothing(case):
         proxy.cut = True
         for number in range(30):
             case.publish(order(f"P-{number}"))
-        time.sleep(0.3)  # something of it is on its way and never arrives
+        eventually(lambda: proxy.held, "an order that is on its way and never arrives")
         proxy.heal(reset=True)
         bodies = {case.get("seen")[1] for _ in range(30)}
         assert len(bodies) == 30
