@@ -31,7 +31,7 @@ class Figures(unittest.TestCase):
         self.assertIn("(RssAnon), MiB | 5 | 20 | 0.25 | <= 10 |\n", first)
         self.assertIn("| orders, 1/s | 7 (n = 3) |  |  | >= 8: MISSED |\n", first)
         self.assertNotIn("a detail", first)
-        self.assertEqual(first.count("| `tests/bench/agent"), 1)
+        self.assertEqual(first.count("| `tests/bench/agent"), page.count("| `tests/bench/agent"))
         said = [line for line in page.splitlines() if not line.startswith("|")]
         self.assertEqual([line for line in first.splitlines() if not line.startswith("|")], said)
         again = figures.put(first, result("agent", 6))

@@ -53,8 +53,11 @@ class Case(unittest.TestCase):
         return git("write-tree").stdout.strip()
 
     def command(self, verb, name, *options):
-        return [str(word) for word in (flock.programs / "agent-build", verb, name, "--state",
-                                       self.state, "--run", self.folder / "run", *options)]
+        """In a session of its own. The kernel shares time between sessions first, and a build gets
+        only what the other processes of its session leave."""
+        return [str(word) for word in ("setsid", flock.programs / "agent-build", verb, name,
+                                       "--state", self.state, "--run", self.folder / "run",
+                                       *options)]
 
     def build_command(self, name, script, *options, files=None):
         return self.command("build", name, "--repository", self.repository, "--tree",

@@ -67,6 +67,9 @@ class Commands(data_lab.DataTest):
         self.refused("Nothing has changed", "data", "restore", "notes")
         self.assertEqual((self.pi1.processes(), self.file().read_text()), (before, "second"))
         self.assertRegex(self.must("data", "list", "notes").stdout, f"{copy['id']} .* damaged")
+        # A new backup replaces the damaged one, and locks the folder of the copies meanwhile.
+        eventually(lambda: any(c["id"] > copy["id"] for c in self.item("notes")["copies"]),
+                   lambda: self.item("notes"))
         self.refused("--yes", "data", "remove", "notes", copy["id"])
         self.must("data", "remove", "notes", copy["id"], "--yes")
         self.assertNotIn(copy["id"], [c["id"] for c in self.item("notes")["copies"]])
