@@ -1,10 +1,14 @@
 """The order pipeline by one git push: RabbitMQ and the four services from the example, with a sealed
-password; a Pi dies meanwhile; orderctl proves that no order was lost, paid or shipped twice."""
+password; a Pi dies meanwhile; orderctl proves that no order was lost, paid or shipped twice.
+The router takes questions for names and answers none, as while it restarts."""
 
 import base64
+import contextlib
 import json
 import os
+import re
 import signal
+import socket
 
 import flock
 from flock import eventually
@@ -13,6 +17,8 @@ CLUSTER = flock.CLUSTER.replace("{disk: sd}", '{disk: sd, data: "true"}')
 SERVICES = {"order-generator": 1, "payment-service": 2, "fulfillment-service": 1,
             "notification-service": 1}
 DOCUMENT = "apps/orders/orders.yaml"
+BROKER = "apps/rabbitmq/rabbitmq.yaml"
+PASSWORD = 'it\'s a "secret"'  # a shell and JSON might stumble over it
 FAST = "".join(f'    - {{name: {name}, value: "{value}"}}\n' for name, value in (
     ("INTERVAL_MIN", "0.5"), ("INTERVAL_MAX", "1"), ("DELAY_MIN", "0.05"), ("DELAY_MAX", "0.2")))
 
@@ -23,8 +29,34 @@ class Orders(flock.FlockTest):
         cls.flock.switch_on("rabbitmq", "orders")
         text = (cls.flock.desired / DOCUMENT).read_text()
         cls.document = text.replace("  env:\n", "  env:\n" + FAST)
-        cls.sealed = (cls.flock.desired / "apps/rabbitmq/secret.yaml").read_text()
-        cls.flock.push({"cluster.yaml": CLUSTER, DOCUMENT: cls.document})
+        cls.sealed = cls.flock.must(cls.pi1, "secret", "seal", "rabbitmq", "password",
+                                    input=PASSWORD).stdout
+        cls.silence_the_router()
+        cls.flock.push({"cluster.yaml": CLUSTER, DOCUMENT: cls.document,
+                        "apps/rabbitmq/secret.yaml": cls.sealed})
+
+    @classmethod
+    def silence_the_router(cls):
+        cls.router = cls.flock.socket("ap", socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+        cls.router.bind(("10.77.0.1", 53))
+        names = cls.flock.folder / "resolv.conf"
+        names.write_text("nameserver 10.77.0.1\n")
+        inside = cls.pi2.inside
+        cls.pi2.inside = lambda *command: inside(
+            "unshare", "--mount", "--propagation=slave", "sh", "-c",
+            'mount --bind "$0" /etc/resolv.conf && exec "$@"', names, *command)
+        cls.pi2.kill()
+        cls.pi2.start()
+        cls.flock.settle()
+
+    def asked(self):
+        """The names that the router was asked for."""
+        names = []
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                labels = self.router.recv(512)[13:].split(b"\0")[0]
+                names.append(re.sub(rb"[\x00-\x1f]", b".", labels).decode("latin-1"))
+        return names
 
     def ready(self, app, count, nodes=("pi1", "pi2")):
         def found():
@@ -83,6 +115,9 @@ class Orders(flock.FlockTest):
         return self.flock.inside("pi2", "env", *self.broker(), flock.programs / "orderctl",
                                  *arguments, check=False)
 
+    def broker_log(self):
+        return (self.pi2.state / "logs/rabbitmq.0/log").read_text()
+
     def shipped(self):
         text = self.pi2.ctl("logs", "notification-service", "-n", "all").stdout
         return text.count("shipment_notification")
@@ -99,6 +134,11 @@ class Orders(flock.FlockTest):
         self.assertIn('"covey"', self.ask("/api/whoami"))
         self.assert_refused("guess")
         self.assertIn("rabbitmq_connections", self.ask("/metrics", 15692))
+        self.assertRegex(self.broker_log(), r"watermark set to .* of 512 MiB",
+                         "the limit, not the Pi's")
+        # On the Pi's own address RabbitMQ 4 wants that address' name.
+        self.assertEqual([n for n in self.asked() if not n.startswith(socket.gethostname())], [],
+                         "each question costs time; its own name a Pi finds in /etc/hosts")
 
         self.generate(False)
         begun = self.orderctl("tap", "start")
@@ -125,17 +165,21 @@ class Orders(flock.FlockTest):
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
 
     def change_password(self):
-        """As docs/design/pipeline.md says it."""
+        """As docs/design/pipeline.md says it. The restart also tries "listen: all"."""
         old = self.password()
         (self.flock.desired / "apps/rabbitmq/secret.yaml").unlink()
         self.flock.run_switch_on("rabbitmq")
-        self.flock.push({}, to=self.pi2)
+        broker = (self.flock.desired / BROKER).read_text()
+        self.flock.push({BROKER: broker.replace("  ports:", "  listen: all\n  ports:", 1)}, to=self.pi2)
         apps = {"rabbitmq": 1, **{app: count for app, count in SERVICES.items() if app != "order-generator"}}
         for app in apps:
             eventually(lambda app=app: self.has_new_password(app, old), f"{app} to get the new password",
                        seconds=180)
         for app, count in apps.items():
             self.ready(app, count, nodes=("pi2",))
+        self.assertTrue(self.pi2.has_event("rabbitmq.0 exited with code 0"))
+        for words in ("stopped TCP listener on", "started TCP listener on 0.0.0.0"):
+            self.assertIn(words, self.broker_log())
         self.assert_refused(old)
         for password in (old, self.password()):
             found = flock.run("grep", "-rlF", "-D", "skip", "-e", password, self.pi2.state, check=False)

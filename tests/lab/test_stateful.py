@@ -1,9 +1,4 @@
-"""PostgreSQL and RabbitMQ of Debian's packages, from the example's documents, as workloads.
-The router takes questions for names and answers none, as while it restarts."""
-
-import contextlib
-import re
-import socket
+"""PostgreSQL of Debian's package, from the example's documents, as a workload."""
 
 import flock
 from flock import ROOT, eventually
@@ -18,9 +13,8 @@ def example(app):
     files = {f"apps/{app}/{path.relative_to(EXAMPLE / app)}": path.read_text()
              for path in (EXAMPLE / app).rglob("*") if path.is_file()}
     document = f"apps/{app}/{app}.yaml"
-    name = app.upper() if app == "rabbitmq" else "POSTGRES"
     files[document] = (files[document].replace("replicas: 0 # on: 1", "replicas: 1")
-                       .replace("  ports:", f'    - {{name: {name}_PASSWORD, value: "{PASSWORD}"}}\n'
+                       .replace("  ports:", f'    - {{name: {app.upper()}_PASSWORD, value: "{PASSWORD}"}}\n'
                                             "  ports:", 1))
     return files
 
@@ -28,34 +22,8 @@ def example(app):
 class Stateful(flock.FlockTest):
     @classmethod
     def prepare(cls):
-        cls.files = {"cluster.yaml": CLUSTER, **example("postgres"), **example("rabbitmq")}
-        broker = "apps/rabbitmq/rabbitmq.yaml"
-        cls.files[broker] = cls.files[broker].replace("  ports:", "  listen: all\n  ports:", 1)
-        cls.silence_the_router()
+        cls.files = {"cluster.yaml": CLUSTER, **example("postgres")}
         cls.flock.push(cls.files)
-
-    @classmethod
-    def silence_the_router(cls):
-        cls.router = cls.flock.socket("ap", socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
-        cls.router.bind(("10.77.0.1", 53))
-        names = cls.flock.folder / "resolv.conf"
-        names.write_text("nameserver 10.77.0.1\n")
-        inside = cls.pi2.inside
-        cls.pi2.inside = lambda *command: inside(
-            "unshare", "--mount", "--propagation=slave", "sh", "-c",
-            'mount --bind "$0" /etc/resolv.conf && exec "$@"', names, *command)
-        cls.pi2.kill()
-        cls.pi2.start()
-        cls.flock.settle()
-
-    def asked(self):
-        """The names that the router was asked for."""
-        names = []
-        with contextlib.suppress(BlockingIOError):
-            while True:
-                labels = self.router.recv(512)[13:].split(b"\0")[0]
-                names.append(re.sub(rb"[\x00-\x1f]", b".", labels).decode("latin-1"))
-        return names
 
     def ready(self, app):
         instance = eventually(
@@ -99,17 +67,6 @@ class Stateful(flock.FlockTest):
         self.assertEqual(said.count("ERROR"), 1, said)
         self.assertIn('role "covey" already exists', said)
         self.assertEqual(flock.run(*psql[:-1], "-qAt", "shop", input="SELECT a FROM t").stdout, "42\n")
-
-    def test_rabbitmq(self):
-        self.ready("rabbitmq")
-        self.stop("rabbitmq", "stopped TCP listener on 0.0.0.0")
-        log = self.pi2.state / "logs" / "rabbitmq.0" / "log"
-        self.assertRegex(log.read_text(), r"watermark set to .* of 512 MiB", "the limit, not the Pi's")
-        # On the Pi's own address RabbitMQ 4 wants that address' name.
-        self.flock.push(example("rabbitmq"))
-        self.ready("rabbitmq")
-        self.assertEqual([n for n in self.asked() if not n.startswith(socket.gethostname())], [],
-                         "each question costs time; its own name a Pi finds in /etc/hosts")
 
 
 if __name__ == "__main__":
