@@ -26,6 +26,14 @@ def cluster(*labelled: str) -> str:
     return text
 
 
+def shrink_shop(pis: flock.Flock) -> None:
+    """Gives each smartbiz-api three connections instead of ten. After every restart or switchover
+    of PostgreSQL, each costs a login and a server process."""
+    document = pis.desired / "apps/smartbiz/smartbiz.yaml"
+    pool = '    - {name: DB_READERS, value: "1"}\n    - {name: DB_WRITERS, value: "2"}\n'
+    document.write_text(document.read_text().replace("  env:\n", f"  env:\n{pool}", 1))
+
+
 class DataTest(flock.FlockTest):
     def pi(self, name: str) -> flock.Pi:
         return next(pi for pi in self.flock.pis if pi.name == name)
@@ -99,6 +107,7 @@ class ShopTest(DataTest):
     def prepare(cls):
         cls.orders = {}
         cls.flock.switch_on("postgres", "smartbiz")
+        shrink_shop(cls.flock)
         cls.flock.push({"cluster.yaml": cluster(*cls.labelled), "apps/web/vip.yaml": flock.VIP})
 
     def schedule(self, schedule: str) -> None:

@@ -157,7 +157,8 @@ class Offsite(offsite_lab.OffsiteTest):
         (folder / "key").write_bytes((folder / "user").read_bytes().replace(b"\n", b"\r\n"))
         (folder / "config").write_text(
             f"ListenAddress {ADDRESS['client']}:2222\nHostKey {folder}/host\nPidFile none\n"
-            f"AuthorizedKeysFile {folder}/user.pub\nStrictModes no\nSubsystem sftp internal-sftp\n")
+            f"AuthorizedKeysFile {folder}/user.pub\nStrictModes no\nSubsystem sftp internal-sftp\n"
+            + flock.SSH_KEX)
         os.makedirs("/run/sshd", exist_ok=True)
         repository = f"sftp://root@{ADDRESS['client']}:2222/{folder}/covey"
         self.flock.push(self.settings(CLUSTER, "--from-file", f"ssh-key={folder}/key",

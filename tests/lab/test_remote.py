@@ -61,7 +61,7 @@ class Remote(flock.FlockTest):
             f"ListenAddress {HOST}\nHostKey {cls.folder}/host\nPidFile none\nStrictModes no\n"
             f"AuthorizedKeysFile {cls.folder}/authorized_keys\nUsePAM no\nPermitRootLogin no\n"
             f"SetEnv PATH={flock.programs}:/usr/bin:/bin "
-            f"COVEY_SOCKET={cls.flock.pi1.run}/agent.sock\n"
+            f"COVEY_SOCKET={cls.flock.pi1.run}/agent.sock\n{flock.SSH_KEX}"
         )
         (cls.folder / "config").write_text(
             f"Host pi1\nHostName {HOST}\nUser ann\nIdentityFile {cls.folder}/ann\n"

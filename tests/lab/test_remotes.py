@@ -98,7 +98,7 @@ class Remotes(flock.FlockTest):
             f"Port {SSH_PORT}\nListenAddress {SERVER}\nHostKey {cls.folder}/host\n"
             f"AuthorizedKeysFile {cls.folder}/authorized_keys\nPasswordAuthentication no\n"
             "KbdInteractiveAuthentication no\nStrictModes no\nUsePAM no\nPidFile none\n"
-            "PermitRootLogin forced-commands-only\n")
+            "PermitRootLogin forced-commands-only\n" + flock.SSH_KEX)
 
     @classmethod
     def publish(cls):

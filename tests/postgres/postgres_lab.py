@@ -21,6 +21,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lab"))
 import flock
 import test_secret
+from data_lab import shrink_shop
 from flock import ROOT, Pi, eventually, run
 from pair_lab import FAILOVER_LEASES  # noqa: F401 (for the tests beside this file)
 
@@ -385,6 +386,7 @@ class ShopTest(flock.FlockTest):
     @classmethod
     def prepare(cls) -> None:
         cls.flock.switch_on_pair("smartbiz")
+        shrink_shop(cls.flock)
         cls.flock.push({})
         cls.flock.paired()
         cls.shop = Shop(cls.flock, pause=0.4)

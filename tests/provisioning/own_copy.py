@@ -24,6 +24,8 @@ mount -t tmpfs -o size=2g,mode=755 cache /mnt/new/var/cache/covey # from-source.
 # Each run of apt would read this machine's package lists, and each login its shell settings.
 mount -t tmpfs -o mode=755 lists /mnt/new/var/lib/apt/lists
 rm -f /mnt/new/root/.bashrc
+# The packages under test ask no questions, and nobody searches their manuals.
+rm -f /mnt/new/etc/apt/apt.conf.d/70debconf /mnt/new/var/lib/man-db/auto-update
 for folder in "$1" "$2"; do
     mkdir -p "/mnt/new/$folder"
     mount --bind "$folder" "/mnt/new/$folder"
@@ -81,9 +83,10 @@ def make_package(build: Path, folder: Path, version: str, *fields: str,
         for made in (tree / "usr/bin", programs, control):
             made.mkdir(parents=True)
         tree.chmod(0o755)
-        shutil.copy(build / "bin/agentctl", tree / "usr/bin")
-        for program in ("agentd", "agent-shim", "agent-seccomp"):
-            shutil.copy(build / "bin" / program, programs)
+        # Without debugging information, which apt and dpkg would hash at each installation.
+        run("install", "--strip", build / "bin/agentctl", tree / "usr/bin")
+        run("install", "--strip", *(build / "bin" / program for program in
+                                    ("agentd", "agent-shim", "agent-seccomp")), programs)
         for script in ("reach", "upgrade", "ssh-key", "from-source"):
             shutil.copy(ROOT / f"provisioning/others/{script}.sh", programs / f"agent-{script}")
         release = re.search(r'VERSION_ID="(\d+)"', Path("/etc/os-release").read_text())[1]

@@ -77,7 +77,9 @@ class Readme(unittest.TestCase):
             SSH / "id_ed25519",
         )
         (SSH / "authorized_keys").write_text((SSH / "id_ed25519.pub").read_text())
-        (SSH / "config").write_text("StrictHostKeyChecking accept-new\nLogLevel ERROR\n")
+        # The default key exchange costs 0.4 s of processor time for each connection.
+        (SSH / "config").write_text("StrictHostKeyChecking accept-new\nLogLevel ERROR\n"
+                                    "KexAlgorithms curve25519-sha256\n")
         Path("/run/sshd").mkdir()
         with Path("/etc/hosts").open("a") as hosts:
             hosts.writelines(

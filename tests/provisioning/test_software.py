@@ -47,10 +47,24 @@ class Software(unittest.TestCase):
         threading.Thread(target=cls.server.serve_forever, daemon=True).start()
         Path("/etc/apt/apt.conf.d/99-test").write_text(
             'Acquire::http::Proxy::127.0.0.1 "DIRECT";\nAcquire::Retries "0";\n')
-        run("gpg", "--batch", "--passphrase", "", "--quick-gen-key", "vendor@covey.invalid")
+        run("gpg", "--batch", "--passphrase", "", "--quick-gen-key", "vendor@covey.invalid",
+            "ed25519")
         run("gpg", "--armor", "--output", HOME / "gpg.key", "--export")
         cls.fingerprint = re.search(r"fpr:+(\w+)", run("gpg", "-k", "--with-colons").stdout)[1]
         cls.publish("grafana")
+        cls.replace_debian()
+
+    @staticmethod
+    def replace_debian() -> None:
+        """By an archive that lists only its loki. apt needs seconds to read the real lists."""
+        archive = Path("/srv/debian")
+        archive.mkdir(parents=True)
+        (archive / "Packages").write_text(
+            f"Package: loki\nVersion: 2.4.7.4-10\nArchitecture: {MACHINE}\nFilename: loki.deb\n"
+            "Size: 1\nDescription: MCMC linkage analysis on general pedigrees\n")
+        run("find", "/etc/apt/sources.list.d", "-type", "f", "-delete")
+        Path("/etc/apt/sources.list").write_text(f"deb [trusted=yes] file:{archive} ./\n")
+        run("apt-get", "update")
 
     @classmethod
     def publish(cls, *names: str, version: str = "3.1") -> None:
@@ -173,5 +187,4 @@ class Software(unittest.TestCase):
 
 if __name__ == "__main__":
     enter(__file__, BUILD)
-    run("umount", "/var/lib/apt/lists")  # one case needs to see Debian's own packages
     unittest.main(argv=[sys.argv[0], "-v"])
