@@ -143,9 +143,13 @@ pair_state() {
     return 0
 }
 
-# panel_value QUERY: "" while there is nothing.
-panel_value() {
-    curl -sG --max-time 5 "http://127.0.0.1:$prometheus/api/v1/query" --data-urlencode "query=$1" | jq -r '
+# panel_values QUERY...: a line for each, which is empty while there is nothing. It takes one jq for
+# all, because jq 1.6 starts slowly.
+panel_values() {
+    local query
+    for query; do
+        curl -sfG --max-time 5 "http://127.0.0.1:$prometheus/api/v1/query" --data-urlencode "query=$query" || echo '{}'
+    done | jq -r '
         [.data.result[]? | select(.value[1] != "NaN")
          | (.metric | del(.__name__, .job, .app) | if length > 1 then del(.instance) else . end) as $labels
          | ([$labels[]] | join(" ")) as $of
@@ -155,14 +159,14 @@ panel_value() {
 
 # What Grafana shows of each panel, as text.
 show_dashboards() {
-    local file title query
+    local file rows values i
     [[ -n ${prometheus:-} ]] || die 4 "this demo has no Prometheus: start it with --monitoring"
     for file in "$here"/example/apps/grafana/files/*.json; do
         printf '\n%s%s%s\n' "$bold" "$(jq -r .title "$file")" "$plain"
-        while IFS=$'\t' read -r title query; do
-            printf '  %-44s %s\n' "$title" "$(panel_value "$query")"
-        done < <(jq -r '.panels[] | .title as $title | .targets[]?
+        mapfile -t rows < <(jq -r '.panels[] | .title as $title | .targets[]?
             | (.legendFormat // "" | if . == "" or contains("{{") then "" else ": " + . end) as $legend
             | [$title + $legend, .expr] | join("\t")' "$file")
+        mapfile -t values < <(panel_values "${rows[@]#*$'\t'}")
+        for i in "${!rows[@]}"; do printf '  %-44s %s\n' "${rows[i]%%$'\t'*}" "${values[i]:-}"; done
     done
 }

@@ -56,23 +56,22 @@ lab_possible() {
 lab_host_up() {
     local namespace=$1-$2 host=$2
     ip netns add "$namespace" &&
-        ip -n "$namespace" link set lo up &&
-        ip -n "$namespace" link add wlan0 address "$(lab_mac "$host")" type veth \
-            peer name "port-$host" netns "$1-ap" &&
-        ip -n "$1-ap" link set "port-$host" master br0 up &&
-        ip -n "$namespace" address add "$(lab_address "$host")/24" dev wlan0 &&
-        ip -n "$namespace" link set wlan0 up &&
-        ip -n "$namespace" route add default via "$LAB_GATEWAY"
+        ip -n "$namespace" -batch - <<<"link set lo up
+            link add wlan0 address $(lab_mac "$host") type veth peer name port-$host netns $1-ap
+            address add $(lab_address "$host")/24 dev wlan0
+            link set wlan0 up
+            route add default via $LAB_GATEWAY" &&
+        ip -n "$1-ap" link set "port-$host" master br0 up
 }
 
 # lab_up PREFIX: the whole network.
 lab_up() {
     local host
     ip netns add "$1-ap" &&
-        ip -n "$1-ap" link set lo up &&
-        ip -n "$1-ap" link add br0 address "$(lab_mac ap)" type bridge forward_delay 0 mcast_snooping 0 &&
-        ip -n "$1-ap" address add "$(lab_address ap)/24" dev br0 &&
-        ip -n "$1-ap" link set br0 up || return
+        ip -n "$1-ap" -batch - <<<"link set lo up
+            link add br0 address $(lab_mac ap) type bridge forward_delay 0 mcast_snooping 0
+            address add $(lab_address ap)/24 dev br0
+            link set br0 up" || return
     for host in "${LAB_PIS[@]}" client; do
         lab_host_up "$1" "$host" || return
     done
@@ -87,13 +86,13 @@ lab_pids() {
 lab_host_down() {
     local namespace=$1-$2 tries pids
     [[ -e /run/netns/$namespace ]] || return 0
-    pids=$(lab_pids "$1" "$2" | xargs)
+    pids=$(lab_pids "$1" "$2")
     # shellcheck disable=SC2086 # one word each
     [[ -z $pids ]] || kill -KILL $pids 2>/dev/null
     ip -n "$namespace" link set wlan0 down 2>/dev/null
     # What was being started at that moment is found by looking again.
     for ((tries = 0; tries < 100; tries++)); do
-        pids=$(lab_pids "$1" "$2" | xargs)
+        pids=$(lab_pids "$1" "$2")
         [[ -n $pids ]] || break
         # shellcheck disable=SC2086
         kill -KILL $pids 2>/dev/null
