@@ -76,7 +76,8 @@ static bool is_good_somewhere(const struct commits *commits, const char *commit)
 
 /* Writes to @name the first canary that has not yet reported the commit of @event ready. False:
  * there is nothing to wait for. A name that matches no member is ignored if it comes from
- * cluster.yaml, but blocks if the commit itself names it. */
+ * cluster.yaml, but blocks if the commit itself names it. A commit that replaces a failed one
+ * waits for no canary. */
 static bool find_awaited_canary(const struct commits *commits,
                                 const struct node_event_desired *event,
                                 char name[NODE_NAME_MAX + 1])
@@ -84,7 +85,8 @@ static bool find_awaited_canary(const struct commits *commits,
     const char *list = get_canaries(event);
     const char *commit = event->desired->commit;
 
-    if (is_named(list, commits->core->config.head.name) || is_good_somewhere(commits, commit))
+    if (event->instead != NULL || is_named(list, commits->core->config.head.name) ||
+        is_good_somewhere(commits, commit))
         return false;
     while (next_name(&list, name)) {
         const struct peer *peer = find_named(commits, name);
@@ -195,8 +197,7 @@ bool canary_hold(struct commits *commits, const struct node_event_desired *event
         strcmp(commits->held.event.desired->commit, commit) != 0)
         commits->held.waits_for[0] = '\0';
     canary_drop(commits); /* a newer commit replaces the held one */
-    if (event->instead != NULL || strcmp(commit, commits->own.commit) == 0 ||
-        strcmp(commit, marks->passed) == 0)
+    if (strcmp(commit, commits->own.commit) == 0 || strcmp(commit, marks->passed) == 0)
         return false;
     unbuilt = unbuilt_must_hold(commits, event);
     has_canary = find_awaited_canary(commits, event, canary);
@@ -211,6 +212,10 @@ bool canary_hold(struct commits *commits, const struct node_event_desired *event
              event->canary != NULL ? event->canary : "");
     commits->held.event.subject = commits->held.subject;
     commits->held.event.canary = commits->held.canary;
+    if (event->instead != NULL) {
+        snprintf(commits->held.instead, sizeof commits->held.instead, "%s", event->instead);
+        commits->held.event.instead = commits->held.instead;
+    }
     if (first) /* the held commit is already stored, so go back to the one that ran before */
         commits->held.early = resume_previous(commits);
     else

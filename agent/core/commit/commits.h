@@ -20,6 +20,7 @@ struct held_commit {                 /* a commit that waits for its builds or a 
     struct node_event_desired event; /* .desired NULL: no commit is held */
     char subject[VALUE_REASON_MAX];
     char canary[DESIRED_CANARY_MAX];
+    char instead[COMMIT_TEXT];
     char waits_for[NODE_NAME_MAX + 1]; /* the first canary that has not reported it ready */
     bool early;                        /* the previous commit is stored as applied */
     bool missed;                       /* waits_for is absent, and that was reported */

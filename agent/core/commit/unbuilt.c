@@ -96,12 +96,14 @@ static const struct peer *find_awaited_peer(const struct commits *commits, const
     return NULL;
 }
 
-/* Giving a commit up sends every node to its last good commit, so the applied one must be that
- * everywhere. A commit that has proven itself elsewhere is not at fault. */
+/* Giving a commit up sends every node to its last good commit, so it waits for the verdict on the
+ * applied one. No verdict can come while a peer that holds the same commit has applied another.
+ * A commit that has proven itself elsewhere is not at fault. */
 static bool may_give_up(const struct commits *commits, const char *commit)
 {
-    if (strcmp(commits->own.commit, commits->rollout.marks.good[0]) != 0)
-        return false;
+    bool is_on_probation = strcmp(commits->own.commit, commits->rollout.marks.good[0]) != 0;
+    bool can_get_verdict = true;
+
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
         uint8_t health = peer->commit.health;
@@ -110,11 +112,12 @@ static bool may_give_up(const struct commits *commits, const char *commit)
             continue;
         if (is_applied_by(peer, commit) && commits_peer_proven(peer))
             return false;
-        if (is_applied_by(peer, commits->own.commit) &&
-            (health == VALUE_HEALTH_TRYING || health == VALUE_HEALTH_READY))
-            return false;
+        if (is_applied_by(peer, commits->own.commit))
+            is_on_probation |= health == VALUE_HEALTH_TRYING || health == VALUE_HEALTH_READY;
+        else if (strcmp(peer->commit.next, commit) == 0)
+            can_get_verdict = false;
     }
-    return true;
+    return !is_on_probation || !can_get_verdict;
 }
 
 static void show_progress(struct commits *commits, const char *text)

@@ -67,13 +67,19 @@ static const char *id_of(unsigned number)
     return id;
 }
 
-static void push(unsigned commit, unsigned sources, const char *document)
+/* @instead: the failed commit that this one replaces, or NULL. */
+static void apply(unsigned commit, unsigned sources, const char *document, const char *instead)
 {
     struct desired *desired = accepted(
         FILES(FILE_OF("apps/a/a.yaml", document), FILE_OF("apps/a//apps/a/src/", id_of(sources))));
 
     memcpy(desired->commit, id_of(commit), COMMIT_TEXT);
-    step((struct node_event){.type = NODE_DESIRED, .desired.desired = desired}, 0);
+    step((struct node_event){.type = NODE_DESIRED, .desired = {desired, .instead = instead}}, 0);
+}
+
+static void push(unsigned commit, unsigned sources, const char *document)
+{
+    apply(commit, sources, document, NULL);
 }
 
 static void report(uint64_t key, enum prerequisite_state state)
@@ -268,6 +274,34 @@ static void a_peers_failed_build_does_not_end_the_probation_before_it(void **sta
     assert_int_equal(node->commits.own.health, VALUE_HEALTH_TRYING);
 }
 
+static void a_failed_build_waits_for_no_verdict_that_cannot_come(void **state)
+{
+    struct peer *peer = add_peer();
+
+    (void)state;
+    push(2, 1, WEB("") "  restartPolicy: OnFailure\n");
+    push(3, 2, WEB(""));
+    report(seen.key, PREREQUISITE_FAILED);
+    assert_false(is_bad(3));
+    memcpy(peer->commit.next, id_of(3), COMMIT_TEXT); /* the peer has skipped commit 2 */
+    step((struct node_event){.type = NODE_TIMER}, 1);
+    assert_true(is_bad(3));
+}
+
+static void a_commit_that_replaces_a_failed_one_waits_for_its_build(void **state)
+{
+    char failed[COMMIT_TEXT];
+
+    (void)state;
+    memcpy(failed, id_of(3), sizeof failed);
+    apply(2, 2, WEB(""), failed);
+    failed[0] = '\0'; /* an event's text lasts only for its step */
+    assert_true(runs(1));
+    report(seen.key, PREREQUISITE_MET);
+    assert_true(runs(2));
+    assert_string_equal(node->commits.rollout.instead, id_of(3));
+}
+
 static void a_commit_that_is_good_elsewhere_is_not_failed(void **state)
 {
     struct peer *peer = add_peer();
@@ -345,6 +379,8 @@ int main(void)
         TEST(a_failed_build_fails_the_commit_at_once),
         TEST(a_failed_build_does_not_undo_the_push_before_it),
         TEST(a_peers_failed_build_does_not_end_the_probation_before_it),
+        TEST(a_failed_build_waits_for_no_verdict_that_cannot_come),
+        TEST(a_commit_that_replaces_a_failed_one_waits_for_its_build),
         TEST(a_commit_that_is_good_elsewhere_is_not_failed),
         TEST(a_new_commit_tries_a_failed_build_again),
         TEST(a_present_peer_is_awaited_while_it_builds),
