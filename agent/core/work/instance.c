@@ -476,6 +476,10 @@ void instance_update(struct work *work, struct instance *instance)
             update_process(work, instance->process);
         break;
     case PLACEMENT_AWAY:
+        /* A restart would use the new document, whose results this node need not have. */
+        if (!instance->workload->cron &&
+            instance->process->document != instance->workload->generation)
+            set_permitted(work, instance->process, false);
         if (is_move_done(work, instance))
             instance_end(work, instance);
         break;
