@@ -131,7 +131,7 @@ void offsite_runner_report(struct offsite_runner *runner, const char *problem)
     set_problem(runner, problem);
     if (problem[0] != '\0')
         return;
-    runner->backup.failures = 0; /* a user's backup ends the retries too */
+    runner->backup.failures = runner->backup.delays = 0; /* a user's backup ends the retries too */
     publish_trouble(runner, TROUBLE_BACKUP, "");
     journal_note(runner->journal, EFFECT_INFO, "offsite", "the off-site backup is complete");
 }

@@ -298,6 +298,7 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
     if (node_id_none(target))
         return err_set(err, ERR_UNREACHABLE, "no other node is reachable. See agentctl members");
     b->watcher = *watcher;
+    backup_note_request(&b->schedule);
     begin_attempt(b, target, w->backup.stop);
     return ERR_NONE;
 }
@@ -396,6 +397,7 @@ static int request_dump(struct data_machine *machine, const struct desired_workl
         b->state = BACKUP_IDLE;
     b->watcher = *watcher;
     b->requested = data_wall(b->machine);
+    backup_note_request(&b->schedule);
     return ERR_NONE;
 }
 

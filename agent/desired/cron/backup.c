@@ -104,15 +104,16 @@ void backup_begin(struct backup *backup, node_id target, int64_t wall)
                               .target = target,
                               .began = wall,
                               .had_copy = backup->had_copy,
-                              .failures = backup->failures};
+                              .failures = backup->failures,
+                              .delays = backup->delays};
 }
 
-static int64_t find_retry_ms(unsigned failures, bool stops)
+static int64_t find_retry_ms(unsigned delays, bool stops)
 {
     int64_t max = stops ? STOP_RETRY_MAX_MS : RETRY_MAX_MS;
     int64_t ms = stops ? STOP_RETRY_FIRST_MS : RETRY_FIRST_MS;
 
-    for (unsigned i = 1; i < failures && ms < max; i++)
+    for (unsigned i = 1; i < delays && ms < max; i++)
         ms *= 2;
     return ms < max ? ms : max;
 }
@@ -124,8 +125,14 @@ void backup_end(struct backup *backup, const struct backup_plan *plan, bool succ
     backup->had_copy = backup->had_copy || succeeded;
     backup->copied = succeeded ? backup->began : 0;
     backup->failures = succeeded ? 0 : backup->failures + 1;
+    backup->delays = succeeded ? 0 : backup->delays + 1;
     backup->retry_at =
-        mono_add(now, succeeded ? PAUSE_MS : find_retry_ms(backup->failures, plan->stops));
+        mono_add(now, succeeded ? PAUSE_MS : find_retry_ms(backup->delays, plan->stops));
+}
+
+void backup_note_request(struct backup *backup)
+{
+    backup->delays = 0;
 }
 
 bool backup_has_turn(const struct backup *backup, int64_t wall)

@@ -44,6 +44,7 @@ struct backup {
     bool is_published; /* the target's .newest has shown that copy, and is trusted from then on */
     bool had_copy;     /* so the next backup is not the first, even if that copy is lost */
     unsigned failures; /* in a row */
+    unsigned delays;   /* the failures since a user last asked for an attempt */
     mono_t retry_at;
 };
 
@@ -64,6 +65,10 @@ bool backup_has_copy(const struct backup_holder *holders, size_t count);
  * after 5 s, doubling up to an hour; with plan->stops after 10 minutes, doubling up to 6 hours. */
 void backup_begin(struct backup *backup, node_id target, int64_t wall);
 void backup_end(struct backup *backup, const struct backup_plan *plan, bool succeeded, mono_t now);
+
+/* A user has asked for an attempt. Its failure must not postpone the retries for hours, so their
+ * delay starts again at the shortest one. */
+void backup_note_request(struct backup *backup);
 
 /* Whether the other scheduled backups of this node wait for @backup, so that they do not share the
  * network and the disk. */

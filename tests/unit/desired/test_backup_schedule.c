@@ -86,6 +86,24 @@ static void a_copy_that_a_full_report_drops_is_not_lost(void **state)
     assert_int_equal(backup_step(&backup, &plan, &holder, 1, later, NOON + 60), 0);
 }
 
+static void a_failed_request_does_not_double_the_delay(void **state)
+{
+    struct backup_plan plan = make_plan("@daily");
+    struct backup backup = {0};
+
+    (void)state;
+    plan.stops = true;
+    for (int i = 0; i < 3; i++) {
+        backup_note_request(&backup);
+        backup_begin(&backup, (node_id){1}, NOON);
+        backup_end(&backup, &plan, false, MONO_ZERO);
+        assert_int_equal(backup.retry_at.ms, 600000);
+    }
+    backup_begin(&backup, (node_id){1}, NOON);
+    backup_end(&backup, &plan, false, MONO_ZERO);
+    assert_int_equal(backup.retry_at.ms, 1200000);
+}
+
 static void every_schedule_becomes_overdue(void **state)
 {
     struct backup_plan plan = make_plan("0 */4 * * *");
@@ -110,6 +128,7 @@ int main(void)
         cmocka_unit_test(copies_stay_on_one_node_until_it_fails),
         cmocka_unit_test(a_reboot_does_not_lose_copies),
         cmocka_unit_test(a_copy_that_a_full_report_drops_is_not_lost),
+        cmocka_unit_test(a_failed_request_does_not_double_the_delay),
         cmocka_unit_test(every_schedule_becomes_overdue),
     };
 
