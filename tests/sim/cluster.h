@@ -138,6 +138,7 @@ bool cluster_all_good(const struct cluster *c); /* every running node calls its 
 /* What has become of the newest commit: every running node calls it good, or has given it up. */
 enum cluster_outcome { CLUSTER_UNDECIDED, CLUSTER_GOOD, CLUSTER_GIVEN_UP };
 enum cluster_outcome cluster_outcome(const struct cluster *c);
+bool cluster_has_failed(const struct cluster *c); /* any node has given the newest commit up */
 unsigned cluster_tried(const struct cluster *c); /* nodes that have ever run the newest commit */
 unsigned cluster_sick_starts(const struct cluster *c, size_t node); /* of a commit that fails */
 /* Breaks the cluster where a node runs a commit that fails beyond its time. */

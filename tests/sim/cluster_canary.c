@@ -85,3 +85,11 @@ enum cluster_outcome cluster_outcome(const struct cluster *c)
     }
     return good ? CLUSTER_GOOD : given_up ? CLUSTER_GIVEN_UP : CLUSTER_UNDECIDED;
 }
+
+bool cluster_has_failed(const struct cluster *c)
+{
+    for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++)
+        if (m->node != NULL && rollout_is_bad(&m->node->commits.rollout, c->commits[c->newest].id))
+            return true;
+    return false;
+}

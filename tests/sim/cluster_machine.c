@@ -529,8 +529,8 @@ void machine_task(struct machine *m, struct task *task)
 
     if (task->kind == TASK_PROBE) {
         p = machine_process(m, task->name);
-        if (p != NULL && task->event.probe.success)
-            p->was_ready = true;
+        if (p != NULL && task->event.probe.which == HEALTH_READINESS)
+            p->was_ready = task->event.probe.success;
         task->event.probe.instance = task->name;
         agent_post(m, &task->event);
         return;

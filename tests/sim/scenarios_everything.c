@@ -115,7 +115,7 @@ static bool recover(struct everything *e)
             continue;
         since = cluster_now(c);
         cluster_remove_old_folders(c);
-        if (cluster_common_commit(c) >= 0 && cluster_outcome(c) == CLUSTER_GIVEN_UP)
+        if (cluster_common_commit(c) >= 0 && cluster_has_failed(c))
             cluster_push(c, 0, &e->good);
         if (cluster_now(c) < end)
             continue;
