@@ -83,7 +83,8 @@ static void view_peers(const struct commits *commits, struct rollout_view *view)
         uint8_t health = peer->commit.health;
         bool has_it = strcmp(peer->commit.commit, commit) == 0;
         bool has_tried = health == VALUE_HEALTH_READY || commits_peer_proven(peer);
-        view->peers_missed = view->peers_missed || peer->facts.draining;
+        view->drained = view->drained || peer->facts.draining;
+        view->peers_missed = view->peers_missed || view->drained;
         if (peer->self || peer->head.role == VALUE_ROLE_WITNESS)
             continue;
         view->peers_missed = view->peers_missed || !has_it || (!has_tried && !flock_present(peer));

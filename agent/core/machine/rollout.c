@@ -179,11 +179,12 @@ static enum rollout_verdict out_of_time(struct rollout *r, mono_t now,
 }
 
 /* Whether a node that is away, or has yet to fetch the commit, may still find that it fails. Once
- * the commit is good, that node could no longer roll it back. */
+ * the commit is good, that node could no longer roll it back. A new node has no commit to roll back
+ * to, but during a drain its peers would take its verdict on a commit that nobody has run. */
 static bool awaits_absent_node(const struct rollout *r, const struct rollout_view *view)
 {
     return view->ready && view->untried && view->peers_missed && !view->peers_good &&
-           can_roll_back(r);
+           (can_roll_back(r) || (r->roll_back && view->drained));
 }
 
 enum rollout_verdict rollout_look(struct rollout *r, mono_t now, const struct rollout_view *view)
@@ -219,7 +220,7 @@ enum rollout_verdict rollout_look(struct rollout *r, mono_t now, const struct ro
     r->peers_timed = view->peers_timed;
     stable = view->ready && mono_reached(now, stable_from(r));
     if (r->state == ROLLOUT_UNHEALTHY) { /* it may recover, if nobody gave it up */
-        if (!stable || rollout_is_bad(r, r->commit))
+        if (!stable || rollout_is_bad(r, r->commit) || awaits_absent_node(r, view))
             return ROLLOUT_NO_CHANGE;
         become_good(r);
         return ROLLOUT_BECOMES_GOOD;

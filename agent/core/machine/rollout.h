@@ -48,6 +48,7 @@ struct rollout_view {
     bool peers_good;   /* a present peer calls it good */
     bool peers_away;   /* a node that belongs to the flock is not here */
     bool peers_missed; /* such a node has not tried it, or any node lacks it or is drained */
+    bool drained;      /* any node, also this one, is drained */
     bool untried;      /* no present node runs a workload that this very commit changed */
     mono_t peers_left; /* the latest of those who have it went away without having tried it; 0 ms:
                         * nobody has */

@@ -96,6 +96,23 @@ static void a_change_that_only_an_absent_node_can_try_waits_for_it(void **state)
     assert_int_equal(rollout_look(&r, at(now + 2), &proven), ROLLOUT_BECOMES_GOOD);
 }
 
+static void a_drain_does_not_make_a_first_commit_good(void **state)
+{
+    const struct rollout_view drained = {
+        .ready = true, .peers_ready = true, .peers_missed = true, .drained = true, .untried = true};
+    struct rollout r;
+    (void)state;
+
+    rollout_init(&r, NULL);
+    rollout_applied(&r, at(0), A, TIMEOUT, true);
+    assert_int_equal(rollout_look(&r, at(0), &drained), ROLLOUT_BECOMES_READY);
+    assert_int_equal(rollout_look(&r, at(TIMEOUT), &drained), ROLLOUT_NO_CHANGE);
+    assert_int_equal(rollout_look(&r, at(2 * TIMEOUT), &ill), ROLLOUT_BECOMES_UNHEALTHY);
+    assert_int_equal(rollout_look(&r, at(3 * TIMEOUT), &drained), ROLLOUT_NO_CHANGE);
+    assert_int_equal(rollout_look(&r, at(4 * TIMEOUT), &drained), ROLLOUT_NO_CHANGE);
+    assert_int_equal(rollout_look(&r, at(5 * TIMEOUT), &alone_ready), ROLLOUT_BECOMES_GOOD);
+}
+
 static void nothing_to_go_back_to(void **state)
 {
     struct rollout r;
@@ -352,6 +369,7 @@ int main(void)
         cmocka_unit_test(a_version_that_keeps_exiting_fails_before_the_deadline),
         cmocka_unit_test(a_version_without_a_probe_is_watched_for_longer),
         cmocka_unit_test(a_change_that_only_an_absent_node_can_try_waits_for_it),
+        cmocka_unit_test(a_drain_does_not_make_a_first_commit_good),
         cmocka_unit_test(nothing_to_go_back_to),
         cmocka_unit_test(a_commit_is_not_rolled_back_to_itself),
         cmocka_unit_test(a_stored_bad_mark_overrides_a_good_one),
