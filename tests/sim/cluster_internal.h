@@ -49,6 +49,7 @@ struct program {
     bool stop_wanted;
     bool stopping;
     bool sick;          /* until the faults end */
+    int64_t sick_at;    /* true time */
     bool fails;         /* as its commit wants it */
     unsigned crash_ms;  /* likewise: it exits so long after its start; 0: it does not */
     bool was_ready;     /* its agent has seen it so */

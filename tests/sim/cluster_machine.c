@@ -415,6 +415,15 @@ static bool seems_drained(const struct machine *m)
            (m->undrained_at > 0 && world_now(m->cluster) - m->undrained_at < VANISHED_MS);
 }
 
+/* Its readiness probe needs several failures in a row before anybody knows that it is sick. */
+static bool seems_to_serve(const struct machine *m, const struct program *p)
+{
+    return keeps_serving(m, p) ||
+           (p->state == PROCESS_RUNNING && p->sick && !p->stopping &&
+            world_now(m->cluster) - p->sick_at < VANISHED_MS &&
+            strncmp(p->name, "rest-api.", strlen("rest-api.")) == 0);
+}
+
 /* A stateless workload that was ready keeps a ready instance unless its node fails. Only an agent
  * ends a process that works, so this is checked whenever one does. A version that is ready but will
  * crash does not count as a successor. */
@@ -432,7 +441,7 @@ static void check_successor(struct machine *m, const struct program *ended)
             (seems_drained(other) || c->disturbed || other->node == NULL))
             return; /* the owner wants it to end, and there may be no other place */
         for (size_t k = 0; k < PROCESSES_MAX; k++)
-            if (&other->processes[k] != ended && keeps_serving(other, &other->processes[k]))
+            if (&other->processes[k] != ended && seems_to_serve(other, &other->processes[k]))
                 return;
     }
     cluster_break(c, "pi%zu ends %s, the last ready instance", m->index + 1, ended->name);
@@ -585,4 +594,5 @@ void cluster_sicken_process(struct cluster *c, size_t node)
         return;
     world_trace(c, "pi%zu     %s answers no more", node + 1, p->name);
     p->sick = true;
+    p->sick_at = world_now(c);
 }
