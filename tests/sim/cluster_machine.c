@@ -418,10 +418,9 @@ static bool seems_drained(const struct machine *m)
 /* Its readiness probe needs several failures in a row before anybody knows that it is sick. */
 static bool seems_to_serve(const struct machine *m, const struct program *p)
 {
-    return keeps_serving(m, p) ||
-           (p->state == PROCESS_RUNNING && p->sick && !p->stopping &&
-            world_now(m->cluster) - p->sick_at < VANISHED_MS &&
-            strncmp(p->name, "rest-api.", strlen("rest-api.")) == 0);
+    return keeps_serving(m, p) || (p->state == PROCESS_RUNNING && p->sick && !p->stopping &&
+                                   world_now(m->cluster) - p->sick_at < VANISHED_MS &&
+                                   strncmp(p->name, "rest-api.", strlen("rest-api.")) == 0);
 }
 
 /* A stateless workload that was ready keeps a ready instance unless its node fails. Only an agent
