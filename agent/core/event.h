@@ -205,6 +205,7 @@ struct node_event_desired {
     const char
         *canary; /* the nodes that try it first: "pi1, pi2"; NULL or "": as in cluster.yaml */
     const char *instead; /* the branch's commit, if it was rolled back to this one; else NULL */
+    bool requested;      /* it answers an EFFECT_APPLY */
 };
 
 struct node_event_fence {

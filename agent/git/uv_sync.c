@@ -12,6 +12,7 @@ static void start(struct uv_sync *sync, enum phase phase);
 static void next(struct uv_sync *sync)
 {
     sync->busy = false;
+    sync->requested = sync->apply_waits;
     sync->reload_waits = sync->reload_waits && sync->applied[0] != '\0';
     if (sync->apply_waits || sync->reload_waits) {
         memcpy(sync->commit, sync->apply_waits ? sync->to_apply : sync->applied,
@@ -65,6 +66,7 @@ static void finish(struct uv_sync *sync)
         event.desired.applied = sync->applied_at;
         event.desired.canary = sync->info.canary;
         event.desired.instead = sync->instead[0] != '\0' ? sync->instead : NULL;
+        event.desired.requested = sync->requested;
         sync->desired = NULL;
         sync->config.post.event(sync->config.post.context, &event);
         break;

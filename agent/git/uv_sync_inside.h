@@ -47,6 +47,7 @@ struct uv_sync {
 
     /* of the work under way; the workers' threads see nothing else but config.repo and applied */
     enum phase phase;
+    bool requested; /* uv_sync_apply has asked for the commit that is being loaded */
     bool of_remote; /* what is being stored came from a remote */
     struct effect_fetch fetch;
     struct outdated_members outdated; /* for PHASE_REMOTE */

@@ -366,7 +366,8 @@ static void next(struct machine *m)
     struct sync *s = &m->sync;
 
     s->busy = false;
-    if (s->apply >= 0) {
+    s->requested = s->apply >= 0;
+    if (s->requested) {
         s->commit = s->apply;
         s->apply = -1;
         s->instead = -1;
@@ -509,6 +510,7 @@ static void stored(struct machine *m)
     m->applied_at[m->sync.commit] = world_now(m->cluster) + 1;
     event.desired.desired = git_desired(m->cluster, m->sync.commit);
     event.desired.subject = "a commit";
+    event.desired.requested = m->sync.requested;
     event.desired.canary = m->cluster->commits[m->sync.commit].canary;
     event.desired.applied = world_wall(m->cluster);
     if (m->sync.instead >= 0)

@@ -96,6 +96,7 @@ struct sync {
     size_t from;
     int applied;
     int apply; /* an earlier commit to go back to; -1: none */
+    bool requested; /* the commit that is being stored is that one */
     int instead;
     struct effect_fetch waiting[SYNC_WAITING_MAX];
     size_t waiting_count;

@@ -58,7 +58,7 @@ struct commits {
     char undone[VALUE_REASON_MAX]; /* what the last rollback undid; "": only the failed commit */
     struct held_commit held;
     mono_t apply_retry;             /* when to retry EFFECT_APPLY */
-    char apply_commit[COMMIT_TEXT]; /* the commit to retry */
+    char apply_commit[COMMIT_TEXT]; /* of the last EFFECT_APPLY */
     struct suspensions suspensions;
     struct value_k3s k3s;           /* as published; state 0: this node applies nothing to k3s */
     bool k3s_awaited;               /* this node applies to k3s, or will once it has the lease */

@@ -206,8 +206,6 @@ static void begin_probation(struct commits *commits, const struct node_event_des
 
     assert(!rollout_is_bad(r, event->desired->commit)); /* nothing makes a node apply it again */
     commits->apply_retry = MONO_NEVER;
-    if (strcmp(commits->apply_commit, event->desired->commit) == 0)
-        commits->apply_commit[0] = '\0'; /* otherwise its answer may still come: is_overtaken */
     if (event->instead != NULL && is_proven(commits, event->desired->commit)) {
         rollout_return(r, event->desired->commit, event->instead);
         drop_baseline(commits);
@@ -228,12 +226,12 @@ static void begin_probation(struct commits *commits, const struct node_event_des
 }
 
 /* Whether @event answers an EFFECT_APPLY that a newer commit has overtaken, as when a fix arrives
- * during a rollback. */
+ * during a rollback. A request that was retried may be answered twice. */
 static bool is_overtaken(const struct commits *commits, const struct node_event_desired *event)
 {
     const char *commit = event->desired->commit, *running = commits->own.commit;
 
-    return event->instead == NULL && mono_is_never(commits->apply_retry) &&
+    return event->requested && mono_is_never(commits->apply_retry) &&
            strcmp(commit, commits->apply_commit) == 0 && strcmp(commit, running) != 0 &&
            running[0] != '\0' && !rollout_is_bad(&commits->rollout, running);
 }

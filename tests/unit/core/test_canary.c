@@ -62,11 +62,13 @@ static void admit(node_id id, const char *name)
 }
 
 /* What the executor does with a commit that it has read and stored. */
-static void push(const char *commit, const char *canary, const char *in_cluster_yaml)
+static void deliver(const char *commit, const char *canary, const char *in_cluster_yaml,
+                    bool requested)
 {
     char text[512];
     struct desired_file file = {.path = "cluster.yaml", .data = text};
-    struct node_event event = {.type = NODE_DESIRED, .desired = {.canary = canary}};
+    struct node_event event = {.type = NODE_DESIRED,
+                               .desired = {.canary = canary, .requested = requested}};
     struct err err;
 
     snprintf(text, sizeof text,
@@ -77,6 +79,11 @@ static void push(const char *commit, const char *canary, const char *in_cluster_
     file.size = strlen(text);
     assert_int_equal(desired_parse(commit, &file, 1, &event.desired.desired, NULL, &err), ERR_NONE);
     step(&event, 0);
+}
+
+static void push(const char *commit, const char *canary, const char *in_cluster_yaml)
+{
+    deliver(commit, canary, in_cluster_yaml, false);
 }
 
 static void create(void)
@@ -355,6 +362,19 @@ static void names_that_the_flock_does_not_know(void **state)
     assert_int_equal(warnings, 1);
 }
 
+static void a_second_answer_does_not_undo_a_newer_commit(void **state)
+{
+    (void)state;
+    commits_switch_to(&node->commits, A);
+    wait_ms(6000);
+    assert_string_equal(applied, A); /* the retry */
+    deliver(A, NULL, NULL, true);
+    push(C, NULL, NULL);
+    deliver(A, NULL, NULL, true);
+    assert_true(runs(C));
+    assert_string_equal(applied, C);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -371,6 +391,7 @@ int main(void)
         TEST(a_new_node_runs_what_the_canary_has_returned_to),
         TEST(a_new_node_fetches_the_older_commit_after_a_rollback),
         TEST(a_canary_that_is_rolling_back_has_not_passed),
+        TEST(a_second_answer_does_not_undo_a_newer_commit),
         TEST(names_that_the_flock_does_not_know),
     };
 

@@ -67,14 +67,29 @@ static const char *id_of(unsigned number)
     return id;
 }
 
-/* @instead: the failed commit that this one replaces, or NULL. */
-static void apply(unsigned commit, unsigned sources, const char *document, const char *instead)
+static struct desired *make_commit(unsigned commit, unsigned sources, const char *document)
 {
     struct desired *desired = accepted(
         FILES(FILE_OF("apps/a/a.yaml", document), FILE_OF("apps/a//apps/a/src/", id_of(sources))));
 
     memcpy(desired->commit, id_of(commit), COMMIT_TEXT);
+    return desired;
+}
+
+/* @instead: the failed commit that this one replaces, or NULL. */
+static void apply(unsigned commit, unsigned sources, const char *document, const char *instead)
+{
+    struct desired *desired = make_commit(commit, sources, document);
+
     step((struct node_event){.type = NODE_DESIRED, .desired = {desired, .instead = instead}}, 0);
+}
+
+/* Answers an EFFECT_APPLY. */
+static void answer(unsigned commit, unsigned sources, const char *document)
+{
+    struct desired *desired = make_commit(commit, sources, document);
+
+    step((struct node_event){.type = NODE_DESIRED, .desired = {desired, .requested = true}}, 0);
 }
 
 static void push(unsigned commit, unsigned sources, const char *document)
@@ -362,7 +377,7 @@ static void a_restart_during_a_build_goes_back_to_the_old_commit(void **state)
     wait_s(1);
     assert_string_equal(seen.apply, id_of(2));
     push(3, 2, WEB(""));
-    push(2, 2, WEB("")); /* the late answer */
+    answer(2, 2, WEB("")); /* it comes late */
     assert_true(runs(3));
 }
 
