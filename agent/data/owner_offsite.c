@@ -129,6 +129,8 @@ void offsite_runner_report(struct offsite_runner *runner, const char *problem)
     runner->last =
         os_offsite_read_last(runner->self->config->state_dir, desired->offsite->repository);
     set_problem(runner, problem);
+    if (runner->job == NULL)
+        backup_note_request(&runner->backup);
     if (problem[0] != '\0')
         return;
     runner->backup.failures = runner->backup.delays = 0; /* a user's backup ends the retries too */
