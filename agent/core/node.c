@@ -407,6 +407,7 @@ int node_step(struct node *node, mono_t now, const struct node_event *event, str
         outbox_reset(&node->outbox);
     node->stepped = true;
     free_retired(node);
+    flock_begin_step(&node->flock);
     dispatch(node, event);
     /* Timers after the event: an answer that has come counts before its absence is judged. */
     if (event->type == NODE_TIMER) {

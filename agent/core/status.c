@@ -80,6 +80,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                                     .name = peer->head.name,
                                     .self = peer->self,
                                     .state = member_state(peer->state),
+                                    .deaf = flock_unheard_by(peer, now),
                                     .addr = peer->head.addr,
                                     .rtt_ms = -1,
                                     .role = peer->head.role,

@@ -33,6 +33,7 @@ struct status_node {
     const char *name;
     bool self;
     enum status_member_state state;
+    bool deaf; /* this node hears it, but is not heard by it */
     struct addr addr;
     int64_t heard_ms;    /* since the last authenticated packet; −1: never, 0 for self */
     int32_t rtt_ms;      /* smoothed; −1: unknown or self */

@@ -402,10 +402,14 @@ static void check_least(struct machine *m, const struct program *stopped)
                       stopped->name, others, c->least_ready);
 }
 
+static bool is_staying_replica(const struct program *p)
+{
+    return !p->stopping && strncmp(p->name, "rest-api.", strlen("rest-api.")) == 0;
+}
+
 static bool keeps_serving(const struct machine *m, const struct program *p)
 {
-    return process_healthy(m, p) && !p->stopping && p->crash_ms == 0 &&
-           strncmp(p->name, "rest-api.", strlen("rest-api.")) == 0;
+    return process_healthy(m, p) && p->crash_ms == 0 && is_staying_replica(p);
 }
 
 /* An agent that is paused, and its peers, learn late that a drain has ended. */
@@ -418,9 +422,9 @@ static bool seems_drained(const struct machine *m)
 /* Its readiness probe needs several failures in a row before anybody knows that it is sick. */
 static bool seems_to_serve(const struct machine *m, const struct program *p)
 {
-    return keeps_serving(m, p) || (p->state == PROCESS_RUNNING && p->sick && !p->stopping &&
-                                   world_now(m->cluster) - p->sick_at < VANISHED_MS &&
-                                   strncmp(p->name, "rest-api.", strlen("rest-api.")) == 0);
+    return keeps_serving(m, p) ||
+           (p->state == PROCESS_RUNNING && p->sick && is_staying_replica(p) &&
+            world_now(m->cluster) - p->sick_at < VANISHED_MS);
 }
 
 /* A stateless workload that was ready keeps a ready instance unless its node fails. Only an agent

@@ -97,6 +97,10 @@ void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damag
 /* scenarios_everything.c */
 void play_everything(struct scenario_run *run);
 
+/* scenarios_stale.c */
+void play_unheard(struct scenario_run *run);
+void play_paused_move(struct scenario_run *run);
+
 /* scenarios_vip.c */
 void play_outage(struct scenario_run *run);
 void play_power_save(struct scenario_run *run);

@@ -24,6 +24,8 @@ struct peer {
     mono_t since;     /* when state changed */
     bool was_gone;    /* dead longer than the hold-down; cleared when settled again */
     const struct desired_map *labels;
+    mono_t called_dead;   /* when its last probe said that this node is dead; else MONO_ZERO */
+    mono_t unheard_until; /* it has said so again, although this node had answered */
 };
 
 struct flock_news {
@@ -47,6 +49,7 @@ struct flock {
     mono_t paths_told;
     mono_t paths_next;
     mono_t load_published;
+    mono_t stale_until;    /* after a pause of this process, present members may long be gone */
     mono_t settles_at;     /* when the next hold-down or settling time ends */
     bool members_changed;  /* members, labels or facts changed: recompute placement */
     bool services_changed; /* "lb…" records changed */
@@ -74,6 +77,7 @@ void flock_address(struct flock *flock, const struct addr *addr);
 void flock_drain(struct flock *flock, bool on);
 void flock_gateway(struct flock *flock); /* the gateway has answered */
 void flock_leave(struct flock *flock);
+void flock_begin_step(struct flock *flock);
 void flock_tick(struct flock *flock);
 mono_t flock_deadline(const struct flock *flock);
 void flock_settle(struct flock *flock); /* at the end of a step */
@@ -91,6 +95,8 @@ int64_t flock_seek_ms(const struct flock *flock);               /* implements no
 bool flock_usable(struct flock *flock, struct peer *peer);      /* may be given work now */
 bool flock_settling(struct flock *flock, struct peer *peer);    /* has only just returned */
 bool flock_streams(const struct flock *flock, node_id peer);    /* it is reachable only over TCP */
+/* Whether this node hears @peer, but is not heard by it. Its records are then out of date. */
+bool flock_unheard_by(const struct peer *peer, mono_t now);
 /* The schema version of @peer (agent/desired/versions.h); of a dead peer, the last known one. */
 unsigned flock_schema(const struct flock *flock, const struct peer *peer);
 /* The paths that @observer publishes; for this node, the current ones. */

@@ -5,6 +5,13 @@
 
 #include "agent/core/flock/flock.h"
 
+#define PAUSE_MS 3000  /* a timer that is this late means that the process stood still */
+#define STALE_MS 10000 /* after that, until the probes have found the members that are gone */
+/* A dead member is probed every 3 to 15 s, by a datagram and over TCP at once. Two probes in a row
+ * may be lost. */
+#define REPEAT_MIN_MS 2000
+#define REPEAT_MAX_MS 50000
+
 static void report_state(struct flock *flock, const struct peer *peer, uint8_t old_state)
 {
     char subject[NODE_NAME_MAX + 8];
@@ -87,6 +94,40 @@ static void drop_unsigned_updates(struct flock *flock, struct msg_probe *probe)
     probe->update_count = kept;
 }
 
+static bool calls_dead(const struct msg_probe *probe, node_id author, node_id subject)
+{
+    for (uint8_t i = 0; i < probe->update_count; i++)
+        if (probe->updates[i].kind == MSG_DEAD && node_id_equal(probe->updates[i].author, author) &&
+            node_id_equal(probe->updates[i].subject, subject))
+            return true;
+    return false;
+}
+
+/* Any packet from this node proves that it lives. So a peer that calls it dead in two probes in a
+ * row has not received the answer to the first one. */
+static void note_opinion(struct flock *flock, node_id from, const struct msg_probe *probe)
+{
+    struct peer *peer = flock_find(flock, from);
+    mono_t now = flock->core->now;
+    int64_t since;
+
+    if (peer == NULL)
+        return;
+    if (!calls_dead(probe, from, flock->core->config.self)) {
+        peer->called_dead = peer->unheard_until = MONO_ZERO;
+        return;
+    }
+    since = peer->called_dead.ms != 0 ? mono_diff(now, peer->called_dead) : INT64_MAX;
+    if (since >= REPEAT_MIN_MS && since <= REPEAT_MAX_MS)
+        peer->unheard_until = mono_add(now, REPEAT_MAX_MS);
+    peer->called_dead = now;
+}
+
+bool flock_unheard_by(const struct peer *peer, mono_t now)
+{
+    return flock_present(peer) && mono_before(now, peer->unheard_until);
+}
+
 static void handle_probe(struct flock *flock, const struct node_event_message *event)
 {
     struct membership_event step = {.type = MEMBERSHIP_MESSAGE,
@@ -103,8 +144,10 @@ static void handle_probe(struct flock *flock, const struct node_event_message *e
     drop_unsigned_updates(flock, &checked.probe);
     step.msg = &checked;
     flock_members_step(flock, &step);
-    if (checked.type == MSG_PING || checked.type == MSG_ACK)
-        flock_records_step(flock, &root);
+    if (checked.type != MSG_PING && checked.type != MSG_ACK)
+        return;
+    note_opinion(flock, event->from, &checked.probe);
+    flock_records_step(flock, &root);
 }
 
 void flock_heard(struct flock *flock, const struct node_event_message *event)
@@ -146,6 +189,12 @@ void flock_leave(struct flock *flock)
     struct membership_event event = {.type = MEMBERSHIP_LEAVE};
 
     flock_members_step(flock, &event);
+}
+
+void flock_begin_step(struct flock *flock)
+{
+    if (mono_before(membership_deadline(flock->members), mono_add(flock->core->now, -PAUSE_MS)))
+        flock->stale_until = mono_add(flock->core->now, STALE_MS);
 }
 
 void flock_tick(struct flock *flock)

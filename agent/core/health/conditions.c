@@ -87,6 +87,15 @@ static bool check_node_dead(const struct status *status, size_t i, struct findin
     return describe_finding(out, n->name, "%s is not responding", n->name);
 }
 
+static bool check_node_deaf(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_node *n = &status->nodes[i];
+
+    return n->deaf &&
+           describe_finding(out, n->name, "%s does not hear %s, so this status may be out of date",
+                            n->name, status->self_name);
+}
+
 static bool has_commit_failed(const struct value_commit *commit)
 {
     return commit->state == VALUE_COMMIT_FAILED || commit->state == VALUE_COMMIT_DIVERGED;
@@ -426,6 +435,8 @@ static const struct condition conditions[] = {
     {ALERT_NODE_DEAD, "node",
      "Check its power and WiFi. Run agentctl members on another Pi to see since when.",
      CONDITION_NODE, check_node_dead, .delay_s = 60, .critical = true},
+    {"PiNotHeard", "node", "Packets arrive in one direction only. Check both Pis' firewalls.",
+     CONDITION_NODE, check_node_deaf, .delay_s = 300},
     {"CommitNotApplied", "node", "Run agentctl history to see the result of each commit.",
      CONDITION_NODE, check_commit_refused, .delay_s = 60},
     {"CommitUnhealthy", "commit", "Run agentctl apps to see why. Push a fix or a revert.",

@@ -279,7 +279,8 @@ static bool is_unsettled(const struct work *work, const struct peer *peer,
 }
 
 /* Whether a moving instance may stop: the new node has it ready, or the time is up. A cron run is
- * always left to finish, and a workload that starts first waits for the verdict on a commit. */
+ * always left to finish. A workload that starts first waits for the verdict on a commit, and after
+ * a pause of this agent until it knows whether the new node is still there. */
 static bool is_move_done(struct work *work, struct instance *instance)
 {
     const struct peer *peer = flock_find(work->flock, instance->moved_to);
@@ -296,8 +297,9 @@ static bool is_move_done(struct work *work, struct instance *instance)
         records_get(work->flock->records, instance->moved_to, key, &record) != ERR_NONE ||
         value_instance_decode(record.value, record.value_len, &value) != ERR_NONE)
         value = (struct value_instance){.state = VALUE_WAITING};
-    if (is_present && is_unsettled(work, peer, &value) && process_counts(instance->process) &&
-        handover_starts_first(work, instance)) {
+    if (is_present && process_counts(instance->process) && handover_starts_first(work, instance) &&
+        (is_unsettled(work, peer, &value) ||
+         mono_before(work->core->now, work->flock->stale_until))) {
         instance->away_since = work->core->now;
         return instance_reached(work, instance, mono_add(work->core->now, MOVE_CHECK_MS));
     }

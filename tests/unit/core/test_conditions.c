@@ -43,6 +43,7 @@ static const struct example examples[] = {
      .pair = {"db", PAIR_PAIRED, .serves = true, .text = "no witness"}},
     {"CardCloned", STATUS_FAILED, .node.state = STATUS_QUARANTINED},
     {"PiAway", STATUS_DEGRADED, .node.state = STATUS_DEAD},
+    {"PiNotHeard", STATUS_DEGRADED, .node.deaf = true},
     {"CommitNotApplied", STATUS_DEGRADED, .node.commit.state = VALUE_COMMIT_DIVERGED},
     {"CommitNotApplied", STATUS_DEGRADED,
      .node = {.state = STATUS_SUSPECT, .commit.health = VALUE_HEALTH_BACK}},
