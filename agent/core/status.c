@@ -117,13 +117,14 @@ static void fill_paths(const struct work *work, struct status *status, size_t ro
         for (size_t k = 0; k < status->node_count; k++)
             for (size_t j = 0; j < paths.count && status->path_count < room; j++)
                 if (node_id_equal(paths.paths[j].from, status->nodes[k].id))
-                    status->paths[status->path_count++] =
-                        (struct status_path){.to = to->head.name,
-                                             .from = status->nodes[k].name,
-                                             .hears = paths.paths[j].hears,
-                                             .rtt_ms = paths.paths[j].rtt_ms,
-                                             .loss_pct = paths.paths[j].loss_pct,
-                                             .stream = value_path_streams(&paths.paths[j])};
+                    status->paths[status->path_count++] = (struct status_path){
+                        .to = to->head.name,
+                        .from = status->nodes[k].name,
+                        .hears = paths.paths[j].hears &&
+                                 !(status->nodes[i].deaf && status->nodes[k].self),
+                        .rtt_ms = paths.paths[j].rtt_ms,
+                        .loss_pct = paths.paths[j].loss_pct,
+                        .stream = value_path_streams(&paths.paths[j])};
     }
 }
 

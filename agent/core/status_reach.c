@@ -1,7 +1,8 @@
 /* Checks whether each virtual address reaches its workloads. With an open front door it reaches
- * every ready replica. Without one it reaches only replicas on the holder that belong to the
- * address's app and have "listen: all", on their declared ports. A replica that found its declared
- * port in use listens on another one, which clients do not know. */
+ * every ready replica on a node to which the holder has a path. Without one it reaches only
+ * replicas on the holder that belong to the address's app and have "listen: all", on their declared
+ * ports. A replica that found its declared port in use listens on another one, which clients do not
+ * know. */
 #include <stdio.h>
 #include <string.h>
 
@@ -58,14 +59,60 @@ static bool has_open_door(const struct status *status, node_id owner)
     return false;
 }
 
+/* Whether @node does not hear a member, or is not heard by it. @other: that member;
+ * NULL: any. */
+static bool has_cut_path(const struct status *status, const char *node, const char *other)
+{
+    for (const struct status_path *p = status->paths; p < status->paths + status->path_count; p++)
+        if (!p->hears &&
+            ((strcmp(p->to, node) == 0 && (other == NULL || strcmp(p->from, other) == 0)) ||
+             (strcmp(p->from, node) == 0 && (other == NULL || strcmp(p->to, other) == 0))))
+            return true;
+    return false;
+}
+
+/* A third node keeps both ends of a cut path alive as members, but forwards no requests. */
+static void check_paths(const struct status *status, const struct status_app *app,
+                        struct status_vip *vip)
+{
+    const struct status_instance *cut_off = NULL;
+
+    for (size_t i = app->first; i < app->first + app->count; i++) {
+        const struct status_instance *instance = &status->instances[i];
+        if (!instance->node_alive || instance->value.state != VALUE_READY)
+            continue;
+        if (!has_cut_path(status, vip->owner_name, instance->node_name))
+            return;
+        cut_off = instance;
+    }
+    if (cut_off != NULL)
+        snprintf(vip->unreached, sizeof vip->unreached,
+                 "its holder %.30s cannot reach %.40s on %.30s. See agentctl net", vip->owner_name,
+                 cut_off->name, cut_off->node_name);
+}
+
+static void check_vip(const struct desired *desired, const struct status *status,
+                      struct status_vip *vip)
+{
+    bool forwards = has_open_door(status, vip->owner);
+
+    if (forwards &&
+        (vip->is_pair || status_is_service(vip) || !has_cut_path(status, vip->owner_name, NULL)))
+        return;
+    for (size_t i = 0; i < status->app_count; i++) { /* apps are in the order of workloads */
+        const struct desired_workload *w = &desired->workloads[i];
+        if (w->cron)
+            continue;
+        if (forwards && w->port_count > 0 && w->pair == NULL && w->listen != DESIRED_LISTEN_LOCAL)
+            check_paths(status, &status->apps[i], vip);
+        else if (!forwards && w->listen == DESIRED_LISTEN_ALL && strcmp(w->app, vip->app) == 0)
+            check_ports(w, status, &status->apps[i], vip);
+    }
+}
+
 void status_fill_reach(const struct work *work, struct status *status)
 {
-    for (size_t v = 0; v < status->vip_count; v++)
-        for (size_t i = 0; i < status->app_count; i++) { /* apps are in the order of workloads */
-            const struct desired_workload *w = &work->core->desired->workloads[i];
-            if (status->vips[v].owner.v != 0 && !has_open_door(status, status->vips[v].owner) &&
-                !w->cron && w->listen == DESIRED_LISTEN_ALL &&
-                strcmp(w->app, status->vips[v].app) == 0)
-                check_ports(w, status, &status->apps[i], &status->vips[v]);
-        }
+    for (size_t i = 0; i < status->vip_count; i++)
+        if (status->vips[i].owner.v != 0)
+            check_vip(work->core->desired, status, &status->vips[i]);
 }

@@ -177,6 +177,25 @@ static void the_address_leads_nowhere(void **state)
     expect_status(STATUS_DEGRADED, "web.0 on pi1 has port 20000, because 80 was in use");
 }
 
+static void the_holder_cannot_reach_the_only_replica(void **state)
+{
+    struct status_path path = {.to = "pi1", .from = "pi2", .hears = true};
+
+    (void)state;
+    w->status.paths = &path;
+    w->status.path_count = 1;
+    w->instance.node = PI2;
+    w->instance.node_name = "pi2";
+    expect_status(STATUS_OK, "All good");
+    path = (struct status_path){.to = "pi1", .from = "pi3"};
+    expect_status(STATUS_OK, "All good");
+    path = (struct status_path){.to = "pi1", .from = "pi2"};
+    expect_status(STATUS_DEGRADED, "its holder pi1 cannot reach web.0 on pi2");
+    w->vip.unreached[0] = '\0';
+    path = (struct status_path){.to = "pi2", .from = "pi1"};
+    expect_status(STATUS_DEGRADED, "its holder pi1 cannot reach web.0 on pi2");
+}
+
 static void a_replica_is_missing(void **state)
 {
     (void)state;
@@ -236,6 +255,7 @@ int main(void)
         TEST(a_starting_node_has_not_loaded_its_commit),
         TEST(nobody_holds_the_address),
         TEST(the_address_leads_nowhere),
+        TEST(the_holder_cannot_reach_the_only_replica),
         TEST(a_replica_is_missing),
         TEST(a_node_has_trouble),
         TEST(the_crashing_dependency_is_named_first),
