@@ -78,6 +78,13 @@ class Leave(flock.FlockTest):
         self.flock.settle()
         self.assertIs(self.flock.owner(), other, "an address moves for a reason only")
 
+        # A workload that no other node can run is named.
+        self.flock.apply({"apps/pinned/w.yaml": flock.workload("pinned", ["sleep", "600"],
+                                                               nodeSelector={"disk": "ssd"})})
+        self.assertRegex(self.flock.must(self.pi1, "drain").stdout, "These stop.*: pinned\n")
+        self.flock.must(self.pi1, "undrain")
+        self.flock.apply({"apps/pinned/w.yaml": None})
+
     def test_3_end_without_a_word(self):
         """The agent alone is dead, and not started again: the other Pi runs everything after the
         hold-down; when it is back, nothing runs twice."""

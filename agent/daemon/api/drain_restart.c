@@ -5,29 +5,43 @@
 
 /* ---- drain ---- */
 
-/* Says what a drain does, and names the kept instances that it leaves running. */
+/* Whether a replica of @app runs here, and stops because no other node may run it. */
+static bool is_stranded(const struct status *status, const struct status_app *app)
+{
+    for (size_t i = app->first; app->pending != NULL && i < app->first + app->count; i++)
+        if (!status->instances[i].kept && node_id_equal(status->instances[i].node, status->self))
+            return !app->is_pair;
+    return false;
+}
+
+/* Says what a drain does, and names the workloads that do not move. */
 static json_t *describe_drain(struct api *api)
 {
     struct status *status = self_status(api->self);
-    struct text kept = {0};
+    struct text kept = {0}, stranded = {0};
     json_t *message;
 
     for (size_t i = 0; status != NULL && i < status->instance_count; i++) {
         const struct status_instance *instance = &status->instances[i];
         if (instance->kept && node_id_equal(instance->node, status->self))
-            text_put(&kept, "%s%s", kept.size > 0 ? ", " : "", instance->name);
+            text_put(&kept, "%s%s",
+                     kept.size > 0 ? ", "
+                                   : ". These keep running on it with their data (agentctl data "
+                                     "move NAME NODE moves one): ",
+                     instance->name);
     }
+    for (size_t i = 0; status != NULL && i < status->app_count; i++)
+        if (is_stranded(status, &status->apps[i]))
+            text_put(&stranded, "%s%s",
+                     stranded.size > 0 ? ", "
+                                       : ". These stop, because no other node can run them: ",
+                     status->apps[i].name);
     status_free(status);
-    if (kept.size == 0)
-        message =
-            api_message("Drain", "this node moves its virtual IPs and workloads to other nodes");
-    else
-        message = api_message(
-            "Drain",
-            "this node moves its virtual IPs and workloads to other nodes. These keep running on "
-            "it with their data (agentctl data move NAME NODE moves one): %s",
-            kept.data);
+    message =
+        api_message("Drain", "this node moves its virtual IPs and workloads to other nodes%s%s",
+                    stranded.size > 0 ? stranded.data : "", kept.size > 0 ? kept.data : "");
     text_free(&kept);
+    text_free(&stranded);
     return message;
 }
 
