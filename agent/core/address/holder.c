@@ -266,6 +266,8 @@ int addresses_may_move(const struct addresses *addresses, mono_t now, const stru
                           : ERR_NONE;
     }
     *owner = find_holder(addresses, vip);
+    if (node_id_equal(*owner, peer->id))
+        return err_set(err, ERR_CONFLICT, "%s holds %s already", peer->head.name, text);
     return err_set(err, ERR_CONFLICT, "%s is held by %s", text,
                    node_id_none(*owner) ? "nobody" : flock_name(addresses->flock, *owner));
 }
