@@ -49,7 +49,8 @@ static void describe_waiting(const struct side *own, const struct peer *other,
                         name, other != NULL ? other->head.name : "the other node");
     /* The list has the folders that were set aside, which may be newer than any backup. */
     if (is_off)
-        used += snprintf(out->text + used, sizeof out->text - (size_t)used, "Start %s, or ",
+        used += snprintf(out->text + used, sizeof out->text - (size_t)used,
+                         "Start %s, or check its network. Only if it is off for good, ",
                          other->head.name);
     snprintf(out->text + used, sizeof out->text - (size_t)used, "%s: agentctl data %s %s%s",
              is_off ? "run" : "Run", own->value.filled ? "promote" : "list", out->name,

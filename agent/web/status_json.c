@@ -186,6 +186,8 @@ json_t *status_json_vips(const struct status *status)
             "votes", votes(v));
         if (item != NULL && v->is_pair)
             json_object_set_new(item, "pair", json_true());
+        if (item != NULL && v->defended)
+            json_object_set_new(item, "defended", json_true());
         if (item != NULL && v->unreached[0] != '\0')
             json_object_set_new(item, "unreached", text(v->unreached));
         json_array_append_new(items, item);

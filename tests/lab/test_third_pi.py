@@ -25,6 +25,9 @@ class ThirdPi(unittest.TestCase):
         lab.hand_to(pi2)
         lab.cut(pi2, [pi1, pi3])
         eventually(lambda: "Do not revoke it" in pi1.headline(), pi1.headline, 60)
+        for command in ("node revoke pi9", "node replace pi9", "data new nothing",
+                        "data restore nothing", "data promote nothing --accept-loss"):
+            self.assertIn("is still running", pi1.ctl(*command.split()).stderr, command)
         self.assertIn("warning: pi2 is not responding", self.join(lab, pi3).stderr)
         eventually(lambda: "Only if pi2 is switched off" in pi3.headline(), pi3.headline, 60)
 

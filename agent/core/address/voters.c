@@ -414,10 +414,11 @@ bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX]
                  "agentctl node revoke %.30s",
                  awaited->head.name, awaited->head.name);
     else if (awaited != NULL)
-        snprintf(text, VALUE_REASON_MAX,
-                 "held by nobody that this node reaches, and %.30s is silent. If the cluster key's "
-                 "node is off for good: agentctl restore BACKUP",
-                 awaited->head.name);
+        snprintf(
+            text, VALUE_REASON_MAX,
+            "held by nobody that this node reaches. Check the network to %.25s. If the cluster "
+            "key's node is off for good: agentctl restore BACKUP",
+            awaited->head.name);
     else if (turnout.is_set_missing && turnout.with_set != NULL)
         snprintf(text, VALUE_REASON_MAX,
                  "held by nobody until %.30s has sent the list of voters. If this lasts, upgrade "

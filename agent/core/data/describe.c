@@ -31,7 +31,8 @@ static void format_age(int64_t seconds, char *text, size_t size)
         snprintf(text, size, "%lld days", (long long)(seconds / DAY_S));
 }
 
-/* Appends the newest copy and the command to @text. @remedy is "" or ends in ", or". */
+/* Appends the newest copy and the command to @text. @remedy is "" or a condition that ends in a
+ * comma. */
 static void append_way_out(const struct data *data, const struct data_claim *claim,
                            const char *remedy, char *text, size_t size)
 {
@@ -81,8 +82,8 @@ static bool describe_proposal(const struct data *data, const struct data_claim *
         snprintf(text, size, "waits for %s to store where its data is", peer->head.name);
     else
         snprintf(text, size,
-                 "waits for %s, which may have data of it. Start %s, or begin empty: agentctl data "
-                 "new %s",
+                 "waits for %s, which may have data of it. If %s is off for good, begin empty: "
+                 "agentctl data new %s",
                  peer->head.name, peer->head.name, find_name(data, claim));
     return true;
 }
@@ -102,7 +103,7 @@ bool data_describe_wait(const struct data *data, const struct data_claim *claim,
         snprintf(text, size, "waits for its data, which was on the previous SD card of %s", node);
     } else if (!flock_present(peer)) {
         snprintf(text, size, "waits for %s, which has its data", node);
-        snprintf(remedy, sizeof remedy, "Start %s, or", node);
+        snprintf(remedy, sizeof remedy, "If %s is off for good,", node);
     } else {
         switch (data_flag_of(data, peer, claim)) {
         case DATA_FLAG_MISSING:

@@ -78,8 +78,8 @@ static void warn_of_absent_nodes(const struct context *context, bool has_joined)
             continue;
         fprintf(stderr,
                 "agentctl: warning: %s is not responding. A node that joins now may get no "
-                "virtual IP until %s is back. For a new SD card in %s, use: agentctl node "
-                "replace %s\n",
+                "virtual IP until %s is back. Only if the SD card of %s has failed, use: "
+                "agentctl node replace %s\n",
                 name, name, name, name);
         if (has_joined && json_array_size(json_object_get(members, "items")) == 3)
             warn_of_older_node(json_object_get(members, "items"), name);

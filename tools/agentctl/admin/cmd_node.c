@@ -52,6 +52,8 @@ static int change(const struct context *context, const char *path, const char *f
 /* Only a person at a terminal is asked, so that scripts keep working. */
 static int revoke_node(const struct context *context, const char *node)
 {
+    if (!confirm_node_is_gone(context))
+        return 1;
     if (data_warn_only_on(context, node) > 0 && isatty(STDIN_FILENO) && isatty(STDERR_FILENO) &&
         !confirm("The cluster cannot read a revoked node's data. Revoke it anyway?"))
         return 1;

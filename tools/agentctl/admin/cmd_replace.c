@@ -36,11 +36,13 @@ static int revoke_node(const struct context *context, const char *node, struct e
 
 int node_replace(const struct context *context, const char *node)
 {
-    json_t *body = json_pack("{s:i, s:i, s:s}", "ttlSeconds", TOKEN_S, "uses", 1, "replaces", node);
-    json_t *token = NULL, *status = NULL;
+    json_t *body, *token = NULL, *status = NULL;
     struct err err = {0};
     int rc;
 
+    if (!confirm_node_is_gone(context))
+        return 1;
+    body = json_pack("{s:i, s:i, s:s}", "ttlSeconds", TOKEN_S, "uses", 1, "replaces", node);
     (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
     rc = revoke_node(context, node, &err);
     if (rc == ERR_NONE)

@@ -478,6 +478,8 @@ static int cmd_data(const struct context *context, int argc, char **argv)
             continue;
         if (argc - 1 < verb->arguments_min || argc - 1 > verb->arguments_max)
             return usage("data", "%s needs %s", verb->name, verb->needs);
+        if ((verb->run == run_new || verb->run == run_restore) && !confirm_node_is_gone(context))
+            return 1;
         status = check_archive(context, verb, argc);
         return status >= 0 ? status : run_verb(context, verb, argv + 1);
     }

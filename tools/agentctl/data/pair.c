@@ -103,8 +103,10 @@ int data_change_roles(const struct context *context, bool promote, const char *n
     int rc;
 
     if (promote && !option_given(context, "--accept-loss"))
-        return usage("data", "promote loses any writes that only the other copy has. If you cannot "
-                             "start its node, add --accept-loss");
+        return usage("data", "promote loses any writes that only the other copy has. If its node "
+                             "is off for good, add --accept-loss");
+    if (promote && !confirm_node_is_gone(context))
+        return 1;
     pair = fetch_pair(context, name, &err);
     if (pair == NULL)
         return fail(&err);

@@ -62,6 +62,10 @@ struct command {
 /* cmd_replace.c: agentctl node replace. Returns the exit status. */
 int node_replace(const struct context *context, const char *node);
 
+/* cmd_vip.c: for commands that give a silent node up. Warns if that node is known to be running,
+ * and then asks a person at a terminal. False: the answer was no. */
+bool confirm_node_is_gone(const struct context *context);
+
 /* commands.c: a command that is not hidden by its index, or any by its name; NULL: there is none.
  */
 const struct command *command_at(size_t index);
