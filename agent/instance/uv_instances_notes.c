@@ -70,11 +70,11 @@ const char *instance_explain_end(const struct run *run, const struct shim_record
         snprintf(text, size, "out of memory, at its limit of %" PRIu64 " MiB", limit);
     else if (*starved)
         snprintf(text, size, "out of memory");
+    else if (record->killed) /* before the forks: the shim refuses those while it kills */
+        snprintf(text, size, "because it did not stop within its grace period");
     else if (now.pids_refused > run->before.pids_refused)
         snprintf(text, size, "after %" PRIu64 " forks were refused, at its limit of processes",
                  now.pids_refused - run->before.pids_refused);
-    else if (record->killed)
-        snprintf(text, size, "because it did not stop within its grace period");
     else if (quote_error(run, record, text, size))
         return text;
     else if (record->left > 0)

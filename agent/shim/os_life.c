@@ -65,10 +65,18 @@ static void write_control(int dir, const char *name, const char *text)
         (void)os_file_set(dir, name, text);
 }
 
-/* First no new process can come, however fast they fork; then whoever is there goes. */
+static bool is_main_alive(const struct shim *s)
+{
+    return s->phase == LIFE_MAIN && s->record.exit == SHIM_EXIT_NONE;
+}
+
+/* The main process is killed first, so that it cannot exit because of a refused fork. Then no new
+ * process can come, however fast the others fork, and whoever is there goes. */
 static void kill_all(struct shim *s, int64_t now)
 {
     s->killing = true;
+    if (is_main_alive(s))
+        kill(s->record.pid, SIGKILL);
     for (size_t i = 0; i < SHIM_CGROUPS_MAX; i++) {
         write_control(s->cgroups[i], "pids.max", "0");
         write_control(s->cgroups[i], "cgroup.kill", "1");
@@ -90,7 +98,7 @@ static void end_guests(struct shim *s)
 static void stop(struct shim *s, int signal, int64_t timeout_ms)
 {
     int64_t now = os_clock_now().ms;
-    bool alive = s->phase == LIFE_MAIN && s->record.exit == SHIM_EXIT_NONE;
+    bool alive = is_main_alive(s);
 
     if (s->record.state == SHIM_EXITED)
         return;
@@ -327,7 +335,7 @@ static void on_time(struct shim *s)
             s->record.state = SHIM_STOPPING;
         kill_all(s, now);
     } else if (s->kill_at > 0 && now >= s->kill_at) {
-        if (s->phase == LIFE_MAIN && s->asked_to_stop && s->record.exit == SHIM_EXIT_NONE)
+        if (is_main_alive(s) && s->asked_to_stop)
             s->record.killed = 1;
         kill_all(s, now);
     }

@@ -114,7 +114,7 @@ class BadInput(flock.FlockTest):
         self.end("bad")
 
     def test_one_that_ignores_the_signal(self):
-        script = "trap '' TERM; while :; do sleep 1; done"
+        script = "trap '' TERM; while :; do /bin/true; done"  # exits if a fork is refused
         self.begin("bad", ["/bin/sh", "-c", script], terminationGracePeriodSeconds=1)
         self.shown("bad", "ready")
         eventually(lambda: flock.survives_sigterm(dict(self.pi1.processes()).get("bad.0")),
