@@ -1,6 +1,6 @@
 /* The inside of the cluster: cluster.c (events, network, lives), cluster_agent.c (the agent's loop
- * and its effects), cluster_machine.c (fences and processes), cluster_git.c (repositories, and what
- * commits say), cluster_check.c (what must hold when faults are over). */
+ * and its effects), cluster_fence.c (addresses), cluster_machine.c (processes), cluster_git.c
+ * (repositories, and what commits say), cluster_check.c (what must hold when faults are over). */
 #ifndef COVEY_TESTS_CLUSTER_INTERNAL_H
 #define COVEY_TESTS_CLUSTER_INTERNAL_H
 
@@ -389,11 +389,13 @@ int64_t shop_prepare(struct machine *m, struct program *p, const struct effect_s
 bool shop_begin(struct machine *m, struct program *p); /* false: "follow" has failed */
 void shop_task(struct machine *m, const struct task *task);
 
-/* cluster_machine.c */
+/* cluster_fence.c */
 void machine_open_fence(struct machine *m, const struct effect_fence *fence);
 void machine_shut_fence(struct machine *m, const struct effect_fence *fence);
 bool machine_fence_open(const struct machine *m, size_t vip);
 size_t machine_vip(const struct addr *address); /* its index */
+
+/* cluster_machine.c */
 struct program *machine_process(struct machine *m, const char *name);
 void machine_start(struct machine *m, const struct effect_start *start);
 void machine_files(struct machine *m, const struct effect_files *effect);
