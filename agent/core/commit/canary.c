@@ -206,6 +206,7 @@ bool canary_hold(struct commits *commits, const struct node_event_desired *event
     commits->held.number++;
     commits->held.missed_at = MONO_NEVER;
     commits->held.event = *event;
+    commits->held.event.requested = false; /* its release answers no request */
     snprintf(commits->held.subject, sizeof commits->held.subject, "%s",
              event->subject != NULL ? event->subject : "");
     snprintf(commits->held.canary, sizeof commits->held.canary, "%s",

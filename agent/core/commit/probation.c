@@ -244,6 +244,10 @@ bool commits_accept(struct commits *commits, const struct node_event_desired *ev
             commits_switch_to(commits, commits->rollout.marks.good[0]);
         return false;
     }
+    if (event->requested && strcmp(event->desired->commit, commits->apply_commit) != 0) {
+        desired_free(event->desired); /* a later request has replaced this one */
+        return false;
+    }
     if (is_overtaken(commits, event)) {
         desired_free(event->desired);
         commits_switch_to(commits, commits->own.commit); /* store it as applied again */

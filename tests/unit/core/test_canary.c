@@ -375,6 +375,18 @@ static void a_second_answer_does_not_undo_a_newer_commit(void **state)
     assert_string_equal(applied, C);
 }
 
+static void the_answer_to_a_replaced_request_is_ignored(void **state)
+{
+    (void)state;
+    push(C, NULL, NULL);
+    commits_switch_to(&node->commits, A);
+    commits_switch_to(&node->commits, C);
+    deliver(A, NULL, NULL, true);
+    assert_true(runs(C));
+    deliver(C, NULL, NULL, true);
+    assert_true(runs(C));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -392,6 +404,7 @@ int main(void)
         TEST(a_new_node_fetches_the_older_commit_after_a_rollback),
         TEST(a_canary_that_is_rolling_back_has_not_passed),
         TEST(a_second_answer_does_not_undo_a_newer_commit),
+        TEST(the_answer_to_a_replaced_request_is_ignored),
         TEST(names_that_the_flock_does_not_know),
     };
 
