@@ -111,7 +111,7 @@ static void restart(void)
 
 static void is(node_id id, enum member_state state)
 {
-    flock_find(&node->flock, id)->state = state;
+    flock_find(&node->flock, id)->state = (uint8_t)state;
 }
 
 static void shows(node_id id, const char *commit, uint8_t health)
