@@ -16,8 +16,9 @@ enum {
     SCHEMA_FIRST = 0, /* release b555b41, which also calls itself 0.1.0 */
     SCHEMA_0_1 = 1,   /* release 0041352 */
     SCHEMA_0_2 = 2,   /* release c305fcdb */
-    SCHEMA_0_3 = 3,
-    SCHEMA_CURRENT = SCHEMA_0_3,
+    SCHEMA_0_3 = 3,   /* release b39fcf96 */
+    SCHEMA_0_4 = 4,
+    SCHEMA_CURRENT = SCHEMA_0_4,
 };
 
 #define VERSIONS_MEMBERS_MAX 8 /* outdated members that an error names */

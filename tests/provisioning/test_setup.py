@@ -54,15 +54,15 @@ class Setup(unittest.TestCase):
         """The archive is compiled once, although a package of an older release lies beside it."""
         clone = HOME / "clone"
         commit_source(clone, f"cp {clone}/*.deb build/packages")
-        make_package(BUILD, clone, "0.3.1")
+        make_package(BUILD, clone, "0.4.1")
         make_package(BUILD, HOME, "0.2.0")
-        (clone / "CMakeLists.txt").write_text("project(covey VERSION 0.3.1 LANGUAGES C)\n")
+        (clone / "CMakeLists.txt").write_text("project(covey VERSION 0.4.1 LANGUAGES C)\n")
         run("tar", "-C", HOME, "-czf", HOME / "covey.tar.gz", "clone/provisioning",
             "clone/CMakeLists.txt")
         run("systemd-sysusers", ROOT / "provisioning/sysusers.d/covey.conf")
         self.assertIn("would build the packages", setup("--dry-run").stdout)
         self.addCleanup(run, "dpkg", "--purge", "covey")
-        self.assertRegex(setup().stdout, "(?s)compiling Covey.*install covey 0.3.1")
+        self.assertRegex(setup().stdout, "(?s)compiling Covey.*install covey 0.4.1")
         self.assertNotIn("compiling", setup().stdout)
 
     def test_sudo_that_asks_for_a_password(self) -> None:

@@ -221,7 +221,7 @@ static void make_head(struct machine *m, size_t serial, struct value_head *head)
     head->role = VALUE_ROLE_AGENT;
     head->serial = (uint32_t)serial + 1;
     head->addr = world_addr(m);
-    snprintf(head->version, sizeof head->version, "0.3.0");
+    snprintf(head->version, sizeof head->version, "0.4.0");
 }
 
 static void make_machine(struct cluster *c, size_t index)
