@@ -8,9 +8,8 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_compile_options(
   -Wall -Wextra $<$<BOOL:${COVEY_WERROR}>:-Werror> -Wconversion -Wshadow -Wstrict-prototypes
   -Wmissing-prototypes -Wvla -Wformat=2 -fno-common -fstack-protector-strong)
-# 32-bit Pis too count time beyond 2038. workloads/CMakeLists.txt has the exception for librabbitmq.
-add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64 _TIME_BITS=64
-                        COVEY_VERSION="${PROJECT_VERSION}")
+# time_t keeps the distribution's size, which its libraries expect: 32 bits on a 32-bit Debian 12.
+add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64 COVEY_VERSION="${PROJECT_VERSION}")
 if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
   # Assertions stay in: they guard invariants of a daemon that holds addresses.
   string(REPLACE "-DNDEBUG" "" CMAKE_C_FLAGS_RELWITHDEBINFO "${CMAKE_C_FLAGS_RELWITHDEBINFO}")

@@ -6,13 +6,6 @@ covey_layer(workload FOLDERS lib lib/http
 
 # What the programs that talk to RabbitMQ share, and what its messages say.
 covey_layer(amqp FOLDERS lib/amqp LINKS covey_workload PkgConfig::RABBITMQ)
-# These files pass a struct timeval to librabbitmq, so they need the system's own time_t. On a 32-bit
-# Debian 12 that has 32 bits. They share no time_t with the rest of the program.
-include(CheckTypeSize)
-check_type_size(time_t SYSTEM_TIME_T_BYTES)
-if(SYSTEM_TIME_T_BYTES EQUAL 4)
-  set_source_files_properties(lib/amqp/link.c lib/amqp/link_read.c PROPERTIES COMPILE_OPTIONS -U_TIME_BITS)
-endif()
 covey_layer(orders
   SOURCES orders/notice.c orders/order_read.c orders/order_write.c orders/outcome.c orders/verify.c
   LINKS covey_workload)

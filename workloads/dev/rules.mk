@@ -19,7 +19,7 @@ ifneq ($(.SHELLSTATUS),0)
 $(error A library is missing: add its -dev package to build.packages)
 endif
 # The library was compiled with these definitions, and they change the size of types.
-compile := $(CC) -std=c11 -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 -D_TIME_BITS=64 \
+compile := $(CC) -std=c11 -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 \
 	$(shell pkg-config --cflags covey-workloads $(LIBRARIES)) -MMD -MP -c
 files_of = $(sort $(wildcard $(wordlist 2,$(words $(EMBED_$1)),$(EMBED_$1))))
 space := $(subst ,, )
