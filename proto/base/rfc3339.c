@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#define DAY 86400 /* seconds */
+#include "proto/base/calendar.h"
 
 static bool is_leap_year(int year)
 {
@@ -16,14 +16,8 @@ static int days_in_month(int year, int month)
     return days[month - 1] + (month == 2 && is_leap_year(year));
 }
 
-/* Days from 1970-01-01 to the first of January. There were 477 leap years before 1970. */
-static int days_before_year(int year)
-{
-    return (year - 1970) * 365 + (year - 1) / 4 - (year - 1) / 100 + (year - 1) / 400 - 477;
-}
-
 /* Writes @count digits of @value, then @separator. */
-static char *put_digits(char *text, int value, unsigned count, char separator)
+static char *put_digits(char *text, unsigned value, unsigned count, char separator)
 {
     for (unsigned i = count; i > 0; i--, value /= 10)
         text[i - 1] = (char)('0' + value % 10);
@@ -33,7 +27,7 @@ static char *put_digits(char *text, int value, unsigned count, char separator)
 
 size_t rfc3339_format(int64_t us, unsigned decimals, char text[RFC3339_TEXT])
 {
-    int days, seconds, year, month = 1;
+    struct calendar_time t = calendar_time(us / RFC3339_SECOND);
     size_t len = decimals > 0 ? 20 + decimals : 19;
     char *at = text;
 
@@ -41,19 +35,13 @@ size_t rfc3339_format(int64_t us, unsigned decimals, char text[RFC3339_TEXT])
     text[0] = '\0';
     if (us < 0 || us > RFC3339_MAX)
         return 0;
-    days = (int)(us / RFC3339_SECOND / DAY);
-    seconds = (int)(us / RFC3339_SECOND % DAY);
-    for (year = 1970 + days / 365; days_before_year(year) > days; year--)
-        continue;
-    for (days -= days_before_year(year); days >= days_in_month(year, month); month++)
-        days -= days_in_month(year, month);
-    at = put_digits(at, year, 4, '-');
-    at = put_digits(at, month, 2, '-');
-    at = put_digits(at, days + 1, 2, 'T');
-    at = put_digits(at, seconds / 3600, 2, ':');
-    at = put_digits(at, seconds / 60 % 60, 2, ':');
-    at = put_digits(at, seconds % 60, 2, '.');
-    put_digits(at, (int)(us % RFC3339_SECOND), 6, 'Z');
+    at = put_digits(at, (unsigned)t.date.year, 4, '-');
+    at = put_digits(at, t.date.month, 2, '-');
+    at = put_digits(at, t.date.day, 2, 'T');
+    at = put_digits(at, t.hour, 2, ':');
+    at = put_digits(at, t.minute, 2, ':');
+    at = put_digits(at, t.second, 2, '.');
+    put_digits(at, (unsigned)(us % RFC3339_SECOND), 6, 'Z');
     text[len] = 'Z';
     text[len + 1] = '\0';
     return len + 1;
@@ -115,6 +103,7 @@ bool rfc3339_parse(const char *text, size_t len, int64_t *us)
 {
     struct cursor c = {text, text + len};
     int year, month, day, hour, minute, second, fraction, east;
+    int64_t days;
 
     if (!read_number(&c, 4, 1970, 9999, &year) || !read_char(&c, '-') ||
         !read_number(&c, 2, 1, 12, &month) || !read_char(&c, '-') ||
@@ -124,10 +113,8 @@ bool rfc3339_parse(const char *text, size_t len, int64_t *us)
         !read_number(&c, 2, 0, 59, &second) || !read_decimals(&c, &fraction) ||
         !read_offset(&c, &east) || c.at != c.end)
         return false;
-    day += days_before_year(year) - 1;
-    while (--month > 0)
-        day += days_in_month(year, month);
+    days = calendar_days((struct calendar_date){year, (unsigned)month, (unsigned)day});
     second += hour * 3600 + minute * 60 - east;
-    *us = ((int64_t)day * DAY + second) * RFC3339_SECOND + fraction;
+    *us = (days * CALENDAR_DAY_S + second) * RFC3339_SECOND + fraction;
     return *us >= 0 && *us <= RFC3339_MAX;
 }

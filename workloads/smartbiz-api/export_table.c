@@ -9,6 +9,7 @@
 
 #include <xlsxwriter.h>
 
+#include "proto/base/calendar.h"
 #include "workloads/smartbiz-api/sheets/csv.h"
 
 #define EPOCH_1900 25569 /* the spreadsheet day number of 1970-01-01 */
@@ -88,16 +89,33 @@ static bool has_labels(const struct column *column)
     return strcmp(column->name, "status") == 0 || strcmp(column->name, "reason") == 0;
 }
 
-/* Converts a time such as "2026-01-31 09:30:00.5+00" to the shop's time zone. */
-static bool read_time(const char *text, struct tm *local)
+/* The offset of the shop's time zone at @seconds. Where time_t ends in 2038, a later time gets that
+ * of the same day a multiple of 28 years earlier, when the weekdays were the same. */
+static long zone_offset(int64_t seconds)
+{
+    const int64_t cycle = INT64_C(10227) * CALENDAR_DAY_S;
+    struct tm local;
+    time_t then;
+
+    while ((then = (time_t)seconds) != seconds)
+        seconds += seconds > 0 ? -cycle : cycle;
+    return localtime_r(&then, &local) != NULL ? local.tm_gmtoff : 0;
+}
+
+/* Converts a time such as "2026-01-31 09:30:00.5+00" to seconds in the shop's time zone. */
+static bool read_time(const char *text, int64_t *local)
 {
     struct tm utc = {0};
-    time_t seconds;
 
     if (strptime(text, "%Y-%m-%d %H:%M:%S", &utc) == NULL)
         return false;
-    seconds = timegm(&utc);
-    return localtime_r(&seconds, local) != NULL;
+    *local = calendar_seconds((struct calendar_time){
+        {utc.tm_year + 1900, (unsigned)utc.tm_mon + 1, (unsigned)utc.tm_mday},
+        (unsigned)utc.tm_hour,
+        (unsigned)utc.tm_min,
+        (unsigned)utc.tm_sec});
+    *local += zone_offset(*local);
+    return true;
 }
 
 /* ---- CSV ---- */
@@ -112,14 +130,28 @@ static void put_amount(struct export_table *table, const char *cents, bool first
     csv_put(table->o, text, strlen(text), first ? '\0' : table->german ? ';' : ',', false);
 }
 
+static size_t format_time(int64_t local, bool german, char *text, size_t size)
+{
+    const struct calendar_time t = calendar_time(local);
+    const int year = (int)t.date.year;
+
+    if (german)
+        snprintf(text, size, "%02u.%02u.%d %02u:%02u", t.date.day, t.date.month, year, t.hour,
+                 t.minute);
+    else
+        snprintf(text, size, "%d-%02u-%02u %02u:%02u", year, t.date.month, t.date.day, t.hour,
+                 t.minute);
+    return strlen(text);
+}
+
 static void put_field(struct export_table *table, const PGresult *result, int row, size_t i)
 {
     const struct column *column = &table->columns[i];
     const char *text = PQgetvalue(result, row, (int)i);
     size_t len = (size_t)PQgetlength(result, row, (int)i);
     char separator = i == 0 ? '\0' : table->kind == EXPORT_CSV && table->german ? ';' : ',';
-    struct tm local;
-    char shown[32];
+    int64_t local;
+    char shown[64];
 
     if (table->kind == EXPORT_CSV && len > 0) {
         if (is_amount(column)) {
@@ -131,8 +163,7 @@ static void put_field(struct export_table *table, const PGresult *result, int ro
             len = strlen(text);
         }
         if (column->type == COLUMN_TIME && read_time(text, &local)) {
-            len = strftime(shown, sizeof shown, table->german ? "%d.%m.%Y %H:%M" : "%Y-%m-%d %H:%M",
-                           &local);
+            len = format_time(local, table->german, shown, sizeof shown);
             text = shown;
         }
     }
@@ -193,7 +224,7 @@ static void write_cell(struct export_table *table, const PGresult *result, int r
     struct workbook *book = table->book;
     const char *text = PQgetvalue(result, row, (int)i);
     lxw_col_t at = (lxw_col_t)i;
-    struct tm local;
+    int64_t local;
 
     if (*text == '\0')
         return;
@@ -204,7 +235,7 @@ static void write_cell(struct export_table *table, const PGresult *result, int r
         worksheet_write_number(book->sheet, book->row, at, (double)strtoll(text, NULL, 10), NULL);
     else if (column->type == COLUMN_TIME && read_time(text, &local))
         worksheet_write_number(book->sheet, book->row, at,
-                               (double)timegm(&local) / 86400 + EPOCH_1900, book->time);
+                               (double)local / CALENDAR_DAY_S + EPOCH_1900, book->time);
     else
         write_text(book, at, has_labels(column) ? find_label(table, text) : text);
 }

@@ -1,7 +1,7 @@
 /* Rows as JSON, from texts or from PostgreSQL's binary values. */
 #include <string.h>
-#include <time.h>
 
+#include "proto/base/calendar.h"
 #include "workloads/lib/emit.h"
 #include "workloads/smartbiz-api/call.h"
 
@@ -59,15 +59,22 @@ static char *put_two(char *at, int value)
 
 static bool find_day(struct day_text *day, int64_t number)
 {
-    const time_t seconds = (time_t)(number * 86400);
-    struct tm utc;
+    struct calendar_date date;
+    char *at = day->text;
 
     if (day->text[0] != '\0' && day->number == number)
         return true;
+    date = calendar_date(number);
     day->number = number;
     day->text[0] = '\0';
-    return gmtime_r(&seconds, &utc) != NULL && utc.tm_year >= 0 && utc.tm_year < 9999 - 1900 &&
-           strftime(day->text, sizeof day->text, "%Y-%m-%dT", &utc) > 0;
+    if (date.year < 1900 || date.year >= 9999)
+        return false;
+    at = put_two(put_two(at, (int)date.year / 100), (int)date.year);
+    *at++ = '-';
+    at = put_two(at, (int)date.month);
+    *at++ = '-';
+    memcpy(put_two(at, (int)date.day), "T", sizeof "T");
+    return true;
 }
 
 /* Microseconds since 2000, shown in milliseconds. */

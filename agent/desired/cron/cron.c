@@ -1,5 +1,5 @@
 #include "agent/desired/cron/cron.h"
-#include "agent/desired/cron/calendar.h"
+#include "proto/base/calendar.h"
 
 #include <string.h>
 #include <strings.h>

@@ -1,7 +1,7 @@
 /* Time zones by the rules of POSIX TZ texts (POSIX.1-2017, 8.3), as the last line of every file of
  * the tz database holds one for all times to come. */
 
-#include "agent/desired/cron/calendar.h"
+#include "proto/base/calendar.h"
 #include "agent/desired/cron/cron.h"
 
 #define HOUR_S 3600

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "proto/base/calendar.h"
 #include "proto/base/encoding.h"
 #include "proto/base/rfc3339.h"
 #include "proto/base/rng.h"
@@ -51,12 +52,13 @@ static void failed_text_stays_failed(void **state)
 
 static void timestamps_agree_with_libc(void **state)
 {
+    const int64_t last = sizeof(time_t) > 4 ? RFC3339_MAX : INT32_MAX * RFC3339_SECOND;
     struct rng rng;
 
     (void)state;
     rng_seed(&rng, 1);
     for (int i = 0; i < 20000; i++) {
-        int64_t us = i == 0 ? RFC3339_MAX : (int64_t)(rng_next(&rng) % RFC3339_MAX), parsed;
+        int64_t us = i == 0 ? last : (int64_t)(rng_next(&rng) % (uint64_t)last), parsed;
         time_t seconds = (time_t)(us / RFC3339_SECOND);
         char ours[RFC3339_TEXT], theirs[RFC3339_TEXT];
         struct tm tm;
@@ -67,6 +69,19 @@ static void timestamps_agree_with_libc(void **state)
         assert_true(rfc3339_parse(ours, rfc3339_format(us, 6, ours), &parsed));
         assert_true(parsed == us);
     }
+}
+
+static void the_calendar_reaches_beyond_32_bits(void **state)
+{
+    const struct calendar_time early = calendar_time(INT64_C(-2208988801));
+    char text[RFC3339_TEXT];
+
+    (void)state;
+    assert_true(early.date.year == 1899 && early.date.month == 12 && early.date.day == 31);
+    assert_true(early.hour == 23 && early.minute == 59 && early.second == 59);
+    assert_true(calendar_seconds(early) == INT64_C(-2208988801));
+    assert_int_equal(rfc3339_format(RFC3339_MAX, 0, text), 20);
+    assert_string_equal(text, "9999-12-31T23:59:59Z");
 }
 
 static void timestamps_have_offsets_and_limits(void **state)
@@ -127,6 +142,7 @@ int main(void)
         cmocka_unit_test(text_grows_across_every_boundary),
         cmocka_unit_test(failed_text_stays_failed),
         cmocka_unit_test(timestamps_agree_with_libc),
+        cmocka_unit_test(the_calendar_reaches_beyond_32_bits),
         cmocka_unit_test(timestamps_have_offsets_and_limits),
         cmocka_unit_test(base64_agrees_with_libsodium),
     };

@@ -149,8 +149,7 @@ static void times(void **state)
     expect_time(0, NULL);
     expect_time(1, "1970-01-01T00:00:01Z");
     expect_time(STATUS_FIXTURE_NOW, "2026-11-22T17:02:42Z");
-    if (sizeof(time_t) > 4)
-        expect_time(INT64_C(4102444800), "2100-01-01T00:00:00Z");
+    expect_time(INT64_C(4102444800), "2100-01-01T00:00:00Z");
 }
 
 int main(void)

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "proto/base/calendar.h"
 #include "workloads/smartbiz-api/sheets/xlsx_book.h"
 #include "workloads/smartbiz-api/sheets/xml_part.h"
 
@@ -72,18 +72,19 @@ static void put_text(struct out *o, const char *text)
 static void put_date(struct out *o, const struct cells *cells, double days)
 {
     const int from = cells->book->from_1904 ? DAYS_TO_1970 - DAYS_TO_1904 : DAYS_TO_1970;
-    time_t seconds;
-    struct tm utc;
-    char text[32];
+    struct calendar_time t;
+    int64_t seconds;
+    char text[72];
 
     if (days < 0 || days > DAYS_MAX)
         return;
     /* Rounded by hand, because llround would load the 300 KiB of libm. */
-    seconds = (time_t)(days * 86400 + 0.5) - (time_t)from * 86400;
-    if (gmtime_r(&seconds, &utc) == NULL ||
-        strftime(text, sizeof text, seconds % 86400 == 0 ? "%Y-%m-%d" : "%Y-%m-%d %H:%M:%S",
-                 &utc) == 0)
-        return;
+    seconds = (int64_t)(days * CALENDAR_DAY_S + 0.5) - (int64_t)from * CALENDAR_DAY_S;
+    t = calendar_time(seconds);
+    snprintf(text, sizeof text, "%d-%02u-%02u %02u:%02u:%02u", (int)t.date.year, t.date.month,
+             t.date.day, t.hour, t.minute, t.second);
+    if (seconds % CALENDAR_DAY_S == 0)
+        text[strcspn(text, " ")] = '\0';
     out_char(o, XLSX_DATE);
     out_text(o, text);
 }

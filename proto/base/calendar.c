@@ -1,4 +1,4 @@
-#include "agent/desired/cron/calendar.h"
+#include "proto/base/calendar.h"
 
 int64_t calendar_days(struct calendar_date d)
 {
@@ -24,4 +24,19 @@ struct calendar_date calendar_date(int64_t days)
     return (struct calendar_date){.year = yoe + era * 400 + (month <= 2 ? 1 : 0),
                                   .month = month,
                                   .day = (unsigned)(doy - (153 * mp + 2) / 5 + 1)};
+}
+
+struct calendar_time calendar_time(int64_t seconds)
+{
+    int64_t days = calendar_floor(seconds, CALENDAR_DAY_S);
+    unsigned rest = (unsigned)(seconds - days * CALENDAR_DAY_S);
+
+    return (struct calendar_time){calendar_date(days), rest / 3600, rest / 60 % 60, rest % 60};
+}
+
+int64_t calendar_seconds(struct calendar_time moment)
+{
+    unsigned rest = moment.hour * 3600 + moment.minute * 60 + moment.second;
+
+    return calendar_days(moment.date) * CALENDAR_DAY_S + rest;
 }
