@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 
 #include "proto/base/err.h"
@@ -17,6 +18,13 @@
 /* Formats a path as snprintf does. Errors: ERR_LIMIT (it is too long). */
 int os_path_format(char path[PATH_MAX], struct err *err, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* fstatat, stat, lstat and fstat that also work for a file dated after 2038 where time_t has 32
+ * bits. Such a time is then the latest that time_t can hold. */
+int os_fstatat(int dir, const char *path, struct stat *info, int flags);
+int os_stat(const char *path, struct stat *info);
+int os_lstat(const char *path, struct stat *info);
+int os_fstat(int fd, struct stat *info);
 
 /* Reads until @size bytes have arrived or the input ends. Returns their number, or -1. */
 ssize_t os_read_all(int fd, void *bytes, size_t size);

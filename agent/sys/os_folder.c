@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
 #include "proto/base/text.h"
 
 #define BLOCK 512 /* of st_blocks */
@@ -84,7 +85,7 @@ static int visit_next(struct walk *walk, tree_visitor *visit, void *context, str
     if (len + strlen(found->d_name) + 2 > sizeof walk->path)
         return forgive(walk, err_set(err, ERR_LIMIT, "a path in %.100s is too long", walk->path));
     memcpy(walk->path + len, found->d_name, strlen(found->d_name) + 1);
-    if (fstatat(entry.dir, entry.name, &entry.stat, AT_SYMLINK_NOFOLLOW) != 0)
+    if (os_fstatat(entry.dir, entry.name, &entry.stat, AT_SYMLINK_NOFOLLOW) != 0)
         return errno == ENOENT ? ERR_NONE
                                : forgive(walk, err_errno(err, ERR_IO, errno, "%.200s", walk->path));
     rc = visit(context, &entry, err);
@@ -100,7 +101,7 @@ int os_folder_walk(int top, unsigned flags, tree_visitor *visit, void *context, 
     struct stat st;
     int rc;
 
-    if (fstat(top, &st) != 0)
+    if (os_fstat(top, &st) != 0)
         return err_errno(err, ERR_IO, errno, "inspect a directory");
     walk.device = st.st_dev;
     rc = enter_directory(&walk, top, ".", err);
@@ -150,7 +151,7 @@ uint64_t os_folder_bytes(const char *path, size_t files_max)
     struct measure measure = {.files_left = files_max};
     struct tree_entry top = {0};
 
-    if (lstat(path, &top.stat) == 0 && measure_entry(&measure, &top, NULL) == ERR_NONE)
+    if (os_lstat(path, &top.stat) == 0 && measure_entry(&measure, &top, NULL) == ERR_NONE)
         (void)os_folder_walk_path(path, WALK_ONE_DEVICE | WALK_LENIENT, measure_entry, &measure,
                                   NULL);
     return measure.bytes;
@@ -199,7 +200,7 @@ int os_folder_remove(const char *path, struct err *err)
     const char *const argv[] = {"rm", "-rf", "--one-file-system", "--", path, NULL};
     struct tree_entry top = {.dir = AT_FDCWD, .name = path};
 
-    if (lstat(path, &top.stat) != 0 && errno == ENOENT)
+    if (os_lstat(path, &top.stat) != 0 && errno == ENOENT)
         return ERR_NONE;
     if (geteuid() != 0 && make_writable(NULL, &top, NULL) == ERR_NONE)
         (void)os_folder_walk_path(path, WALK_ONE_DEVICE | WALK_LENIENT, make_writable, NULL, NULL);

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -47,6 +48,23 @@ static void parents_get_their_own_mode(void **state)
     assert_int_equal(os_folder_make_parents("a/d/file", 0700, true, NULL), ERR_NONE);
     assert_int_equal(os_file_replace(AT_FDCWD, "a/d/file", "x", 1, 0600, OS_DURABLE, NULL), 0);
     assert_int_equal(os_folder_make("a/d/file/e", 0700, 0700, NULL), ERR_IO);
+}
+
+/* touch has a 64-bit time_t on every Debian. */
+static void a_file_dated_after_2038_is_measured_and_given(void **state)
+{
+    const char *const touch[] = {"touch", "-d", "2100-01-01", "late/photo", "late", NULL};
+    struct stat info;
+
+    (void)state;
+    assert_int_equal(os_folder_make("late", 0755, 0755, NULL), ERR_NONE);
+    assert_int_equal(os_file_replace(AT_FDCWD, "late/photo", "x", 1, 0600, OS_DURABLE, NULL), 0);
+    assert_int_equal(os_stat("late/photo", &info), 0);
+    assert_int_equal(child_call(touch, "", 60000, NULL), ERR_NONE);
+    assert_true(os_folder_bytes("late", SIZE_MAX) >= (uint64_t)info.st_blocks * 512);
+    assert_int_equal(os_folder_give("late", geteuid(), getegid(), NULL, NULL), ERR_NONE);
+    assert_int_equal(os_lstat("late/photo", &info), 0);
+    assert_true(S_ISREG(info.st_mode) && info.st_size == 1 && info.st_mtime >= INT32_MAX);
 }
 
 static int count_entry(void *context, const struct tree_entry *entry, struct err *err)
@@ -109,6 +127,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(parents_get_their_own_mode),
+        cmocka_unit_test(a_file_dated_after_2038_is_measured_and_given),
         cmocka_unit_test(a_walk_follows_no_link_and_has_a_limit),
         cmocka_unit_test(giving_spares_the_exception_and_the_targets_of_links),
         cmocka_unit_test(a_user_can_remove_read_only_folders),
