@@ -9,6 +9,19 @@
 #include "proto/record/value_codec.h"
 #include "proto/wire/codec_io.h"
 
+/* These facts are stored as they are in memory, so their layout is a format: that of release 0.3
+ * on ARM and amd64, which align 64-bit numbers at 8 bytes. Store a new fact with an encoder. */
+#define LIES_AT(type, member, offset)                                                              \
+    _Static_assert(offsetof(struct type, member) == (offset), #type)
+LIES_AT(rollout_marks, before, 451);
+LIES_AT(value_failure, commit, 25);
+LIES_AT(value_failure, cause, 258);
+LIES_AT(suspension, value.stamp, 72);
+LIES_AT(suspension, value.reason, 193);
+LIES_AT(suspension, active, 360);
+_Static_assert(sizeof(struct value_failure) == 424 && sizeof(struct suspension) == 368, "sizes");
+_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "stored numbers are little-endian");
+
 static int load_suspension(struct known *known, const char *app, const struct store_meta *meta)
 {
     struct suspension *to = &known->suspended[known->suspended_count];

@@ -202,7 +202,7 @@ struct value_keys {
 /* Every node publishes the newest that it knows of an app. */
 struct value_suspend {
     bool on;                    /* false: resumed */
-    int64_t stamp;              /* milliseconds since 1970, and later than what was said before */
+    _Alignas(8) int64_t stamp;  /* milliseconds since 1970, and later than what was said before */
     int64_t until;              /* Unix seconds; 0: until it is resumed */
     char commit[COMMIT_TEXT];   /* whose documents the app keeps; "": none was applied */
     char by[NODE_NAME_MAX + 1]; /* node on which it was said */

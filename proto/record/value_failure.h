@@ -6,7 +6,7 @@
 #include "proto/record/value.h"
 
 struct value_failure {
-    uint64_t number;      /* from 1; higher than that of the failures which were known before */
+    _Alignas(8) uint64_t number; /* from 1; higher than that of the failures known before */
     int64_t since, until; /* Unix seconds on .node: the lines of .log that this version wrote */
     bool waited;          /* the instance only waited for something else */
     char commit[COMMIT_TEXT];
