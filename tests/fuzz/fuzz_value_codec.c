@@ -43,11 +43,14 @@ static union {
     struct value_certificates certificates;
 } value;
 
+size_t values_accepted; /* for tests/portable */
+
 /* What was taken has one form. */
 static void check(int encoded, const uint8_t *out, size_t len, const uint8_t *data, size_t size)
 {
     if (encoded != ERR_NONE || len != size || memcmp(out, data, len) != 0)
         abort();
+    values_accepted++;
 }
 
 #define TRY_AS(NAME, PLACE)                                                                        \

@@ -252,17 +252,17 @@ bool format_read_cpu(const char *text, uint32_t *milli)
 {
     size_t digits = strspn(text, DIGITS);
     const char *rest = text + digits;
-    unsigned long value;
+    uint64_t value;
 
     if (digits < 1 || digits > 7)
         return false;
-    value = strtoul(text, NULL, 10);
+    value = strtoull(text, NULL, 10);
     if (strcmp(rest, "m") != 0) {
-        unsigned long scale = 100;
+        uint64_t scale = 100;
         value *= 1000;
         if (*rest == '.' && rest[1] != '\0') {
             for (rest++; *rest >= '0' && *rest <= '9' && scale > 0; rest++, scale /= 10)
-                value += (unsigned long)(*rest - '0') * scale;
+                value += (uint64_t)(*rest - '0') * scale;
         }
         if (*rest != '\0')
             return false;
