@@ -12,6 +12,8 @@
 #define ARCHITECTURE "armhf"
 #elif defined(__x86_64__)
 #define ARCHITECTURE "amd64"
+#elif defined(__i386__)
+#define ARCHITECTURE "i386" /* the tests' 32-bit system */
 #else
 #define ARCHITECTURE "other"
 #endif

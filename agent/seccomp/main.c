@@ -153,6 +153,7 @@ static uint32_t other_width(uint32_t arch)
     return arch == SCMP_ARCH_ARM       ? SCMP_ARCH_AARCH64
            : arch == SCMP_ARCH_AARCH64 ? SCMP_ARCH_ARM
            : arch == SCMP_ARCH_X86_64  ? SCMP_ARCH_X86
+           : arch == SCMP_ARCH_X86     ? SCMP_ARCH_X86_64
                                        : 0;
 }
 

@@ -27,7 +27,8 @@ static bool load_filter(bool network)
         if (number >= 0) /* each architecture lacks some of them */
             rc = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), number, 0);
     }
-    if (rc == 0 && !network)
+    /* i386 passes the arguments of socket in memory, where the rule would refuse every family. */
+    if (rc == 0 && !network && seccomp_arch_native() != SCMP_ARCH_X86)
         rc = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), SCMP_SYS(socket), 1,
                               SCMP_A0(SCMP_CMP_NE, AF_UNIX, 0));
     if (rc == 0)

@@ -5,7 +5,8 @@
 #include <stdbool.h>
 
 /* Switches to the user nobody and loads a seccomp filter: the process can start no program and,
- * unless @network is set, open only Unix sockets. Returns false with errno if a step failed. */
+ * unless @network is set, open only Unix sockets (not on i386, where only tests run). Returns false
+ * with errno if a step failed. */
 bool os_drop_privileges(bool network);
 
 #endif
