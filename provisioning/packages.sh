@@ -25,7 +25,7 @@ packages_of() {
     test)
         packages_of demo && packages_of monitoring && packages_of picture && echo sudo
         echo libcmocka-dev python3-jsonschema python3-yaml python3-pika python3-prometheus-client \
-            python3-aiosmtpd python3-venv spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
+            python3-aiosmtpd python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server e2fsprogs systemd restic \
             lego pebble
         ;;
@@ -40,7 +40,7 @@ packages_of() {
         rabbitmq-server python3-pika python3-prometheus-client dnsmasq-base dnsperf postgresql wrk gunicorn python3-flask \
         python3-fastapi python3-uvicorn python3-uvloop python3-httptools python3-sqlalchemy \
         "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic ;;
-    fresh) echo git mmdebstrap ;;
+    fresh) echo git mmdebstrap arch-test rsync ;;
     fuzz) echo clang "libclang-rt-19-dev|libclang-rt-14-dev" ;;
     picture) echo chromium-headless-shell ;;
     native) echo build-essential debhelper git ;; # for package.sh --native

@@ -142,6 +142,12 @@ class Builds(Case):
         self.assertEqual(self.build("a", script, "--env", "FLAG=on"), "ready")
         self.assertEqual(self.processes(), [])
 
+    def test_pip_accepts_the_same_wheels_as_in_a_shell(self):
+        tags = "/usr/bin/python3 -m pip debug --verbose | sed -n '/^Compatible tags/,$p'"
+        self.assertEqual(self.build("a", f"{tags} >tags"), "ready")
+        self.assertIn("manylinux", (self.results / "a/tags").read_text())
+        self.assertEqual((self.results / "a/tags").read_text(), run("sh", "-c", tags).stdout)
+
     def test_the_cache_survives_a_failure_but_not_a_power_cut(self):
         self.assertRegex(self.build("a", "touch ~/seen; false"), "^failed sh exited with code 1")
         self.assertEqual(self.build("b", "test -e ~/seen"), "ready")

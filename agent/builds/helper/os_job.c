@@ -11,6 +11,7 @@
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
+#include <sys/utsname.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -141,6 +142,7 @@ static void set_environment(const struct job *job, const struct job_command *com
                             struct launch *launch)
 {
     const char *path = command->is_build ? job->order->path : NULL;
+    struct utsname system;
 
     /* Debian's ccache package puts its wrappers there. Each result has another folder, which must
      * not count as a change. */
@@ -154,6 +156,10 @@ static void set_environment(const struct job *job, const struct job_command *com
     set_variable(launch, launch->tmp);
     set_variable(launch, "CCACHE_NOHASHDIR=1");
     set_variable(launch, "LANG=C.UTF-8");
+    /* A 64-bit ARM kernel has this name for a 32-bit system (agent-build.c). The pip of Debian 12
+     * does not know it, and would refuse every compiled wheel that it accepts in a shell. */
+    if (uname(&system) == 0 && strcmp(system.machine, "armv8l") == 0)
+        set_variable(launch, "_PYTHON_HOST_PLATFORM=linux-armv7l");
     for (size_t i = 0; command->env != NULL && command->env[i] != NULL; i++)
         set_variable(launch, command->env[i]);
 }
