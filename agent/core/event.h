@@ -70,6 +70,7 @@ struct node_config {
     node_id self;
     struct value_head head;   /* own name, key, admission, address, version */
     struct value_facts facts; /* labels come from the desired state */
+    char architecture[16];    /* Debian's name; "": unknown */
     uint32_t boot;            /* a number that is unique to this start of the agent */
     bool coordinator;         /* holds the cluster key: authors the voter set */
     uint64_t seed;

@@ -92,6 +92,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
         memcpy(out->public_key, peer->head.public_key, sizeof out->public_key);
         out->has_door = front_door_state(work->flock, peer, &out->door_open);
         flock_load_of(work->flock, peer, &out->load);
+        flock_architecture(work->flock, peer, out->architecture, sizeof out->architecture);
         if (peer->quarantined)
             out->state = STATUS_QUARANTINED;
         if (peer->self || membership_find(work->flock->members, peer->id, &view) != ERR_NONE)

@@ -47,6 +47,7 @@ struct status_node {
     bool door_open;
     struct value_load load;
     uint8_t public_key[32];
+    char architecture[16]; /* "armhf"; "": unknown */
 };
 
 /* Whether the node takes part in the cluster, so that its records are current. */

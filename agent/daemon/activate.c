@@ -54,6 +54,8 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
                                    .zones = {.find = find_zone}};
     snprintf(config->head.version, sizeof config->head.version, COVEY_VERSION "%s",
              covey_build_suffix);
+    snprintf(config->architecture, sizeof config->architecture, "%s",
+             agent->executor.builder.platform.architecture);
     value_head_admit(&config->head, &agent->trust.admission);
     config->head.addr = agent->self.address;
     if (sysinfo(&info) == 0)

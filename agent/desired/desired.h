@@ -497,6 +497,12 @@ int desired_admit(const struct desired *before, const struct desired *next, bool
 const struct desired_workload *desired_workload(const struct desired *desired, const char *name);
 const struct desired_node *desired_node(const struct desired *desired, const char *name);
 
+/* Whether the node @name, with @labels (may be NULL), matches the nodeSelector of @workload. */
+bool desired_selects(const struct desired_workload *workload, const char *name,
+                     const struct desired_map *labels);
+/* Whether every secret that @workload names is sealed for the node @name. */
+bool desired_sealed_for(const struct desired_workload *workload, const char *name);
+
 /* Finds a port by its name or number, or the first one for "". Of two that match, it prefers the
  * one whose protocol is @udp. NULL if there is none. */
 const struct desired_port *desired_port(const struct desired_workload *workload, const char *text,

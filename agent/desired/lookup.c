@@ -31,6 +31,33 @@ const struct desired_node *desired_node(const struct desired *desired, const cha
     return NULL;
 }
 
+bool desired_selects(const struct desired_workload *workload, const char *name,
+                     const struct desired_map *labels)
+{
+    const struct desired_map *want = &workload->node_selector;
+
+    for (size_t i = 0; i < want->count; i++) {
+        const char *value = NULL;
+
+        if (strcmp(want->pairs[i].name, "covey.dev/node") == 0)
+            value = name;
+        else if (labels != NULL)
+            value = desired_map_get(labels, want->pairs[i].name);
+        if (value == NULL || strcmp(value, want->pairs[i].value) != 0)
+            return false;
+    }
+    return true;
+}
+
+bool desired_sealed_for(const struct desired_workload *workload, const char *name)
+{
+    const char *const *node = workload->sealed_for;
+
+    while (node != NULL && *node != NULL && strcmp(*node, name) != 0)
+        node++;
+    return node == NULL || *node != NULL;
+}
+
 const char *desired_map_get(const struct desired_map *map, const char *name)
 {
     const struct desired_pair *pair;

@@ -40,6 +40,24 @@ const struct desired_result *result_find(const struct desired_workload *workload
     return NULL;
 }
 
+const struct desired_result *result_find_lacking(const struct desired *desired,
+                                                 const struct desired_workload *workload,
+                                                 const char *node, const char *architecture)
+{
+    const struct desired_node *listed = desired_node(desired, node);
+
+    if (!desired_selects(workload, node, listed != NULL ? &listed->labels : NULL) ||
+        !desired_sealed_for(workload, node))
+        return NULL;
+    for (size_t i = 0; i < workload->result_count; i++) {
+        const struct desired_result *result = &workload->results[i];
+
+        if (result->name != NULL && result_find_file(result, architecture) == NULL)
+            return result;
+    }
+    return NULL;
+}
+
 static bool has_key(const struct desired *desired, uint64_t key)
 {
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)

@@ -51,6 +51,12 @@ void result_format_id(const struct desired_result *result, const struct platform
 /* The download @name of @workload, or its build for NULL. NULL: it has none. */
 const struct desired_result *result_find(const struct desired_workload *workload, const char *name);
 
+/* The first download of @workload that has no file for the node @node, which has @architecture.
+ * NULL: there is none, or @desired does not let the workload run there. */
+const struct desired_result *result_find_lacking(const struct desired *desired,
+                                                 const struct desired_workload *workload,
+                                                 const char *node, const char *architecture);
+
 /* Whether @next has a result that @before lacks. @before may be NULL. */
 bool results_any_new(const struct desired *before, const struct desired *next);
 

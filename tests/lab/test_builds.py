@@ -260,6 +260,24 @@ class BuildsTest(FlockTest):
         self.assertEqual(self.flock.must(self.pi1, "diff", self.flock.desired).stdout, "")
         self.flock.write(dict.fromkeys(files))
 
+    def test_a_download_without_a_file_for_a_member_is_refused(self):
+        own = run("dpkg", "--print-architecture").stdout.strip()
+        other = "armhf" if own == "arm64" else "arm64"
+        eventually(lambda: [m.get("architecture") for m in self.pi1.items("members")] == [own] * 2,
+                   lambda: self.pi1.items("members"))
+
+        def push(node):
+            self.flock.write({"apps/tool/tool.yaml": workload(
+                "tool", ["${download:tool}"], nodeSelector={"covey.dev/node": node},
+                downloads=[{"name": "tool", other: {"url": URL, "sha256": "a" * 64}}])})
+            refused = self.flock.push_head(self.pi1)
+            self.flock.git("reset", "-q", "--hard", "HEAD~")
+            self.assertNotEqual(refused.returncode, 0)
+            return refused.stderr
+
+        for node in ("pi1", "pi2"):
+            self.assertIn(f"{node} is {own}, and the download tool of tool has no file", push(node))
+
     def test_a_download_is_retried_and_verified(self):
         folder = self.flock.folder / "published"
         folder.mkdir()

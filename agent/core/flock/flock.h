@@ -99,6 +99,9 @@ bool flock_streams(const struct flock *flock, node_id peer);    /* it is reachab
 bool flock_unheard_by(const struct peer *peer, mono_t now);
 /* The schema version of @peer (agent/desired/versions.h); of a dead peer, the last known one. */
 unsigned flock_schema(const struct flock *flock, const struct peer *peer);
+/* Debian's name for the architecture of @peer; "" if it has not published one, as before 0.4. */
+void flock_architecture(const struct flock *flock, const struct peer *peer, char *name,
+                        size_t size);
 /* The paths that @observer publishes; for this node, the current ones. */
 bool flock_paths(const struct flock *flock, const struct peer *observer, struct value_paths *paths);
 

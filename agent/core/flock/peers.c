@@ -7,6 +7,7 @@
 #include "agent/core/flock/flock.h"
 #include "agent/desired/versions.h"
 #include "proto/record/value_codec.h"
+#include "proto/wire/codec_io.h"
 
 #define SEEK_ALONE_MS 2000
 #define SEEK_AMONG_MS 60000
@@ -84,6 +85,16 @@ unsigned flock_schema(const struct flock *flock, const struct peer *peer)
         records_get(flock->records, peer->id, "own", &view) != ERR_NONE)
         return SCHEMA_FIRST;
     return schema;
+}
+
+void flock_architecture(const struct flock *flock, const struct peer *peer, char *name, size_t size)
+{
+    struct record_view view;
+    bool known = records_get(flock->records, peer->id, "architecture", &view) == ERR_NONE &&
+                 view.value_len < size && text_valid((const char *)view.value, view.value_len);
+
+    snprintf(name, size, "%.*s", known ? (int)view.value_len : 0,
+             known ? (const char *)view.value : "");
 }
 
 /* A node that hears no peer may have changed its address, so it searches often. Of the nodes that
@@ -281,6 +292,9 @@ int flock_create(struct flock *flock, const struct core *core, struct outbox *ou
     self->facts = config->facts;
     publish_head(flock);
     publish_facts(flock);
+    if (config->architecture[0] != '\0')
+        flock_publish(flock, "architecture", (const uint8_t *)config->architecture,
+                      strlen(config->architecture));
     return ERR_NONE;
 }
 

@@ -6,29 +6,13 @@
 
 bool place_opens_secrets(const struct desired_workload *workload, const struct place_node *node)
 {
-    const char *const *name = workload->sealed_for;
-
-    while (name != NULL && *name != NULL && strcmp(*name, node->name) != 0)
-        name++;
-    return !node->shut_out && (name == NULL || *name != NULL);
+    return !node->shut_out && desired_sealed_for(workload, node->name);
 }
 
 bool place_eligible(const struct desired_workload *workload, const struct place_node *node)
 {
-    const struct desired_map *want = &workload->node_selector;
-
-    if (node->kept_off || !place_opens_secrets(workload, node))
-        return false;
-    for (size_t i = 0; i < want->count; i++) {
-        const char *value = NULL;
-        if (strcmp(want->pairs[i].name, "covey.dev/node") == 0)
-            value = node->name;
-        else if (node->labels != NULL)
-            value = desired_map_get(node->labels, want->pairs[i].name);
-        if (value == NULL || strcmp(value, want->pairs[i].value) != 0)
-            return false;
-    }
-    return true;
+    return !node->kept_off && place_opens_secrets(workload, node) &&
+           desired_selects(workload, node->name, node->labels);
 }
 
 bool place_fits(const struct desired_workload *workload, const struct place_node *node)

@@ -11,6 +11,7 @@
 #include "agent/git/os_git.h"
 #include "tools/agentctl/deploy/kube_check.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/downloads.h"
 
 #define PATH_SIZE 4096
 #define LINE_SIZE 1024
@@ -149,6 +150,8 @@ static int check_commit(const struct context *context, const struct git_repo *re
         rc = git_admit(repo, strcmp(old, ZERO) != 0 ? old : "", commit, desired,
                        found ? &network : NULL, &outdated, &warnings, report, err);
     }
+    if (rc == ERR_NONE && where != NULL)
+        rc = downloads_check(context, repo, strcmp(old, ZERO) != 0 ? old : "", desired, err);
     if (rc == ERR_NONE && where != NULL)
         warn_of_folders(context, desired);
     json_decref(where);
