@@ -426,7 +426,7 @@ bool worker_join(struct worker *worker, unsigned ms)
     struct timespec end;
 
     clock_gettime(CLOCK_REALTIME, &end);
-    end.tv_sec += ms / 1000;
+    end.tv_sec += (long)(ms / 1000);
     end.tv_nsec += (long)(ms % 1000) * 1000000;
     end.tv_sec += end.tv_nsec / 1000000000;
     end.tv_nsec %= 1000000000;
