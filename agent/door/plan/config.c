@@ -75,8 +75,10 @@ static const char only_websockets[] =
     "    http-request set-header Upgrade websocket if websocket\n"
     "    acl unwanted req.hdr(upgrade),lower -m reg '^(?!websocket$)'\n";
 
-/* For all backends. Ports have no access rules, so they keep other protocols, like Tailscale's. */
-static const char no_h2c[] = "    acl unwanted req.hdr(upgrade) -m beg -i h2\n";
+/* For all backends. Ports have no access rules, so they keep other protocols, like Tailscale's.
+ * HAProxy 3.0 removes "Upgrade: h2c" itself, but leaves the other headers of that offer. */
+static const char no_h2c[] = "    acl unwanted req.hdr(upgrade) -m beg -i h2\n"
+                             "    acl unwanted req.hdr(http2-settings) -m found\n";
 
 /* The program answers in the request's own version of HTTP, as if it had declined the offer. */
 static const char drop_upgrade[] =
