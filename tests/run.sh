@@ -10,6 +10,16 @@ cores=$(nproc)
 slots=$((cores < 8 ? 5 * cores : 40))
 ONLY_WITH_ALL='^(k3s|long|bench|lint|package)$' # labels
 LONG_SIMULATIONS='^sim\..*\.long$'
+# CI starts from a new clone in another folder each time, and most files are as they were.
+CACHED_COMPILER="-DCMAKE_C_COMPILER_LAUNCHER=env;CCACHE_BASEDIR=$root;CCACHE_NOHASHDIR=1;ccache"
+# --all runs the tests with these labels on a 32-bit Debian 12 instead of this system.
+ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|browser)$'
+# These start a program of the build, which qemu cannot do. The 32-bit Debian 12 runs them too.
+NOT_UNDER_QEMU='unit.git'
+# These depend on Debian's HAProxy, PostgreSQL, restic, lego, Git or pip. --all also runs them on
+# Debian 13.
+ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,https,acme,stateful,offsite,offsite_fire}
+    lab.{push,remote,agent_build} postgres.{hooks,switch_on,dumps} smartbiz.api unit.git)
 # shellcheck source-path=SCRIPTDIR source=../provisioning/lab.sh
 . "$root/provisioning/lab.sh"
 
@@ -17,8 +27,10 @@ usage() {
     cat <<'TEXT'
 usage: tests/run.sh                   unit, simulation, lab, shop, pipeline and browser tests
        tests/run.sh --all             also linters, sanitizers, long simulations, benchmarks' smoke
-                                      tests, the Debian packages and their installation, a build
-                                      for armhf, Kubernetes (needs micromamba) and VictoriaLogs
+                                      tests, the Debian packages and their installation, armhf
+                                      under qemu, Kubernetes (needs micromamba) and VictoriaLogs.
+                                      The lab tests run on a 32-bit Debian 12, some on Debian 13.
+       tests/run.sh --build           only installs and builds
        tests/run.sh NAME...           only these tests: lab.door, 'unit.*'
        tests/run.sh -L LABEL ...      options go to ctest
 
@@ -38,6 +50,7 @@ die() {
 # build PRESET [TARGET...]
 build() {
     local options=(-DBUILD_TESTING=ON)
+    if $all; then options+=("$CACHED_COMPILER"); fi
     if $all && [[ $1 == release ]]; then options+=(-DCOVEY_WERROR=ON); fi
     cmake --preset "$1" "${options[@]}" >"$results/$1.log" 2>&1 || {
         cat "$results/$1.log"
@@ -84,17 +97,50 @@ build_asan() {
     build asan tests/unit/all tests/fuzz/all tests/sim/all agentctl agent-kube covey-schema
 }
 
-# The product as a 32-bit Pi builds it, with warnings as errors. Wrong sizes and formats are found
-# without optimization too, which is much faster.
+# Covey as a 32-bit Pi builds it, with warnings as errors. Wrong sizes and formats are found without
+# optimization too, which is much faster.
 build_armhf() {
     {
         provisioning/sysroot.sh armhf &&
-            cmake --preset armhf -B build/armhf-check -DCMAKE_BUILD_TYPE=None -DBUILD_TESTING=OFF
+            cmake --preset armhf -B build/armhf-check -DCMAKE_BUILD_TYPE=None -DBUILD_TESTING=ON \
+                "$CACHED_COMPILER"
     } >"$results/armhf.log" 2>&1 || {
         cat "$results/armhf.log"
         return 1
     }
-    ninja -C build/armhf-check --quiet -j "$cores"
+    ninja -C build/armhf-check --quiet -j "$cores" {agent,tools,workloads}/all \
+        tests/{unit,portable}/all
+}
+
+test_armhf() {
+    local folder
+    for folder in unit portable; do
+        ctest --test-dir "build/armhf-check/tests/$folder" -E "^($NOT_UNDER_QEMU)\$" -j "$cores" \
+            --output-on-failure --output-junit "$results/armhf-$folder.xml" || true
+        reports+=("$results/armhf-$folder.xml")
+    done
+}
+
+# The other systems start bare and get only what this script installs there.
+build_systems() {
+    # shellcheck disable=SC2086 # one word each
+    tests/fresh.sh $systems -- tests/run.sh --build >"$results/systems.log" 2>&1 || {
+        tail -n 50 "$results/systems.log"
+        return 1
+    }
+}
+
+# test_system SYSTEM NAME...
+test_system() {
+    step "Testing on Debian $1"
+    tests/fresh.sh "$1" -- tests/run.sh "${@:2}" || true
+    cp "build/fresh/$1/release.xml" "$results/debian-$1.xml" || true
+    reports+=("$results/debian-$1.xml")
+}
+
+# list_tests OPTION...: prints the names of the tests that these options of ctest select.
+list_tests() {
+    ctest --preset release --show-only "$@" | sed -n 's/^ *Test *#[0-9]*: //p'
 }
 
 long_simulations() {
@@ -110,7 +156,7 @@ package_groups() {
     if $all || [[ ${selection[*]} =~ lint ]]; then echo lint; fi
     if $all || [[ ${selection[*]} =~ bench ]]; then echo bench; fi
     if $all || [[ ${selection[*]} =~ package ]]; then echo containers; fi
-    if $all; then echo armhf; fi
+    if $all; then echo armhf emulator fresh; fi
 }
 
 # A download that fails here fails again in the tests that need it, and is counted there.
@@ -124,7 +170,7 @@ fetch_programs() {
     fi
 }
 
-all=false selection=() reports=()
+all=false selection=() reports=() systems=13 on_32_bits=()
 declare -A jobs_of=()
 case ${1:-} in
 -h | --help) usage && exit 0 ;;
@@ -132,7 +178,7 @@ case ${1:-} in
     (($# == 1)) || die "--all takes no other argument; tests/run.sh NAME runs any one test"
     all=true
     ;;
-'') selection=() ;;
+'' | --build) selection=() ;;
 -*) selection=("$@") ;;
 *) selection=(-R "^($(IFS='|' && echo "$*"))\$") ;;
 esac
@@ -163,22 +209,36 @@ fetch_programs &
 fetching=$!
 build release || die "the build has failed (see above)"
 wait "$fetching"
+[[ ${1:-} != --build ]] || exit 0
 
 step "Testing"
 if $all; then
-    export results cores slots all LONG_SIMULATIONS
-    export -f build build_asan build_armhf lint long_simulations
+    if arch-test i386 >/dev/null; then
+        systems+=" 12-i386"
+        mapfile -t on_32_bits < <(list_tests -L "$ON_32_BITS" -LE "$NOT_ON_32_BITS")
+    else
+        step "This kernel runs no i386 programs, so the lab tests run on this system, with 64 bits"
+    fi
+    export results cores slots all systems LONG_SIMULATIONS CACHED_COMPILER
+    export -f build build_asan build_armhf build_systems lint long_simulations
+    when_idle build_systems
     when_idle build_asan
     when_idle build_armhf
     when_idle lint
     when_idle long_simulations
-    selection=(-E "$LONG_SIMULATIONS")
+    selection=(-E "$LONG_SIMULATIONS|^($(IFS='|' && echo "${on_32_bits[*]}"))\$")
 elif (($# == 0)); then
     selection=(-LE "$ONLY_WITH_ALL")
 fi
 run_tests release --parallel "$slots" "${selection[@]}"
 
 if $all; then
+    if finish build_systems; then
+        ((${#on_32_bits[@]} == 0)) || test_system 12-i386 "${on_32_bits[@]}" "$NOT_UNDER_QEMU"
+        test_system 13 "${ON_DEBIAN_13[@]}"
+    else
+        reports+=(--failed "the builds on Debian $systems")
+    fi
     step "Testing under AddressSanitizer and UBSan"
     if finish build_asan; then
         run_tests asan --parallel "$slots" -L '^(unit|sim|fuzz)$' -LE '^(script|long)$'
@@ -188,8 +248,8 @@ if $all; then
     step "Long simulations"
     finish long_simulations || true
     reports+=("$results/long.xml")
-    step "Building for armhf"
-    if finish build_armhf; then reports+=(--passed armhf); else reports+=(--failed "the build for armhf"); fi
+    step "Testing for armhf, under qemu"
+    if finish build_armhf; then test_armhf; else reports+=(--failed "the build for armhf"); fi
     step "Linters"
     if finish lint; then reports+=(--passed lint); else reports+=(--failed lint); fi
 fi

@@ -3,7 +3,9 @@
     summary.py [--passed NAME]... [--failed NAME]... FILE...
 
 --passed and --failed add steps that ctest did not run. A test that skips prints "SKIP: reason".
-With CI=true a skip is a failure. A missing file, or a run without any test, is a failure too."""
+With CI=true a skip is a failure, unless its reason begins with "not on this architecture". A missing
+file, or a run without any test, is a failure too. A FILE that is not called release.xml or long.xml
+adds its name to those of its tests."""
 
 import argparse
 import os
@@ -13,6 +15,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 CAUSE_CHARS = 240
+ELSEWHERE = ": not on this architecture"
 
 
 def find_cause(output: str) -> str:
@@ -34,7 +37,7 @@ def read(path: Path, passed: list[str], failed: list[str], skipped: list[str]) -
         failed.append(f"ctest left no results: {error}")
         return
     for case in cases:
-        name = case.get("name", "") + (" (asan)" if path.stem == "asan" else "")
+        name = case.get("name", "") + ("" if path.stem in ("release", "long") else f" ({path.stem})")
         why = case.find("skipped")
         message = "" if why is None else why.get("message", "")
         if case.get("status") == "run":
@@ -57,8 +60,8 @@ def main() -> int:
     for path in options.files:
         read(path, passed, failed, skipped)
     if os.environ.get("CI") == "true":
-        failed += [f"{skip} (CI allows no skip)" for skip in skipped]
-        skipped = []
+        failed += [f"{skip} (CI allows no skip)" for skip in skipped if ELSEWHERE not in skip]
+        skipped = [skip for skip in skipped if ELSEWHERE in skip]
     if not (passed or failed or skipped):
         failed.append("no test has such a name: ctest --preset release -N lists them")
     for skip in skipped:

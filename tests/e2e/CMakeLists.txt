@@ -10,7 +10,8 @@ set_tests_properties(e2e.page PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_TIMEOUT
 # Two living agents, in Chromium by Playwright.
 add_test(NAME e2e.live
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_live.py $<TARGET_FILE_DIR:agentd>)
-set_tests_properties(e2e.live PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_TIMEOUT} ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+set_tests_properties(e2e.live PROPERTIES LABELS e2e TIMEOUT ${COVEY_TEST_TIMEOUT}
+                     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1 SKIP_RETURN_CODE 77)
 
 # The demonstration with everything that watches it.
 add_test(NAME e2e.monitoring

@@ -11,6 +11,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "lab"))
 import flock  # noqa: E402
 from flock import ADDRESS, WAIT_S, http_workload  # noqa: E402
+import playwright_node  # noqa: E402
 
 IDLE_S = 10
 
@@ -33,7 +34,7 @@ class Live(flock.FlockTest):
         cls.flock.hand_to(cls.pi2)
 
     def test_page(self) -> None:
-        node = subprocess.check_output([HERE / "playwright.sh"], text=True).strip()
+        node = playwright_node.find_node()
         push = f"git -C {self.flock.desired} push -o no-wait {self.pi1.repository}"
         hangs = self.flock.write(
             {"cluster.yaml": flock.CLUSTER + "  sync: {healthTimeoutSeconds: 600}\n",
@@ -54,4 +55,5 @@ class Live(flock.FlockTest):
 
 
 if __name__ == "__main__":
+    playwright_node.skip_without_playwright()
     flock.main()

@@ -30,12 +30,11 @@ class Source(flock.FlockTest):
         self.flock.must(self.pi1, "--timeout", "240", "wait", "healthy",
                         f"commit={self.flock.push(files)}")
 
-    def test_the_readme(self):
+    def test_the_readme_shows_the_recipe(self):
+        """lab.main_job runs it."""
         recipe = ROOT / "provisioning/recipes/c"
         self.assertEqual(block("c"), (recipe / "src/hello.c").read_text())
         self.assertTrue((recipe / "hello.yaml").read_text().endswith(block("yaml")))
-        self.deploy({"apps/hello/src/hello.c": block("c"), "apps/hello/hello.yaml": block("yaml")})
-        eventually(lambda: self.get(8081, "/").startswith("Hello from hello."), "no answer")
 
     def test_rest_api_is_changed_and_changed_back(self):
         desired = self.flock.desired

@@ -5,7 +5,7 @@ metadata: {name: cores}
 spec:
   command: [x]
   resources:
-    requests: {cpu: 1, memory: 1Ki}
+    requests: {cpu: 1, memory: 2048Ki}
     limits: {cpu: 1.5, memory: 1Gi}
 ---
 apiVersion: covey.dev/v1
@@ -15,7 +15,7 @@ spec:
   command: [x]
   oomScoreAdjust: -1
   resources:
-    requests: {cpu: 100m, memory: 1000000}
+    requests: {cpu: 100m, memory: 32Mi}
     limits: {memory: 100Mi}
   logs: {maxSize: 10Mi}
 ---

@@ -12,6 +12,15 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 NATIVE, OTHER = sys.argv[1:2], sys.argv[2:]
+# What the documents of accepted.yaml refer to.
+CLUSTER = ("{apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: c}, "
+           "spec: {pool: 10.0.0.1-10.0.0.250}}")
+OTHERS = """\
+{apiVersion: covey.dev/v1, kind: VirtualIP, metadata: {name: outside}}
+---
+{apiVersion: covey.dev/v1, kind: Workload, metadata: {name: behind},
+ spec: {command: [x], ports: [{name: http, port: 80}]}}
+"""
 
 
 class PortableTest(unittest.TestCase):
@@ -45,6 +54,9 @@ class PortableTest(unittest.TestCase):
             file = self.folder / str(number) / ("cluster.yaml" if is_cluster else "apps/a/a.yaml")
             file.parent.mkdir(parents=True)
             file.write_text(text)
+            if not is_cluster:
+                (file.parent / "others.yaml").write_text(OTHERS)
+                (self.folder / str(number) / "cluster.yaml").write_text(CLUSTER)
         self.assertEqual(self.compare("commit", *self.folder.iterdir()), len(documents))
         self.assertGreater(self.compare("numbers", *self.folder.iterdir()), 100)
 

@@ -6,5 +6,6 @@ foreach(test IN ITEMS api import life move_in stock ui)
   set_tests_properties(smartbiz.${test} PROPERTIES LABELS smartbiz TIMEOUT ${COVEY_TEST_TIMEOUT}
                        ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endforeach()
+set_tests_properties(smartbiz.ui PROPERTIES LABELS "smartbiz;browser" SKIP_RETURN_CODE 77)
 covey_schedule(SLOTS 1 TESTS smartbiz.api=25 smartbiz.import=35 smartbiz.life=35 smartbiz.move_in=35)
 covey_schedule(SLOTS 2 TESTS smartbiz.stock=30 smartbiz.ui=80)

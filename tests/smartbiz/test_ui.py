@@ -10,6 +10,7 @@ import threading
 import unittest
 
 from rig import Api, HERE, Postgres, Program, eventually  # noqa: E402
+import playwright_node  # noqa: E402
 
 BIN = sys.argv.pop(1)
 
@@ -33,7 +34,7 @@ class UiTest(unittest.TestCase):
         assert not [line for line in lines if '"status":500' in line or "runtime error" in line], lines
 
     def test_the_page_in_a_browser(self):
-        node = subprocess.check_output([os.path.join(HERE, "../e2e/playwright.sh")], text=True).strip()
+        node = playwright_node.find_node()
         done = subprocess.run(
             [node, "ui.mjs"], cwd=HERE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=570, check=False,
             env={**os.environ, "UI_URL": self.url, "PG_STOP": self.postgres.command("stop"), "PG_START": self.postgres.command("start")})
@@ -109,4 +110,5 @@ class UiTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    playwright_node.skip_without_playwright()
     unittest.main(verbosity=1)

@@ -51,7 +51,7 @@ static void make_folder(const char *name)
 }
 
 /* Of @kib KiB, written last @age_s ago. */
-static void make_file(const char *name, int kib, int64_t age_s)
+static void make_file(const char *name, int kib, int age_s)
 {
     static const char block[KIB] = "2026-01-31T13:37:00.123Z stdout F one\n";
     struct timespec times[2] = {{.tv_sec = NOW_S - age_s}, {.tv_sec = NOW_S - age_s}};

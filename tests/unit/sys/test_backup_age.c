@@ -18,7 +18,7 @@
 
 static char folder[] = "/tmp/covey-backup-XXXXXX";
 
-static void create_file(const char *name, int64_t changed)
+static void create_file(const char *name, time_t changed)
 {
     const struct timespec times[2] = {{.tv_sec = changed}, {.tv_sec = changed}};
     char path[128];
