@@ -8,6 +8,7 @@ import socket
 import sqlite3
 import stat
 import subprocess
+import sysconfig
 import tempfile
 import threading
 import time
@@ -364,6 +365,13 @@ class Transfer(unittest.TestCase):
         process.stdin.close()  # as when agentd dies
         self.assertRegex(self.result(process), "^failed ")
         self.assertEqual(list(self.staged.parent.iterdir()), [])
+
+    def test_a_file_dated_after_2038_is_copied_or_named(self):
+        run("touch", "-d", "2100-01-01", self.home / "photo")
+        self.assertRegex(self.attempt(), "^done " if sysconfig.get_config_var("SIZEOF_TIME_T") > 4
+                         else "^failed .*photo is dated after 2038.*touch")
+        run("touch", self.home / "photo")
+        self.assertTrue((self.backup(folder="f2") / "files/photo").exists())
 
 
 if __name__ == "__main__":

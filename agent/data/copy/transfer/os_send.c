@@ -83,6 +83,11 @@ static int plan_entry(void *context, const struct tree_entry *entry, struct err 
     bool is_database = false;
     int rc = ERR_NONE;
 
+    if (sizeof st->st_mtime == 4 && st->st_mtime == INT32_MAX) /* as os_stat reports a later time */
+        return err_set(err, ERR_LIMIT,
+                       "%.200s is dated after 2038, which the rsync of a 32-bit Debian 12 cannot "
+                       "copy. Give it today's date with touch",
+                       entry->path);
     s->files += !S_ISDIR(st->st_mode);
     s->bytes += S_ISREG(st->st_mode) ? (uint64_t)st->st_size / links : 0;
     s->disk_bytes += (uint64_t)st->st_blocks * 512 / links;
