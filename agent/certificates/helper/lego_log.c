@@ -7,6 +7,7 @@
 
 #define PROBLEM "urn:ietf:params:acme:error:" /* RFC 8555, section 6.7 */
 #define STAMP "2026/01/02 15:04:05 "
+#define QUOTED " error=\"" /* lego 5 ends with: time=… level=ERROR msg=Error error="…" */
 #define RETRY "retry after "
 
 void lego_log_redact(char *log, const char *const *variables)
@@ -41,12 +42,18 @@ void lego_log_find_error(const char *log, char *text, size_t size)
     const char *type = problem != NULL ? problem + strlen(PROBLEM) : "";
     size_t type_len = strcspn(type, " \r\n");
     const char *end = line + strcspn(line, "\r\n");
-    const char *next;
+    const char *next = strstr(line, QUOTED);
 
+    if (next != NULL && next < end) {
+        line = next + strlen(QUOTED);
+        while (end > line && (end[-1] == '"' || end[-1] == ']'))
+            end--;
+    }
     if (problem != NULL) {
         line = type + type_len + strspn(type + type_len, " :");
         next = strstr(line, ", url: ");
         end = next != NULL && next < end ? next : end;
+        end = end > line ? end : line;
     }
     while (type_len + 2 + (size_t)(end - line) >= size && (next = strstr(line, ": ")) != NULL &&
            next + 2 < end)

@@ -19,12 +19,25 @@
 #include "proto/base/encoding.h"
 
 #define USER (OS_USERS_FIRST - 1)
-#define WORDS_MAX (DESIRED_SECRET_KEYS_MAX + 8)
+#define WORDS_MAX (DESIRED_SECRET_KEYS_MAX + DESIRED_HOSTS_MAX + 16)
 #define LOG_MAX ((size_t)1 << 20)
 #define ERROR_MAX 101 /* what the status has room for */
 #define SHORT_MAX 256 /* bytes of a mail address or a URL */
 #define CHECK_MS 30000
 #define SERVER_CA "server-ca.pem"
+#define ACCOUNT_KEY "account.key"
+
+/* The runs of lego. Version 5 has other options than version 4, and takes them after the command.
+ */
+enum step { STEP_HELP, STEP_ORDER_4, STEP_ORDER_5, STEP_REGISTER, STEP_CHANGE_KEY };
+
+struct order {
+    const char *request; /* the lines of job.h */
+    const char *key;     /* of the account */
+    char work[PATH_MAX]; /* lego's folder */
+    struct text output;  /* of the last run, without secrets */
+    int64_t retry;
+};
 
 struct words { /* starts as {0} */
     char *items[WORDS_MAX + 1];
@@ -68,30 +81,50 @@ static bool has(const char *request, const char *name)
     return job_next(&request, name, &len) != NULL;
 }
 
-/* lego ends with this process, and both of its outputs are read. For HTTP-01 it only writes a file
- * that nobody reads: every node's reverse proxy can compute the answer. */
-static void make_arguments(const char *request, struct words *args)
+/* For HTTP-01 lego only writes a file that nobody reads: every node's reverse proxy can compute the
+ * answer. */
+static void add_order_options(const char *request, enum step step, struct words *args)
 {
-    add(args, "sh");
-    add(args, "-c");
-    add(args, "exec setpriv --no-new-privs --pdeathsig KILL lego \"$@\" 2>&1");
-    add(args, "sh");
-    add(args, "--path=.");
-    add(args, "--filename=route");
-    add(args, "--accept-tos");
-    add(args, "--key-type=ec256");
-    add_options(args, request, "server", "server");
-    add_options(args, request, "email", "email");
+    add(args, "--%s=route", step == STEP_ORDER_4 ? "filename" : "cert.name");
     add_options(args, request, "host", "domains");
     add_options(args, request, "provider", "dns");
     add_options(args, request, "resolver", "dns.resolvers");
-    if (has(request, "unchecked"))
+    if (has(request, "unchecked") && step == STEP_ORDER_4) {
         add(args, "--dns.disable-cp");
+    } else if (has(request, "unchecked")) {
+        add(args, "--dns.propagation.disable-ans");
+        add(args, "--dns.propagation.disable-rns");
+    }
     if (!has(request, "provider")) {
         add(args, "--http");
         add(args, "--http.webroot=.");
     }
-    add(args, "run");
+}
+
+/* lego ends with this process, and both of its outputs are read. */
+static void make_arguments(const char *request, enum step step, struct words *args)
+{
+    static const char *const commands[] = {[STEP_HELP] = "run --help",
+                                           [STEP_ORDER_4] = "--accept-tos",
+                                           [STEP_ORDER_5] = "run --accept-tos",
+                                           [STEP_REGISTER] = "accounts register --accept-tos",
+                                           [STEP_CHANGE_KEY] =
+                                               ("accounts keyrollover --private-key=" ACCOUNT_KEY)};
+
+    add(args, "sh");
+    add(args, "-c");
+    add(args, "exec setpriv --no-new-privs --pdeathsig KILL lego %s \"$@\" 2>&1", commands[step]);
+    add(args, "sh");
+    if (step == STEP_HELP)
+        return;
+    add(args, "--path=.");
+    add(args, "--key-type=ec256");
+    add_options(args, request, "server", "server");
+    add_options(args, request, "email", "email");
+    if (step == STEP_ORDER_4 || step == STEP_ORDER_5)
+        add_order_options(request, step, args);
+    if (step == STEP_ORDER_4)
+        add(args, "run");
 }
 
 /* Returns the index of the first variable of the DNS provider's secret. */
@@ -101,6 +134,7 @@ static size_t make_environment(const char *request, struct words *env)
     size_t len;
 
     add(env, "PATH=" CHILD_PATH);
+    add(env, "LEGO_LOG_FORMAT=text"); /* in version 5, an error is then one line */
     if (has(request, "ca"))
         add(env, "LEGO_CA_CERTIFICATES=" SERVER_CA);
     first = env->count;
@@ -133,14 +167,15 @@ static int write_file(const char *folder, const char *name, const char *text, st
     return rc;
 }
 
-/* Puts the key where lego looks for it. lego registers it, and the CA answers with the account that
- * it has for that key already (RFC 8555, section 7.3.1). */
-static int write_account(const char *request, const char *work, const char *key, struct err *err)
+/* Puts the key where lego looks for it. Version 4 registers it, and the CA answers with the account
+ * that it has for that key already (RFC 8555, section 7.3.1). Version 5 looks the account up. */
+static int write_account(const struct order *order, enum step step, struct err *err)
 {
     char server[SHORT_MAX];
     char email[SHORT_MAX];
     char name[4 * SHORT_MAX];
-    char *host = strstr(job_get(request, "server", server, sizeof server), "://");
+    char *host = strstr(job_get(order->request, "server", server, sizeof server), "://");
+    int rc;
 
     if (host == NULL)
         return err_set(err, ERR_INVALID, "the request names no ACME server");
@@ -148,21 +183,33 @@ static int write_account(const char *request, const char *work, const char *key,
     host[strcspn(host, "/")] = '\0';
     for (char *colon = host; (colon = strchr(colon, ':')) != NULL;)
         *colon = '_';
-    job_get(request, "email", email, sizeof email);
-    snprintf(name, sizeof name, "accounts/%s/%s/keys/%s.key", host, email, email);
-    return write_file(work, name, key, err);
+    job_get(order->request, "email", email, sizeof email);
+    snprintf(name, sizeof name, "accounts/%s/%s/%s%s.key", host, email,
+             step == STEP_ORDER_4 ? "keys/" : "", email);
+    rc = write_file(order->work, name, order->key, err);
+    snprintf(name, sizeof name, "accounts/%s/%s/account.json", host, email);
+    if (rc == ERR_NONE && step == STEP_ORDER_5) {
+        char json[2 * SHORT_MAX + 32];
+
+        snprintf(json, sizeof json, "{\"id\": \"%s\", \"email\": \"%s\"}\n", email, email);
+        rc = write_file(order->work, name, json, err);
+    }
+    return rc;
 }
 
-static int prepare_folder(const char *request, const char *work, const char *key, struct err *err)
+static int prepare_folder(const struct order *order, enum step step, struct err *err)
 {
+    const char *work = order->work;
     struct text ca = {0};
     int rc = os_folder_remove(work, err);
 
-    job_join(request, "ca", '\n', &ca);
+    job_join(order->request, "ca", '\n', &ca);
     if (rc == ERR_NONE)
         rc = os_folder_make(work, 0700, 0755, err);
-    if (rc == ERR_NONE)
-        rc = write_account(request, work, key, err);
+    if (rc == ERR_NONE && step == STEP_REGISTER)
+        rc = write_file(work, ACCOUNT_KEY, order->key, err);
+    else if (rc == ERR_NONE && step != STEP_HELP)
+        rc = write_account(order, step, err);
     if (rc == ERR_NONE && ca.size > 0)
         rc = write_file(work, SERVER_CA, ca.data, err);
     text_free(&ca);
@@ -212,14 +259,16 @@ static int install_lego(const char *request, struct err *err)
     return rc;
 }
 
-static int run_lego(const char *request, const char *work, int64_t *retry, struct err *err)
+static int run_lego(struct order *order, enum step step, struct err *err)
 {
     struct words args = {0};
     struct words env = {0};
-    size_t secrets = make_environment(request, &env);
+    size_t secrets = make_environment(order->request, &env);
     const struct child_spec spec = {.argv = (const char *const *)args.items,
                                     .env = (const char *const *)env.items,
-                                    .cwd = work,
+                                    .cwd = order->work,
+                                    .input = "y\n", /* it asks before it changes a key */
+                                    .input_size = 2,
                                     .set_ids = true,
                                     .uid = USER,
                                     .gid = USER,
@@ -229,16 +278,18 @@ static int run_lego(const char *request, const char *work, int64_t *retry, struc
     char why[ERROR_MAX];
     int rc = ERR_NOMEM;
 
-    make_arguments(request, &args);
+    make_arguments(order->request, step, &args);
+    text_truncate(&order->output, 0);
     if (args.failed || env.failed)
         err_set(err, rc, "lego's arguments cannot be made");
     else
         rc = child_run(&spec, &result, err);
     if (rc == ERR_NONE) {
-        *retry = lego_log_find_retry(result.output, os_clock_wall_ms() / 1000);
+        order->retry = lego_log_find_retry(result.output, os_clock_wall_ms() / 1000);
         lego_log_redact(result.output, spec.env + secrets);
         lego_log_find_error(result.output, why, sizeof why);
-        (void)write_file(work, "../lego.log", result.output, NULL);
+        (void)write_file(order->work, "../lego.log", result.output, NULL);
+        text_put(&order->output, "%s", result.output);
         if (result.status != 0)
             rc = err_set(err, ERR_IO, "%s", why);
         child_result_free(&result);
@@ -248,27 +299,58 @@ static int run_lego(const char *request, const char *work, int64_t *retry, struc
     return rc;
 }
 
+static bool has_printed(const struct order *order, const char *words)
+{
+    return order->output.size > 0 && strstr(order->output.data, words) != NULL;
+}
+
+static int run_afresh(struct order *order, enum step step, struct err *err)
+{
+    int rc = prepare_folder(order, step, err);
+
+    return rc == ERR_NONE ? run_lego(order, step, err) : rc;
+}
+
+/* Debian's lego calls its version "dev", so its options tell which it is. Version 5 registers only
+ * a key of its own, which is then replaced by the cluster's (RFC 8555, section 7.3.5). */
+static int run_steps(struct order *order, struct err *err)
+{
+    int rc = run_afresh(order, STEP_HELP, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (!has_printed(order, "--cert.name"))
+        return run_afresh(order, STEP_ORDER_4, err);
+    rc = run_afresh(order, STEP_ORDER_5, err);
+    if (rc == ERR_NONE || !has_printed(order, "urn:ietf:params:acme:error:accountDoesNotExist"))
+        return rc;
+    rc = run_afresh(order, STEP_REGISTER, err);
+    if (rc == ERR_NONE)
+        rc = run_lego(order, STEP_CHANGE_KEY, err);
+    return rc == ERR_NONE ? run_afresh(order, STEP_ORDER_5, err) : rc;
+}
+
 int os_lego_order(const char *request, const char *account_key, struct text *pem, int64_t *retry,
                   struct err *err)
 {
+    struct order order = {.request = request, .key = account_key};
     char run[PATH_MAX];
-    char work[PATH_MAX];
     int rc = os_files_in_memory(job_get(request, "run", run, sizeof run), err);
 
     *retry = 0;
     if (rc == ERR_NONE)
-        rc = os_path_format(work, err, "%s/acme/work", run);
+        rc = os_path_format(order.work, err, "%s/acme/work", run);
     if (rc == ERR_NONE)
         rc = install_lego(request, err);
     if (rc != ERR_NONE)
         return rc;
-    rc = prepare_folder(request, work, account_key, err);
+    rc = run_steps(&order, err);
     if (rc == ERR_NONE)
-        rc = run_lego(request, work, retry, err);
+        rc = append_result(order.work, "crt", pem, err);
     if (rc == ERR_NONE)
-        rc = append_result(work, "crt", pem, err);
-    if (rc == ERR_NONE)
-        rc = append_result(work, "key", pem, err);
-    (void)os_folder_remove(work, NULL);
+        rc = append_result(order.work, "key", pem, err);
+    *retry = order.retry;
+    text_free(&order.output);
+    (void)os_folder_remove(order.work, NULL);
     return rc;
 }
