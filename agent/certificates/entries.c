@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/certificates/leaf.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
@@ -100,6 +101,7 @@ int entries_merge(struct entries *entries, const struct entry *entry)
     const struct entry *old = entries_find(entries, entry->kind, entry->key);
     size_t at = locate(entries, entry->kind, entry->key);
     struct entry copy = *entry;
+    struct leaf leaf;
     uint64_t numbers[NUMBERS];
     size_t names = strlen(entry->names) + 1;
     size_t body = strlen(entry->body) + 1;
@@ -114,6 +116,9 @@ int entries_merge(struct entries *entries, const struct entry *entry)
     texts = malloc(names + body);
     if (texts == NULL)
         return ERR_NOMEM;
+    copy.from = entry->kind == ENTRY_CERTIFICATE && leaf_read(entry->body, &leaf, NULL)
+                    ? leaf.from
+                    : entry->issued;
     copy.names = memcpy(texts, entry->names, names);
     copy.body = memcpy(texts + names, entry->body, body);
     if (old != NULL) {

@@ -9,7 +9,7 @@
 
 #include "proto/base/text.h"
 
-#define ENTRIES_MAX 1024     /* two for each Route, and as many for Routes that are gone */
+#define ENTRIES_MAX 1024     /* two for each Route, and as many for single hosts and old Routes */
 #define ENTRY_TEXT_MAX 32000 /* bytes of .names and of .body */
 #define ENTRY_ORDERS 4       /* failed orders an hour; Let's Encrypt allows five */
 #define ENTRY_TIME_MAX INT64_C(253402300799) /* the end of the year 9999 */
@@ -21,7 +21,8 @@ enum entry_kind {
     ENTRY_AUTHORITY = 1,
     /* .names has the hosts, each followed by a space. .body is the chain and the key. */
     ENTRY_CERTIFICATE,
-    /* The orders for the certificate with the same .key. .body is the last error, or "". */
+    /* The orders for the certificate with the same .key. .names has its hosts, or is "" if release
+     * 0.3 wrote it. .body is the last error, or "". */
     ENTRY_ORDER,
 };
 
@@ -31,13 +32,14 @@ struct entry {
     uint64_t key;
     int64_t version; /* of two entries with one kind and key, the higher one stays */
     uint64_t source; /* a hash of the issuer; of an order, of the settings that it used */
-    int64_t issued;  /* of an order: 0 */
+    int64_t issued;  /* by the clock of the node that got it; of an order: 0 */
     int64_t expires;
     int64_t failures;              /* orders since the last success, the running one included */
     int64_t retry;                 /* the CA has asked for no order before this time */
     int64_t started[ENTRY_ORDERS]; /* the latest of those, newest first; 0: none */
     const char *names;
     const char *body;
+    int64_t from; /* a certificate is valid from then on; entries_merge reads it from .body */
 };
 
 struct entries {         /* starts as {0} */

@@ -171,7 +171,7 @@ static void describe_self(struct certifier *certifier, const struct renewal_view
     record->clock = VALUE_CLOCK_WRONG;
     record->hour = 0;
     if (wanted != 0)
-        record->clock = (uint8_t)renewal_judge_clock(os_time_service(), view->now, view->entries);
+        record->clock = (uint8_t)renewal_judge_clock(os_time_service(), view->now);
     if (record->clock != VALUE_CLOCK_WRONG)
         record->hour = (uint32_t)(view->now / 3600);
     record->opens = wanted != 0 && certifier_opens_secret(certifier, view->desired);
@@ -180,13 +180,13 @@ static void describe_self(struct certifier *certifier, const struct renewal_view
 static enum renewal_action start_job(struct certifier *certifier, struct renewal_view *view,
                                      bool behind)
 {
-    const struct desired_route *route;
-    enum renewal_action action = renewal_decide(view, &route);
+    struct renewal_subject subject;
+    enum renewal_action action = renewal_decide(view, &subject);
 
     if (action == RENEWAL_WAIT || action == RENEWAL_ORDER) {
         view->waited_ms = measure(&certifier->waiting_since, true);
         view->addresses_held = node_addresses_held(certifier->self->node, os_clock_now());
-        action = renewal_decide(view, &route);
+        action = renewal_decide(view, &subject);
     } else if (action != RENEWAL_NOTHING && behind) {
         view->waited_ms = measure(&certifier->waiting_since, true);
     }
@@ -200,7 +200,7 @@ static enum renewal_action start_job(struct certifier *certifier, struct renewal
     if (action == RENEWAL_NOTHING)
         certifier->failure[0] = '\0';
     else
-        certifier_prepare_job(certifier, view, action, route);
+        certifier_prepare_job(certifier, view, action, &subject);
     return action;
 }
 
@@ -286,26 +286,41 @@ static int64_t idle_ms(const struct certifier *certifier, const struct renewal_v
         if (entry->kind == ENTRY_CERTIFICATE && (entry->expires - entry->issued) * 50 < ms)
             ms = (entry->expires - entry->issued) * 50;
     }
-    if (certifier->problems.missing[0] != '\0' || certifier->failure[0] != '\0')
+    if (certifier->problems.missing[0] != '\0' || certifier->problems.overdue[0] != '\0' ||
+        certifier->failure[0] != '\0')
         ms = ms < 2000 ? ms : 2000;
     return ms > BUSY_MS ? ms : BUSY_MS;
+}
+
+/* Returns this node among *@members, which the caller frees; NULL if it is not one of them. */
+static struct certificate_member *make_view(struct certifier *certifier, struct renewal_view *view,
+                                            struct certificate_member **members)
+{
+    const struct node *node = certifier->self->node;
+
+    *view = (struct renewal_view){.desired = node_desired(node),
+                                  .entries = &certifier->entries,
+                                  .now = os_clock_wall_ms() / 1000,
+                                  .addresses = node_addresses_digest(node)};
+    view->members = *members = node_certificate_members(node, &view->member_count);
+    for (size_t i = 0; i < view->member_count; i++)
+        if ((*members)[i].self)
+            return &(*members)[i];
+    return NULL;
 }
 
 static void on_timer(uv_timer_t *timer)
 {
     struct certifier *certifier = timer->data;
-    struct renewal_view view = {.desired = node_desired(certifier->self->node),
-                                .entries = &certifier->entries,
-                                .now = os_clock_wall_ms() / 1000};
     struct certificate_member *members;
-    struct certificate_member *self = NULL;
+    struct certificate_member *self;
     struct renewal_problems problems;
+    struct renewal_view view;
 
-    if (view.desired == NULL || certifier->self->stopping || certifier->self->revoked)
+    if (node_desired(certifier->self->node) == NULL || certifier->self->stopping ||
+        certifier->self->revoked)
         return;
-    view.members = members = node_certificate_members(certifier->self->node, &view.member_count);
-    for (size_t i = 0; i < view.member_count; i++)
-        self = members[i].self ? &members[i] : self;
+    self = make_view(certifier, &view, &members);
     if (self != NULL) {
         bool busy = step(certifier, &view, self, &problems);
 
@@ -320,6 +335,24 @@ static void on_timer(uv_timer_t *timer)
     free(members);
 }
 
+int certifier_retry(struct certifier *certifier, struct text *lines, struct err *err)
+{
+    struct certificate_member *members = NULL;
+    struct renewal_view view;
+    int rc = ERR_NOTFOUND;
+
+    if (certifier->open && node_desired(certifier->self->node) != NULL &&
+        make_view(certifier, &view, &members) != NULL)
+        rc = renewal_retry_orders(&certifier->entries, view.now);
+    if (rc == ERR_NONE)
+        renewal_put_schedule(&view, lines);
+    free(members);
+    certifier_wake(certifier, 0);
+    if (rc == ERR_NOTFOUND)
+        return err_set(err, rc, "this node keeps no certificates: ask a node that runs workloads");
+    return rc == ERR_NONE ? rc : err_set(err, rc, "repeat the orders: %s", err_text(rc));
+}
+
 void certifier_sync(struct certifier *certifier)
 {
     uint64_t records = certifier->open ? node_records_digest(certifier->self->node) : 0;
@@ -329,6 +362,8 @@ void certifier_sync(struct certifier *certifier)
         return;
     certifier->records = records;
     desired = certifier->open ? node_desired(certifier->self->node) : NULL;
+    if (desired != NULL && certifier_keep_sealed(certifier, desired))
+        (void)certifier->serve(certifier->context, entries_digest(&certifier->entries));
     if (desired != NULL && (certifier->record.wanted != 0 || wanted_digest(desired) != 0))
         certifier_wake(certifier, COALESCE_MS);
 }
@@ -360,4 +395,5 @@ void certifier_close(struct certifier *certifier)
     uv_close((uv_handle_t *)&certifier->timer, NULL);
     certifier_drop_job(certifier);
     entries_free(&certifier->entries);
+    entries_free(&certifier->sealed);
 }

@@ -31,6 +31,8 @@ struct certifier {
     void *context;
 
     struct entries entries;
+    struct entries sealed; /* the valid sealed certificates of .commit, for owner_sealed.c */
+    char commit[COMMIT_TEXT];
     uv_timer_t timer;
     bool open;
     uint64_t records;                 /* node_records_digest at the last certifier_sync */
@@ -53,6 +55,17 @@ void certifier_sync(struct certifier *certifier); /* call after each step of the
 char *certifier_serve(void *certifier, node_id peer, struct err *err); /* wire.certificates */
 void certifier_close(struct certifier *certifier);
 
+/* Has failed orders repeated now, by whichever node orders. Appends a line for each host whose
+ * certificate is due. Errors: ERR_NOMEM, ERR_NOTFOUND (this node keeps no certificates). */
+int certifier_retry(struct certifier *certifier, struct text *lines, struct err *err);
+
+/* ---- owner_sealed.c ---- */
+
+/* Call it with each commit. If a host has had a sealed certificate and now has an issuer, that
+ * certificate becomes an entry, so that it is served until its successor exists. Returns whether
+ * the entries have changed. */
+bool certifier_keep_sealed(struct certifier *certifier, const struct desired *desired);
+
 /* ---- owner_job.c ---- */
 
 /* Whether this node can open the secret of the DNS provider, if there is one. */
@@ -61,7 +74,7 @@ bool certifier_opens_secret(const struct certifier *certifier, const struct desi
 /* Prepares certifier->job. An order is recorded in the entries; call certifier_run_job when they
  * are on the disk. */
 void certifier_prepare_job(struct certifier *certifier, const struct renewal_view *view,
-                           enum renewal_action action, const struct desired_route *route);
+                           enum renewal_action action, const struct renewal_subject *subject);
 void certifier_run_job(struct certifier *certifier);
 void certifier_drop_job(struct certifier *certifier);
 

@@ -96,8 +96,9 @@ static void put_order(const struct certifier *certifier, const struct desired *d
 }
 
 void certifier_prepare_job(struct certifier *certifier, const struct renewal_view *view,
-                           enum renewal_action action, const struct desired_route *route)
+                           enum renewal_action action, const struct renewal_subject *subject)
 {
+    const struct desired_route *route = subject->route;
     const struct desired *desired = view->desired;
     const struct entry *authority = wanted_authority(view->entries, desired);
     struct certifier_job *job = &certifier->job;
@@ -113,20 +114,23 @@ void certifier_prepare_job(struct certifier *certifier, const struct renewal_vie
         return;
     }
     job->entry = (struct entry){.kind = ENTRY_CERTIFICATE,
-                                .key = wanted_key(desired, route),
+                                .key = wanted_key(desired, route, subject->host),
                                 .source = wanted_source(desired, route)};
     snprintf(job->route, sizeof job->route, "%s", route->name);
     text_put(out, "secret %.*s\n", (int)strcspn(authority->body, "\n"), authority->body);
     for (const char *const *host = route->hosts; *host != NULL; host++)
-        job_put(out, "host", *host);
+        if (subject->host == NULL || subject->host == *host)
+            job_put(out, "host", *host);
     if (action == RENEWAL_ISSUE) {
-        text_put(out, "now %lld\nlifetime %u\n", (long long)view->now,
-                 (unsigned)desired_certificates(desired).lifetime_s);
+        struct leaf period = renewal_choose_period(view, route);
+        int64_t start = period.from + RENEWAL_BACKDATED_S;
+
+        text_put(out, "now %lld\nlifetime %lld\n", (long long)start,
+                 (long long)(period.expires - start));
         return;
     }
     put_order(certifier, desired, route, out);
-    if (entries_replace(&certifier->entries, renewal_begin_order(view, route), view->now) !=
-        ERR_NONE)
+    if (renewal_begin_order(view, subject, &certifier->entries) != ERR_NONE)
         out->failed = true; /* no order without its record */
 }
 
@@ -179,11 +183,17 @@ static void end_order(struct certifier *certifier, int64_t now, const char *erro
     renewal_end_order(&order, now, error,
                       job->reply.data != NULL ? job_get_number(job->reply.data, "retry") : 0);
     rfc3339_format(renewal_next_order(&order, order.source) * RFC3339_SECOND, 0, next);
-    if (error[0] != '\0')
+    if (error[0] != '\0' && strchr(order.names, ' ') != strrchr(order.names, ' '))
+        journal_report(
+            certifier->journal, EFFECT_WARNING, "https",
+            "the order for the Route %s failed, so each of its hosts is ordered alone: %s",
+            job->route, error);
+    else if (error[0] != '\0')
         journal_report(certifier->journal, EFFECT_ERROR, "https",
                        "the order for the Route %s failed, and is not repeated before %s. See "
-                       "%s/acme/lego.log: %s",
-                       job->route, next, certifier->self->config->run_dir, error);
+                       "%s/acme/lego.log: %.*s: %s",
+                       job->route, next, certifier->self->config->run_dir,
+                       (int)strlen(order.names) - 1, order.names, error);
     (void)entries_replace(&certifier->entries, order, now);
 }
 

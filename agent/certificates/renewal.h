@@ -3,11 +3,14 @@
 #ifndef COVEY_CERTIFICATES_RENEWAL_H
 #define COVEY_CERTIFICATES_RENEWAL_H
 
+#include "agent/certificates/leaf.h"
 #include "agent/certificates/wanted.h"
 #include "agent/core/node_certificates.h"
 
 #define RENEWAL_CLOCK_FLOOR INT64_C(1767225600) /* 2026-01-01, before this code was written */
 #define RENEWAL_CLOCK_SLACK_H 2                 /* by which clocks may differ */
+#define RENEWAL_BACKDATED_S 86400               /* for clients whose clock is behind */
+#define RENEWAL_SPAN_MAX_S (825 * 86400)        /* the longest validity that Apple accepts */
 #define RENEWAL_RETRY_FIRST_S 120               /* four times as long after each failure */
 #define RENEWAL_RETRY_MAX_S (12 * 3600)
 #define RENEWAL_LIMITED_MAX_S (8 * 86400) /* the longest wait that a CA can ask for */
@@ -28,6 +31,13 @@ struct renewal_view {
     int64_t now;         /* Unix seconds */
     int64_t waited_ms;   /* for how long the answer has been RENEWAL_WAIT */
     bool addresses_held; /* a CA can reach the reverse proxy */
+    uint64_t addresses;  /* a digest of the virtual IPs */
+};
+
+/* What one certificate is issued for. */
+struct renewal_subject {
+    const struct desired_route *route;
+    const char *host; /* only this one of its hosts; NULL: all */
 };
 
 enum renewal_action {
@@ -39,27 +49,41 @@ enum renewal_action {
 };
 
 struct renewal_problems {           /* each is "" if there is none */
-    char missing[VALUE_REASON_MAX]; /* a Route has no valid certificate */
-    char overdue[VALUE_REASON_MAX]; /* one is still valid, but cannot be renewed */
+    char missing[VALUE_REASON_MAX]; /* a host has no valid certificate */
+    char overdue[VALUE_REASON_MAX]; /* one cannot be renewed, or cannot be judged */
 };
 
-enum value_clock renewal_judge_clock(enum renewal_time_service service, int64_t now,
-                                     const struct entries *entries);
+enum value_clock renewal_judge_clock(enum renewal_time_service service, int64_t now);
 
 /* Whether @member may issue and remove certificates, as far as its clock goes. */
 bool renewal_trusts_clock(const struct renewal_view *view, const struct certificate_member *member);
 
-/* What this node does next, and for which *@route. Merge the other members' entries first. */
+/* What this node does next, and for which *@subject. Merge the other members' entries first. */
 enum renewal_action renewal_decide(const struct renewal_view *view,
-                                   const struct desired_route **route);
+                                   struct renewal_subject *subject);
+
+/* Appends the hosts of @subject, each followed by a space. */
+void renewal_put_names(const struct renewal_subject *subject, struct text *names);
+
+/* The period for which the cluster CA signs the certificate of @route. */
+struct leaf renewal_choose_period(const struct renewal_view *view,
+                                  const struct desired_route *route);
 
 /* The time before which no order with these @settings may follow @order, which may be NULL. */
 int64_t renewal_next_order(const struct entry *order, uint64_t settings);
 
-/* The entry that records an order for @route at view->now. It counts as failed until it has
- * succeeded, so a node that dies meanwhile delays the next one too. */
-struct entry renewal_begin_order(const struct renewal_view *view,
-                                 const struct desired_route *route);
+/* Records an order for @subject at view->now in @entries, which are those of @view. It counts as
+ * failed until it has succeeded, so a node that dies meanwhile delays the next one too. Errors: as
+ * entries_merge. */
+int renewal_begin_order(const struct renewal_view *view, const struct renewal_subject *subject,
+                        struct entries *entries);
+
+/* Makes all failed orders due, as a change of their settings does. The CA's limits still hold.
+ * Errors: ERR_NOMEM. */
+int renewal_retry_orders(struct entries *entries, int64_t now);
+
+/* Appends a sentence for each host that is due: when it is tried, or why it is not. */
+void renewal_put_schedule(const struct renewal_view *view, struct text *out);
 
 /* Records the result in @order. @error is borrowed, and "" after a success. @retry is the time that
  * the CA has named, or 0. */

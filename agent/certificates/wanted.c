@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "agent/certificates/leaf.h"
+
 #define BASE64_URL "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 #define CROWDED (ENTRIES_MAX - 2 * DESIRED_ROUTES_MAX + ENTRIES_MAX / 8)
 
@@ -23,13 +25,24 @@ uint64_t wanted_source(const struct desired *desired, const struct desired_route
     return hash64_mix(hash64_string(server), desired_certificates(desired).generation);
 }
 
-uint64_t wanted_key(const struct desired *desired, const struct desired_route *route)
+uint64_t wanted_key(const struct desired *desired, const struct desired_route *route,
+                    const char *host)
 {
     uint64_t sum = 0; /* the order of the hosts does not matter */
 
-    for (const char *const *host = route->hosts; *host != NULL; host++)
-        sum += hash64_mix(hash64_string(*host), 1);
+    for (const char *const *own = route->hosts; *own != NULL; own++)
+        if (host == NULL || strcmp(host, *own) == 0)
+            sum += hash64_mix(hash64_string(*own), 1);
     return hash64_mix(wanted_source(desired, route), sum);
+}
+
+uint64_t wanted_key_of_names(uint64_t source, const char *names)
+{
+    uint64_t sum = 0;
+
+    for (size_t len; (len = strcspn(names, " ")) > 0; names += len + strspn(names + len, " "))
+        sum += hash64_mix(hash64(names, len), 1);
+    return hash64_mix(source, sum);
 }
 
 uint64_t wanted_digest(const struct desired *desired)
@@ -38,7 +51,7 @@ uint64_t wanted_digest(const struct desired *desired)
 
     for (size_t i = 0; i < desired->route_count; i++)
         if (desired->routes[i].issuer != DESIRED_ISSUER_NONE)
-            digest = hash64_mix(digest, wanted_key(desired, &desired->routes[i]));
+            digest = hash64_mix(digest, wanted_key(desired, &desired->routes[i], NULL));
     return digest != 0 ? hash64_mix(digest, desired_certificates_hash(desired)) : 0;
 }
 
@@ -74,60 +87,53 @@ const char *wanted_thumbprint(const struct entries *entries, const struct desire
     return NULL;
 }
 
-static size_t count_hosts(const char *names, const char *const *hosts)
-{
-    size_t count = 0;
-
-    while (*names != '\0') {
-        size_t len = strcspn(names, " ");
-
-        for (const char *const *host = hosts; *host != NULL; host++)
-            count += strlen(*host) == len && memcmp(*host, names, len) == 0;
-        names += len + strspn(names + len, " ");
-    }
-    return count;
-}
-
 const struct entry *wanted_served(const struct entries *entries, const struct desired *desired,
-                                  const struct desired_route *route)
+                                  const struct desired_route *route, const char *host, int64_t now)
 {
-    const struct entry *best = entries_find(entries, ENTRY_CERTIFICATE, wanted_key(desired, route));
-    uint64_t source = wanted_source(desired, route);
-    size_t most = 0;
+    uint64_t source = route->issuer != DESIRED_ISSUER_NONE ? wanted_source(desired, route) : 0;
+    const struct entry *best = NULL;
+    int best_rank = -1;
 
-    if (best != NULL)
-        return best;
     for (size_t i = 0; i < entries->count; i++) {
         const struct entry *entry = &entries->items[i];
-        size_t count = 0;
+        int rank = 2 * wanted_is_valid(entry, now) + (entry->source == source);
 
-        if (entry->kind == ENTRY_CERTIFICATE && entry->source == source)
-            count = count_hosts(entry->names, route->hosts);
-        if (count > most || (count == most && best != NULL && entry->expires > best->expires)) {
-            best = entry;
-            most = count;
-        }
+        if (entry->kind != ENTRY_CERTIFICATE || rank < best_rank ||
+            (rank == best_rank && entry->expires <= best->expires) ||
+            !leaf_covers(entry->names, host))
+            continue;
+        best = entry;
+        best_rank = rank;
     }
     return best;
 }
 
+/* A certificate that is served stays even if it has expired, because the clock may be wrong. */
+static bool is_needed(const struct entries *entries, const struct desired *desired,
+                      const struct entry *entry, int64_t now)
+{
+    if (entry->kind == ENTRY_AUTHORITY)
+        return entry == wanted_authority(entries, desired);
+    for (size_t i = 0; i < desired->route_count; i++) {
+        const struct desired_route *route = &desired->routes[i];
+
+        if (route->issuer == DESIRED_ISSUER_NONE)
+            continue;
+        if (entry->key == wanted_key(desired, route, NULL))
+            return true;
+        for (const char *const *host = route->hosts; *host != NULL; host++)
+            if (leaf_covers(entry->names, *host) &&
+                (entry->key == wanted_key(desired, route, *host) ||
+                 entry == wanted_served(entries, desired, route, *host, now)))
+                return true;
+    }
+    return false;
+}
+
 void wanted_prune(struct entries *entries, const struct desired *desired, int64_t now)
 {
-    uint64_t keys[2 * DESIRED_ROUTES_MAX]; /* a rollback may have kept Routes of another commit */
-    size_t count = 0;
-
-    for (size_t i = 0; i < desired->route_count && count < sizeof keys / sizeof keys[0]; i++)
-        if (desired->routes[i].issuer != DESIRED_ISSUER_NONE)
-            keys[count++] = wanted_key(desired, &desired->routes[i]);
-    for (size_t i = entries->count; i-- > 0;) {
-        const struct entry *entry = &entries->items[i];
-        bool stays = entry->expires > now && entries->count < CROWDED;
-
-        if (entry->kind == ENTRY_AUTHORITY)
-            stays = stays || entry == wanted_authority(entries, desired);
-        for (size_t k = 0; !stays && k < count; k++)
-            stays = entry->key == keys[k];
-        if (!stays)
+    for (size_t i = entries->count; i-- > 0;)
+        if ((entries->items[i].expires <= now || entries->count >= CROWDED) &&
+            !is_needed(entries, desired, &entries->items[i], now))
             entries_remove(entries, i);
-    }
 }

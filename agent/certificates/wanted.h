@@ -21,8 +21,13 @@ const struct desired_acme *wanted_acme(const struct desired *desired,
 /* Identifies the issuer of @route, which must have one. */
 uint64_t wanted_source(const struct desired *desired, const struct desired_route *route);
 
-/* The key of its entries. Routes with the same issuer and hosts share a certificate. */
-uint64_t wanted_key(const struct desired *desired, const struct desired_route *route);
+/* The key of the entries for all hosts of @route, or for @host alone unless that is NULL. Routes
+ * with the same issuer and hosts share a certificate. */
+uint64_t wanted_key(const struct desired *desired, const struct desired_route *route,
+                    const char *host);
+
+/* The same key, from a source and the names of an entry. */
+uint64_t wanted_key_of_names(uint64_t source, const char *names);
 
 /* Of all certificates that @desired needs, and their settings; 0: it needs none. */
 uint64_t wanted_digest(const struct desired *desired);
@@ -36,10 +41,15 @@ const char *wanted_ca(const struct entries *entries, const struct desired *desir
 /* The thumbprint that answers HTTP-01 challenges; NULL unless there is one and a Route needs it. */
 const char *wanted_thumbprint(const struct entries *entries, const struct desired *desired);
 
-/* The certificate to serve for @route, or NULL. After its hosts have changed, that is the earlier
- * certificate with most of them, until the new one is issued. */
+static inline bool wanted_is_valid(const struct entry *certificate, int64_t now)
+{
+    return certificate->from <= now && now < certificate->expires;
+}
+
+/* The certificate to serve for @host of @route, or NULL. A valid one comes first, whoever issued it
+ * and for whichever Route; then one of the Route's issuer; then the one that lasts longest. */
 const struct entry *wanted_served(const struct entries *entries, const struct desired *desired,
-                                  const struct desired_route *route);
+                                  const struct desired_route *route, const char *host, int64_t now);
 
 /* Removes what no Route needs once it has expired at @now, or at once if there is little room.
  * Until then it stays, so that going back to an earlier commit needs no new order. */

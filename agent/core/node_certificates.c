@@ -48,6 +48,18 @@ bool node_addresses_held(const struct node *node, mono_t now)
     return held;
 }
 
+uint64_t node_addresses_digest(const struct node *node)
+{
+    uint64_t digest = 0;
+
+    for (size_t i = 0; i < node->desired->vip_count; i++) {
+        const struct addr *address = node_vip_address(node, &node->desired->vips[i]);
+
+        digest = hash64_mix(digest, address->family != 0 ? hash64(address->ip, 4) : 0);
+    }
+    return digest;
+}
+
 void node_publish_certificates(struct node *node, const struct value_certificates *value)
 {
     uint8_t bytes[RECORD_VALUE_MAX];

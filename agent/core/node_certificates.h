@@ -23,6 +23,10 @@ uint64_t node_records_digest(const struct node *node);
 /* Whether a node holds each VirtualIP that has an address. */
 bool node_addresses_held(const struct node *node, mono_t now);
 
+/* Changes whenever the address of a VirtualIP does, which needs no commit if it is from the pool.
+ */
+uint64_t node_addresses_digest(const struct node *node);
+
 /* Handles NODE_CERTIFICATES. */
 void node_publish_certificates(struct node *node, const struct value_certificates *value);
 

@@ -282,6 +282,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->api.data = a->executor.data = &a->data.machine;
     a->offsite = (struct offsite_runner){self, journal, queue, .agentctl = a->agentctl};
     a->api.offsite = &a->offsite;
+    a->api.certifier = &a->certifier;
 }
 
 int agent_run(struct config *config, const char *path, char **argv, const struct os_trial *trial)

@@ -54,6 +54,7 @@
 #define DESIRED_GROUPS_MAX 16
 #define DESIRED_ROUTES_MAX 256
 #define DESIRED_HOSTS_MAX 16
+#define DESIRED_FORWARD_HEADERS_MAX 8
 #define DESIRED_ALLOW_MAX 32         /* networks of a Route */
 #define DESIRED_EXEMPT_MAX 16        /* paths of a Route that need no password */
 #define DESIRED_RATE_MAX 100000      /* requests a second */
@@ -310,6 +311,13 @@ struct desired_allowed { /* a network of clients */
 
 enum desired_issuer { DESIRED_ISSUER_NONE, DESIRED_ISSUER_CLUSTER, DESIRED_ISSUER_ACME };
 
+/* The workload that is asked whether a request may pass. */
+struct desired_forward {
+    const char *workload, *port, *path;
+    const char *user_header;    /* of its answer; the program gets that as X-User */
+    const char *const *headers; /* more that the program gets; NULL-terminated, or NULL */
+};
+
 /* What the front door does with a request: the longest path of its host wins. */
 struct desired_route {
     const char *app, *name, *file;
@@ -321,6 +329,7 @@ struct desired_route {
     const char *vip;          /* the VirtualIP that it listens on; NULL: every one */
     const char *users;        /* "${secret:NAME/KEY}": lines of htpasswd; NULL: everybody may */
     const char *certificate;  /* likewise: chain and key, for HTTPS; NULL: none of its own */
+    const struct desired_forward *forward; /* instead of @users; NULL: none */
     enum desired_issuer issuer;          /* of the certificate that the cluster gets for it */
     const struct desired_allowed *allow; /* who may come; none: everybody */
     size_t allow_count;
@@ -515,10 +524,24 @@ const struct desired_vip_port *desired_vip_port(const struct desired_vip *vip, u
 /* Whether two Routes have the same allow list. */
 bool desired_same_networks(const struct desired_route *a, const struct desired_route *b);
 
-/* Whether @route asks for a password or admits only some networks. */
+/* Whether both ask for the same passwords or the same sign-in, or both for none. */
+bool desired_same_auth(const struct desired_route *a, const struct desired_route *b);
+
+/* Whether @host is one of the hosts of @route, or one label below a wildcard among them. */
+bool desired_route_has_host(const struct desired_route *route, const char *host);
+
+/* Whether any Route gives @host HTTPS, which then applies to all of its paths. */
+bool desired_host_has_tls(const struct desired *desired, const char *host);
+
+static inline bool desired_route_has_auth(const struct desired_route *route)
+{
+    return route->users != NULL || route->forward != NULL;
+}
+
+/* Whether @route asks for a password or a sign-in, or admits only some networks. */
 static inline bool desired_route_restricts(const struct desired_route *route)
 {
-    return route->users != NULL || route->allow_count > 0;
+    return desired_route_has_auth(route) || route->allow_count > 0;
 }
 
 static inline bool desired_route_has_tls(const struct desired_route *route)

@@ -299,7 +299,7 @@ static void diff_route(struct text *text, const struct desired_route *a,
     differs(&f, "service", strcmp(a->workload, b->workload) != 0 || strcmp(a->port, b->port) != 0);
     differs(&f, "virtualIP", other_text(a->vip, b->vip));
     differs(&f, "auth",
-            other_text(a->users, b->users) || other_texts(a->exempt, b->exempt) ||
+            !desired_same_auth(a, b) || other_texts(a->exempt, b->exempt) ||
                 a->exempt_preflight != b->exempt_preflight);
     differs(&f, "allow", !desired_same_networks(a, b));
     differs(&f, "requestsPerSecond", a->rate != b->rate);

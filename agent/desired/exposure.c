@@ -119,7 +119,7 @@ static void report_path(const struct walk *walk, const struct desired_route *rou
     struct exposure exposure = {.workload = route->workload, .route = route};
 
     snprintf(exposure.at, sizeof exposure.at, "http%s://%s%s",
-             desired_route_has_tls(route) ? "s" : "", host, path);
+             desired_host_has_tls(walk->desired, host) ? "s" : "", host, path);
     report(walk, &exposure);
 }
 
@@ -129,7 +129,7 @@ static void report_host(const struct walk *walk, const struct desired_route *rou
     if (!is_running(desired_workload(walk->desired, route->workload)) ||
         (walk->tunnel != NULL && names_clients(walk->tunnel) && !admits_internet(route)))
         return;
-    if (route->users == NULL)
+    if (!desired_route_has_auth(route))
         report_path(walk, route, host, route->path);
     for (size_t i = 0; route->exempt != NULL && route->exempt[i] != NULL; i++)
         report_path(walk, route, host, route->exempt[i]);
@@ -249,7 +249,7 @@ static void add_tunnel_risk(void *context, const struct exposure *e)
              tunnel->line, tunnel->name, e->possible ? "may open" : "opens", e->at, e->workload);
     if (e->route == NULL)
         text_put(context, "point it at a Route with spec.auth, through 127.0.0.1" DOOR_PORT "\n");
-    else if (e->route->users != NULL)
+    else if (desired_route_has_auth(e->route))
         text_put(context,
                  "it is in spec.auth.exemptPaths of the Route %s, so the program must check it\n",
                  e->route->name);

@@ -254,8 +254,15 @@ struct kind_service {
     const char *name, *port;
 };
 
+struct kind_forward {
+    const struct kind_service *service;
+    const char *path, *user_header;
+    const char *const *headers;
+};
+
 struct kind_auth {
     const char *secret, *key;
+    const struct kind_forward *forward;
     const char *const *exempt;
     bool exempt_preflight;
 };

@@ -29,18 +29,69 @@ static const struct schema_table service_table = {
     .fields = service_fields,
 };
 
+static bool is_header_name(const char *text)
+{
+    size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-");
+
+    return isalpha((unsigned char)text[0]) && len <= 63 && text[len] == '\0';
+}
+
+static const struct schema_format format_header_name = {
+    .expected = "the name of an HTTP header, such as X-Auth-Request-Email",
+    .pattern = "^[A-Za-z][A-Za-z0-9-]{0,62}$",
+    .check = is_header_name,
+};
+
+static const struct schema_field forward_fields[] = {
+    {.name = "service",
+     .type = SCHEMA_OBJECT,
+     .required = true,
+     .table = &service_table,
+     .offset = offsetof(struct kind_forward, service),
+     .help = "the workload that is asked; it answers 2xx to let a request pass"},
+    {.name = "path",
+     .type = SCHEMA_TEXT,
+     .format = &format_url_path,
+     .offset = offsetof(struct kind_forward, path),
+     .help = "the path at which it is asked; default: /"},
+    {.name = "userHeader",
+     .type = SCHEMA_TEXT,
+     .format = &format_header_name,
+     .offset = offsetof(struct kind_forward, user_header),
+     .help = "the header of its answer that names the user; default: X-Auth-Request-User"},
+    {.name = "headers",
+     .type = SCHEMA_TEXTS,
+     .high = DESIRED_FORWARD_HEADERS_MAX,
+     .format = &format_header_name,
+     .offset = offsetof(struct kind_forward, headers),
+     .help = "headers of its answer that the program gets, and that clients cannot send"},
+    {.name = NULL},
+};
+
+static const struct schema_table forward_table = {
+    .help = "forward authentication",
+    .size = sizeof(struct kind_forward),
+    .fields = forward_fields,
+};
+
 static const struct schema_field auth_fields[] = {
     {.name = "secret",
      .type = SCHEMA_TEXT,
-     .required = true,
      .format = &format_name,
      .offset = offsetof(struct kind_auth, secret),
+     .optional_since = SCHEMA_0_4,
      .help = "the SealedSecret that holds the users and password hashes"},
     {.name = "key",
      .type = SCHEMA_TEXT,
      .format = &format_secret_key,
      .offset = offsetof(struct kind_auth, key),
      .help = "key of the value that holds lines from htpasswd -B; default: htpasswd"},
+    {.name = "forward",
+     .type = SCHEMA_OBJECT,
+     .table = &forward_table,
+     .offset = offsetof(struct kind_auth, forward),
+     .since = SCHEMA_0_4,
+     .help = "instead of secret: ask another workload, such as oauth2-proxy, about each request"},
     {.name = "exemptPaths",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_EXEMPT_MAX,
@@ -57,7 +108,7 @@ static const struct schema_field auth_fields[] = {
 };
 
 static const struct schema_table auth_table = {
-    .help = "authentication by user name and password",
+    .help = "authentication by a password or a sign-in",
     .size = sizeof(struct kind_auth),
     .fields = auth_fields,
 };
@@ -129,7 +180,8 @@ static const struct schema_field route_fields[] = {
      .table = &auth_table,
      .offset = offsetof(struct kind_route, auth),
      .since = SCHEMA_0_1,
-     .help = "require a password; the program gets the user name in the X-User header"},
+     .help =
+         "require a password or a sign-in; the program gets the user name in the X-User header"},
     {.name = "allow",
      .type = SCHEMA_TEXTS,
      .high = DESIRED_ALLOW_MAX,

@@ -106,6 +106,44 @@ bool desired_same_networks(const struct desired_route *a, const struct desired_r
     return true;
 }
 
+static bool same_forward(const struct desired_forward *a, const struct desired_forward *b)
+{
+    const char *const none[] = {NULL};
+    const char *const *x = a->headers != NULL ? a->headers : none;
+    const char *const *y = b->headers != NULL ? b->headers : none;
+
+    for (; *x != NULL && *y != NULL && strcmp(*x, *y) == 0; x++)
+        y++;
+    return *x == NULL && *y == NULL && strcmp(a->workload, b->workload) == 0 &&
+           strcmp(a->port, b->port) == 0 && strcmp(a->path, b->path) == 0 &&
+           strcmp(a->user_header, b->user_header) == 0;
+}
+
+bool desired_same_auth(const struct desired_route *a, const struct desired_route *b)
+{
+    if (a->forward != NULL || b->forward != NULL)
+        return a->forward != NULL && b->forward != NULL && same_forward(a->forward, b->forward);
+    return strcmp(a->users != NULL ? a->users : "", b->users != NULL ? b->users : "") == 0;
+}
+
+bool desired_route_has_host(const struct desired_route *route, const char *host)
+{
+    for (const char *const *own = route->hosts; *own != NULL; own++)
+        if (strcmp(*own, host) == 0 ||
+            (**own == '*' && strcmp(*own + 1, host + strcspn(host, ".")) == 0))
+            return true;
+    return false;
+}
+
+bool desired_host_has_tls(const struct desired *desired, const char *host)
+{
+    for (size_t i = 0; i < desired->route_count; i++)
+        if (desired_route_has_tls(&desired->routes[i]) &&
+            desired_route_has_host(&desired->routes[i], host))
+            return true;
+    return false;
+}
+
 const struct desired_port *desired_port(const struct desired_workload *workload, const char *text,
                                         bool udp)
 {

@@ -21,15 +21,6 @@ static int match_path(const char *prefix, const char *path)
                                                                                       : -1;
 }
 
-static bool has_host(const struct desired_route *route, const char *host)
-{
-    for (const char *const *own = route->hosts; *own != NULL; own++)
-        if (strcmp(*own, host) == 0 ||
-            (**own == '*' && strcmp(*own + 1, host + strcspn(host, ".")) == 0))
-            return true;
-    return false;
-}
-
 /* The Route to @workload with the longest path for a request, or NULL. A NULL @host is any. */
 static const struct desired_route *find_route(const struct desired *desired, const char *workload,
                                               const char *host, const char *path)
@@ -41,7 +32,8 @@ static const struct desired_route *find_route(const struct desired *desired, con
         const struct desired_route *route = &desired->routes[i];
         int len;
 
-        if (strcmp(route->workload, workload) != 0 || (host != NULL && !has_host(route, host)))
+        if (strcmp(route->workload, workload) != 0 ||
+            (host != NULL && !desired_route_has_host(route, host)))
             continue;
         len = match_path(route->path, path);
         if (len > best || (len == best && len >= 0 && desired_route_restricts(route))) {
@@ -67,7 +59,7 @@ static bool asks_password(const struct desired_route *route, const char *path)
     for (size_t i = 0; route->exempt != NULL && route->exempt[i] != NULL; i++)
         if (match_path(route->exempt[i], path) >= 0)
             return false;
-    return route->users != NULL;
+    return desired_route_has_auth(route);
 }
 
 static bool is_inside(const struct desired_allowed *inner, const struct desired_allowed *outer)
@@ -138,8 +130,8 @@ static bool loses_https(struct change *c, const char *host, const char *path)
     const struct desired_route *new = find_route(c->next, c->workload->name, host, path);
     const struct desired_route *old = find_earlier_route(c, host, path);
 
-    if (new == NULL || !asks_password(new, path) || desired_route_has_tls(new) || old == NULL ||
-        !desired_route_has_tls(old))
+    if (new == NULL || !asks_password(new, path) || desired_host_has_tls(c->next, host) ||
+        old == NULL || !(desired_route_has_tls(old) || desired_host_has_tls(c->before, host)))
         return false;
     snprintf(c->how, sizeof c->how,
              "%.150s%.150s now asks for its password without HTTPS. To encrypt it, set spec.tls",
@@ -260,7 +252,7 @@ void protection_report_earlier_users(const struct desired *current, const struct
         const struct desired_route *now =
             c.workload != NULL ? find_earlier_route(&c, route->hosts[0], route->path) : NULL;
 
-        if (route->users != NULL && now != NULL && now->users != NULL &&
+        if (route->users != NULL && now != NULL && desired_route_has_auth(now) &&
             strcmp(sealed_users(current, now), sealed_users(earlier, route)) != 0)
             text_put(lines,
                      "%s:%d: the Route %s gets its earlier users and passwords back, also those "
@@ -275,10 +267,11 @@ static bool has_other_users(const struct desired *desired, const struct desired 
     for (size_t i = 0; i < failed->route_count; i++) {
         const struct desired_route *route = &failed->routes[i], *old;
 
-        if (route->users == NULL || strcmp(route->workload, workload) != 0)
+        if (!desired_route_has_auth(route) || strcmp(route->workload, workload) != 0)
             continue;
         old = find_route(desired, workload, route->hosts[0], route->path);
-        if (old == NULL || strcmp(sealed_users(desired, old), sealed_users(failed, route)) != 0)
+        if (old == NULL || strcmp(sealed_users(desired, old), sealed_users(failed, route)) != 0 ||
+            (route->forward != NULL && !desired_same_auth(old, route)))
             return true;
     }
     return false;

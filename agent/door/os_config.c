@@ -80,7 +80,7 @@ static int record_rejection(const char *folder, const char *certificate, const c
     for (const char *next; (next = strstr(last, " : ")) != NULL;)
         last = next + strlen(" : ");
     snprintf(text, sizeof text, "HAProxy refuses the certificate of the Route %.*s: %.200s",
-             (int)(strlen(certificate) - strlen(".pem")), certificate, last);
+             (int)strcspn(certificate, "."), certificate, last);
     return write_file(folder, REFUSED_FILE, text, err);
 }
 
@@ -105,7 +105,7 @@ static int validate_certificates(const char *folder, const struct door_certifica
     int rc;
 
     for (size_t i = 0; i < count; i++)
-        text_put(&list, "%s\n", first[i].name);
+        door_certificate_put_line(&first[i], &list);
     rc = list.failed ? err_set(err, ERR_NOMEM, "write %s", folder)
                      : write_file(folder, door_file_name(DOOR_FILE_TLS), list.data, err);
     text_free(&list);
@@ -136,7 +136,7 @@ static int sort_certificates(const char *folder, const char *former,
         if (rc != ERR_NONE)
             return rc;
         for (size_t i = 0; accepted && i < count; i++)
-            text_put(good, "%s\n", first[i].name);
+            door_certificate_put_line(&first[i], good);
         done += count;
     }
     return ERR_NONE;

@@ -75,6 +75,8 @@ static void on_stats(void *context, struct door_stats *stats)
     door->stats = *stats;
     *stats = (struct door_stats){0};
     door->stats_at = now;
+    if (door->open && policies_are_outdated(&door->policies, door->entries))
+        uv_timer_start(&door->timer, on_timer, 0, 0);
     report_certificates(door, &door->stats.certificates);
 }
 

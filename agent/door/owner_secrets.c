@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "agent/certificates/wanted.h"
+#include "agent/door/plan/served.h"
 #include "agent/instance/instance_secret.h"
 #include "agent/process/os_files.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/unicode.h"
 
 static int load_users(const struct self *self, const struct desired *desired,
@@ -55,16 +57,12 @@ static int load_policy(const struct self *self, const struct desired *desired,
     return rc;
 }
 
-/* Without memory, the Route is served as if its certificate were not issued yet. */
-static void load_issued(const struct entries *entries, const struct desired *desired,
-                        struct door_policy *policy)
+static void load_thumbprint(const struct entries *entries, const struct desired *desired,
+                            struct door_policy *policy)
 {
-    const struct entry *issued = wanted_served(entries, desired, policy->route);
     const struct desired_acme *acme = wanted_acme(desired, policy->route);
     const char *thumbprint = wanted_thumbprint(entries, desired);
 
-    if (issued != NULL)
-        policy->certificate = strdup(issued->body);
     if (acme != NULL && acme->dns == NULL && thumbprint != NULL)
         snprintf(policy->thumbprint, sizeof policy->thumbprint, "%s", thumbprint);
 }
@@ -95,10 +93,18 @@ static uint64_t hash_sources(const struct desired *desired)
         const struct desired_route *route = &desired->routes[i];
         const char *const texts[] = {route->name, route->users, route->certificate};
 
+        for (const char *const *host = route->hosts; *host != NULL; host++)
+            hash = hash64_mix(hash, hash64_string(*host));
         for (size_t k = 0; door_has_policy(route) && k < sizeof texts / sizeof texts[0]; k++)
             hash = hash64_mix(hash, hash64_string(texts[k] != NULL ? texts[k] : ""));
     }
     return hash;
+}
+
+bool policies_are_outdated(const struct policies *policies, const struct entries *entries)
+{
+    return policies->validity !=
+           door_served_digest(policies->list, policies->count, entries, os_clock_wall_ms() / 1000);
 }
 
 int policies_load(struct policies *policies, const struct self *self, const struct desired *desired,
@@ -106,8 +112,10 @@ int policies_load(struct policies *policies, const struct self *self, const stru
 {
     uint64_t digest =
         hash64_mix(hash64_mix(hash_sources(desired), wanted_digest(desired)), entries_digest);
+    int64_t now = os_clock_wall_ms() / 1000;
 
     if (policies->list != NULL && policies->digest == digest &&
+        !policies_are_outdated(policies, entries) &&
         strcmp(policies->commit, desired->commit) == 0) {
         update_routes(policies, desired);
         return ERR_NONE;
@@ -130,8 +138,13 @@ int policies_load(struct policies *policies, const struct self *self, const stru
             policies->err.code == ERR_NONE)
             err_set(&policies->err, err.code, "the Route %s: %s", policy->route->name, err.text);
         if (policy->route->issuer != DESIRED_ISSUER_NONE && !policy->blocked)
-            load_issued(entries, desired, policy);
+            load_thumbprint(entries, desired, policy);
     }
+    if (door_served_choose(policies->list, policies->count, entries, desired, now) != ERR_NONE) {
+        policies_free(policies);
+        return ERR_NOMEM;
+    }
+    policies->validity = door_served_digest(policies->list, policies->count, entries, now);
     return ERR_NONE;
 }
 

@@ -1,11 +1,27 @@
-/* The entries that another node sends, and what agent-cert and lego print. */
+/* The entries that another node sends, what agent-cert and lego print, and certificates. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/certificates/entries.h"
 #include "agent/certificates/helper/lego_log.h"
 #include "agent/certificates/job.h"
+#include "agent/certificates/leaf.h"
+#include "tests/lib/fake_certificate.h"
 #include "tests/fuzz/fuzz.h"
+
+static void read_as_certificate(const uint8_t *data, size_t size)
+{
+    struct text pem = {0};
+    struct text names = {0};
+    struct leaf leaf;
+
+    fake_certificate_wrap(data, size, &pem);
+    if (!pem.failed && leaf_read(pem.data, &leaf, &names) && names.size > 0 &&
+        strspn(names.data, "abcdefghijklmnopqrstuvwxyz0123456789.-_* ") != names.size)
+        abort();
+    text_free(&pem);
+    text_free(&names);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -18,6 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (text == NULL)
         return 0;
+    read_as_certificate(data, size);
     (void)job_get_number(text, "expires");
     (void)lego_log_find_retry(text, 0);
     lego_log_redact(text, variables);

@@ -1,6 +1,8 @@
 """Certificates from an ACME server, with Debian's lego against Debian's pebble. The lab's network
 has no way out, and every commit here names pebble as its server."""
 
+import json
+
 import flock
 from flock import eventually
 from front import AUTH, basic, document, mirror, route
@@ -62,7 +64,29 @@ class Acme(HttpsTest):
         self.assertEqual(self.pebble.count(ORDER), 1)
         self.assertTrue(issuer.has_event("the Route shop has a new certificate"))
 
+    def test_1b_a_wrong_host_costs_only_itself_and_is_tried_on_request(self):
+        def tell_dns(action, **record):
+            url = f"http://{CLIENT}:8055/{action}"
+            body = json.dumps({"host": "bad.example.com."} | record)
+            self.flock.inside("client", "curl", "-sf", "-d", body, url)
+
+        tell_dns("add-a", addresses=[flock.ADDRESS["ap"]])
+        hosts = ["bad.example.com", "good.example.com"]
+        blog = document("Route", "blog", hosts=hosts, service={"name": "web"}, tls=TLS)
+        self.flock.push({"apps/web/blog.yaml": blog})
+        self.serial("good.example.com")
+        self.expect_headline(self.pi1, "bad.example.com of the Route blog has no certificate: conn")
+        self.assertEqual(self.pebble.count(ORDER), 4)
+        tell_dns("clear-a")
+        other = max(self.flock.pis, key=lambda pi: pi.status()["self"]["id"])
+        self.assertIn("bad.example.com is tried now", self.flock.must(other, "renew").stdout)
+        self.serial("bad.example.com")
+        self.assertIn(
+            "no certificate is missing", self.flock.must(self.flock.owner(), "renew").stdout
+        )
+
     def test_2_dns_01_waits_after_a_failure_until_the_secret_is_fixed(self):
+        orders = self.pebble.count(ORDER)
         apps = route("apps", "*.apps.example.com", "web", tls=TLS)
         self.flock.push({"apps/web/apps.yaml": apps} | self.dns_files("wrong-token"))
         failed = "the order for the Route apps failed"
@@ -72,12 +96,12 @@ class Acme(HttpsTest):
         for pi in self.flock.pis:
             pi.kill()
             pi.start()
-            self.expect_headline(pi, "acme: error presenting token")
-        self.assertEqual(self.pebble.count(ORDER), 2)
+            self.expect_headline(pi, "error presenting token")
+        self.assertEqual(self.pebble.count(ORDER), orders + 1)
 
         self.flock.push(self.dns_files(TOKEN))
         self.serial("a.apps.example.com")
-        self.assertEqual(self.pebble.count(ORDER), 3)
+        self.assertEqual(self.pebble.count(ORDER), orders + 2)
         self.assertEqual(self.pebble.count("accounts in memory"), 1)
 
     def test_3_it_renews_without_a_commit_and_reports_a_failure(self):

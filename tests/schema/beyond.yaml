@@ -48,3 +48,8 @@ apiVersion: covey.dev/v1
 kind: Workload
 metadata: {name: w}
 spec: {command: [x, "${var:MISSING}"]}
+---
+apiVersion: covey.dev/v1
+kind: Route
+metadata: {name: r}
+spec: {hosts: [a.local], service: {name: behind}, auth: {}}

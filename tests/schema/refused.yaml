@@ -88,8 +88,3 @@ apiVersion: covey.dev/v1
 kind: Route
 metadata: {name: r}
 spec: {hosts: [a.local], service: {name: behind}, allow: [home]}
----
-apiVersion: covey.dev/v1
-kind: Route
-metadata: {name: r}
-spec: {hosts: [a.local], service: {name: behind}, auth: {}}

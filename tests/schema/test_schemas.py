@@ -35,6 +35,7 @@ BEYOND = re.compile(
             r"has no port",
             r"specify a port of the workload",
             r"expected exactly one of httpGet",
+            r"expected either secret",
             r"expected exactly one of workload and address",
             r"outside the cluster needs a port number",
             r"must be 1, except in a readinessProbe",

@@ -40,6 +40,12 @@ add_executable(sim_backup sim_backup.c ${CMAKE_SOURCE_DIR}/agent/data/copy/reten
 target_link_libraries(sim_backup PRIVATE covey_core)
 covey_simulation(backup 24 200 sim_backup)
 
+set(folder ${CMAKE_SOURCE_DIR}/agent/certificates)
+add_executable(sim_certificates sim_certificates.c
+  ${folder}/entries.c ${folder}/leaf.c ${folder}/renewal.c ${folder}/wanted.c)
+target_link_libraries(sim_certificates PRIVATE covey_core)
+covey_simulation(certificates 12 100 sim_certificates)
+
 # Whole nodes.
 add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agent.c
   cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c scenarios_pushes.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c cluster_applier.c cluster_store.c cluster_data.c scenarios_data.c

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/certificates.h"
+#include "agent/certificates/renewal.h"
 #include "proto/base/encoding.h"
 
 #define DAY_S 86400
@@ -172,7 +172,7 @@ int os_x509_issue(const uint8_t secret[X509_SECRET], const char *hosts, int64_t 
     EVP_PKEY *ca_key = derive_key(secret, "CA key");
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     X509 *ca = make_ca(secret, ca_key);
-    X509 *x = begin_certificate(key, "Covey Route", now - DAY_S, now + lifetime_s);
+    X509 *x = begin_certificate(key, "Covey Route", now - RENEWAL_BACKDATED_S, now + lifetime_s);
     struct text names = {0};
     bool ok;
 

@@ -27,14 +27,30 @@ static void put_removed(struct text *out, const struct desired *old, const struc
         text_put(out, " and %zu more", more);
 }
 
+/* It comes first, because a long text loses its end. */
+static void put_lost_https(struct text *out, const struct desired *old, const struct desired *now)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < old->route_count; i++)
+        for (const char *const *host = old->routes[i].hosts; *host != NULL; host++)
+            if (desired_route_has_tls(&old->routes[i]) && !desired_host_has_tls(now, *host) &&
+                count++ == 0)
+                text_put(out, "The rollback took HTTPS off %.50s", *host);
+    if (count > 1)
+        text_put(out, " and %zu more", count - 1);
+}
+
 void commits_report_rollback(struct commits *commits, const struct desired *old)
 {
     struct text text = {0};
 
     if (strcmp(old->commit, commits->own.commit) == 0) /* the same commit was read again */
         return;
+    put_lost_https(&text, old, commits->core->desired);
     if (commits->unproven > 1)
-        text_put(&text, "The rollback undid the last %u pushes", commits->unproven);
+        text_put(&text, "%s undid the last %u pushes", text.size > 0 ? " and" : "The rollback",
+                 commits->unproven);
     commits->unproven = 0;
     commits->undone[0] = '\0';
     put_removed(&text, old, commits->core->desired);

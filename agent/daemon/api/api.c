@@ -373,6 +373,8 @@ static const struct {
     {"POST", "/v1/drain", api_post_drain, true},
     /* Restarts a workload on one node. Body: name, node. */
     {"POST", "/v1/restart", api_post_restart, true},
+    /* Repeats the failed orders of certificates now, within the CA's rate limits. */
+    {"POST", "/v1/certificates/renew", api_post_renew, true},
     /* Runs a CronWorkload now. Body: name. With node and id, it only reports on that run. */
     {"POST", "/v1/run", api_post_run, true},
     /* The data folders and their copies on all nodes. Query: all=1. */

@@ -46,6 +46,7 @@ struct api {
     const struct kube_runner *kube;
     struct data_machine *data;
     struct offsite_runner *offsite;
+    struct certifier *certifier;
 
     struct worker *fetcher; /* waits for other programs, so that urgent workers do not */
     struct uv_http *control;

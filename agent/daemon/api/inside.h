@@ -95,6 +95,9 @@ api_handler api_post_sync, api_post_move, api_post_suspend, api_post_resume;
 api_handler api_get_upgrade, api_post_upgrade;
 /* drain_restart.c: {"drain": true[, "node": "pi2"]}, {"name": "rest-api", "node": "pi2"} */
 api_handler api_post_drain, api_post_restart, api_post_run;
+
+/* certificates.c */
+api_handler api_post_renew;
 /* data.c: GET /v1/data[?all=1], GET /v1/data/operations?node=NODE&id=ID, and the POST requests of
  * agent/data/machine/machine.h */
 api_handler api_get_data, api_get_data_operation, api_post_data, api_get_data_page;

@@ -94,7 +94,7 @@ static void add_others(json_t *items, const struct desired *d, bool k3s)
         json_object_set_new(o, "path", json_string(r->path));
         json_object_set_new(o, "workload", json_string(r->workload));
         json_object_set_new(o, "port", json_string(r->port));
-        if (r->users != NULL)
+        if (desired_route_has_auth(r))
             json_object_set_new(o, "auth", json_true());
         if (desired_route_has_tls(r))
             json_object_set_new(o, "tls", json_true());

@@ -1,6 +1,7 @@
 /* The access policy of a Route (users, allowed networks, rate limit) and its certificate. */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "agent/desired/certificates.h"
 #include "agent/desired/parse/build.h"
@@ -97,6 +98,63 @@ static int read_exempt(const struct object *object, struct desired_route *route,
     return 0;
 }
 
+/* These frame a request, or are set by the reverse proxy. */
+static int check_forward_header(const struct object *object, const char *path, const char *name)
+{
+    static const char *const reserved[] = {
+        "Host",    "Connection",      "Content-Length",   "Transfer-Encoding",
+        "Upgrade", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"};
+
+    for (size_t i = 0; i < sizeof reserved / sizeof reserved[0]; i++)
+        if (strcasecmp(name, reserved[i]) == 0)
+            return object_error(object, path,
+                                "the reverse proxy needs %s itself: name another header", name);
+    return 0;
+}
+
+/* access_finish replaces the port by its name. */
+static int read_forward(const struct object *object, struct route_item *item,
+                        const struct kind_forward *spec)
+{
+    struct desired_forward *forward = arena_alloc(object->build->arena, sizeof *forward);
+    int rc;
+
+    if (forward == NULL)
+        return report_no_memory(&object->build->report);
+    *forward = (struct desired_forward){
+        .workload = spec->service->name,
+        .port = spec->service->port != NULL ? spec->service->port : "",
+        .path = spec->path != NULL ? spec->path : "/",
+        .user_header = spec->user_header != NULL ? spec->user_header : "X-Auth-Request-User",
+        .headers = spec->headers};
+    item->route.forward = item->forward = forward;
+    rc = check_forward_header(object, "spec.auth.forward.userHeader", forward->user_header);
+    for (size_t i = 0; rc == 0 && spec->headers != NULL && spec->headers[i] != NULL; i++)
+        rc = check_forward_header(object, "spec.auth.forward.headers", spec->headers[i]);
+    return rc != 0 ? rc
+                   : needs_add(object, &item->needs, "spec.auth.forward.service.port", "Workload",
+                               forward->workload, forward->port, true);
+}
+
+static int read_auth(const struct object *object, struct route_item *item,
+                     const struct kind_auth *auth)
+{
+    int rc = read_exempt(object, &item->route, auth->exempt);
+
+    item->route.exempt_preflight = auth->exempt_preflight;
+    if (rc != 0)
+        return rc;
+    if (auth->forward != NULL ? auth->secret != NULL || auth->key != NULL : auth->secret == NULL)
+        return object_error(object, "spec.auth",
+                            "expected either secret: NAME, for passwords, or forward, for a "
+                            "sign-in");
+    if (auth->forward != NULL)
+        return read_forward(object, item, auth->forward);
+    return add_secret_reference(
+        object, item, auth->key != NULL ? "spec.auth.key" : "spec.auth.secret", auth->secret,
+        auth->key != NULL ? auth->key : DESIRED_USERS_KEY, &item->route.users);
+}
+
 int access_read_networks(struct build *build, const char *const *texts,
                          const struct desired_allowed **networks, size_t *count)
 {
@@ -121,15 +179,9 @@ int route_read_access(const struct object *object, struct route_item *item)
     int rc = access_read_networks(object->build, spec->allow, &item->route.allow,
                                   &item->route.allow_count);
 
-    item->route.exempt_preflight = spec->auth != NULL && spec->auth->exempt_preflight;
     item->route.rate = spec->rate;
     if (rc == 0 && spec->auth != NULL)
-        rc = add_secret_reference(
-            object, item, spec->auth->key != NULL ? "spec.auth.key" : "spec.auth.secret",
-            spec->auth->secret, spec->auth->key != NULL ? spec->auth->key : DESIRED_USERS_KEY,
-            &item->route.users);
-    if (rc == 0 && spec->auth != NULL)
-        rc = read_exempt(object, &item->route, spec->auth->exempt);
+        rc = read_auth(object, item, spec->auth);
     if (rc == 0 && spec->tls != NULL)
         rc = read_tls(object, item, spec->tls);
     return rc;
@@ -188,8 +240,7 @@ static int check_strip_prefix(struct build *build, const struct desired_route *r
 /* Whether everybody whom @route admits is also admitted by @other. */
 static bool is_as_strict(const struct desired_route *route, const struct desired_route *other)
 {
-    return (other->users == NULL ||
-            (route->users != NULL && strcmp(route->users, other->users) == 0)) &&
+    return (!desired_route_has_auth(other) || desired_same_auth(route, other)) &&
            (other->allow_count == 0 || desired_same_networks(route, other));
 }
 
@@ -290,11 +341,30 @@ uint64_t desired_certificates_hash(const struct desired *desired)
     return hash64_mix(hash, secret != NULL ? secret->digest : 0);
 }
 
+static int resolve_forward_port(struct build *build, const struct route_item *item)
+{
+    struct desired_forward *forward = item->forward;
+    const struct desired_port *port =
+        workload_port(build->desired, forward->workload, forward->port, false);
+
+    if (port == NULL)
+        return 0; /* graph.c reports it */
+    forward->port = port->name;
+    if (!port->udp)
+        return 0;
+    return report_add(&build->report, ERR_INVALID, item->route.file, item->route.line,
+                      "spec.auth.forward.service.port: %s of %s is a UDP port; expected a TCP port",
+                      port->name, forward->workload);
+}
+
 int access_finish(struct build *build)
 {
     const struct desired *desired = build->desired;
     int rc = check_acme(build);
 
+    for (const struct route_item *item = build->route_items; item != NULL; item = item->next)
+        if (rc == 0 && item->forward != NULL)
+            rc = resolve_forward_port(build, item);
     for (size_t i = 0; i < desired->vip_count; i++)
         for (size_t k = 0; k < desired->vips[i].port_count; k++) {
             int this_rc = check_bypass(build, &desired->vips[i], &desired->vips[i].ports[k]);

@@ -43,6 +43,7 @@ struct vip_item {
 
 struct route_item {
     struct desired_route route;
+    struct desired_forward *forward; /* of @route */
     struct needs needs;
     struct route_item *next;
 };

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "agent/door/plan/plan.h"
+#include "agent/door/plan/scheme.h"
+#include "agent/door/plan/sign_in.h"
 #include "proto/base/unicode.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._@-"
@@ -88,17 +90,35 @@ int door_policy_add_users(struct door_policy *policy, const char *lines, struct 
     return policy->users.failed ? err_set(err, ERR_NOMEM, "read the users") : rc;
 }
 
+static void free_secret(char *text)
+{
+    if (text != NULL)
+        explicit_bzero(text, strlen(text));
+    free(text);
+}
+
 void door_policies_free(struct door_policy *policies, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (policies[i].users.data != NULL)
             explicit_bzero(policies[i].users.data, policies[i].users.capacity);
         text_free(&policies[i].users);
-        if (policies[i].certificate != NULL)
-            explicit_bzero(policies[i].certificate, strlen(policies[i].certificate));
-        free(policies[i].certificate);
+        free_secret(policies[i].certificate);
+        for (size_t k = 0; k < policies[i].served_count; k++) {
+            free_secret(policies[i].served[k].pem);
+            text_free(&policies[i].served[k].names);
+        }
+        free(policies[i].served);
     }
     free(policies);
+}
+
+bool door_policies_have_certificate(const struct door_plan *plan)
+{
+    for (size_t i = 0; i < plan->policy_count; i++)
+        if (plan->policies[i].served_count > 0)
+            return true;
+    return false;
 }
 
 /* ---- HAProxy configuration ---- */
@@ -209,27 +229,17 @@ static void put_route(const struct door_policy *policy, struct text *out)
         text_put(out,
                  "    http-request set-var(txn.rate) int(%u) if { var(txn.route) -m str %s }\n",
                  (unsigned)(route->rate * POLICY_RATE_SECONDS), name);
-    if (policy->certificate != NULL)
-        text_put(out,
-                 "    http-request redirect location https://%%[var(txn.host)]%%[pathq] "
-                 "code 308 if { var(txn.route) -m str %s } !{ ssl_fc } !local\n",
-                 name);
-    else if (route->issuer != DESIRED_ISSUER_NONE) /* it asks for no password without HTTPS */
-        text_put(out,
-                 "    http-request return status 503 content-type text/plain hdr Retry-After 2 "
-                 "string \"The Route %s has no certificate yet. See agentctl status.\\n\" if { "
-                 "var(txn.route) -m str %s } !{ ssl_fc } !local\n",
-                 name, name);
     if (route->exempt_preflight)
         text_put(
             out,
             "    http-request set-var(txn.preflight) bool(true) if METH_OPTIONS { "
             "req.hdr(Origin) -m found } { req.hdr(Access-Control-Request-Method) -m found }\n");
-    if (route->users != NULL)
+    if (desired_route_has_auth(route))
         text_put(out,
-                 "    http-request set-var(txn.asks) bool(true) if { var(txn.route) -m str %s } "
+                 "    http-request set-var(txn.%s) bool(true) if { var(txn.route) -m str %s } "
                  "!exempt%s\n",
-                 name, route->exempt_preflight ? " !{ var(txn.preflight) -m found }" : "");
+                 route->users != NULL ? "asks" : "signs", name,
+                 route->exempt_preflight ? " !{ var(txn.preflight) -m found }" : "");
 }
 
 /* A local tunnel is trusted to name the client. The workload also gets the host name that the
@@ -310,12 +320,14 @@ void door_policies_put_rules(const struct door_plan *plan, struct text *out)
     const struct door_policy *policies = plan->policies;
     size_t count = plan->policy_count;
 
+    door_scheme_put_decision(plan, out);
     for (size_t i = 0; i < count; i++)
         if (policies[i].thumbprint[0] != '\0')
             put_challenge(&policies[i], out);
     text_put(out, client, POLICY_RATE_TUNNEL * POLICY_RATE_SECONDS);
     for (size_t i = 0; i < count; i++)
         put_route(&policies[i], out);
+    door_scheme_put_redirects(plan, out);
     text_put(out, "    http-request set-header Host %%[req.hdr(X-Forwarded-Host)] if local { "
                   "req.hdr(X-Forwarded-Host) -m found } { var(txn.to) -m found }\n");
     text_put(out, rate, POLICY_RATE_SECONDS, POLICY_RATE_SECONDS);
@@ -344,7 +356,8 @@ void door_policies_put_port_rules(struct text *out)
 
 void door_policies_put_user_header(const struct door_plan *plan, struct text *out)
 {
-    if (any_users(plan->policies, plan->policy_count))
+    door_sign_in_put_rules(plan, out);
+    if (any_users(plan->policies, plan->policy_count) || door_sign_in_is_used(plan))
         text_put(out, "    http-request add-header X-User %%[var(txn.user)] if { var(txn.user) -m "
                       "found }\n");
 }
@@ -368,6 +381,9 @@ static uint64_t hash_policy(const struct door_policy *policy)
     uint64_t hash = hash64_mix(hash64_string(route->path) + route->exempt_preflight,
                                hash64(policy->users.data, policy->users.size));
 
+    if (route->forward != NULL)
+        hash = hash64_mix(hash64_mix(hash, hash64_string(route->forward->workload)),
+                          hash64_string(route->forward->path));
     for (size_t i = 0; i < route->allow_count; i++)
         hash = hash64_mix(hash + route->allow[i].prefix,
                           hash64(route->allow[i].address.ip, sizeof route->allow[i].address.ip));

@@ -6,6 +6,7 @@
 #ifndef COVEY_DOOR_PLAN_ACCESS_H
 #define COVEY_DOOR_PLAN_ACCESS_H
 
+#include "agent/certificates/leaf.h"
 #include "agent/desired/desired.h"
 #include "proto/base/text.h"
 #include "proto/base/err.h"
@@ -23,19 +24,29 @@
 
 struct door_plan;
 
+/* A certificate that HAProxy loads for a Route. */
+struct door_served {
+    char *pem;         /* chain and key; wiped when freed */
+    struct text names; /* its filter in HAProxy's crt-list: " a.lan *.b.lan !x.b.lan" */
+    bool issued;       /* it is not the Route's sealed one */
+};
+
 /* The access policy of a Route for which door_has_policy is true. */
 struct door_policy {
     const struct desired_route *route;
     struct text users; /* "    user ann password $2y$…\n" lines; wiped when freed */
-    char *certificate; /* chain and key, or NULL; wiped when freed */
+    char *certificate; /* the sealed chain and key, or NULL; wiped when freed */
+    struct leaf leaf;  /* of @certificate; {0} if it cannot be read */
+    struct door_served *served; /* see served.h */
+    size_t served_count;
+    uint32_t waiting;    /* bit i: host i of a Route with tls has no certificate at all */
     char thumbprint[44]; /* of the ACME account whose HTTP-01 challenges it answers, or "" */
     bool blocked;      /* a secret cannot be decrypted on this node: nobody gets in */
 };
 
 static inline bool door_has_policy(const struct desired_route *route)
 {
-    return route->users != NULL || desired_route_has_tls(route) || route->allow_count > 0 ||
-           route->rate > 0;
+    return desired_route_restricts(route) || desired_route_has_tls(route) || route->rate > 0;
 }
 
 /* Parses htpasswd lines such as "ann:$2y$05$…"; any input is safe. Appends the users that HAProxy
@@ -50,12 +61,16 @@ void door_policies_put_userlists(const struct door_policy *policies, size_t coun
                                  struct text *out);
 /* Appends the ACL "proxy": whether the sender is one of the trusted proxies. */
 void door_policies_put_proxies(const struct door_plan *plan, struct text *out);
+/* Whether HAProxy has a certificate to serve. */
+bool door_policies_have_certificate(const struct door_plan *plan);
 /* Appends the access rules of the host name frontend, which has defined the ACLs "local" and
- * "proxy" and put the Route's name in txn.route. They put the client's address in txn.client. */
+ * "proxy" and put the Route's name in txn.route. They put the client's address in txn.client, and
+ * its scheme in X-Forwarded-Proto. */
 void door_policies_put_rules(const struct door_plan *plan, struct text *out);
 /* Appends the access rules of a frontend for ports. */
 void door_policies_put_port_rules(struct text *out);
-/* Appends the rule that tells the workload the user's name. A client's X-User is gone by then. */
+/* Appends the rules that ask for a sign-in and tell the workload the user's name. A client's X-User
+ * is gone by then. */
 void door_policies_put_user_header(const struct door_plan *plan, struct text *out);
 
 /* Appends a line for each workload of @plan, with a digest of who may use it. */

@@ -73,13 +73,25 @@ void door_certificates_read(struct door_certificates *all, const char *route, co
 {
     char common[COMMON_NAME_MAX];
     const char *names = find_names(shown, common);
+    int first = (int)strcspn(hosts, " ");
+    char day[RFC3339_TEXT];
     int64_t expires;
+    int64_t from;
 
     if (!parse_time(find_value(shown, "\nnotAfter: "), &expires))
         return;
     if (all->expiring[0] == '\0' || expires < all->expires) {
         all->expires = expires;
         snprintf(all->expiring, sizeof all->expiring, "%s", route);
+        snprintf(all->host, sizeof all->host, "%.*s", first, hosts);
+    }
+    if (parse_time(find_value(shown, "\nnotBefore: "), &from) && from > all->from) {
+        all->from = from;
+        rfc3339_format(from * RFC3339_SECOND, 0, day);
+        snprintf(all->early, sizeof all->early,
+                 "the certificate of the Route %.20s is not valid before %.10s: check the clock, "
+                 "or seal another for %.*s",
+                 route, day, first < 40 ? first : 40, hosts);
     }
     while (*hosts != '\0' && all->mismatch[0] == '\0') {
         size_t len = strcspn(hosts, " ");
@@ -99,12 +111,13 @@ bool door_certificates_problem(const struct door_certificates *all, int64_t now,
 
     if (all->expiring[0] == '\0')
         return false;
-    if (!expired && all->mismatch[0] != '\0') {
-        memcpy(text, all->mismatch, VALUE_REASON_MAX);
+    if (!expired && (all->mismatch[0] != '\0' || all->from > now)) {
+        memcpy(text, all->from > now ? all->early : all->mismatch, VALUE_REASON_MAX);
         return true;
     }
     rfc3339_format(all->expires * RFC3339_SECOND, 0, day);
-    snprintf(text, VALUE_REASON_MAX, "the certificate of the Route %s %s on %.10s: seal a new one",
-             all->expiring, expired ? "expired" : "expires", day);
+    snprintf(text, VALUE_REASON_MAX,
+             "the certificate of the Route %.40s %s on %.10s: seal a new one for %s", all->expiring,
+             expired ? "expired" : "expires", day, all->host);
     return all->expires - now <= DOOR_CERTIFICATE_NOTICE_DAYS * DAY_S;
 }

@@ -9,11 +9,15 @@
 #include "proto/record/value.h"
 
 #define DOOR_CERTIFICATE_NOTICE_DAYS 14
+#define DOOR_CERTIFICATE_HOST 41 /* bytes of a host that a message has room for */
 
 /* A summary of all certificates in use. It starts as {0}. */
 struct door_certificates {
     int64_t expires;                 /* the earliest expiry, in Unix seconds */
     char expiring[NODE_NAME_MAX];    /* the Route that it belongs to; "": there is none */
+    char host[DOOR_CERTIFICATE_HOST]; /* the first of that Route */
+    int64_t from;                     /* the latest start */
+    char early[VALUE_REASON_MAX];     /* describes that one, for a time before it */
     char mismatch[VALUE_REASON_MAX]; /* describes the first host that a certificate lacks, or "" */
 };
 

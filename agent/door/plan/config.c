@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/door/plan/hosts.h"
+#include "agent/door/plan/sign_in.h"
 #include "agent/door/plan/stats.h"
 
 /* httpclient.ssl.verify: without it, each start loads all CA certificates for an unused client.
@@ -60,11 +61,6 @@ static const char forwarded[] =
     "x[^-]forwarded.proto|x.forwarded[^-]proto)$' -m reg unless proxy\n"
     "    http-request del-header ^x.user$ -m reg if proxy\n"
     "    http-request add-header X-Forwarded-For %%[var(%s.client)] unless proxy%s\n";
-
-/* Only a local tunnel or a trusted proxy may set X-Forwarded-Proto itself. */
-static const char proto[] =
-    "    http-request set-header X-Forwarded-Proto %s unless local "
-    "{ req.hdr(X-Forwarded-Proto) -m found } || proxy { req.hdr(X-Forwarded-Proto) -m found }\n";
 
 /* After an upgrade HAProxy only copies bytes, so further requests would pass no rule. Host names
  * let only a WebSocket through, and no CONNECT, which a program may answer with 200. */
@@ -150,12 +146,12 @@ static const char service_tcp[] = "defaults plain from base\n"
 const char *door_file_name(enum door_file file)
 {
     static const char *const names[DOOR_FILES] = {
-        [DOOR_FILE_CONFIG] = "haproxy.cfg",       [DOOR_FILE_LISTENERS] = "gates.map",
-        [DOOR_FILE_NAMES] = DOOR_NAMES_FILE,      [DOOR_FILE_STRICT] = DOOR_STRICT_FILE,
-        [DOOR_FILE_KNOWN] = POLICY_KNOWN_FILE,    [DOOR_FILE_TLS] = "tls.lst",
-        [DOOR_FILE_STATE] = DOOR_STATE_FILE,      [DOOR_FILE_LEAVING] = DOOR_LEAVING_FILE,
-        [DOOR_FILE_ACCESS] = "access.txt",        [DOOR_FILE_UNKNOWN] = "unknown.txt",
-        [DOOR_FILE_REVOKED] = POLICY_REVOKED_FILE};
+        [DOOR_FILE_CONFIG] = "haproxy.cfg",        [DOOR_FILE_LISTENERS] = "gates.map",
+        [DOOR_FILE_NAMES] = DOOR_NAMES_FILE,       [DOOR_FILE_STRICT] = DOOR_STRICT_FILE,
+        [DOOR_FILE_KNOWN] = POLICY_KNOWN_FILE,     [DOOR_FILE_TLS] = "tls.lst",
+        [DOOR_FILE_STATE] = DOOR_STATE_FILE,       [DOOR_FILE_LEAVING] = DOOR_LEAVING_FILE,
+        [DOOR_FILE_ACCESS] = "access.txt",         [DOOR_FILE_UNKNOWN] = "unknown.txt",
+        [DOOR_FILE_REVOKED] = POLICY_REVOKED_FILE, [DOOR_FILE_SIGN_IN] = DOOR_SIGN_IN_FILE};
 
     return names[file];
 }
@@ -225,14 +221,6 @@ static void put_service(struct text *out, const struct door_service *service,
         put_slot(out, 't', i + 1U, assigned ? &row->remote[i] : NULL, server_options(service));
 }
 
-static bool any_certificate(const struct door_plan *plan)
-{
-    for (size_t i = 0; i < plan->policy_count; i++)
-        if (plan->policies[i].certificate != NULL)
-            return true;
-    return false;
-}
-
 static void put_frontend(struct text *out, const struct door_plan *plan, const char *name, int port)
 {
     text_put(out, "frontend %s from base\n    bind 127.0.0.1:%d transparent\n", name, port);
@@ -244,13 +232,12 @@ static void put_frontend(struct text *out, const struct door_plan *plan, const c
 static void put_names_frontend(struct text *out, const struct door_plan *plan)
 {
     put_frontend(out, plan, "names", DOOR_PORT_NAMES);
-    if (any_certificate(plan))
+    if (door_policies_have_certificate(plan))
         text_put(out,
                  "    bind 127.0.0.1:%d transparent ssl crt-list tls.lst alpn h2,http/1.1 "
                  "strict-sni\n",
                  DOOR_PORT_TLS);
     text_put(out, "%s%s%s", http, only_websockets, drop_upgrade);
-    text_put(out, proto, any_certificate(plan) ? "%[ssl_fc,iif(https,http)]" : "http");
     door_hosts_put_rules(plan, out);
     door_policies_put_rules(plan, out);
     text_put(out, forwarded, "txn", " { req.hdr(X-Forwarded-For) -m found }");
@@ -288,9 +275,11 @@ static void put_config(struct text *out, const struct door_plan *plan,
 {
     text_put(out, "global\n    maxconn %d\n%s    srvtcpka-idle %ds\n", DOOR_CONNECTIONS_MAX, head,
              DOOR_KEEPALIVE_S);
+    door_sign_in_put_global(plan, out);
     door_policies_put_userlists(plan->policies, plan->policy_count, out);
     put_frontends(out, plan);
     door_policies_put_tables(out);
+    door_sign_in_put_sections(plan, out);
     text_put(out, "defaults service from base\n%s%s%s%s", retired, no_h2c, drop_upgrade,
              service_http);
     put_spans(out, plan->service_count);
@@ -314,32 +303,45 @@ static void put_listeners(struct text *out, const struct door_plan *plan)
     }
 }
 
-static void put_certificates(struct text *out, const struct door_plan *plan)
+void door_certificate_put_line(const struct door_certificate *certificate, struct text *out)
 {
-    for (size_t i = 0; i < plan->policy_count; i++)
-        if (plan->policies[i].certificate != NULL)
-            text_put(out, "%s.pem\n", plan->policies[i].route->name);
+    text_put(out, "%s%s\n", certificate->name,
+             certificate->filter.data != NULL ? certificate->filter.data : "");
+}
+
+static bool copy_certificate(const struct door_policy *policy, unsigned number,
+                             struct door_config *config)
+{
+    struct door_certificate *copy = &config->certificates[config->certificate_count];
+    const struct door_served *served = &policy->served[number];
+
+    copy->text = strdup(served->pem);
+    if (copy->text == NULL)
+        return false;
+    config->certificate_count++;
+    config->structure = hash64_mix(config->structure, hash64_string(served->pem));
+    config->structure = hash64_mix(config->structure, hash64_string(served->names.data));
+    snprintf(copy->name, sizeof copy->name, "%s%s%.0u.pem", policy->route->name,
+             number > 0 ? "." : "", number);
+    copy->issued = served->issued;
+    text_put(&copy->filter, "%s", served->names.data);
+    for (const char *const *host = policy->route->hosts; *host != NULL; host++)
+        text_put(&copy->hosts, "%s ", *host);
+    door_certificate_put_line(copy, &config->files[DOOR_FILE_TLS]);
+    return !copy->hosts.failed && !copy->filter.failed && !config->files[DOOR_FILE_TLS].failed;
 }
 
 static bool copy_certificates(const struct door_plan *plan, struct door_config *config)
 {
-    config->certificates = calloc(plan->policy_count + 1, sizeof *config->certificates);
-    for (size_t i = 0; config->certificates != NULL && i < plan->policy_count; i++) {
-        struct door_certificate *copy = &config->certificates[config->certificate_count];
-        if (plan->policies[i].certificate == NULL)
-            continue;
-        copy->text = strdup(plan->policies[i].certificate);
-        if (copy->text == NULL)
-            return false;
-        snprintf(copy->name, sizeof copy->name, "%s.pem", plan->policies[i].route->name);
-        config->structure = hash64_mix(config->structure, hash64_string(copy->text));
-        config->certificate_count++;
-        copy->issued = plan->policies[i].route->issuer != DESIRED_ISSUER_NONE;
-        for (const char *const *host = plan->policies[i].route->hosts; *host != NULL; host++)
-            text_put(&copy->hosts, "%s ", *host);
-        if (copy->hosts.failed)
-            return false;
-    }
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->policy_count; i++)
+        count += plan->policies[i].served_count;
+    config->certificates = calloc(count + 1, sizeof *config->certificates);
+    for (size_t i = 0; config->certificates != NULL && i < plan->policy_count; i++)
+        for (unsigned k = 0; k < plan->policies[i].served_count; k++)
+            if (!copy_certificate(&plan->policies[i], k, config))
+                return false;
     return config->certificates != NULL;
 }
 
@@ -365,7 +367,7 @@ int door_config_make(const struct door_plan *plan, const struct door_slots *slot
     put_config(&config->files[DOOR_FILE_CONFIG], plan, slots, true);
     put_listeners(&config->files[DOOR_FILE_LISTENERS], plan);
     door_hosts_put_maps(plan, &config->files[DOOR_FILE_NAMES], &config->files[DOOR_FILE_STRICT]);
-    put_certificates(&config->files[DOOR_FILE_TLS], plan);
+    door_sign_in_put_script(plan, &config->files[DOOR_FILE_SIGN_IN]);
     put_states(&config->files[DOOR_FILE_STATE], slots);
     door_hosts_put_unknown(plan, &config->files[DOOR_FILE_UNKNOWN]);
     door_policies_put_summary(plan, &config->files[DOOR_FILE_ACCESS]);
@@ -392,6 +394,7 @@ void door_config_free(struct door_config *config)
         explicit_bzero(config->certificates[i].text, strlen(config->certificates[i].text));
         free(config->certificates[i].text);
         text_free(&config->certificates[i].hosts);
+        text_free(&config->certificates[i].filter);
     }
     free(config->certificates);
     *config = (struct door_config){.structure = 0};

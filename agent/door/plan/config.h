@@ -13,6 +13,7 @@
 #define DOOR_PORT_HTTP 15002
 #define DOOR_PORT_TLS 15003
 #define DOOR_PORT_DETECT 15004
+#define DOOR_PORT_SIGN_IN 15009 /* HAProxy connects to it itself */
 
 #define DOOR_KEEPALIVE_S 5 /* idle time before a connection to a replica is probed */
 
@@ -29,6 +30,7 @@ enum door_file {
     DOOR_FILE_LISTENERS, /* maps an address and port to a service */
     DOOR_FILE_NAMES,     /* maps a host name and path to a service */
     DOOR_FILE_STRICT,    /* DOOR_STRICT_FILE */
+    DOOR_FILE_SIGN_IN,   /* DOOR_SIGN_IN_FILE */
     DOOR_FILE_TLS,       /* lists the certificate files */
     DOOR_FILE_STATE,     /* DOOR_STATE_FILE */
     DOOR_FILE_LEAVING,   /* DOOR_LEAVING_FILE, written empty */
@@ -40,9 +42,10 @@ enum door_file {
 };
 
 struct door_certificate {         /* written to its own file */
-    char name[NODE_NAME_MAX + 5]; /* "shop.pem", named after the Route */
+    char name[NODE_NAME_MAX + 16]; /* "shop.pem", then "shop.1.pem": named after the Route */
     char *text;                   /* wiped when freed */
     struct text hosts;            /* the Route's host names, each followed by a space */
+    struct text filter;           /* the names that it is served for, each after a space */
     bool issued;                  /* by the cluster, which watches its expiry itself */
 };
 
@@ -54,6 +57,9 @@ struct door_config {
 };
 
 const char *door_file_name(enum door_file file);
+
+/* Appends its line of DOOR_FILE_TLS. */
+void door_certificate_put_line(const struct door_certificate *certificate, struct text *out);
 
 /* @slots must have been made from @plan. Errors: ERR_NOMEM. */
 int door_config_make(const struct door_plan *plan, const struct door_slots *slots,

@@ -61,8 +61,7 @@ struct site {
 
 static bool same_policy(const struct desired_route *a, const struct desired_route *b)
 {
-    return desired_same_networks(a, b) &&
-           strcmp(a->users != NULL ? a->users : "", b->users != NULL ? b->users : "") == 0;
+    return desired_same_networks(a, b) && desired_same_auth(a, b);
 }
 
 /* Whether @name leads to a part of a workload that another Route restricts differently. */

@@ -259,6 +259,21 @@ static void add_host(struct door_plan *plan, struct door_name name)
     }
 }
 
+/* A rollback may have kept the Route without the workload that it asks. */
+static void add_sign_in(const struct door_view *view, const struct desired_forward *forward,
+                        struct door_plan *plan)
+{
+    const struct desired_workload *w = desired_workload(view->desired, forward->workload);
+    const struct desired_port *port = w != NULL ? desired_port(w, forward->port, false) : NULL;
+    size_t service;
+
+    if (port == NULL || port->udp)
+        return;
+    service = obtain_service(plan, w, port);
+    serve_http(plan, service);
+    plan->services[service].signs_in = true;
+}
+
 /* A restricted Route is listed even without an address, because it also protects its path on other
  * addresses (hosts.c). */
 static void add_names(const struct door_view *view, struct door_plan *plan)
@@ -273,6 +288,8 @@ static void add_names(const struct door_view *view, struct door_plan *plan)
             continue;
         service = obtain_service(plan, w, port);
         serve_http(plan, service);
+        if (route->forward != NULL)
+            add_sign_in(view, route->forward, plan);
         for (size_t k = 0; route->hosts[k] != NULL; k++)
             add_host(plan, (struct door_name){.host = route->hosts[k],
                                               .path = route->path,
@@ -361,7 +378,7 @@ static bool allocate_plan(const struct door_view *view, struct door_plan *plan)
         written += view->desired->vips[i].port_count;
     plan->vips = calloc(view->desired->vip_count + 1, sizeof *plan->vips);
     plan->services =
-        calloc(ports + written + 2 * view->desired->route_count + view->k3s_port_count + 3,
+        calloc(ports + written + 4 * view->desired->route_count + view->k3s_port_count + 3,
                sizeof *plan->services);
     plan->listeners =
         calloc((ports + 1) * view->desired->vip_count + written + view->k3s_port_count + 1,

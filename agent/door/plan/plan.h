@@ -30,6 +30,7 @@ struct door_service {
     bool http;
     bool udp; /* nftables serves it, not HAProxy */
     bool raw; /* the twin of an HTTP service, for connections that pass unchanged */
+    bool signs_in; /* a Route asks it whether requests may pass */
     uint8_t endpoint_count;
     struct door_endpoint endpoints[DOOR_ENDPOINTS_MAX]; /* local first, then by address */
 };

@@ -83,13 +83,9 @@ static void put_listener(struct text *sets, struct text *map, const struct addr 
 /* Returns whether host names are served on @port. */
 static bool is_for_names(const struct door_plan *plan, uint16_t port)
 {
-    bool tls = false;
-
-    for (size_t i = 0; i < plan->policy_count; i++)
-        tls = tls || plan->policies[i].certificate != NULL;
     return (plan->name_count > 0 || plan->ingress) &&
            (port == DESIRED_HTTP_PORT || port == DESIRED_NODE_PORT ||
-            (tls && port == DESIRED_HTTPS_PORT));
+            (port == DESIRED_HTTPS_PORT && door_policies_have_certificate(plan)));
 }
 
 /* Host names override the ports that workloads declare, but not those that a VirtualIP lists. */

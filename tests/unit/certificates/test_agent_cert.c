@@ -12,6 +12,7 @@
 
 #include "agent/certificates/helper/lego_log.h"
 #include "agent/certificates/helper/os_x509.h"
+#include "agent/certificates/leaf.h"
 #include "agent/certificates/os_saved.h"
 #include "agent/sys/os_folder.h"
 
@@ -69,6 +70,33 @@ static void clients_accept_only_private_names_from_the_ca(void **state)
     assert_int_equal(verify(2, "a.local "), X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
 }
 
+static void dates_and_names_are_read_without_openssl(void **state)
+{
+    static const int64_t times[] = {NOW, INT64_C(2147483000), INT64_C(2524607000)}; /* 2038, 2050 */
+    const uint8_t secret[X509_SECRET] = {1};
+    struct leaf leaf;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        struct text pem = {0};
+        struct text names = {0};
+
+        assert_int_equal(os_x509_issue(secret, "A.lan *.b.lan !c.lan ", times[i], 9000, &pem, NULL),
+                         ERR_NONE);
+        assert_true(leaf_read(pem.data, &leaf, &names));
+        assert_int_equal(leaf.from, times[i] - 86400);
+        assert_int_equal(leaf.expires, times[i] + 9000);
+        assert_string_equal(names.data, "a.lan *.b.lan ");
+        text_truncate(&pem, 200);
+        assert_false(leaf_read(pem.data, &leaf, NULL));
+        text_free(&pem);
+        text_free(&names);
+    }
+    assert_true(leaf_covers("a.lan *.b.lan ", "x.b.lan") && leaf_covers("*.b.lan ", "*.b.lan"));
+    assert_false(leaf_covers("*.b.lan ", "b.lan") || leaf_covers("*.b.lan ", "y.x.b.lan") ||
+                 leaf_covers("a.lan ", "a.la") || leaf_covers("a.la ", "a.lan"));
+}
+
 static void errors_of_lego_are_short_and_have_no_secret(void **state)
 {
     static const char *const variables[] = {"TOKEN=hunter2hunter2", "TTL=60", NULL};
@@ -84,6 +112,9 @@ static void errors_of_lego_are_short_and_have_no_secret(void **state)
     lego_log_find_error(log, text, sizeof text);
     assert_string_equal(text, "************** at [https://a.example/?******] after 60 s");
     assert_int_equal(lego_log_find_retry(log, NOW), 0);
+    lego_log_find_error("time=2027-01-15T08:00:00Z level=ERROR msg=Error error=\"a: [b: c]\"\n",
+                        text, sizeof text);
+    assert_string_equal(text, "a: [b: c");
     lego_log_find_error(limited, text, sizeof text);
     assert_string_equal(text, "rateLimited: see the manual");
     assert_int_equal(lego_log_find_retry(limited, NOW), NOW + 86400);
@@ -125,6 +156,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_accept_only_private_names_from_the_ca),
+        cmocka_unit_test(dates_and_names_are_read_without_openssl),
         cmocka_unit_test(errors_of_lego_are_short_and_have_no_secret),
         cmocka_unit_test(only_its_own_node_reads_the_file),
     };

@@ -14,7 +14,8 @@
 #define NOW INT64_C(1800000000)
 #define MEMBERS 3
 
-static const char *const hosts[] = {"a.lan", "b.lan", NULL};
+static const char *const hosts[] = {"a.lan", NULL};
+static const char *const two_hosts[] = {"a.lan", "b.lan", NULL};
 
 struct world {
     struct desired_acme acme;
@@ -51,7 +52,7 @@ static void begin(struct world *w, enum desired_issuer issuer)
 static void add_certificate(struct world *w, int64_t issued, int64_t life)
 {
     const struct entry entry = {.kind = ENTRY_CERTIFICATE,
-                                .key = wanted_key(&w->desired, &w->route),
+                                .key = wanted_key(&w->desired, &w->route, NULL),
                                 .source = wanted_source(&w->desired, &w->route),
                                 .issued = issued,
                                 .expires = issued + life,
@@ -65,12 +66,12 @@ static void add_certificate(struct world *w, int64_t issued, int64_t life)
 static void expect(struct world *w, const char *expected)
 {
     char found[MEMBERS + 1] = "";
-    const struct desired_route *route;
+    struct renewal_subject subject;
 
     for (size_t i = MEMBERS; i-- > 0;) {
         for (size_t k = 0; k < MEMBERS; k++)
             w->members[k].self = k == i;
-        found[i] = "-WAIO"[w->members[i].present ? renewal_decide(&w->view, &route) : 0];
+        found[i] = "-WAIO"[w->members[i].present ? renewal_decide(&w->view, &subject) : 0];
     }
     assert_string_equal(found, expected);
 }
@@ -84,12 +85,34 @@ static void expect_problems(const struct world *w, const char *missing, const ch
     assert_string_equal(problems.overdue, overdue);
 }
 
-static void order(struct world *w, const char *error, int64_t retry)
+/* Returns the only host of the order, or "all". */
+static const char *order(struct world *w, const char *error, int64_t retry)
 {
-    struct entry entry = renewal_begin_order(&w->view, &w->route);
+    struct renewal_subject subject;
+    struct entry entry;
 
+    assert_int_equal(renewal_decide(&w->view, &subject), RENEWAL_ORDER);
+    assert_int_equal(renewal_begin_order(&w->view, &subject, &w->entries), ERR_NONE);
+    entry =
+        *entries_find(&w->entries, ENTRY_ORDER, wanted_key(&w->desired, &w->route, subject.host));
     renewal_end_order(&entry, w->view.now, error, retry);
     assert_int_equal(entries_replace(&w->entries, entry, w->view.now), ERR_NONE);
+    if (error[0] == '\0') {
+        entry = (struct entry){ENTRY_CERTIFICATE,
+                               entry.key,
+                               .source = wanted_source(&w->desired, &w->route),
+                               .issued = w->view.now,
+                               .expires = w->view.now + 90 * DAY,
+                               .names = entries_find(&w->entries, ENTRY_ORDER, entry.key)->names,
+                               .body = "pem"};
+        assert_int_equal(entries_replace(&w->entries, entry, w->view.now), ERR_NONE);
+    }
+    return subject.host != NULL ? subject.host : "all";
+}
+
+static const struct entry *served(const struct world *w, const char *host)
+{
+    return wanted_served(&w->entries, &w->desired, &w->route, host, w->view.now);
 }
 
 static void only_the_key_holder_creates_the_ca(void **state)
@@ -103,8 +126,8 @@ static void only_the_key_holder_creates_the_ca(void **state)
     w.members[2].present = false;
     expect(&w, "---");
     expect_problems(&w,
-                    "the Route web has no certificate: the node with the cluster key must be up "
-                    "for the first one",
+                    "a.lan of the Route web has no certificate: the node with the cluster key must "
+                    "be up for the first one",
                     "");
     entries_free(&w.entries);
 }
@@ -122,10 +145,12 @@ static void it_renews_after_two_thirds_of_the_life(void **state)
     expect(&w, "I--");
     expect_problems(&w, "", "");
     add_certificate(&w, NOW - 80 * DAY, 90 * DAY);
-    expect_problems(&w, "", "renewal of web (valid to 2027-01-25) fails: see agentctl events");
+    expect_problems(&w, "", "renewal of a.lan (valid to 2027-01-25) fails: see agentctl events");
     w.members[0].present = false;
     expect(&w, "-I-");
     add_certificate(&w, NOW + DAY, 90 * DAY); /* by a clock that was ahead */
+    expect_problems(
+        &w, "the certificate of a.lan is not valid before 2027-01-16: it is being issued", "");
     expect(&w, "-I-");
     add_certificate(&w, NOW, 90 * DAY);
     expect(&w, "---");
@@ -138,13 +163,10 @@ static void a_wrong_clock_issues_nothing(void **state)
 
     (void)state;
     begin(&w, DESIRED_ISSUER_CLUSTER);
-    assert_int_equal(renewal_judge_clock(RENEWAL_TIME_SET, 60, &w.entries), VALUE_CLOCK_WRONG);
-    assert_int_equal(renewal_judge_clock(RENEWAL_TIME_NOT_SET, NOW, &w.entries), VALUE_CLOCK_WRONG);
+    assert_int_equal(renewal_judge_clock(RENEWAL_TIME_SET, 60), VALUE_CLOCK_WRONG);
+    assert_int_equal(renewal_judge_clock(RENEWAL_TIME_NOT_SET, NOW), VALUE_CLOCK_WRONG);
+    assert_int_equal(renewal_judge_clock(RENEWAL_NO_TIME_SERVICE, NOW), VALUE_CLOCK_UNCHECKED);
     add_certificate(&w, NOW - 80 * DAY, 90 * DAY);
-    assert_int_equal(renewal_judge_clock(RENEWAL_NO_TIME_SERVICE, NOW - 81 * DAY, &w.entries),
-                     VALUE_CLOCK_WRONG);
-    assert_int_equal(renewal_judge_clock(RENEWAL_NO_TIME_SERVICE, NOW, &w.entries),
-                     VALUE_CLOCK_UNCHECKED);
     w.members[0].record.clock = VALUE_CLOCK_WRONG;
     expect(&w, "-I-");
     w.members[1].record.clock = VALUE_CLOCK_UNCHECKED;
@@ -154,7 +176,7 @@ static void a_wrong_clock_issues_nothing(void **state)
     w.members[2].record.clock = VALUE_CLOCK_UNCHECKED; /* nobody knows which of them is right */
     expect(&w, "---");
     expect_problems(&w, "",
-                    "renewal of web (valid to 2027-01-25) fails: no node's clock is "
+                    "renewal of a.lan (valid to 2027-01-25) fails: no node's clock is "
                     "known to be right: see timedatectl");
     entries_free(&w.entries);
 }
@@ -196,7 +218,7 @@ static void failures_delay_the_next_order(void **state)
         w.view.now++;
         expect(&w, "O--");
     }
-    expect_problems(&w, "", "renewal of web (valid to 2027-01-25) fails: refused");
+    expect_problems(&w, "", "renewal of a.lan (valid to 2027-01-25) fails: refused");
     order(&w, "refused", 0);
     w.acme.email = "bob@example.com";
     expect(&w, "O--");
@@ -206,7 +228,7 @@ static void failures_delay_the_next_order(void **state)
     expect(&w, "---");
     w.view.now = NOW + 10 * DAY;
     expect(&w, "O--");
-    expect_problems(&w, "the Route web has no valid certificate: rateLimited", "");
+    expect_problems(&w, "the certificate of a.lan expired on 2027-01-25: rateLimited", "");
     entries_free(&w.entries);
 }
 
@@ -223,7 +245,7 @@ static void an_hour_never_has_more_than_four_failures(void **state)
         w.view.waited_ms = 1000 * HOUR;
         for (uint64_t step = 0; step < 2000; step++) {
             uint64_t dice = hash64_mix(seed, step);
-            const struct desired_route *route;
+            struct renewal_subject subject;
 
             w.view.now += (int64_t)(dice % 100);
             w.settings.lifetime_s += (dice >> 8) % 10 == 0;
@@ -231,7 +253,7 @@ static void an_hour_never_has_more_than_four_failures(void **state)
                 w.members[i].self = i == (dice >> 16) % MEMBERS;
                 w.members[i].present = w.members[i].self || ((dice >> (24 + i)) & 1) != 0;
             }
-            if (renewal_decide(&w.view, &route) != RENEWAL_ORDER)
+            if (renewal_decide(&w.view, &subject) != RENEWAL_ORDER)
                 continue;
             order(&w, "refused", 0);
             assert_true(count < ENTRY_ORDERS || times[count - ENTRY_ORDERS] + HOUR <= w.view.now);
@@ -242,25 +264,104 @@ static void an_hour_never_has_more_than_four_failures(void **state)
     }
 }
 
-static void the_old_certificate_serves_until_an_added_host_has_one(void **state)
+static void the_old_certificate_serves_until_its_successor_exists(void **state)
 {
     static const char *const more[] = {"c.lan", "a.lan", NULL};
     static const char *const reordered[] = {"b.lan", "a.lan", NULL};
     struct world w;
 
     (void)state;
-    begin(&w, DESIRED_ISSUER_ACME);
-    add_certificate(&w, NOW, 90 * DAY);
+    begin(&w, DESIRED_ISSUER_CLUSTER);
+    w.route.hosts = two_hosts;
+    add_certificate(&w, NOW, 365 * DAY);
     w.route.hosts = reordered;
     expect(&w, "---");
     w.route.hosts = more;
-    expect(&w, "O--");
-    wanted_prune(&w.entries, &w.desired, NOW + 89 * DAY);
-    assert_non_null(wanted_served(&w.entries, &w.desired, &w.route));
-    w.route.issuer = DESIRED_ISSUER_CLUSTER;
-    assert_null(wanted_served(&w.entries, &w.desired, &w.route));
-    wanted_prune(&w.entries, &w.desired, NOW + 90 * DAY);
-    assert_int_equal(w.entries.count, 1);
+    w.route.issuer = DESIRED_ISSUER_ACME;
+    assert_int_equal(served(&w, "a.lan")->expires, NOW + 365 * DAY);
+    assert_null(served(&w, "c.lan"));
+    wanted_prune(&w.entries, &w.desired, NOW + 1000 * DAY); /* by a wrong clock */
+    assert_non_null(served(&w, "a.lan"));
+    order(&w, "", 0);
+    assert_int_equal(served(&w, "a.lan")->expires, NOW + 90 * DAY);
+    w.view.now += 90 * DAY;
+    assert_int_equal(served(&w, "a.lan")->expires, NOW + 365 * DAY);
+    wanted_prune(&w.entries, &w.desired, NOW + 365 * DAY);
+    assert_int_equal(w.entries.count, 3);
+    entries_free(&w.entries);
+}
+
+static void a_new_certificate_is_valid_whichever_clock_was_wrong(void **state)
+{
+    static const struct {
+        int64_t now, from, expires; /* in days after the old one was issued */
+    } cases[] = {{300, 299, 665}, {366, 0, 731}, {-100, -101, 365}, {3650, 3649, 4015}};
+    struct world w;
+
+    (void)state;
+    begin(&w, DESIRED_ISSUER_CLUSTER);
+    add_certificate(&w, NOW, 365 * DAY);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct leaf period;
+
+        w.view.now = NOW + cases[i].now * DAY;
+        expect(&w, "I--");
+        period = renewal_choose_period(&w.view, &w.route);
+        assert_int_equal(period.from, NOW + cases[i].from * DAY);
+        assert_int_equal(period.expires, NOW + cases[i].expires * DAY);
+    }
+    entries_free(&w.entries);
+}
+
+static void a_failing_host_costs_only_itself(void **state)
+{
+    struct world w;
+
+    (void)state;
+    begin(&w, DESIRED_ISSUER_ACME);
+    w.route.hosts = two_hosts;
+    assert_string_equal(order(&w, "b is wrong", 0), "all");
+    assert_string_equal(order(&w, "", 0), "a.lan");
+    assert_string_equal(order(&w, "b is wrong", 0), "b.lan");
+    expect(&w, "---");
+    expect_problems(&w, "b.lan of the Route web has no certificate: b is wrong", "");
+    w.view.now += 59 * DAY;
+    assert_string_equal(order(&w, "b is wrong", 0), "all");
+    assert_string_equal(order(&w, "b is wrong", 0), "b.lan");
+    w.view.now += DAY;
+    assert_string_equal(order(&w, "", 0), "a.lan");
+    assert_string_equal(order(&w, "", 0), "b.lan");
+    expect_problems(&w, "", "");
+    w.view.now += 60 * DAY;
+    assert_string_equal(order(&w, "", 0), "all");
+    expect(&w, "---");
+    entries_free(&w.entries);
+}
+
+static void a_push_an_address_and_the_command_end_the_wait(void **state)
+{
+    struct text lines = {0};
+    struct world w;
+
+    (void)state;
+    begin(&w, DESIRED_ISSUER_ACME);
+    order(&w, "refused", 0);
+    expect(&w, "---");
+    w.desired.commit[0] = '1';
+    order(&w, "refused", 0);
+    w.view.addresses++;
+    order(&w, "refused", 0);
+    expect(&w, "---");
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(renewal_retry_orders(&w.entries, NOW), ERR_NONE);
+        renewal_put_schedule(&w.view, &lines);
+        if (i == 0)
+            order(&w, "refused", 0);
+    }
+    expect(&w, "---");
+    assert_string_equal(lines.data, "a.lan is tried now\na.lan is tried at 2027-01-15T09:00:00Z, "
+                                    "because of the CA's rate limits\n");
+    text_free(&lines);
     entries_free(&w.entries);
 }
 
@@ -307,7 +408,10 @@ int main(void)
         cmocka_unit_test(one_node_orders_at_a_time),
         cmocka_unit_test(failures_delay_the_next_order),
         cmocka_unit_test(an_hour_never_has_more_than_four_failures),
-        cmocka_unit_test(the_old_certificate_serves_until_an_added_host_has_one),
+        cmocka_unit_test(the_old_certificate_serves_until_its_successor_exists),
+        cmocka_unit_test(a_new_certificate_is_valid_whichever_clock_was_wrong),
+        cmocka_unit_test(a_failing_host_costs_only_itself),
+        cmocka_unit_test(a_push_an_address_and_the_command_end_the_wait),
         cmocka_unit_test(two_halves_agree_after_a_partition),
     };
 

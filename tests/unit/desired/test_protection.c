@@ -12,6 +12,7 @@
     "spec: {recipients: [{node: pi1, key: QUJD}], encryptedData: {htpasswd: " value "}}\n---\n"
 #define BASE SERVER("web") SERVER("blog") USERS("QUJD")
 #define AUTH ", auth: {secret: users}"
+#define SIGN_IN ", auth: {forward: {service: {name: blog}}}"
 #define TLS ", tls: {issuer: cluster}"
 #define LISTENING                                                                                  \
     WORKLOAD_HEAD("web")                                                                           \
@@ -47,6 +48,7 @@ static void opening_is_reported(void **state)
 {
     (void)state;
     expect_report(BASE ROUTE("a", AUTH), BASE ROUTE("a", ""), "web.lan/ is now open without");
+    expect_report(BASE ROUTE("a", SIGN_IN), BASE ROUTE("a", ""), "web.lan/ is now open without");
     expect_report(BASE ROUTE("a", AUTH), BASE, "web loses protection: its ports");
     expect_report(BASE ROUTE("a", AUTH), BASE ROUTE("a", AUTH) ROUTE("b", ", path: /b"),
                   "lan/b is");
@@ -56,6 +58,33 @@ static void opening_is_reported(void **state)
                   "lan/admin is");
     expect_report(BASE ROUTE("a", ", allow: [10.0.0.0/24]"),
                   BASE ROUTE("a", ", allow: [10.0.0.0/23]"), "to more networks");
+}
+
+static void a_sign_in_is_checked(void **state)
+{
+    static const struct {
+        const char *documents, *error;
+    } cases[] = {
+        {BASE ROUTE("a", ", auth: {exemptPaths: [/a]}"), "expected either secret"},
+        {BASE ROUTE("a", ", auth: {secret: users, forward: {service: {name: blog}}}"), "either"},
+        {BASE ROUTE("a", ", auth: {forward: {service: {name: none}}}"), "no workload"},
+        {BASE ROUTE("a", ", auth: {forward: {service: {name: blog}, headers: [host]}}"), "needs"},
+        {BASE ROUTE("a", ", auth: {forward: {service: {name: blog}, userHeader: a'b}}"), "header"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct desired *desired;
+        struct err err = {0};
+        char *report;
+
+        (void)parse_files(
+            FILES(FILE_OF("cluster.yaml", CLUSTER), FILE_OF("apps/a/a.yaml", cases[i].documents)),
+            &desired, &report, &err);
+        if (strstr(err.text, cases[i].error) == NULL)
+            fail_msg("case %zu: %s", i, err.text);
+        free(report);
+    }
 }
 
 static void other_changes_are_not(void **state)
@@ -77,6 +106,10 @@ static void a_password_that_loses_https_is_reported(void **state)
     expect_report(BASE ROUTE("a", AUTH TLS), BASE ROUTE("b", AUTH TLS), NULL);
     expect_report(BASE ROUTE("a", AUTH), BASE ROUTE("a", AUTH), NULL);
     expect_report(BASE ROUTE("a", TLS), BASE ROUTE("a", ""), NULL);
+    expect_report(BASE ROUTE("a", TLS) ROUTE("b", ", path: /b" AUTH),
+                  BASE ROUTE("a", "") ROUTE("b", ", path: /b" AUTH), "lan/b now asks");
+    expect_report(BASE ROUTE("a", TLS) ROUTE("b", ", path: /b" AUTH TLS),
+                  BASE ROUTE("a", TLS) ROUTE("b", ", path: /b" AUTH), NULL);
     expect_report(BASE, BASE ROUTE("a", AUTH), NULL);
 }
 
@@ -119,6 +152,10 @@ static void expect_kept(const char *earlier, const char *failed, const char *rou
 static void a_rollback_keeps_the_stricter_routes(void **state)
 {
     (void)state;
+    expect_kept(BASE ROUTE("a", ""), BASE ROUTE("a", SIGN_IN), "a* ");
+    expect_kept(BASE ROUTE("a", AUTH), BASE ROUTE("a", SIGN_IN), "a* ");
+    expect_kept(BASE ROUTE("a", SIGN_IN), BASE ROUTE("a", AUTH), "a* ");
+    expect_kept(BASE ROUTE("a", SIGN_IN), BASE ROUTE("a", SIGN_IN), "a ");
     expect_kept(BASE ROUTE("a", "") ROUTE_TO("blog", "b", ""), BASE ROUTE("c", AUTH), "b c* ");
     expect_kept(BASE, BASE ROUTE("a", AUTH), "a* ");
     expect_kept(BASE ROUTE("a", AUTH), BASE ROUTE("a", AUTH TLS), "a ");
@@ -147,6 +184,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(opening_is_reported),
+        cmocka_unit_test(a_sign_in_is_checked),
         cmocka_unit_test(other_changes_are_not),
         cmocka_unit_test(a_password_that_loses_https_is_reported),
         cmocka_unit_test(closed_ports_are_reported_once),

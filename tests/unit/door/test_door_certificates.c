@@ -32,11 +32,16 @@ static void the_earliest_expiry_is_reported_two_weeks_ahead(void **state)
     door_certificates_read(&all, "late", "a.lan ", SHOWN("Nov 24", "DNS:a.lan"));
     door_certificates_read(&all, "soon", "a.lan ", SHOWN("Jan  4", "DNS:a.lan"));
     door_certificates_read(&all, "none", "a.lan ", "Can't display the certificate\n");
+    expect_problem(&all, JANUARY_4 - 35 * DAY,
+                   "the certificate of the Route late is not valid before 2026-12-01: check the "
+                   "clock, or seal another for a.lan");
     expect_problem(&all, JANUARY_4 - 14 * DAY - 1, NULL);
-    expect_problem(&all, JANUARY_4 - 14 * DAY,
-                   "the certificate of the Route soon expires on 2027-01-04: seal a new one");
-    expect_problem(&all, JANUARY_4,
-                   "the certificate of the Route soon expired on 2027-01-04: seal a new one");
+    expect_problem(
+        &all, JANUARY_4 - 14 * DAY,
+        "the certificate of the Route soon expires on 2027-01-04: seal a new one for a.lan");
+    expect_problem(
+        &all, JANUARY_4,
+        "the certificate of the Route soon expired on 2027-01-04: seal a new one for a.lan");
 }
 
 static void every_host_must_be_in_the_certificate(void **state)

@@ -1,0 +1,25 @@
+/* Forward authentication: HAProxy asks a workload whether a request may pass. Pure.
+ *
+ * HAProxy has no subrequests, so a Lua action sends the question. It goes to a frontend of the same
+ * HAProxy, and from there to a ready replica like any other request. Only an answer with 2xx sets
+ * txn.passed, and a request without it gets 503, so an error in the script lets nobody in. */
+#ifndef COVEY_DOOR_PLAN_SIGN_IN_H
+#define COVEY_DOOR_PLAN_SIGN_IN_H
+
+#include "agent/door/plan/plan.h"
+
+#define DOOR_SIGN_IN_FILE "sign_in.lua"
+#define DOOR_SIGN_IN_S 10 /* for the answer */
+#define DOOR_SIGN_IN_BYTES                                                                         \
+    32000 /* of a refusal that the client gets; a longer one loses its body */
+
+bool door_sign_in_is_used(const struct door_plan *plan);
+
+/* Each of these appends nothing unless a Route has a sign-in. */
+void door_sign_in_put_script(const struct door_plan *plan, struct text *out);
+void door_sign_in_put_global(const struct door_plan *plan, struct text *out);
+void door_sign_in_put_sections(const struct door_plan *plan, struct text *out);
+/* The rules of the host name frontend, for requests with txn.signs. They may set txn.user. */
+void door_sign_in_put_rules(const struct door_plan *plan, struct text *out);
+
+#endif
