@@ -44,6 +44,8 @@ set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RU
 set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long")
 # Its server has to be built with Go first.
 set_tests_properties(lab.victorialogs PROPERTIES LABELS "lab;long")
+# lego 5 is built with Go, and oauth2-proxy comes from conda-forge.
+set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
 
 # agentd of the next two releases as far as versions of the protocol go: its own objects, but for the
 # one that knows them.
