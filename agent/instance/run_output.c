@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/shorten.h"
+
 #define LINES_MAX 8 /* an error that is further from the end is not the cause */
 
 struct line {
@@ -70,11 +72,6 @@ bool run_output_error(const char *tail, char *text, size_t size)
     }
     if (error.len > 0 && since_error < LINES_MAX)
         last = error;
-    if (last.len >= size) { /* cut it between two characters */
-        last.len = size - 1;
-        while (last.len > 0 && ((unsigned char)last.text[last.len] & 0xc0U) == 0x80U)
-            last.len--;
-    }
-    snprintf(text, size, "%.*s", (int)last.len, last.text);
+    shorten_format(text, size, "%.*s", (int)last.len, last.text);
     return last.len > 0;
 }

@@ -16,6 +16,7 @@
 #include "agent/sys/os_child_inside.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/shorten.h"
 
 #define OUTPUT_FIRST 4096 /* bytes that stdout's buffer begins with; doubled when full */
 #define QUOTE_MAX 240     /* bytes of stderr in an error's text */
@@ -253,19 +254,21 @@ void child_result_free(struct child_result *result)
 
 int child_failed(const struct child_result *result, int code, struct err *err, const char *what)
 {
-    char quote[QUOTE_MAX];
+    char quote[QUOTE_MAX] = "";
     size_t used = 0;
 
-    /* Line ends become "; ", other control characters spaces: the text may stand in a table. */
-    for (const char *p = result->errors; *p != '\0' && used + 3 < sizeof quote; p++) {
-        if (*p == '\n' && p[1] != '\0') {
-            quote[used++] = ';';
-            quote[used++] = ' ';
-        } else if (*p != '\n') {
-            quote[used++] = (unsigned char)*p < ' ' || *p == 127 ? ' ' : *p;
-        }
+    /* The cause comes first and advice after it, so only the line that does not fit is shortened.
+     * Line ends become "; ", other control characters spaces: the text may stand in a table. */
+    for (const char *p = result->errors; *p != '\0' && used + 4 < sizeof quote;) {
+        size_t len = strcspn(p, "\n");
+
+        shorten_format(quote + used, sizeof quote - used, "%s%.*s", p > result->errors ? "; " : "",
+                       (int)len, p);
+        used = strlen(quote);
+        p += len + (p[len] != '\0');
     }
-    quote[used] = '\0';
+    for (char *p = quote; *p != '\0'; p++)
+        *p = (unsigned char)*p < ' ' || *p == 127 ? ' ' : *p;
     if (result->status > FIRST_SIGNAL)
         return err_set(err, code, "%s: killed by signal %d (%s): %s", what,
                        result->status - FIRST_SIGNAL, strsignal(result->status - FIRST_SIGNAL),

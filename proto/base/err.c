@@ -1,8 +1,9 @@
 #include "proto/base/err.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
+
+#include "proto/base/shorten.h"
 
 static const struct {
     const char *text;
@@ -29,16 +30,6 @@ int err_exit_status(int code)
     return codes[known(code)].status;
 }
 
-static void set_text(struct err *e, const char *format, va_list args)
-    __attribute__((format(printf, 2, 0)));
-
-static void set_text(struct err *e, const char *format, va_list args)
-{
-    int n = vsnprintf(e->text, sizeof e->text, format, args);
-    if (n < 0)
-        e->text[0] = '\0';
-}
-
 int err_set(struct err *e, int code, const char *format, ...)
 {
     va_list args;
@@ -47,15 +38,14 @@ int err_set(struct err *e, int code, const char *format, ...)
         return code;
     e->code = code;
     va_start(args, format);
-    set_text(e, format, args);
+    shorten_vformat(e->text, sizeof e->text, format, args);
     va_end(args);
     return code;
 }
 
 int err_errno(struct err *e, int code, int errnum, const char *format, ...)
 {
-    char reason[128];
-    size_t used;
+    char attempt[ERR_TEXT_MAX], reason[128];
     va_list args;
 
     if (errnum == ENOSPC || errnum == EDQUOT)
@@ -66,28 +56,25 @@ int err_errno(struct err *e, int code, int errnum, const char *format, ...)
         return code;
     e->code = code;
     va_start(args, format);
-    set_text(e, format, args);
+    shorten_vformat(attempt, sizeof attempt, format, args);
     va_end(args);
-    used = strlen(e->text);
     /* The GNU strerror_r may answer from its own table instead of the buffer. */
-    snprintf(e->text + used, sizeof e->text - used, ": %s",
-             strerror_r(errnum, reason, sizeof reason));
+    shorten_format(e->text, sizeof e->text, "%s: %s", attempt,
+                   strerror_r(errnum, reason, sizeof reason));
     return code;
 }
 
 int err_wrap(struct err *e, const char *format, ...)
 {
-    char inner[ERR_TEXT_MAX];
-    size_t used;
+    char outer[ERR_TEXT_MAX], inner[ERR_TEXT_MAX];
     va_list args;
 
     if (e == NULL)
         return ERR_INTERNAL;
     memcpy(inner, e->text, sizeof inner);
     va_start(args, format);
-    set_text(e, format, args);
+    shorten_vformat(outer, sizeof outer, format, args);
     va_end(args);
-    used = strlen(e->text);
-    snprintf(e->text + used, sizeof e->text - used, ": %s", inner);
+    shorten_format(e->text, sizeof e->text, "%s: %s", outer, inner);
     return e->code;
 }

@@ -1,16 +1,54 @@
 #include "proto/base/shorten.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/unicode.h"
 
 #define DOTS "..."
+#define FIELD_MIN 16 /* bytes; a smaller field has no room for two parts */
 
 void utf8_shorten(char *out, size_t size, const char *text)
 {
-    size_t len = strlen(text);
-    size_t kept = len < size ? len : utf8_prefix(text, len, size - sizeof DOTS);
+    size_t len = strlen(text), room = size - sizeof DOTS, head;
+    const char *tail;
 
-    snprintf(out, size, "%.*s%s", (int)kept, text, kept < len ? DOTS : "");
+    if (len < size || size < FIELD_MIN) {
+        snprintf(out, size, "%.*s", (int)utf8_prefix(text, len, size - 1), text);
+        return;
+    }
+    head = utf8_prefix(text, len, room / 2);
+    tail = text + len - (room - head);
+    while (((unsigned char)*tail & 0xc0) == 0x80)
+        tail++;
+    snprintf(out, size, "%.*s" DOTS "%s", (int)head, text, tail);
+}
+
+/* Without memory for the whole text, its end is cut off. */
+void shorten_vformat(char *out, size_t size, const char *format, va_list args)
+{
+    char *whole = NULL;
+    va_list again;
+    int len;
+
+    va_copy(again, args);
+    len = vsnprintf(out, size, format, args);
+    if (len < 0)
+        out[0] = '\0';
+    else if ((size_t)len >= size)
+        whole = malloc((size_t)len + 1);
+    if (whole != NULL && vsnprintf(whole, (size_t)len + 1, format, again) == len)
+        utf8_shorten(out, size, whole);
+    free(whole);
+    va_end(again);
+}
+
+void shorten_format(char *out, size_t size, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    shorten_vformat(out, size, format, args);
+    va_end(args);
 }

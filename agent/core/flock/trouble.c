@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/flock/flock.h"
+#include "proto/base/shorten.h"
 #include "proto/record/value_codec.h"
 
 void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
@@ -25,7 +26,7 @@ void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
         flock_unpublish(flock, key);
         return;
     }
-    snprintf(now.what, sizeof now.what, "%s", event->what);
+    utf8_shorten(now.what, sizeof now.what, event->what);
     if (before.what[0] != '\0') /* the same problem, perhaps with a new message */
         now.since = before.since;
     if (value_trouble_encode(&now, bytes, sizeof bytes, &len) != ERR_NONE ||

@@ -23,7 +23,7 @@ void copy_explain_exit(const char *hook, const struct node_event_instance *event
     if (exit->kind == SUPERVISE_EXIT_LEASE)
         err_set(err, ERR_TIMEOUT, "%s did not finish within its timeoutSeconds", hook);
     else if (exit->kind == SUPERVISE_EXIT_CODE || exit->kind == SUPERVISE_EXIT_SIGNAL)
-        err_set(err, ERR_IO, "%s ended with %s %d%s%.100s%s%s. See agentctl logs %.*s", hook,
+        err_set(err, ERR_IO, "%s ended with %s %d%s%s%s%s. See agentctl logs %.*s", hook,
                 exit->kind == SUPERVISE_EXIT_CODE ? "exit code" : "signal", exit->value,
                 reason[0] != '\0' ? " " : "", reason, line[0] != '\0' ? ": " : "", line,
                 (int)strcspn(event->instance, "."), event->instance);

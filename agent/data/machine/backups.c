@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/data/machine/inside.h"
+#include "proto/base/shorten.h"
 
 #define STOP_POLL_MS 100
 #define RECORD_WAIT_MS 5000
@@ -70,8 +71,8 @@ static void report_trouble(const struct backup_task *b, const char *reason)
     char subject[DATA_INSTANCE_MAX + 8], what[ERR_TEXT_MAX];
 
     snprintf(subject, sizeof subject, "backup/%s", b->source);
-    snprintf(what, sizeof what, "the backup of %s failed: %.250s", b->instance,
-             reason != NULL ? reason : "");
+    shorten_format(what, sizeof what, "the backup of %s failed: %s", b->instance,
+                   reason != NULL ? reason : "");
     b->machine->io->submit(
         b->machine->context,
         &(struct node_event){.type = NODE_TROUBLE,

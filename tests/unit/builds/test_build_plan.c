@@ -97,9 +97,10 @@ static void a_cut_message_says_so(void **state)
     (void)state;
     need(&first, NULL);
     plan_start(&plan, plan_next(&plan, NOW));
-    snprintf(line, sizeof line, "failed %0*d", VALUE_REASON_MAX, 0);
+    snprintf(line, sizeof line, "failed %0*d", VALUE_REASON_MAX, 7);
     plan_finish(&plan, NOW, line);
-    assert_string_equal(plan.items[0].shown.reason + VALUE_REASON_MAX - sizeof "0...", "0...");
+    assert_string_equal(plan.items[0].shown.reason + VALUE_REASON_MAX - sizeof "07", "07");
+    assert_non_null(strstr(plan.items[0].shown.reason, "0...0"));
 }
 
 static void a_failed_job_that_had_to_wait_starts_at_once(void **state)

@@ -46,6 +46,7 @@ static void test_cut_lines(void **state)
     expect("", 100, "");
     expect("rest of a line\n" ERR "\n" END, 100, "");
     expect(ERR "gr\xc3\xbcn\n" END, 4, "gr");
+    expect(ERR "write /a/long/name: disk full\n" END, 24, "write /a/l... disk full");
 }
 
 int main(void)

@@ -41,6 +41,10 @@ static void long_error_text_is_cut_not_overrun(void **state)
     assert_int_equal(strlen(e.text), ERR_TEXT_MAX - 1);
     err_wrap(&e, "%s", big);
     assert_int_equal(strlen(e.text), ERR_TEXT_MAX - 1);
+    err_errno(&e, ERR_IO, ENOSPC, "write %s", big);
+    err_wrap(&e, "the backup failed");
+    assert_non_null(strstr(e.text, "the backup failed: write xx"));
+    assert_non_null(strstr(e.text, "xx: No space left on device"));
 }
 
 static void time_saturates(void **state)

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
 
 #define DECODE(bytes, big_endian) decode(bytes, sizeof(bytes) - 1, big_endian)
@@ -55,11 +56,26 @@ static void a_prefix_ends_between_characters(void **state)
         assert_int_equal(utf8_prefix("x🍰ä", 7, max), expected[max - 4]);
 }
 
+static void a_long_message_loses_whole_characters_in_its_middle(void **state)
+{
+    char out[16];
+
+    (void)state;
+    shorten_format(out, sizeof out, "%s: %s", "write", "is whole");
+    assert_string_equal(out, "write: is whole");
+    shorten_format(out, sizeof out, "%s: %s", "write a long name", "full");
+    assert_string_equal(out, "write ...: full");
+    utf8_shorten(out, sizeof out, "🍰🍰🍰🍰🍰x");
+    assert_string_equal(out, "🍰...🍰x");
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(utf16_in_both_byte_orders),
-                                       cmocka_unit_test(every_code_point_is_valid_utf8),
-                                       cmocka_unit_test(a_prefix_ends_between_characters)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(utf16_in_both_byte_orders),
+        cmocka_unit_test(every_code_point_is_valid_utf8),
+        cmocka_unit_test(a_prefix_ends_between_characters),
+        cmocka_unit_test(a_long_message_loses_whole_characters_in_its_middle)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
