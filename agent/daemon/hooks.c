@@ -9,6 +9,7 @@
 
 #include "agent/runtime/task.h"
 #include "agent/sys/os_child.h"
+#include "proto/base/shorten.h"
 
 #define HOOK_TIMEOUT_MS 5000
 #define HOOKS_MAX 64          /* programs of the folder */
@@ -71,7 +72,7 @@ static void run_one(struct change *h, const char *path)
         child_result_free(&result);
     }
     if (err.code != ERR_NONE && h->report[0] == '\0')
-        snprintf(h->report, sizeof h->report, "a hook failed: %.180s", err.text);
+        shorten_format(h->report, sizeof h->report, "a hook failed: %s", err.text);
 }
 
 static void run_hooks(void *value, struct store *store)

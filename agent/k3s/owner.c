@@ -8,6 +8,7 @@
 
 #include "agent/k3s/install/plan.h"
 #include "agent/k3s/owner_keys.h"
+#include "proto/base/shorten.h"
 
 #define PARTS_MAX 9
 
@@ -328,7 +329,7 @@ static void on_ended(void *context, const char *why)
     struct kube_runner *kube = context;
     char what[VALUE_REASON_MAX];
 
-    snprintf(what, sizeof what, "k3s manifests are not applied: agent-kube: %.80s", why);
+    shorten_format(what, sizeof what, "k3s manifests are not applied: agent-kube: %s", why);
     set_trouble(kube, what);
     queue_submit(kube->queue, &away);
 }

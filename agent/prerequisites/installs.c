@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
 static struct install *find_install(const struct installs *installs, uint64_t key)
@@ -100,8 +101,8 @@ static void take_progress(struct install *install, const char *text)
     /* A retry does not undo PREREQUISITE_FAILED, or the commit's health timeout would never end. */
     if (install->shown.state != PREREQUISITE_FAILED)
         install->shown.state = PREREQUISITE_INSTALLING;
-    snprintf(install->shown.reason, sizeof install->shown.reason, "installing packages: %.130s",
-             text);
+    shorten_format(install->shown.reason, sizeof install->shown.reason, "installing packages: %s",
+                   text);
 }
 
 static void take_failure(struct install *install, mono_t now, enum prerequisite_state state,
@@ -115,7 +116,7 @@ static void take_failure(struct install *install, mono_t now, enum prerequisite_
         install->retry_ms = longest;
     install->due = mono_add(now, install->retry_ms);
     install->shown.state = state;
-    snprintf(install->failure, sizeof install->failure, "%.159s", text);
+    shorten_format(install->failure, sizeof install->failure, "%s", text);
     memcpy(install->shown.reason, install->failure, sizeof install->shown.reason);
 }
 

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/shorten.h"
+
 #define RETRY_SHOWN_MS 5000 /* a retry of "follow" that runs this long is shown as a copy */
 
 /* ---- the list ---- */
@@ -340,11 +342,11 @@ static void note_hook(struct work *work, struct pair_copy *copy,
     if (hook == PAIR_HOOK_KEEPS_UP && (event->code == 0 || event->code == 1))
         snprintf(text, sizeof text, "%s", event->text);
     else if (event->code != 0)
-        snprintf(text, sizeof text, "the hook %s failed: %.120s",
-                 hook == PAIR_HOOK_ALONE  ? "alone"
-                 : hook == PAIR_HOOK_PAIR ? "pair"
-                                          : "keepsUp",
-                 event->text);
+        shorten_format(text, sizeof text, "the hook %s failed: %s",
+                       hook == PAIR_HOOK_ALONE  ? "alone"
+                       : hook == PAIR_HOOK_PAIR ? "pair"
+                                                : "keepsUp",
+                       event->text);
     snprintf(subject, sizeof subject, "app/%s", copy->instance);
     if (event->code != 0 && hook != PAIR_HOOK_KEEPS_UP && strcmp(text, copy->detail) != 0)
         outbox_event(work->outbox, EFFECT_WARNING, subject, "%s: %s", copy->workload, text);

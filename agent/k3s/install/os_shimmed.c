@@ -12,6 +12,7 @@
 
 #include "agent/sys/os_clock.h"
 #include "agent/process/os_shim.h"
+#include "proto/base/shorten.h"
 
 #define INSTANCE "k3s" /* agentctl logs k3s */
 #define CONTAINERD "/run/k3s/containerd/containerd.sock"
@@ -166,7 +167,7 @@ static void start_with_backoff(struct shimmed *k3s, const struct paths *paths)
     k3s->starts++;
     k3s->problem[0] = '\0';
     if (start_k3s(k3s, paths, &why) != ERR_NONE)
-        snprintf(k3s->problem, sizeof k3s->problem, "k3s cannot be started: %.130s", why.text);
+        shorten_format(k3s->problem, sizeof k3s->problem, "k3s cannot be started: %s", why.text);
     else if (k3s->starts > STARTS_QUIET)
         snprintf(k3s->problem, sizeof k3s->problem, "k3s keeps exiting: agentctl logs k3s");
 }

@@ -8,6 +8,7 @@
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/shorten.h"
 
 /* Polls, 5 s apart, to wait for the join token before reporting a problem. A restarted agentd does
  * not have the token yet; k3s keeps running meanwhile. */
@@ -64,7 +65,7 @@ static void on_ended(void *context, const char *why)
 {
     char what[VALUE_REASON_MAX];
 
-    snprintf(what, sizeof what, "k3s is not managed: agent-k3s: %.100s", why);
+    shorten_format(what, sizeof what, "k3s is not managed: agent-k3s: %s", why);
     set_trouble(context, what);
 }
 

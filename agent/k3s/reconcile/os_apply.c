@@ -7,6 +7,7 @@
 #include "agent/k3s/reconcile/os_reconcile.h"
 #include "agent/k3s/rules/kstatus.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/shorten.h"
 
 #define PATH_MAX_BYTES 2048
 #define QUERY "fieldManager=" KUBE_MANAGER "&force=true&fieldValidation=Strict"
@@ -217,7 +218,7 @@ static bool check_existing(struct kube *kube, struct object *object, const struc
     kind_path(kind, object->ns, object->name, "", path, sizeof path);
     live = api_get(kube->api, path, NULL, &result);
     if (live == NULL && result.status != 404) {
-        snprintf(object->why, sizeof object->why, "cannot read it from k3s: %.200s", result.why);
+        shorten_format(object->why, sizeof object->why, "cannot read it from k3s: %s", result.why);
         apply_schedule_retry(object, kube->now_ms, 0);
         return false;
     }

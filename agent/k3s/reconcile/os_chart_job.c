@@ -8,6 +8,7 @@
 #include "agent/k3s/reconcile/os_reconcile.h"
 #include "agent/k3s/rules/helm.h"
 #include "proto/base/id.h"
+#include "proto/base/shorten.h"
 
 #define PATH_MAX_BYTES 2048
 #define PREFIX "Helm: "
@@ -126,8 +127,8 @@ static bool read_refusal(struct kube *kube, struct object *chart, const json_t *
     events = kube_list(kube, &kind, chart->ns, query, NULL);
     reason = charts_find_refusal(events);
     if (reason != NULL) {
-        snprintf(chart->why, sizeof chart->why, "k3s refuses the pod that runs Helm: %.200s",
-                 reason);
+        shorten_format(chart->why, sizeof chart->why, "k3s refuses the pod that runs Helm: %s",
+                       reason);
         if (!chart->failing)
             kube_report_event(kube, "warning", chart, "cannot be installed: %s", chart->why);
         chart->failing = true;

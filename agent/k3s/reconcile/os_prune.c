@@ -5,6 +5,7 @@
 
 #include "agent/k3s/reconcile/os_reconcile.h"
 #include "agent/k3s/rules/prune.h"
+#include "proto/base/shorten.h"
 
 #define PATH_MAX_BYTES 2048
 #define NAME "covey-inventory"
@@ -57,11 +58,12 @@ static void handle_write_failure(struct kube *kube, const struct api_reply *repl
 
     answer_classify(reply->status, reply->body, reply->size, why, sizeof why);
     if (reply->status == 0 || reply->status == 409) {
-        snprintf(kube->trouble, sizeof kube->trouble, "k3s rejects all writes: %s", why);
+        shorten_format(kube->trouble, sizeof kube->trouble, "k3s rejects all writes: %s", why);
         *write_failure = (struct kube_write_failure){0};
         return;
     }
-    snprintf(write_failure->why, sizeof write_failure->why, "k3s rejects all writes: %.230s", why);
+    shorten_format(write_failure->why, sizeof write_failure->why, "k3s rejects all writes: %s",
+                   why);
     if (write_failure->pause_ms == 0)
         kube->event("warning", "k3s", write_failure->why);
     write_failure->pause_ms = apply_next_backoff(write_failure->pause_ms);

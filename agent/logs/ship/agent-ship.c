@@ -19,6 +19,7 @@
 
 #include "agent/logs/ship/os_sender.h"
 #include "agent/logs/ship/os_pods.h"
+#include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
 #define POLL_MS 500       /* interval between polls of logs that were read to the end */
@@ -217,10 +218,10 @@ static bool push_batch(struct ship *ship)
         fprintf(stderr, "agent-ship: %s refuses %zu lines, or some of them: status %d: %s\n",
                 ship->server, ship->batch.lines, status, text);
     if (!done && status != 0)
-        snprintf(why, sizeof why, "logs wait for %.60s: status %d: %.150s", ship->server, status,
-                 text);
+        shorten_format(why, sizeof why, "logs wait for %.60s: status %d: %s", ship->server, status,
+                       text);
     else if (!done)
-        snprintf(why, sizeof why, "logs wait for %.60s: %.150s", ship->server, text);
+        shorten_format(why, sizeof why, "logs wait for %.60s: %s", ship->server, text);
     report_problem(ship, why);
     return done;
 }

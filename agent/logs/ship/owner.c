@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/shorten.h"
+
 /* Shows @what as a problem in the cluster's status; NULL clears it. */
 static void report_trouble(struct ship *ship, const char *what)
 {
@@ -21,7 +23,7 @@ static void on_ended(void *context, const char *why)
 {
     char what[VALUE_REASON_MAX];
 
-    snprintf(what, sizeof what, "logs are not sent: agent-ship: %.100s", why);
+    shorten_format(what, sizeof what, "logs are not sent: agent-ship: %s", why);
     report_trouble(context, what);
 }
 
