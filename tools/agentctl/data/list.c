@@ -192,7 +192,7 @@ int data_list(const struct context *context, const char *name)
         if (!item_has_name(json_array_get(items, i), name))
             json_array_remove(items, i);
     pairs = json_object_get(list, "pairs");
-    for (size_t i = json_array_size(pairs); name != NULL && i-- > 0;)
+    for (size_t i = json_array_size(pairs); name != NULL && !context->json && i-- > 0;)
         if (!member_is(json_array_get(items, 0), "workload",
                        member_string(json_array_get(pairs, i), "name")))
             json_array_remove(pairs, i);
