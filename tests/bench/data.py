@@ -232,7 +232,7 @@ def main() -> int:
     parser.add_argument("--build", required=True)
     options = parse_options(parser)
     report = Report("data", ROOT)
-    if options.offsite or not (options.lag or SMOKE):
+    if options.offsite or not options.lag:
         with Flock("data", options.build) as flock:
             measure_offsite(flock, report, (10 if SMOKE else 100 if options.quick else 500) * MB)
     if options.offsite:

@@ -236,6 +236,7 @@ class Flock:
             print(f"logs and states are kept: {self.disk}")
         else:
             shutil.rmtree(self.disk, ignore_errors=True)
+        self.lock.close()
         for number, handler in before.items():
             signal.signal(number, handler)
 
