@@ -1,5 +1,7 @@
 /* Finds the backups that are overdue. Every node computes this from the records, so the answer does
  * not depend on the node that fails to make them. */
+#include <string.h>
+
 #include "agent/core/status_parts.h"
 
 struct backup_plan status_backup_plan(const struct work *work, const char *schedule,
@@ -72,6 +74,11 @@ void status_fill_backups(const struct work *work, struct status *status)
             w->apart_from != NULL ? desired_workload(desired, w->apart_from) : NULL;
         bool has_copies = w->backup.folder || w->backup.restore.command != NULL;
 
+        /* A CronWorkload is taken for a backup by its name, and judged by its own schedule. */
+        if (w->cron && !status->apps[i].off && strstr(w->name, "backup") != NULL)
+            judge_runs(&status->apps[i], SIZE_MAX,
+                       status_backup_plan(work, w->schedule.expression, w->schedule.time_zone),
+                       &status->apps[i], status->now);
         /* Without backup.restore, a job may store its dump elsewhere, so its runs count. */
         if (dumped != NULL && dumped->replicas > 0 && dumped->backup.restore.command == NULL)
             judge_runs(&status->apps[i], w->schedule.history_limit,

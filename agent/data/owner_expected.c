@@ -127,7 +127,7 @@ static void add_backup(json_t *item, const struct self *self, const struct statu
     if (!workload->backup.folder && node_cron_owner(self->node, job, &node, NULL) == ERR_NONE)
         json_object_set_new(item, "dumpNode", json_string(node));
     for (size_t i = 0; i < status->app_count; i++)
-        if (status->apps[i].backup_overdue != 0 &&
+        if (status->apps[i].backup_overdue != 0 && !workload->cron &&
             strcmp(status->apps[i].name, workload->name) == 0)
             json_object_set_new(item, "backupOverdue", json_true());
 }

@@ -23,7 +23,7 @@ tests:
       - {series: 'payments_processed_total{status="failed"}', values: "0+1x80"}
       - {series: 'smartbiz_articles_low_stock', values: "0x80"}
       - {series: 'up{job="api", instance="api.0"}', values: "1x80"}
-      - {series: 'covey_cron_succeeded_timestamp_seconds{workload="db-backup"}', values: "0x80"}
+      - {series: 'covey_cron_succeeded_timestamp_seconds{workload="weekly-backup"}', values: "-500000x80"}
       - {series: 'covey_node_card_life_used_ratio{node="pi1"}', values: "0.1x80"}
       - {series: 'covey_node_card_written_bytes_total{node="pi1"}', values: "0+1000000x80"}
       - {series: 'covey_node_card_writes_total{node="pi1"}', values: "0+10x80"}
@@ -118,7 +118,7 @@ tests:
       - {series: 'covey_alert_firing{name="PiHasTrouble", subject="pi1 clock", node="pi1"}', values: "1x140"}
       - {series: 'covey_agreed{node="pi1"}', values: "0x140"}
       - {series: 'covey_agreed{node="pi2"}', values: "1x140"}
-      - {series: 'covey_cron_succeeded_timestamp_seconds{workload="db-backup"}', values: "-110000x140"}
+      - {series: 'covey_alert_firing{name="CronOverdue", subject="db-backup", node="pi1"}', values: "1x140"}
       - {series: 'covey_node_disk_bytes{node="pi1"}', values: "1000x140"}
       - {series: 'covey_node_disk_free_bytes{node="pi1"}', values: "99x140"}
       - {series: 'covey_node_card_life_used_ratio{node="pi1"}', values: "0.9x140"}

@@ -8,8 +8,6 @@
 
 #include "agent/core/health/cause.h"
 
-#define BACKUP_AGE_MAX_S 108000 /* a day, plus six hours for a backup to wait and run */
-
 /* Sets the subject and the status line of @out. Returns true, for a check function to return. */
 __attribute__((format(printf, 3, 4))) static bool
 describe_finding(struct finding *out, const char *subject, const char *format, ...)
@@ -342,26 +340,15 @@ static bool check_object_failing(const struct status *status, size_t i, struct f
            describe_unready(status, a, out);
 }
 
-/* When the last successful run ended, or else when the oldest known run was due; 0: no runs. */
-static int64_t find_last_success(const struct status_app *a)
-{
-    for (size_t i = 0; i < a->run_count; i++)
-        if (a->runs[i].value.state == VALUE_RUN_ENDED && a->runs[i].value.exit_code == 0)
-            return a->runs[i].value.ended;
-    return a->run_count > 0 ? a->runs[a->run_count - 1].value.tick : 0;
-}
-
 static bool check_backup_age(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_app *a = &status->apps[i];
-    int64_t success = find_last_success(a);
 
-    if (a->off || success <= 0 || status->now - success <= BACKUP_AGE_MAX_S ||
-        strstr(a->name, "backup") == NULL)
+    if (a->backup_overdue == 0 || a->schedule == NULL)
         return false;
     out->health = STATUS_OK;
-    out->since = success;
-    return describe_finding(out, a->name, "%s has not succeeded for more than a day", a->name);
+    out->since = a->backup_overdue;
+    return describe_finding(out, a->name, "%s has not succeeded on schedule", a->name);
 }
 
 static bool check_backup_overdue(const struct status *status, size_t i, struct finding *out)
@@ -369,7 +356,7 @@ static bool check_backup_overdue(const struct status *status, size_t i, struct f
     const struct status_app *a = &status->apps[i];
     long long minutes = (status->now - a->backup_newest) / 60;
 
-    if (a->backup_overdue == 0)
+    if (a->backup_overdue == 0 || a->schedule != NULL)
         return false;
     out->health = STATUS_OK;
     out->since = a->backup_overdue;

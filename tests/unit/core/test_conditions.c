@@ -32,7 +32,6 @@ static const struct status_object crashing = {.value.state = VALUE_BACKOFF};
 static const struct status_object ready = {.value.state = VALUE_READY};
 static const struct data_claim claim = {.instance = "db.0"};
 static const struct value_suspend suspension;
-static struct status_run old_run = {.value = {.state = VALUE_RUN_ENDED, .ended = NOON - 31 * 3600}};
 
 /* A condition with a check function needs an example here. */
 static const struct example examples[] = {
@@ -71,7 +70,7 @@ static const struct example examples[] = {
      .trouble = {"backup/k3s-overdue", "pi2", .value.what = "is overdue"}},
     {"BackupFailed", STATUS_OK, .trouble = {"backup/db.0", "pi2", .value.what = "has failed"}},
     {"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "is bad"}},
-    {"CronOverdue", STATUS_OK, .app = {.runs = &old_run, .run_count = 1}},
+    {"CronOverdue", STATUS_OK, .app = {.schedule = "@daily", .backup_overdue = NOON}},
     {"WorkloadCrashes", STATUS_OK, .app.count = 1,
      .instance = {.name = "backup.0", .node_alive = true, .value.state = VALUE_BACKOFF}},
     {"PiDrifted", STATUS_DEGRADED, .drift = {"app/web.0", "pi2", .value.what = "is stopped"}},

@@ -136,15 +136,16 @@ static void an_old_backup_fires(void **state)
     struct world w = make_world();
 
     (void)state;
-    w.run.value = (struct value_run){.state = VALUE_RUN_ENDED, .ended = NOON - 29 * 3600};
-    w.app = (struct status_app){.name = "postgres-backup", .runs = &w.run, .run_count = 1};
+    w.run.value = (struct value_run){.state = VALUE_RUN_ENDED, .ended = NOON - 6 * 86400};
+    w.app = (struct status_app){
+        .name = "db-backup", .schedule = "@weekly", .runs = &w.run, .run_count = 1};
     advance_time(&w, 5);
     assert_null(find_firing(&w, "CronOverdue"));
-    w.run.value.ended = NOON - 31 * 3600;
+    w.app.backup_overdue = NOON;
     advance_time(&w, 5);
     assert_non_null(find_firing(&w, "CronOverdue"));
-    w.run.value.exit_code = 1; /* the only known run has just failed */
-    w.run.value.tick = NOON - 60;
+    assert_null(find_firing(&w, "BackupOverdue"));
+    w.app.backup_overdue = 0;
     advance_time(&w, 30);
     assert_null(find_firing(&w, "CronOverdue"));
 }

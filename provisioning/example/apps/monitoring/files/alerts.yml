@@ -80,11 +80,11 @@ groups:
         annotations:
           summary: "The Pis do not run the same commit"
           next: "Run agentctl status to see which commit each node runs."
-      - alert: CronOverdue
-        expr: time() - max by (workload) (covey_cron_succeeded_timestamp_seconds{workload=~".*backup.*"}) > 30 * 3600
+      - alert: CronOverdue # only the agents know the schedule
+        expr: max by (workload) (label_replace(covey_alert_firing{name="CronOverdue"}, "workload", "$1", "subject", "(.*)")) == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.workload }} has not succeeded for more than a day"
+          summary: "{{ $labels.workload }} has not succeeded on schedule"
           next: "Run agentctl cron {{ $labels.workload }} to see its last runs."
       - alert: AgentAlert # each of the agents' own alerts that has no rule in this file
         expr: max by (name, subject) (covey_alert_firing{name!~"PiAway|AddressHeldByNobody|CommitNot.*|WorkloadNotReady|WorkloadCrashes|CronOverdue|RemoteSilent|PiHasTrouble|DiskFull|CardWearsOut|Undervoltage"}) == 1
