@@ -6,7 +6,9 @@
  *   ENTRY = {"name": INSTANCE, "kind", "id", "path", "folder": ID, "time", "bytes",
  *            "partial": true if it has more bytes, "damaged", "empty": it has no files,
  *            "emptied": it had some,
- *            "verification": {"time", "copy", "problem"}, on the newest copy of a folder}
+ *            "verification": {"time", "copy", "problem"}, on the newest copy of a folder,
+ *            "file": {"type": "file" | "dir" | "symlink", "bytes", "modified"}, if one was asked
+ * for}
  *
  * "kind" is "folder" (STATE/instances), "aside", or "files" or "dump" for a copy. Any other kind,
  * such as a volume of k3s, is a folder in use that belongs to something other than a workload.

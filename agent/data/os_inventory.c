@@ -159,6 +159,35 @@ json_t *os_inventory_list(const char *state_dir, struct err *err)
     return inventory.entries;
 }
 
+static json_t *describe_file(const struct stat *info)
+{
+    const char *type = S_ISDIR(info->st_mode) ? "dir" : S_ISLNK(info->st_mode) ? "symlink" : "file";
+
+    return json_pack("{s:s, s:I, s:o}", "type", type, "bytes",
+                     (json_int_t)(S_ISREG(info->st_mode) ? info->st_size : 0), "modified",
+                     listing_time(info->st_mtime));
+}
+
+void os_inventory_find(const char *state_dir, json_t *entries, const char *name, const char *path)
+{
+    char top[PATH_MAX];
+    struct stat info;
+    json_t *entry;
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        const char *own = json_string_value(json_object_get(entry, "name"));
+        const char *source = json_string_value(json_object_get(entry, "path"));
+
+        if (own != NULL && strcmp(own, name) == 0 && source != NULL && copy_source_shared(source) &&
+            os_path_format(top, NULL, "%s/%s%s", state_dir, source,
+                           copy_source_is_copy(source) ? "/files" : "") == ERR_NONE &&
+            os_tree_stat(top, path, &info))
+            json_object_set_new(entry, "file", describe_file(&info));
+    }
+}
+
 /* ---- deleting ---- */
 
 static int stage_folder(const char *state_dir, const char *path, const char *staged,

@@ -12,6 +12,9 @@
 /* Returns the "entries" of listing.h, or NULL and @err. */
 json_t *os_inventory_list(const char *state_dir, struct err *err);
 
+/* Adds "file" (listing.h) to each of the @entries of @name that has the file @path. */
+void os_inventory_find(const char *state_dir, json_t *entries, const char *name, const char *path);
+
 /* Deletes the entry whose "path" is @path. A folder is only renamed, to be staged as @staged, so
  * that a power cut leaves no partial folder in the list. Errors: ERR_INVALID, ERR_NOTFOUND,
  * ERR_BUSY, ERR_IO. */

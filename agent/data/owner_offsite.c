@@ -1,5 +1,6 @@
 #include "agent/data/owner_offsite.h"
 
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,16 +14,17 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_zone.h"
+#include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
 
 #define OFFSITE_TIMEOUT_S 86400 /* of one attempt; the next one reuses what was uploaded */
 
-enum offsite_trouble { TROUBLE_BACKUP, TROUBLE_SETUP };
+enum offsite_trouble { TROUBLE_BACKUP, TROUBLE_SETUP, TROUBLE_DAMAGE };
 
 static void publish_trouble(struct offsite_runner *runner, enum offsite_trouble trouble,
                             const char *what)
 {
-    static const char *const subjects[] = {"offsite/backup", "offsite/setup"};
+    static const char *const subjects[] = {"offsite/backup", "offsite/setup", "offsite/damage"};
     unsigned bit = 1U << trouble;
 
     if (what[0] == '\0' && (runner->troubles & bit) == 0)
@@ -82,28 +84,41 @@ static bool check_setup(const struct self *self, const struct desired *desired, 
     return is_here;
 }
 
-/* New settings may fix a failure, so they are tried at once. */
+static uint64_t digest_settings(const struct desired *desired)
+{
+    const struct desired_offsite *offsite = desired->offsite;
+
+    return hash64_mix(offsite_hash(offsite), desired_secret(desired, offsite->secret)->digest) | 1U;
+}
+
+static void read_results(struct offsite_runner *runner, const struct desired_offsite *offsite)
+{
+    const char *state_dir = runner->self->config->state_dir;
+
+    runner->schedule.last = os_offsite_read_last(state_dir, offsite->repository);
+    runner->schedule.proven = os_offsite_read_proven(state_dir);
+}
+
 static void follow_settings(struct offsite_runner *runner, const struct desired *desired)
 {
     const struct desired_offsite *offsite = desired->offsite;
-    uint64_t hash =
-        hash64_mix(offsite_hash(offsite), desired_secret(desired, offsite->secret)->digest);
+    uint64_t digest = digest_settings(desired);
     char rule[OS_ZONE_TEXT];
 
-    if ((hash | 1U) == runner->settings)
+    if (digest == runner->schedule.settings)
         return;
     if (runner->job != NULL) {
         runner->has_reported = true; /* its end is no failure */
         uv_job_kill(runner->job, SIGTERM);
         return;
     }
-    runner->settings = hash | 1U;
-    runner->backup = (struct backup){0};
-    runner->plan = (struct backup_plan){.since = os_clock_wall_ms() / 1000};
-    runner->last = os_offsite_read_last(runner->self->config->state_dir, offsite->repository);
-    (void)cron_parse(offsite->schedule, &runner->plan.schedule, NULL); /* it was validated */
+    runner->schedule =
+        (struct offsite_schedule){.settings = digest, .plan.since = os_clock_wall_ms() / 1000};
+    read_results(runner, offsite);
+    (void)cron_parse(offsite->schedule, &runner->schedule.plan.schedule,
+                     NULL); /* it was validated */
     if (offsite->time_zone != NULL && os_zone_rule(offsite->time_zone, rule, NULL) == ERR_NONE)
-        (void)cron_zone_parse(rule, &runner->plan.zone, NULL); /* else UTC */
+        (void)cron_zone_parse(rule, &runner->schedule.plan.zone, NULL); /* else UTC */
 }
 
 /* ---- one attempt ---- */
@@ -112,11 +127,13 @@ static void set_problem(struct offsite_runner *runner, const char *problem)
 {
     char *text = runner->problem;
 
-    snprintf(text, sizeof runner->problem, "%s%s", problem[0] != '\0' ? "off-site backup: " : "",
-             problem);
-    utf8_repair(text); /* a character may have been cut */
-    if (text[0] != '\0')
-        publish_trouble(runner, TROUBLE_BACKUP, text);
+    shorten_format(text, sizeof runner->problem, "%s%s",
+                   problem[0] != '\0' ? "off-site backup: " : "", problem);
+    utf8_repair(text);
+    if (text[0] == '\0')
+        return;
+    runner->schedule.proven = 0;
+    publish_trouble(runner, TROUBLE_BACKUP, text);
 }
 
 void offsite_runner_report(struct offsite_runner *runner, const char *problem)
@@ -126,14 +143,14 @@ void offsite_runner_report(struct offsite_runner *runner, const char *problem)
     if (desired == NULL || desired->offsite == NULL)
         return;
     runner->has_reported = true;
-    runner->last =
-        os_offsite_read_last(runner->self->config->state_dir, desired->offsite->repository);
+    read_results(runner, desired->offsite);
     set_problem(runner, problem);
     if (runner->job == NULL)
-        backup_note_request(&runner->backup);
+        backup_note_request(&runner->schedule.backup);
     if (problem[0] != '\0')
         return;
-    runner->backup.failures = runner->backup.delays = 0; /* a user's backup ends the retries too */
+    runner->schedule.backup.failures = runner->schedule.backup.delays =
+        0; /* a user's backup ends the retries too */
     publish_trouble(runner, TROUBLE_BACKUP, "");
     journal_note(runner->journal, EFFECT_INFO, "offsite", "the off-site backup is complete");
 }
@@ -145,7 +162,9 @@ static void on_done(void *context, const struct uv_job_result *result)
     char problem[VALUE_REASON_MAX];
 
     runner->job = NULL;
-    backup_end(&runner->backup, &runner->plan, succeeded, os_clock_now());
+    backup_end(&runner->schedule.backup, &runner->schedule.plan, succeeded, os_clock_now());
+    if (succeeded) /* an agentctl of release 0.3 does not record that */
+        runner->schedule.proven = runner->schedule.settings;
     if (succeeded || runner->has_reported)
         return;
     snprintf(problem, sizeof problem, "it %s. Run sudo agentctl offsite backup to see why",
@@ -165,32 +184,31 @@ static void start_job(struct offsite_runner *runner)
     struct err err;
 
     runner->has_reported = false;
-    backup_begin(&runner->backup, runner->self->identity.id, os_clock_wall_ms() / 1000);
+    backup_begin(&runner->schedule.backup, NODE_NONE, os_clock_wall_ms() / 1000);
     if (os_path_format(socket, &err, "%s/agent.sock", runner->self->config->run_dir) == ERR_NONE &&
         uv_job_start(runner->self->loop, &spec, &runner->job, &err) == ERR_NONE)
         return;
-    backup_end(&runner->backup, &runner->plan, false, os_clock_now());
+    backup_end(&runner->schedule.backup, &runner->schedule.plan, false, os_clock_now());
     err_wrap(&err, "agentctl cannot be started");
     set_problem(runner, err.text);
 }
 
-/* A failed attempt is repeated even if it was a user's and none is due. */
 static void follow_schedule(struct offsite_runner *runner)
 {
+    struct offsite_schedule *schedule = &runner->schedule;
     int64_t wall = os_clock_wall_ms() / 1000;
-    const struct backup_holder repository = {.id = runner->self->identity.id,
-                                             .present = true,
-                                             .newest =
-                                                 runner->problem[0] == '\0' ? runner->last : 0};
 
-    if (runner->problem[0] != '\0')
-        runner->backup.copied = 0;
-    else
+    if (runner->problem[0] == '\0')
         publish_trouble(runner, TROUBLE_BACKUP,
-                        wall > backup_overdue_at(&runner->plan, runner->last)
+                        wall > backup_overdue_at(&schedule->plan, schedule->last)
                             ? "the off-site backup is overdue: see sudo agentctl offsite"
                             : "");
-    if (backup_step(&runner->backup, &runner->plan, &repository, 1, os_clock_now(), wall) >= 0 &&
+    publish_trouble(runner, TROUBLE_DAMAGE,
+                    os_offsite_read_damage(runner->self->config->state_dir) == OFFSITE_LACKING
+                        ? "some off-site snapshots lack files that no Pi has, so none is thinned "
+                          "out. To delete those: sudo agentctl offsite forget damaged"
+                        : "");
+    if (offsite_schedule_step(schedule, os_clock_now(), wall) &&
         access(OFFSITE_RESTIC, X_OK) == 0) /* else it is being installed */
         start_job(runner);
 }
@@ -210,9 +228,10 @@ void offsite_runner_check(struct offsite_runner *runner)
         runner->has_reported = true;
         if (runner->job != NULL)
             uv_job_kill(runner->job, SIGTERM);
-        runner->settings = 0;
+        runner->schedule.settings = 0;
         runner->problem[0] = '\0';
         publish_trouble(runner, TROUBLE_BACKUP, "");
+        publish_trouble(runner, TROUBLE_DAMAGE, "");
     }
     publish_trouble(runner, TROUBLE_SETUP, flaw);
 }
@@ -250,27 +269,27 @@ static json_t *open_secret(const struct self *self, const struct desired *desire
     return values;
 }
 
-json_t *offsite_runner_settings(const struct offsite_runner *runner, struct err *err)
+json_t *offsite_runner_settings(const struct offsite_runner *runner, bool is_optional,
+                                struct err *err)
 {
     const struct desired *desired = node_desired(runner->self->node);
     const struct desired_offsite *offsite = desired != NULL ? desired->offsite : NULL;
+    json_t *secret = offsite != NULL ? open_secret(runner->self, desired, err) : NULL;
     uint64_t rate = 0;
-    json_t *secret;
 
-    if (offsite == NULL) {
+    if (offsite == NULL)
         err_set(err, ERR_NOTFOUND,
                 "the applied cluster.yaml has no spec.offsite: see agentctl explain "
                 "Cluster.spec.offsite");
+    if (secret == NULL && !is_optional)
         return NULL;
-    }
-    secret = open_secret(runner->self, desired, err);
-    if (secret == NULL)
-        return NULL;
-    if (offsite->max_rate != NULL)
+    if (offsite != NULL && offsite->max_rate != NULL)
         format_read_memory(offsite->max_rate, &rate);
     err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    return json_pack("{s:s, s:s, s:s, s:o, s:I, s:s, s:s}", "apiVersion", "covey.dev/v1", "kind",
-                     "Offsite", "repository", offsite->repository, "secret", secret, "maxRate",
-                     (json_int_t)rate, "stateDir", runner->self->config->state_dir, "problem",
-                     runner->problem);
+    return json_pack("{s:s, s:s, s:s, s:o, s:I, s:s, s:s, s:o}", "apiVersion", "covey.dev/v1",
+                     "kind", "Offsite", "repository", offsite != NULL ? offsite->repository : "",
+                     "secret", secret != NULL ? secret : json_object(), "maxRate", (json_int_t)rate,
+                     "stateDir", runner->self->config->state_dir, "problem", runner->problem,
+                     "digest",
+                     json_sprintf("%" PRIx64, offsite != NULL ? digest_settings(desired) : 0));
 }

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "agent/desired/cron/backup.h"
+#include "agent/data/offsite_schedule.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
@@ -16,10 +16,7 @@ struct offsite_runner {
     struct queue *queue;
     const char *agentctl;
 
-    uint64_t settings; /* the hash of what .plan was made from; 0: this node makes no backups */
-    struct backup_plan plan;
-    struct backup backup;
-    int64_t last;                   /* the last complete backup, in Unix seconds; 0: none */
+    struct offsite_schedule schedule; /* its .settings are 0 if this node makes no backups */
     char problem[VALUE_REASON_MAX]; /* of the last attempt; "": it succeeded */
     bool has_reported;              /* the running job has called offsite_runner_report */
     unsigned troubles;              /* a bit for each trouble that is published */
@@ -30,8 +27,10 @@ void offsite_runner_check(struct offsite_runner *runner); /* call periodically *
 void offsite_runner_close(struct offsite_runner *runner); /* ends a running backup */
 
 /* Returns the settings with the secret's values in plain text, or NULL. Errors: ERR_NOTFOUND (there
- * is no spec.offsite), ERR_DENIED (this node cannot open the secret), ERR_NOMEM. */
-json_t *offsite_runner_settings(const struct offsite_runner *runner, struct err *err);
+ * is no spec.offsite), ERR_DENIED (this node cannot open the secret), ERR_NOMEM. With
+ * @is_optional, the first two leave the repository or the secret empty instead. */
+json_t *offsite_runner_settings(const struct offsite_runner *runner, bool is_optional,
+                                struct err *err);
 
 /* Takes the result of a backup, scheduled or not. @problem is "" after a complete one. */
 void offsite_runner_report(struct offsite_runner *runner, const char *problem);

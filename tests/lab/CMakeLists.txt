@@ -36,7 +36,10 @@ covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
 covey_schedule(SLOTS 1 TESTS lab.builds=70 lab.packages=70 lab.programs=30 lab.main_job=50)
 covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.acme=55 lab.https=30)
 covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
-covey_schedule(SLOTS 1 TESTS lab.data_back=30 lab.offsite=70 lab.offsite_fire=80)
+covey_schedule(SLOTS 1 TESTS lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)
+# They run restic some hundred times, and the S3 server comes from conda-forge.
+set_tests_properties(lab.offsite_faults lab.offsite_servers PROPERTIES LABELS "lab;long")
+covey_schedule(SLOTS 2 TESTS lab.offsite_faults=150 lab.offsite_servers=90)
 covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 lab.faults=60
   lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=90)
 set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RUN_SERIAL TRUE)

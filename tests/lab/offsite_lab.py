@@ -1,10 +1,16 @@
 """What the tests of off-site backups share: the manual, a disk, and new cards."""
 
+import json
+import os
 import shlex
 import shutil
 import signal
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
 
 import data_lab
+import flock
 from flock import ROOT, eventually, run
 
 MANUAL = (ROOT / "docs/offsite-backups.md").read_text()
@@ -14,6 +20,34 @@ PASSWORD = "Zwölf Boxkämpfer 'jagen' $Viktor"
 def block(heading: str, number: int = 0) -> str:
     """A code block of docs/offsite-backups.md after this heading."""
     return MANUAL.partition(f"\n## {heading}\n")[2].split("```")[1 + 2 * number].partition("\n")[2]
+
+
+def flip(content: bytes) -> bytes:
+    """Flips one bit in the middle."""
+    middle = len(content) // 2
+    return content[:middle] + bytes([content[middle] ^ 1]) + content[middle + 1:]
+
+
+def flip_file(path: Path) -> None:
+    path.write_bytes(flip(path.read_bytes()))
+
+
+def flip_largest_pack(repository: Path) -> None:
+    flip_file(max(repository.glob("data/*/*"), key=lambda pack: pack.stat().st_size))
+
+
+def prepare_sshd(folder: Path) -> list[str | Path]:
+    """Returns the command of an SFTP server for the client's network. folder/key logs in."""
+    folder.mkdir()
+    for name in ("host", "user"):
+        run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / name)
+    (folder / "key").write_bytes((folder / "user").read_bytes().replace(b"\n", b"\r\n"))
+    (folder / "config").write_text(
+        f"ListenAddress {flock.ADDRESS['client']}:2222\nHostKey {folder}/host\nPidFile none\n"
+        f"AuthorizedKeysFile {folder}/user.pub\nStrictModes no\nSubsystem sftp internal-sftp\n"
+        + flock.SSH_KEX)
+    os.makedirs("/run/sshd", exist_ok=True)
+    return ["/usr/sbin/sshd", "-D", "-f", folder / "config"]
 
 
 class OffsiteTest(data_lab.DataTest):
@@ -33,10 +67,11 @@ class OffsiteTest(data_lab.DataTest):
         run("mount", "--bind", cls.stick, cls.disk)
 
     @classmethod
-    def settings(cls, cluster: str, *options: str, repository: str = "") -> dict[str, str]:
+    def settings(cls, cluster: str, *options: str, repository: str = "",
+                 password: str = PASSWORD) -> dict[str, str]:
         """The files of the manual's setup."""
         command, _, path = block("Set it up").splitlines()[1].partition(" > ")
-        secret = cls.flock.must(cls.pi1, *command.split()[1:], *options, input=PASSWORD + "\r\n")
+        secret = cls.flock.must(cls.pi1, *command.split()[1:], *options, input=password + "\r\n")
         spec = block("Set it up", 1).replace("/media/usb/covey", repository or f"{cls.disk}/covey")
         spec += "    schedule: '0 0 29 2 *'\n"  # the time of day must not matter
         return {path: secret.stdout, "cluster.yaml": cluster.replace("spec:\n", spec)}
@@ -55,6 +90,38 @@ class OffsiteTest(data_lab.DataTest):
             else:
                 printed += self.type(line)
         return printed
+
+    def home(self, name: str) -> Path:
+        return self.kept(name).state / f"instances/{name}.0"
+
+    def says(self, words: str) -> None:
+        eventually(lambda: words in self.pi2.headline(), self.pi2.headline, 120)
+
+    def on_pi1(self, *arguments: str | Path, check: bool = True,
+               **variables: str) -> subprocess.CompletedProcess:
+        """Runs agentctl in pi1's network."""
+        return run(*self.pi1.inside(flock.programs / "agentctl", "--socket",
+                                    self.pi1.run / "agent.sock", *arguments),
+                   check=check, input="", env={**os.environ, **variables})
+
+    def fetch(self, name: str, path: str, *version: str) -> str:
+        return self.on_pi1("file", "get", name, path, *version, "--to", "-").stdout
+
+    def check_repair(self, name: str, damage: Callable[[], None]) -> None:
+        """@damage hits the largest pack. It has a photo that the Pi still has, and a letter that
+        only the snapshot has."""
+        photo, letter = os.urandom(1 << 20).hex(), os.urandom(8).hex()
+        (self.home(name) / "photo").write_text(photo)
+        (self.home(name) / "letter").write_text(letter)
+        self.on_pi1("offsite", "backup")
+        listed = self.on_pi1("offsite", "-o", "json").stdout
+        snapshot = json.loads(listed)["items"][0]["id"]
+        (self.home(name) / "letter").unlink()
+        damage()
+        self.assertIn("files are damaged", self.on_pi1("offsite", "repair").stderr)
+        self.assertEqual(self.fetch(name, "letter", snapshot), letter)
+        self.assertTrue(self.fetch(name, "photo", snapshot) == photo)
+        self.says("All good")
 
     def snapshots(self) -> list[dict]:
         return self.pi1.items("offsite")

@@ -235,6 +235,16 @@ class Transfer(unittest.TestCase):
         self.assertIn("raise backup.maxSize", self.attempt(size=MIB // 2))
         self.assertEqual(self.copies(), made[1:])
 
+    def test_only_one_path_is_staged(self):
+        for name in ("a*/b\\/c/d", "a*/b\\/other", "a*/other", "ab/b\\/c", "other"):
+            (self.home / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.home / name).touch()
+        only = base64.urlsafe_b64encode(b"a*/b\\/c").decode().rstrip("=")
+        line = order("staged", "instances/app.0").replace("copy 1", f"copy 3 {only}")
+        self.assertRegex(self.result(self.start("local", line)), "^done ")
+        self.assertEqual(set(map(str, describe(self.staged))),
+                         {"a*", "a*/b\\", "a*/b\\/c", "a*/b\\/c/d"})
+
     def test_a_damaged_copy_is_refused_and_not_built_on(self):
         (self.home / "file").write_text("good")
         first, second = self.backup(), self.backup()

@@ -9,7 +9,6 @@ import shutil
 import sqlite3
 import subprocess
 import time
-from pathlib import Path
 
 import flock
 import offsite_lab
@@ -30,12 +29,6 @@ class Offsite(offsite_lab.OffsiteTest):
     def prepare(cls):
         cls.mount_disk()
         cls.flock.apply({"cluster.yaml": CLUSTER, **APPS})
-
-    def home(self, name: str) -> Path:
-        return self.kept(name).state / f"instances/{name}.0"
-
-    def says(self, words: str) -> None:
-        eventually(lambda: words in self.pi2.headline(), self.pi2.headline, 60)
 
     def test_1_bad_settings_are_refused(self):
         good = self.settings(CLUSTER)
@@ -137,12 +130,10 @@ class Offsite(offsite_lab.OffsiteTest):
             os.close(lock)
         self.says("All good")
 
-    def test_6_damage_and_an_empty_disk_are_reported(self):
-        for pack in self.disk.glob("covey/data/*/*"):
-            pack.write_bytes(pack.read_bytes() + b"damage")
-        (self.pi1.state / "data/offsite/checked").unlink()  # a week
-        self.refused("fails its check", "offsite", "backup")
-        self.says("fails its check")
+    def test_5c_damage_is_repaired(self):
+        self.check_repair("plain", lambda: offsite_lab.flip_largest_pack(self.disk / "covey"))
+
+    def test_6_an_empty_disk_is_reported(self):
         shutil.move(self.disk / "covey", self.disk / "damaged")
         self.refused("the repository is gone", "offsite", "backup")
         self.assertFalse((self.disk / "covey").exists())
@@ -151,21 +142,13 @@ class Offsite(offsite_lab.OffsiteTest):
 
     def test_7_sftp(self):
         folder = self.flock.folder / "sftp"
-        folder.mkdir()
-        for name in ("host", "user"):
-            run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / name)
-        (folder / "key").write_bytes((folder / "user").read_bytes().replace(b"\n", b"\r\n"))
-        (folder / "config").write_text(
-            f"ListenAddress {ADDRESS['client']}:2222\nHostKey {folder}/host\nPidFile none\n"
-            f"AuthorizedKeysFile {folder}/user.pub\nStrictModes no\nSubsystem sftp internal-sftp\n"
-            + flock.SSH_KEX)
-        os.makedirs("/run/sshd", exist_ok=True)
+        sshd = offsite_lab.prepare_sshd(folder)
         repository = f"sftp://root@{ADDRESS['client']}:2222/{folder}/covey"
         self.flock.push(self.settings(CLUSTER, "--from-file", f"ssh-key={folder}/key",
                                       repository=repository))
         self.says("Connection refused")
         server = subprocess.Popen(["nsenter", f"--net=/run/netns/{self.flock.prefix}-client",
-                                   "/usr/sbin/sshd", "-D", "-f", folder / "config"])
+                                   *sshd])
         self.addCleanup(server.wait)
         self.addCleanup(server.terminate)
         eventually(lambda: list(folder.glob("covey/snapshots/*")), self.pi1.headline, 120)

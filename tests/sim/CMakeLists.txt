@@ -46,6 +46,10 @@ add_executable(sim_certificates sim_certificates.c
 target_link_libraries(sim_certificates PRIVATE covey_core)
 covey_simulation(certificates 12 100 sim_certificates)
 
+add_executable(sim_offsite sim_offsite.c)
+target_link_libraries(sim_offsite PRIVATE covey_agentctl)
+covey_simulation(offsite 4 20 sim_offsite)
+
 # Whole nodes.
 add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agent.c
   cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c scenarios_pushes.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c cluster_applier.c cluster_store.c cluster_data.c scenarios_data.c

@@ -1,9 +1,9 @@
-/* The backup scheduler and the retention of copies, over months of virtual time.
+/* The backup scheduler and the retention of copies, over up to two years of virtual time.
  *
  * One node has a folder, and one to three others store its copies. Transfers take time and may
  * fail, reports arrive late, nodes lose power, cards are replaced, clocks differ, and a user asks
- * for backups. Periods with such faults alternate with calm ones, in which the backups must catch
- * up. */
+ * for backups. Some disks are too small for the history. Periods with such faults alternate with
+ * calm ones, in which the backups must catch up. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +18,7 @@
 #define DAY_S (24 * HOUR_S)
 #define START_S (20000 * DAY_S)
 #define DAYS 90
+#define LONG_DAYS 730           /* of every twelfth seed */
 #define PERIOD_S (3 * DAY_S)    /* the first day of each has faults */
 #define CATCH_UP_S (8 * HOUR_S) /* the longest wait after failures, and a transfer */
 #define TRANSFER_MAX_S 300
@@ -30,6 +31,7 @@ struct holder {
     int64_t skew_s;
     struct retained copies[COPIES_MAX]; /* newest first */
     size_t count;
+    bool shows_short;            /* the status says that its history is short */
     int64_t reported, report_at; /* what the source knows, and when it learns the truth */
 };
 
@@ -91,13 +93,21 @@ static void store_copy(struct world *w, struct holder *holder)
     require(w, holder->count < COPIES_MAX, "the number of copies is bounded");
     memmove(&holder->copies[1], holder->copies, holder->count++ * sizeof *holder->copies);
     holder->copies[0] = (struct retained){.time = time, .bytes = 100, .added = 1};
-    while ((at = retention_choose(&w->retention, holder->copies, holder->count)) != 0)
-        memmove(&holder->copies[at], &holder->copies[at + 1],
-                (--holder->count - at) * sizeof *holder->copies);
+    do {
+        holder->shows_short =
+            retention_is_short(&w->retention, holder->copies, holder->count, holder->shows_short);
+        at = retention_choose(&w->retention, holder->copies, holder->count);
+        if (at != 0)
+            memmove(&holder->copies[at], &holder->copies[at + 1],
+                    (--holder->count - at) * sizeof *holder->copies);
+    } while (at != 0);
+    require(w, !holder->shows_short || w->retention.max_bytes != UINT64_MAX,
+            "only the size shortens a history");
     require(w,
-            oldest == 0 || holder->copies[holder->count - 1].time == oldest ||
+            holder->shows_short || oldest == 0 ||
+                holder->copies[holder->count - 1].time == oldest ||
                 time - holder->copies[holder->count - 1].time >= 42 * DAY_S,
-            "a mistake of six weeks ago can be undone");
+            "a mistake of six weeks ago can be undone, or the status says that it cannot");
     holder->report_at = w->now + rng_range(&w->rng, 0, 120);
     w->backups++;
 }
@@ -241,11 +251,13 @@ static void run_seed(uint64_t seed)
                        .retention = {24, RETENTION_DAILY, RETENTION_WEEKLY, UINT64_MAX}};
     rng_seed(&w.rng, seed);
     require(&w, cron_parse(schedules[seed % 4], &w.plan.schedule, NULL) == ERR_NONE, "a schedule");
+    if (seed % 5 == 2)
+        w.retention.max_bytes = (uint64_t)rng_range(&w.rng, 100, 140);
     w.plan.stops = w.plan.waits = rng_below(&w.rng, 2) == 0;
     w.count = 1 + rng_index(&w.rng, HOLDERS_MAX);
     for (size_t i = 0; i < w.count; i++)
         replace_card(&w, &w.holders[i]);
-    for (; w.now < START_S + DAYS * DAY_S; w.now += STEP_S) {
+    for (; w.now < START_S + (seed % 12 == 0 ? LONG_DAYS : DAYS) * DAY_S; w.now += STEP_S) {
         if (calm_for(&w) < 0)
             inject_faults(&w);
         if (w.target != NULL && w.now >= w.ends_at)

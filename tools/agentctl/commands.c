@@ -13,7 +13,7 @@ extern const struct command status_command, members_command, net_command, apps_c
     history_command, push_command, ssh_key_command, rollback_command, secret_command,
     suspend_command, resume_command, trust_command, explain_command, software_command,
     upgrade_command, validate_command, completion_command, version_command, hook_command,
-    data_command, builds_command, offsite_command, k3s_data_command, renew_command;
+    data_command, builds_command, file_command, offsite_command, k3s_data_command, renew_command;
 
 #define GROUP_MAX 16
 
@@ -32,7 +32,7 @@ static const struct {
         &secret_command}},
     {"Operate workloads and data", {
         &restart_command, &exec_command, &suspend_command, &resume_command, &data_command,
-        &offsite_command}},
+        &file_command, &offsite_command}},
     {"Manage nodes", {
         &init_command, &token_command, &join_command, &node_command, &drain_command,
         &undrain_command, &upgrade_command, &software_command, &backup_command, &restore_command}},

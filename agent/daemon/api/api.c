@@ -349,9 +349,9 @@ static const struct {
     {"POST", "/v1/init", api_post_init, false},
     /* Copies this node's state database, for `agentctl backup`. */
     {"POST", "/v1/backup", api_post_backup, true},
-    /* The settings and credentials of the off-site backup, for `agentctl offsite`. Root only. */
+    /* The off-site backup's settings and credentials. Query: optional=1. Root only. */
     {"GET", "/v1/offsite", api_get_offsite, true},
-    /* Records the result of an off-site backup. Body: problem (empty after success). Root only. */
+    /* Records an off-site backup. Body: problem (empty after success) or warning. Root only. */
     {"POST", "/v1/offsite", api_post_offsite, true},
     /* Creates a join token. Body: ttlSeconds, uses, token, replaces (all optional). */
     {"POST", "/v1/tokens", api_post_tokens, true},
@@ -377,7 +377,7 @@ static const struct {
     {"POST", "/v1/certificates/renew", api_post_renew, true},
     /* Runs a CronWorkload now. Body: name. With node and id, it only reports on that run. */
     {"POST", "/v1/run", api_post_run, true},
-    /* The data folders and their copies on all nodes. Query: all=1. */
+    /* The data folders and their copies on all nodes. Query: all=1; for root also name, path. */
     {"GET", "/v1/data", api_get_data, true},
     /* The progress of a data operation. Query: node, id. */
     {"GET", "/v1/data/operations", api_get_data_operation, true},

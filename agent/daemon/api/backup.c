@@ -32,13 +32,14 @@ static bool require_root(struct http_request *request)
 
 void api_get_offsite(struct api *api, struct http_request *request)
 {
+    const struct desired *desired = node_desired(api->self->node);
     char cluster[NODE_ID_TEXT];
     json_t *settings;
     struct err err;
 
     if (!require_root(request))
         return;
-    settings = offsite_runner_settings(api->offsite, &err);
+    settings = offsite_runner_settings(api->offsite, http_query(request, "optional") != NULL, &err);
     if (settings == NULL) {
         api_reply_error(request, &err);
         return;
@@ -47,18 +48,28 @@ void api_get_offsite(struct api *api, struct http_request *request)
     json_object_set_new(settings, "cluster", json_string(cluster));
     json_object_set_new(settings, "node", json_string(api->self->name));
     json_object_set_new(settings, "makesBackups",
-                        json_boolean(offsite_is_for(node_desired(api->self->node)->offsite,
+                        json_boolean(offsite_is_for(desired != NULL ? desired->offsite : NULL,
                                                     api->self->name, api->trust->coordinator)));
     api_reply_json(request, settings);
 }
 
 void api_post_offsite(struct api *api, struct http_request *request)
 {
-    char *problem = require_root(request) ? api_body_string(request, "problem", "") : NULL;
+    const char *problem, *warning;
+    json_t *body;
 
-    if (problem == NULL)
+    if (!require_root(request))
         return;
-    offsite_runner_report(api->offsite, problem);
-    free(problem);
-    api_reply_json(request, api_message("Offsite", "the result is recorded"));
+    body = json_loadb(request->body, request->size, 0, NULL);
+    problem = json_string_value(json_object_get(body, "problem"));
+    warning = json_string_value(json_object_get(body, "warning"));
+    if (warning != NULL)
+        journal_note(api->offsite->journal, EFFECT_WARNING, "offsite", warning);
+    if (problem != NULL)
+        offsite_runner_report(api->offsite, problem);
+    if (problem != NULL || warning != NULL)
+        api_reply_json(request, api_message("Offsite", "the result is recorded"));
+    else
+        uv_http_text(request, 400, "expected {\"problem\": \"\"}\n");
+    json_decref(body);
 }

@@ -21,6 +21,7 @@ struct inventory_task {
     wire_done *done;
     void *context;
     bool k3s; /* this node runs it */
+    char name[INSTANCE_MAX], path[COPY_ONLY_MAX]; /* of the file to look up; "": none */
     json_t *entries;
     struct err err;
 };
@@ -33,6 +34,9 @@ static void run_inventory(void *value, struct store *store)
     task->entries = os_inventory_list(task->api->self->config->state_dir, &task->err);
     if (task->k3s)
         os_storage_list(task->api->self->config->state_dir, task->entries);
+    if (copy_path_valid(task->path))
+        os_inventory_find(task->api->self->config->state_dir, task->entries, task->name,
+                          task->path);
 }
 
 static void on_inventory(void *value)
@@ -48,11 +52,18 @@ static void on_inventory(void *value)
                      &task->err, task->done, task->context);
 }
 
-void api_answer_inventory(struct api *api, wire_done *done, void *context)
+void api_answer_inventory(struct api *api, const char *arguments, wire_done *done, void *context)
 {
     struct inventory_task task = {
         .api = api, .done = done, .context = context, .err = {.code = ERR_NOMEM}};
+    json_t *file = json_loads(arguments, 0, NULL);
+    const char *name, *path;
 
+    if (json_unpack(file, "{s:s, s:s}", "name", &name, "path", &path) == 0) {
+        snprintf(task.name, sizeof task.name, "%s", name);
+        snprintf(task.path, sizeof task.path, "%s", path);
+    }
+    json_decref(file);
     task.k3s = k3s_role(node_desired(api->self->node), api->self->name) != K3S_NONE;
     if (task_start(api->fetcher, run_inventory, on_inventory, &task, sizeof task, &task.err) != 0)
         api_finish_query(NULL, &task.err, done, context);
@@ -95,9 +106,24 @@ static void reply_list(struct api *api, struct http_request *request, const json
     api_reply_json(request, make_list(api, answers, http_query(request, "all") != NULL));
 }
 
+/* The group covey may see the folders, but not what is in them. */
 void api_get_data(struct api *api, struct http_request *request)
 {
-    api_query_nodes(api, request, "inventory", json_object(), NULL, reply_list);
+    const char *path = http_query(request, "path");
+    json_t *arguments = NULL;
+
+    if (path != NULL && request->uid != 0) {
+        uv_http_text(request, 403, "only root may look into data folders: use sudo\n");
+        return;
+    }
+    if (path == NULL)
+        arguments = json_object();
+    else if (copy_path_valid(path))
+        arguments = json_pack("{s:s, s:s}", "name", http_query(request, "name"), "path", path);
+    if (arguments != NULL)
+        api_query_nodes(api, request, "inventory", arguments, NULL, reply_list);
+    else
+        uv_http_text(request, 400, "expected a name, and a path inside its folder in UTF-8\n");
 }
 
 static void cache_list(struct api *api, struct http_request *request, const json_t *answers)

@@ -102,7 +102,7 @@ api_handler api_post_renew;
  * agent/data/machine/machine.h */
 api_handler api_get_data, api_get_data_operation, api_post_data, api_get_data_page;
 api_answer api_answer_data;
-void api_answer_inventory(struct api *api, wire_done *done, void *context);
+void api_answer_inventory(struct api *api, const char *arguments, wire_done *done, void *context);
 const json_t *api_data(struct api *api); /* the cached list for the page; borrowed, may be NULL */
 /* apps.c: GET /v1/apps[?name=NAME][&pods=1]; pods=1 adds the pods of k3s objects */
 api_handler api_get_apps;

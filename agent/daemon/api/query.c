@@ -45,8 +45,8 @@ void api_handle_query(void *context, const char *request, wire_done *done, void 
     json_t *document = NULL;
     struct err err;
 
-    if (api->self->node != NULL && strcmp(request, "inventory {}") == 0) {
-        api_answer_inventory(api, done, done_context);
+    if (api->self->node != NULL && strncmp(request, "inventory ", len + 1) == 0) {
+        api_answer_inventory(api, request + len, done, done_context);
         return;
     }
     arguments = json_loads(request + len, 0, NULL);

@@ -1,5 +1,6 @@
 /* The file "info" is one line: "1 KIND FROM FILES BYTES ADDED DIGEST". So is "verified":
- * "1 TIME COPY PROBLEM", with an empty PROBLEM after a success. */
+ * "1 TIME COPY PROBLEM", with an empty PROBLEM after a success. FOLDER.short has the
+ * retention that was too tight: "NEWEST DAILY WEEKLY MAX-BYTES". */
 #include "agent/data/copy/os_copies.h"
 
 #include <errno.h>
@@ -335,6 +336,35 @@ static int drop_copy(const char *dir, struct copy_info *list, size_t *count, siz
     return rc == ERR_BUSY ? ERR_NONE : rc; /* it is being restored; the next backup removes it */
 }
 
+bool os_copies_are_short(const char *state_dir, const struct copy_info *copy)
+{
+    char path[PATH_MAX];
+
+    return os_path_format(path, NULL, "%s/data/copies/%s/%s.short", state_dir, copy->name,
+                          copy->folder) == ERR_NONE &&
+           access(path, F_OK) == 0;
+}
+
+static int note_short(const char *dir, const struct retention *retention,
+                      const struct retained *copies, size_t count, struct err *err)
+{
+    char path[PATH_MAX], text[INFO_MAX], before[INFO_MAX];
+    int rc = os_path_format(path, err, "%s.short", dir);
+    bool was_short;
+
+    if (rc != ERR_NONE)
+        return rc;
+    snprintf(text, sizeof text, "%" PRIu32 " %" PRIu32 " %" PRIu32 " %" PRIu64 "\n",
+             retention->newest, retention->daily, retention->weekly, retention->max_bytes);
+    was_short = os_file_read_into(AT_FDCWD, path, 0, before, sizeof before) >= 0 &&
+                strcmp(before, text) == 0;
+    if (!retention_is_short(retention, copies, count, was_short))
+        (void)unlink(path);
+    else if (!was_short)
+        rc = os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_DURABLE, err);
+    return rc;
+}
+
 int os_copies_prune(const char *dir, const struct retention *retention, struct err *err)
 {
     struct retained *copies;
@@ -352,7 +382,8 @@ int os_copies_prune(const char *dir, const struct retention *retention, struct e
             copies[i] =
                 (struct retained){list[i].time, list[i].bytes, list[i].added, list[i].damaged};
         at = retention_choose(retention, copies, count);
-        if (at == 0)
+        rc = note_short(dir, retention, copies, count, err);
+        if (at == 0 || rc != ERR_NONE)
             break;
         rc = drop_copy(dir, list, &count, at, err);
     }

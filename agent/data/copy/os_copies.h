@@ -4,6 +4,7 @@
  *                                     /info      kind, origin, size and checksum
  *                                     /damaged   exists once a verification has failed
  *                                /verified       the result of the folder's last test restore
+ *   STATE/data/copies/NAME/FOLDER.short          exists while maxSize shortens the history
  *   STATE/data/staging/NAME/files                a complete staged directory
  *
  * A directory gets such a name only when it is complete and synced; until then it is called "part".
@@ -50,6 +51,9 @@ int os_copies_list(const char *state_dir, const char *name, struct copy_info **l
 /* Reads the verdict of the folder id of @copy; all zero if there is none. */
 struct copy_verdict os_copies_verdict(const char *state_dir, const struct copy_info *copy);
 
+/* Whether the size limit has shortened the history of the folder id of @copy. */
+bool os_copies_are_short(const char *state_dir, const struct copy_info *copy);
+
 /* Removes one copy. Errors: ERR_NOTFOUND, ERR_BUSY (it is being read), ERR_INVALID, ERR_IO. */
 int os_copies_remove(const char *state_dir, const char *name, const char *folder, const char *id,
                      struct err *err);
@@ -71,8 +75,8 @@ int os_staged_remove(const char *state_dir, const char *name, struct err *err);
 #define RESTORE_DUMP "dump"       /* in its folder: BACKUP_DIR */
 #define RESTORE_HOME "home"       /* in its folder: HOME */
 
-/* Creates STATE/data/@area/@name[/@folder] and locks it, until *@lock is closed. @folder may be
- * NULL. It waits a while for a transfer that is being cancelled. Errors: ERR_BUSY, ERR_IO. */
+/* Creates STATE/data/@area/@name[/@folder] and locks it, until *@lock is closed. @name and
+ * @folder may be NULL. It waits a while for the lock. Errors: ERR_BUSY, ERR_IO. */
 int os_copies_lock(const char *state_dir, const char *area, const char *name, const char *folder,
                    char path[PATH_MAX], int *lock, struct err *err);
 

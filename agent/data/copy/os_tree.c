@@ -1,6 +1,7 @@
 #include "agent/data/copy/os_tree.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -162,4 +163,24 @@ int os_tree_sum(const char *path, const char *previous, struct tree_sum *sum,
     }
     close(top);
     return rc;
+}
+
+bool os_tree_stat(const char *top, const char *path, struct stat *info)
+{
+    int at = open(top, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    char name[NAME_MAX + 1];
+    bool exists;
+
+    while (at >= 0 && *path != '\0') {
+        int len = (int)strcspn(path, "/"), parent = at;
+
+        snprintf(name, sizeof name, "%.*s", len, path);
+        at = len <= NAME_MAX ? openat(parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
+        close(parent);
+        path += len + (path[len] != '\0');
+    }
+    exists = at >= 0 && fstat(at, info) == 0;
+    if (at >= 0)
+        close(at);
+    return exists;
 }

@@ -2,7 +2,9 @@
 #ifndef COVEY_DATA_COPY_OS_TREE_H
 #define COVEY_DATA_COPY_OS_TREE_H
 
+#include <stdbool.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 #include "proto/base/err.h"
 
@@ -29,5 +31,9 @@ int os_tree_sum(const char *path, const char *previous, struct tree_sum *sum,
 
 /* The bytes on the disk of the tree at @path that it does not share with @previous. */
 uint64_t os_tree_added(const char *path, const char *previous);
+
+/* Reads the status of @path below the directory @top, and follows no symbolic link in @path. False:
+ * there is no such file. */
+bool os_tree_stat(const char *top, const char *path, struct stat *info);
 
 #endif

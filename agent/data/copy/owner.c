@@ -231,6 +231,7 @@ static int write_orders(const struct copier *copier, node_id from, node_id to,
     keys_random(order.key, sizeof order.key);
     rc = copy_order_write(&order, own, err);
     order.send = !order.send;
+    order.request.only[0] = '\0';
     return rc == ERR_NONE ? copy_order_write(&order, other, err) : rc;
 }
 

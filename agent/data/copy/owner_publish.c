@@ -47,10 +47,13 @@ static void list_copies(void *value, struct store *store)
     for (size_t i = 0; i < count; i++)
         folders += list[i].is_newest;
     listing->list = calloc(folders + 1, sizeof *listing->list);
-    for (size_t i = 0; listing->list != NULL && i < count; i++)
+    for (size_t i = 0; listing->list != NULL && i < count; i++) {
         if (list[i].is_newest)
             listing->list[listing->count++] =
-                (struct newest_copy){list[i], os_copies_verdict(state_dir, &list[i])};
+                (struct newest_copy){list[i], os_copies_verdict(state_dir, &list[i]), 0};
+        if ((i + 1 == count || list[i + 1].is_newest) && os_copies_are_short(state_dir, &list[i]))
+            listing->list[listing->count - 1].short_since = list[i].time;
+    }
     free(list);
 }
 

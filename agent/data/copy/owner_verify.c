@@ -8,6 +8,7 @@
 
 #include "agent/data/copy/owner_inside.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/shorten.h"
 
 #define QUIET_FAILURES 5 /* attempts without a verdict before the status reports them */
 
@@ -27,6 +28,7 @@ struct subject { /* a folder id with copies on this node */
     uint64_t hooks;                  /* hash of the workload's hooks; 0: not read yet */
     bool is_outdated;                /* they have changed since the verdict */
     char obstacle[VALUE_REASON_MAX]; /* why that ended without a verdict; "": not reported */
+    bool shows_short;                /* the status has its short history */
 };
 
 struct verifier {
@@ -147,8 +149,8 @@ static void report_trouble(const struct verifier *v, const char *name, const str
 
     snprintf(subject, sizeof subject, "verify/%s", name);
     if (s != NULL && s->copy.verdict.problem[0] != '\0')
-        snprintf(text, sizeof text, "the backup of %.80s does not restore: %s", name,
-                 s->copy.verdict.problem);
+        shorten_format(text, sizeof text, "the backup of %s does not restore: %s", name,
+                       s->copy.verdict.problem);
     else if (s != NULL && s->obstacle[0] != '\0')
         snprintf(text, sizeof text, "the backup of %.80s cannot be verified: %s", name,
                  s->obstacle);
@@ -156,6 +158,31 @@ static void report_trouble(const struct verifier *v, const char *name, const str
     queue_submit(v->copier->queue,
                  &(struct node_event){.type = NODE_TROUBLE,
                                       .trouble = {subject, what[0] != '\0' ? what : NULL}});
+}
+
+/* Older releases know the subjects "backup/", and let them leave the cluster healthy. @s NULL: the
+ * history of @name is not short. */
+static void report_history(const struct verifier *v, const char *name, const struct subject *s)
+{
+    int64_t hours = s != NULL ? (s->copy.info.time - s->copy.short_since) / 3600 : 0;
+    char subject[INSTANCE_MAX + 16], what[ERR_TEXT_MAX];
+
+    snprintf(subject, sizeof subject, "backup/history/%s", name);
+    snprintf(what, sizeof what, "the copies of %s reach back only %" PRId64 " %s: %s", name,
+             hours < 48 ? hours : hours / 24, hours < 48 ? "hours" : "days",
+             is_instance(name) ? "raise backup.maxSize, or lower keep, keepDaily or keepWeekly"
+                               : "they fill a quarter of this disk, so they need a larger one");
+    queue_submit(
+        v->copier->queue,
+        &(struct node_event){.type = NODE_TROUBLE, .trouble = {subject, s != NULL ? what : NULL}});
+}
+
+static bool has_short_history(const struct verifier *v, const struct subject *s)
+{
+    const struct desired_workload *w = find_workload(v->copier, s->copy.info.name);
+
+    return s->copy.short_since != 0 && is_current(v, s) && !is_newer_elsewhere(v, &s->copy.info) &&
+           (!is_instance(s->copy.info.name) || (w != NULL && w->backup.schedule != NULL));
 }
 
 /* Reports on the one subject of @name that is verified, if there is one. */
@@ -187,15 +214,20 @@ void verifier_update(struct copier *copier, const struct newest_copy *copies, si
         if (known != NULL)
             subjects[i] = *known;
         subjects[i].copy.info = copies[i].info;
+        subjects[i].copy.short_since = copies[i].short_since;
         if (known == NULL) /* from now on the verdict in memory is the newer one */
             subjects[i].copy.verdict = copies[i].verdict;
     }
     before = *v;
     v->subjects = subjects;
     v->count = count;
-    for (size_t i = 0; i < before.count; i++)
-        if (find_subject(v, &before.subjects[i].copy.info) == NULL)
-            report_trouble(v, before.subjects[i].copy.info.name, NULL);
+    for (size_t i = 0; i < before.count; i++) {
+        if (find_subject(v, &before.subjects[i].copy.info) != NULL)
+            continue;
+        report_trouble(v, before.subjects[i].copy.info.name, NULL);
+        if (before.subjects[i].shows_short)
+            report_history(v, before.subjects[i].copy.info.name, NULL);
+    }
     free(before.subjects);
     verifier_check(copier);
 }
@@ -383,6 +415,11 @@ void verifier_check(struct copier *copier)
     if (v->running && v->settings != hash_settings(copier, v->copy.name))
         copier_stop_test(copier, v->copy.name);
     for (struct subject *s = v->subjects; s < v->subjects + v->count; s++) {
+        bool is_short = has_short_history(v, s);
+
+        if (is_short || s->shows_short)
+            report_history(v, s->copy.info.name, is_short ? s : NULL);
+        s->shows_short = is_short;
         if (s->copy.verdict.problem[0] != '\0' || s->obstacle[0] != '\0')
             report_name(v, s->copy.info.name);
         /* Transfers go first, and so does the sweep after a start. */

@@ -1,5 +1,6 @@
 /* copy 1 ROLE KEY FROM KIND NAME FOLDER LIVE KEEP MAX-BYTES MAX-RATE SOURCE
  * copy 2 DAILY WEEKLY ROLE KEY ...      since release 0.3, and only if DAILY or WEEKLY is not 0
+ * copy 3 ONLY ROLE KEY ...              ONLY is in base64; never sent to another node
  *
  * The source is last, because it may contain spaces. A staged directory has the folder "-". */
 #include "agent/data/copy/request.h"
@@ -9,10 +10,12 @@
 #include <string.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/shorten.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 #define LINE_PREFIX "copy 1 "
 #define HISTORY_PREFIX "copy 2 "
+#define ONLY_PREFIX "copy 3 "
 #define NUMBER_DIGITS_MAX 19
 
 static const char *const kinds[COPY_KINDS] = {[COPY_FILES] = "files",
@@ -83,6 +86,19 @@ const char *copy_kind_name(enum copy_kind kind)
     return kinds[kind];
 }
 
+bool copy_path_valid(const char *path)
+{
+    if (strlen(path) >= COPY_ONLY_MAX)
+        return false;
+    for (size_t len;; path += len + 1) {
+        len = strcspn(path, "/");
+        if (len <= 2 && strspn(path, ".") >= len)
+            return false;
+        if (path[len] == '\0')
+            return true;
+    }
+}
+
 static int check_order(const struct copy_order *order, struct err *err)
 {
     const struct copy_request *r = &order->request;
@@ -97,6 +113,8 @@ static int check_order(const struct copy_order *order, struct err *err)
          r->keep_daily > COPY_KEEP_MAX || r->keep_weekly > COPY_KEEP_MAX))
         return err_set(err, ERR_INVALID, "a copy needs a folder id, and 1 to %d copies to keep",
                        COPY_KEEP_MAX);
+    if (r->only[0] != '\0' && (!copy_kind_is_staged(r->kind) || !copy_path_valid(r->only)))
+        return err_set(err, ERR_INVALID, "\"%s\" is not a path inside a folder", r->only);
     if (r->max_bytes > INT64_MAX || r->max_rate > INT64_MAX)
         return err_set(err, ERR_INVALID, "the size limit or the rate limit is too large");
     return ERR_NONE;
@@ -105,8 +123,9 @@ static int check_order(const struct copy_order *order, struct err *err)
 int copy_order_write(const struct copy_order *order, char line[COPY_LINE_MAX], struct err *err)
 {
     const struct copy_request *r = &order->request;
-    char key[BASE64_TEXT(COPY_KEY)], prefix[32] = LINE_PREFIX;
-    int rc = check_order(order, err);
+    char key[BASE64_TEXT(COPY_KEY)], only[BASE64_TEXT(COPY_ONLY_MAX)];
+    char prefix[sizeof only + 16] = LINE_PREFIX;
+    int len, rc = check_order(order, err);
 
     if (rc != ERR_NONE)
         return rc;
@@ -114,11 +133,14 @@ int copy_order_write(const struct copy_order *order, char line[COPY_LINE_MAX], s
     if (r->keep_daily != 0 || r->keep_weekly != 0)
         snprintf(prefix, sizeof prefix, HISTORY_PREFIX "%" PRIu32 " %" PRIu32 " ", r->keep_daily,
                  r->keep_weekly);
-    snprintf(line, COPY_LINE_MAX, "%s%s %s %s %s %s %s %d %" PRIu32 " %" PRIu64 " %" PRIu64 " %s",
-             prefix, order->send ? "send" : "receive", key, order->from, kinds[r->kind], r->name,
-             copy_kind_is_staged(r->kind) ? "-" : r->folder, r->live, r->keep, r->max_bytes,
-             r->max_rate, r->source);
-    return ERR_NONE;
+    if (base64_encode(BASE64_URL, r->only, strlen(r->only), only) > 0)
+        snprintf(prefix, sizeof prefix, ONLY_PREFIX "%s ", only);
+    len = snprintf(line, COPY_LINE_MAX,
+                   "%s%s %s %s %s %s %s %d %" PRIu32 " %" PRIu64 " %" PRIu64 " %s", prefix,
+                   order->send ? "send" : "receive", key, order->from, kinds[r->kind], r->name,
+                   copy_kind_is_staged(r->kind) ? "-" : r->folder, r->live, r->keep, r->max_bytes,
+                   r->max_rate, r->source);
+    return len < COPY_LINE_MAX ? ERR_NONE : err_set(err, ERR_INVALID, "the path is too long");
 }
 
 bool copy_read_word(const char **at, char *word, size_t size)
@@ -161,7 +183,7 @@ void copy_clean_text(char *out, size_t size, const char *text)
 {
     size_t len = strcspn(text, "\n");
 
-    snprintf(out, size, "%.*s", (int)(len < size ? len : size - 1), text);
+    shorten_format(out, size, "%.*s", (int)len, text);
     len = strlen(out);
     for (size_t at = 0, step; at<len; at += step> 0 ? step : 1) {
         step = utf8_sequence(out + at, len - at);
@@ -179,19 +201,31 @@ int copy_read_error(const char *text, struct err *err)
     return err_set(err, (int)code, "%s", text);
 }
 
+/* @only is all zero. */
+static bool read_only(const char **at, char only[COPY_ONLY_MAX])
+{
+    char word[BASE64_TEXT(COPY_ONLY_MAX)];
+    size_t size;
+
+    return copy_read_word(at, word, sizeof word) &&
+           base64_decode(BASE64_URL, word, strlen(word), only, COPY_ONLY_MAX - 1, &size);
+}
+
 int copy_order_read(const char *line, struct copy_order *order, struct err *err)
 {
     struct copy_request *r = &order->request;
     char role[sizeof "receive"], key[BASE64_TEXT(COPY_KEY)];
     bool has_history = strncmp(line, HISTORY_PREFIX, strlen(HISTORY_PREFIX)) == 0;
+    bool has_only = strncmp(line, ONLY_PREFIX, strlen(ONLY_PREFIX)) == 0;
     uint64_t live, keep, daily = 0, weekly = 0;
     size_t key_size;
 
     memset(order, 0, sizeof *order);
-    if (!has_history && strncmp(line, LINE_PREFIX, strlen(LINE_PREFIX)) != 0)
+    if (!has_history && !has_only && strncmp(line, LINE_PREFIX, strlen(LINE_PREFIX)) != 0)
         return err_set(err, ERR_INVALID, "the nodes run different releases: upgrade the older one");
     line += strlen(LINE_PREFIX);
-    if ((has_history && (!copy_read_number(&line, &daily) || !copy_read_number(&line, &weekly) ||
+    if ((has_only && !read_only(&line, r->only)) ||
+        (has_history && (!copy_read_number(&line, &daily) || !copy_read_number(&line, &weekly) ||
                          daily > COPY_KEEP_MAX || weekly > COPY_KEEP_MAX)) ||
         !copy_read_word(&line, role, sizeof role) || !copy_read_word(&line, key, sizeof key) ||
         !copy_read_word(&line, order->from, sizeof order->from) ||

@@ -11,6 +11,7 @@
 #include "proto/record/value_data.h"
 
 #define COPY_PATH_MAX 1024 /* bytes of a source path, terminating zero included */
+#define COPY_ONLY_MAX 1000 /* bytes of a path inside a folder, likewise */
 #define COPY_ID_TEXT 65    /* bytes of a folder id, likewise */
 #define COPY_TIME_TEXT 17  /* "20260131T093000Z" and the terminating zero */
 #define COPY_KEY 32
@@ -46,6 +47,9 @@ struct copy_request {
     uint32_t keep_daily, keep_weekly; /* copies only: see retention.h; up to COPY_KEEP_MAX */
     uint64_t max_bytes; /* copies only: the disk space of all of them; 0: a quarter of the disk */
     uint64_t max_rate;  /* bytes a second; 0: what the network carries without being delayed */
+    /* Staged only: the one path of the source that is needed; "": all. Only the receiver knows it.
+     */
+    char only[COPY_ONLY_MAX];
 };
 
 /* A request with what the agents add to it. */
@@ -63,6 +67,9 @@ bool copy_name_valid(const char *name);
 /* Whether @source has one of the relative forms, which are all that a peer may ask for. */
 bool copy_source_shared(const char *source);
 bool copy_source_is_copy(const char *source);
+
+/* Whether @path is relative, has no empty, "." or ".." part, and is shorter than COPY_ONLY_MAX. */
+bool copy_path_valid(const char *path);
 
 /* Whether @sender may store the copy @request, given the @claim of its name (NULL: none). A node
  * that was away may not know yet that its folder was replaced, and a copy of that folder would

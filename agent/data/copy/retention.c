@@ -48,3 +48,20 @@ size_t retention_choose(const struct retention *retention, const struct retained
     }
     return worst_rank == UNWANTED || bytes > retention->max_bytes ? worst : 0;
 }
+
+bool retention_is_short(const struct retention *retention, const struct retained *copies,
+                        size_t count, bool was_short)
+{
+    struct retention unlimited = *retention;
+    size_t days = 0, weeks = 0;
+
+    unlimited.max_bytes = UINT64_MAX;
+    if (retention_choose(retention, copies, count) != retention_choose(&unlimited, copies, count))
+        return true;
+    for (size_t i = 0; i < count; i++) {
+        days += is_first(copies, count, i, DAY_S);
+        weeks += is_first(copies, count, i, WEEK_S);
+    }
+    return was_short &&
+           (count < retention->newest || days < retention->daily || weeks < retention->weekly);
+}

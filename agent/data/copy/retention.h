@@ -32,4 +32,10 @@ struct retained {
 size_t retention_choose(const struct retention *retention, const struct retained *copies,
                         size_t count);
 
+/* Whether the history of @copies is shorter than @retention asks for because of max_bytes. Ask
+ * before each retention_choose. @was_short is the last answer for the same @retention: it holds
+ * until the history has grown to its full length again. */
+bool retention_is_short(const struct retention *retention, const struct retained *copies,
+                        size_t count, bool was_short);
+
 #endif

@@ -252,6 +252,10 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
     case OPERATION_VERIFY:
         return ERR_NONE;
     case OPERATION_EXPORT:
+        if (snprintf(job->only, sizeof job->only, "%s", data_text(request, "only")) >=
+            (int)sizeof job->only)
+            return err_set(err, ERR_INVALID, "the path is too long");
+        return read_source(request, job, err);
     case OPERATION_REMOVE:
         return read_source(request, job, err);
     default:

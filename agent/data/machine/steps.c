@@ -157,6 +157,7 @@ static int start_copy(struct data_job *job, struct err *err)
         .max_rate = workload != NULL ? workload->backup.max_rate : 0};
 
     memcpy(request.source, job->source, sizeof request.source);
+    memcpy(request.only, job->only, sizeof request.only);
     memcpy(request.name, job->staged, sizeof request.name);
     return job->machine->io->copy(job->machine->context, job->source_node, machine->id, &request,
                                   &watcher, &job->transfer, err);

@@ -100,6 +100,28 @@ static void history_is_kept_within_the_size(void **state)
     assert_int_equal(copy_hourly((struct retention){24, 14, 8, 1}, &days), 1);
 }
 
+static void a_short_history_is_reported_until_it_has_grown(void **state)
+{
+    const struct retained copies[] = {
+        {NOON + 2, 10, 10, false}, {NOON + 1, 10, 10, false}, {NOON, 10, 10, false}};
+
+    (void)state;
+    assert_false(retention_is_short(&(struct retention){2, 0, 0, 20}, copies, 3, false));
+    assert_true(retention_is_short(&(struct retention){3, 0, 0, 20}, copies, 3, false));
+    assert_true(retention_is_short(&(struct retention){3, 0, 0, 30}, copies, 2, true));
+    assert_false(retention_is_short(&(struct retention){3, 0, 0, 30}, copies, 3, true));
+}
+
+static void a_path_stays_inside_its_folder(void **state)
+{
+    static const char *const refused[] = {"", "/a", "a/", "a//b", ".", "a/./b", "..", "a/../b"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
+        assert_false(copy_path_valid(refused[i]));
+    assert_true(copy_path_valid(".a/.../b c\n"));
+}
+
 static void a_damaged_copy_does_not_stand_for_its_day(void **state)
 {
     const struct retained copies[] = {
@@ -145,6 +167,8 @@ int main(void)
         cmocka_unit_test(a_target_cannot_leave_its_directory),
         cmocka_unit_test(only_a_request_for_history_needs_the_new_line),
         cmocka_unit_test(history_is_kept_within_the_size),
+        cmocka_unit_test(a_short_history_is_reported_until_it_has_grown),
+        cmocka_unit_test(a_path_stays_inside_its_folder),
         cmocka_unit_test(a_damaged_copy_does_not_stand_for_its_day),
         cmocka_unit_test(the_window_fills_the_network_but_not_its_queue),
     };

@@ -122,18 +122,18 @@ static int pack(const struct context *context, const struct staging *staging, co
 
 /* Has the agent stage @source, and offer it until *@operation is cancelled. */
 static int stage(const struct context *context, const struct staging *staging, const json_t *item,
-                 const json_t *source, json_t **operation, struct err *err)
+                 const json_t *source, const char *only, json_t **operation, struct err *err)
 {
     return data_perform(context,
-                        json_pack("{s:s, s:s, s:s, s:s, s:s}", "type", "export", "name",
+                        json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*}", "type", "export", "name",
                                   member_string(item, "name"), "node", staging->node, "sourceNode",
                                   member_string(source, "node"), "source",
-                                  member_string(source, "path")),
+                                  member_string(source, "path"), "only", only),
                         operation, err);
 }
 
 int data_export_folder(const struct context *context, const json_t *item, const json_t *source,
-                       const char *to, struct err *err)
+                       const char *only, const char *to, struct err *err)
 {
     json_t *operation = NULL;
     struct staging staging;
@@ -143,7 +143,7 @@ int data_export_folder(const struct context *context, const json_t *item, const 
     if (rc == ERR_NONE)
         rc = os_path_format(files, err, "%s/files", staging.path);
     if (rc == ERR_NONE)
-        rc = stage(context, &staging, item, source, &operation, err);
+        rc = stage(context, &staging, item, source, only, &operation, err);
     if (rc == ERR_NONE) {
         if (rename(files, to) != 0)
             rc = err_errno(err, ERR_IO, errno, "rename %s", files);
@@ -157,7 +157,7 @@ static int export_to(const struct context *context, const struct staging *stagin
                      const json_t *item, const json_t *source, int fd, struct err *err)
 {
     json_t *operation;
-    int rc = stage(context, staging, item, source, &operation, err);
+    int rc = stage(context, staging, item, source, NULL, &operation, err);
 
     if (rc == ERR_NONE) {
         if (!context->quiet)

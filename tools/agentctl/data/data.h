@@ -87,9 +87,10 @@ void data_k3s_delete_node(const struct context *context, const json_t *status, c
  * those of a stored copy (agent/data/copy/os_copies.h). */
 int data_describe_export(const json_t *source, const char *folder, bool munged, struct err *err);
 
-/* Copies @source, an entry of @item, to the new directory @to in the state directory. */
+/* Copies @source, an entry of @item, to the new directory @to in the state directory. @only,
+ * unless it is NULL, is the one path that is needed. */
 int data_export_folder(const struct context *context, const json_t *item, const json_t *source,
-                       const char *to, struct err *err);
+                       const char *only, const char *to, struct err *err);
 
 /* Writes @source, an entry of @item, to the file or directory @to; NULL: standard output. */
 int data_export(const struct context *context, const json_t *item, const json_t *source,

@@ -24,7 +24,7 @@ static void add_row(struct table *table, const json_t *snapshot)
     text_free(&data);
 }
 
-static int list_snapshots(const struct offsite *offsite, struct err *err)
+static int list_snapshots(struct offsite *offsite, struct err *err)
 {
     static const char *const columns[] = {"SNAPSHOT", "TIME", "AGE", "CLUSTER", "DATA", NULL};
     const struct context *context = offsite->context;
@@ -36,7 +36,7 @@ static int list_snapshots(const struct offsite *offsite, struct err *err)
 
     if (!member_is(offsite->settings, "problem", ""))
         offsite_say(offsite, "The last %s", member_string(offsite->settings, "problem"));
-    rc = restic_snapshots(offsite, &snapshots, err);
+    rc = offsite_list(offsite, &snapshots, err);
     if (rc != ERR_NONE)
         return rc;
     if (context->json) {
@@ -70,12 +70,13 @@ static void report_result(const struct context *context, int rc, const struct er
     json_decref(body);
 }
 
-static int run_backup(struct offsite *offsite, const struct context *context, struct err *err)
+static int run_backup(struct offsite *offsite, const struct context *context, bool repairs,
+                      struct err *err)
 {
-    int rc = offsite_open(offsite, context, NULL, err);
+    int rc = offsite_open(offsite, context, err);
 
     if (rc == ERR_NONE)
-        rc = offsite_backup(offsite, err);
+        rc = offsite_backup(offsite, repairs, err);
     if (member_true(offsite->settings, "makesBackups") || option_given(context, "--scheduled"))
         report_result(context, rc, err);
     if (rc == ERR_NONE && context->json)
@@ -85,37 +86,59 @@ static int run_backup(struct offsite *offsite, const struct context *context, st
     return rc;
 }
 
+static int run_forget(struct offsite *offsite, const struct context *context, const char *id,
+                      struct err *err)
+{
+    int rc = offsite_open(offsite, context, err);
+
+    if (rc == ERR_NONE)
+        rc = offsite_forget(offsite, id, err);
+    if (rc == ERR_NONE && context->json)
+        print_member(context, "OffsiteForget", "snapshot", id);
+    return rc;
+}
+
 static int cmd_offsite(const struct context *context, int argc, char **argv)
 {
     const char *verb = argc > 0 ? argv[0] : "list";
     const char *argument = argc > 1 ? argv[1] : NULL;
     struct offsite offsite = {.lock = -1};
+    bool backs_up = strcmp(verb, "backup") == 0 || strcmp(verb, "repair") == 0;
     struct err err;
     int rc;
 
+    if ((backs_up || strcmp(verb, "forget") == 0) &&
+        (option_given(context, "--password-file") || option_given(context, "--ssh-key")))
+        return usage("offsite", "%s uses the sealed credentials: seal the new ones and push", verb);
     if (strcmp(verb, "list") == 0 && argc <= 2) {
         rc = argument != NULL ? offsite_open_bare(&offsite, context, argument, &err)
-                              : offsite_open(&offsite, context, NULL, &err);
+                              : offsite_open_to_read(&offsite, context, &err);
         rc = rc == ERR_NONE ? list_snapshots(&offsite, &err) : rc;
-    } else if (strcmp(verb, "backup") == 0 && argc == 1) {
-        rc = run_backup(&offsite, context, &err);
+    } else if (backs_up && argc == 1) {
+        rc = run_backup(&offsite, context, strcmp(verb, "repair") == 0, &err);
+    } else if (strcmp(verb, "forget") == 0 && argc == 2) {
+        rc = run_forget(&offsite, context, argument, &err);
     } else if (strcmp(verb, "recover") == 0 && argc == 2) {
         rc = restore_node_plain(context, NULL, &err);
         rc = rc == ERR_NONE ? offsite_open_bare(&offsite, context, argument, &err) : rc;
         rc = rc == ERR_NONE ? offsite_recover(&offsite, &err) : rc;
     } else if (strcmp(verb, "restore") == 0 && argc <= 2) {
-        rc = offsite_open(&offsite, context, option_value(context, "--from"), &err);
+        rc = offsite_open_to_read(&offsite, context, &err);
         rc = rc == ERR_NONE ? offsite_restore(&offsite, argument, &err) : rc;
     } else {
-        return usage("offsite", "needs list, backup, recover REPOSITORY or restore [NAME]");
+        return usage(
+            "offsite",
+            "needs list, backup, repair, forget SNAPSHOT, recover REPOSITORY or restore [NAME]");
     }
     offsite_close(&offsite);
     return rc == ERR_NONE ? 0 : fail(&err);
 }
 
 static const struct command_option offsite_options[] = {
-    {"--password-file", "FILE", .help = "with REPOSITORY: read its password from this file"},
-    {"--ssh-key", "FILE", .help = "with an SFTP REPOSITORY: log in with this private key"},
+    {"--password-file", "FILE",
+     .help = "read the password from this file, instead of the sealed one"},
+    {"--ssh-key", "FILE",
+     .help = "log in to SFTP with this private key, instead of the sealed one"},
     {"--new", .help = "create the repository again, as on a new disk", .verb = "backup"},
     {"--scheduled", .help = "as on schedule: at idle priority, from the existing dumps and copies",
      .verb = "backup"},
@@ -130,16 +153,22 @@ static const struct command_option offsite_options[] = {
 
 const struct command offsite_command = {
     .name = "offsite",
-    .arguments = "[list [REPOSITORY] | backup | recover REPOSITORY | restore [NAME]]",
+    .arguments = "[list [REPOSITORY] | backup | repair | forget SNAPSHOT | recover REPOSITORY | "
+                 "restore [NAME]]",
     .summary = "back the cluster up with restic, and recover it on new SD cards",
     .help = "spec.offsite in cluster.yaml names the restic repository. All verbs need root.\n"
             "\n"
             "  list     the snapshots; with REPOSITORY, it needs no cluster\n"
             "  backup   make a snapshot now, with new dumps\n"
+            "  repair   back up, read the whole repository, and replace what is damaged\n"
+            "  forget   delete one snapshot, or with \"damaged\" all that lack files\n"
             "  recover  make a new SD card the node that made the snapshots, with its keys\n"
             "           and its Git repository. agentd must be stopped\n"
             "  restore  give each workload that has lost its data the newest in a snapshot.\n"
-            "           With NAME and --snapshot, the present folder is set aside\n",
+            "           With NAME and --snapshot, the present folder is set aside\n"
+            "\n"
+            "list and restore prefer AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the\n"
+            "environment to the sealed ones. agentctl file fetches single files.\n",
     .examples = "  sudo agentctl offsite backup\n"
                 "  sudo agentctl offsite recover /media/usb/covey\n"
                 "  sudo agentctl offsite restore\n",

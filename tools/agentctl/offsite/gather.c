@@ -74,7 +74,7 @@ static int add_source(const struct offsite *offsite, const struct gathering *gat
     if (rc == ERR_NONE && !in_place)
         rc = os_path_format(files, err, STAGED "/%s", offsite->folder, name);
     if (rc == ERR_NONE && !in_place)
-        rc = data_export_folder(offsite->context, item, source, files, err);
+        rc = data_export_folder(offsite->context, item, source, NULL, files, err);
     if (rc == ERR_NONE)
         rc = os_path_format(target, err, "%s/files", folder);
     if (rc == ERR_NONE)

@@ -9,9 +9,11 @@
 #define COVEY_AGENTCTL_OFFSITE_OFFSITE_H
 
 #include <limits.h>
+#include <stdio.h>
 
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/offsite/history.h"
 
 #define OFFSITE_TAG "covey"
 #define OFFSITE_ARCHIVE "node.archive"
@@ -25,14 +27,20 @@ struct offsite {
     char folder[PATH_MAX];  /* STATE/OFFSITE_FOLDER */
     char memory[PATH_MAX];  /* a tmpfs that only this process and restic see */
     int lock;
+    bool may_ask; /* for the password, because the user has given none */
 };
 
 /* ---- session.c: each needs root; call offsite_close in either case ---- */
 
-/* Prepares restic with the settings and the secret of the applied commit. @repository, unless it
- * is NULL, replaces that of the settings. */
-int offsite_open(struct offsite *offsite, const struct context *context, const char *repository,
-                 struct err *err);
+/* Prepares restic with the settings and the secret of the applied commit. */
+int offsite_open(struct offsite *offsite, const struct context *context, struct err *err);
+
+/* The same, but what the user gives wins: --from, --password-file, --ssh-key and the AWS variables.
+ * Errors: ERR_NOTFOUND (no repository is known; .state_dir is set). */
+int offsite_open_to_read(struct offsite *offsite, const struct context *context, struct err *err);
+
+/* As restic_snapshots, but asks for the password if the sealed one is refused. */
+int offsite_list(struct offsite *offsite, json_t **snapshots, struct err *err);
 
 /* Prepares restic with the password and the SSH key that the user gives. It needs no agent. */
 int offsite_open_bare(struct offsite *offsite, const struct context *context,
@@ -46,32 +54,91 @@ int offsite_lock(struct offsite *offsite, struct err *err);
 void offsite_say(const struct offsite *offsite, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* The same, and adds the line to agentctl events as a warning. */
+void offsite_note(const struct offsite *offsite, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
 /* ---- restic.c ---- */
 
+#define RESTIC_READ_TIMEOUT_S 600
+
 struct restic_call {
-    const char *const *args; /* the command and its arguments, NULL-terminated */
+    const char *const *args; /* the command and its arguments, NULL-terminated; NULL: no memory */
     const char *cwd;         /* NULL: this process' */
     int output;              /* gets standard output; 0: it is discarded */
     bool shows_progress;     /* on a terminal */
     int timeout_s;           /* 0: none */
+    bool ignores_cache;
+    bool is_one_read;      /* see messages_classify */
+    struct text *messages; /* gets standard error after a failure; may be NULL */
 };
 
 /* Runs restic. Files that vanish during a backup are no error. Errors: ERR_NOTFOUND (there is no
- * repository), ERR_AUTH, ERR_TIMEOUT, ERR_IO. */
+ * repository), ERR_AUTH (the password), ERR_DENIED, ERR_TIMEOUT, and those of messages_classify. */
 int restic_run(const struct offsite *offsite, const struct restic_call *call, struct err *err);
 
-/* Sets *@snapshots to Covey's snapshots, newest first: [{"id", "time", "cluster", "data": [NAME]}].
- */
+/* Returns @args and then the strings of the array @more, or the keys of that object. The caller
+ * frees the array, whose strings are borrowed. NULL: out of memory. */
+const char **restic_add_arguments(const char *const *args, json_t *more);
+
+/* Runs restic, and opens what it has printed. The caller closes *@output after a success. */
+int restic_open_output(const struct offsite *offsite, const char *const *args, int timeout_s,
+                       FILE **output, struct err *err);
+
+/* Runs restic, and passes each of the outermost JSON objects that it prints to @visit. */
+int restic_read_objects(const struct offsite *offsite, const char *const *args,
+                        void (*visit)(void *context, const json_t *object), void *context,
+                        struct err *err);
+
+/* Appends the pattern that matches exactly @path. */
+void restic_put_pattern(struct text *pattern, const char *path);
+
+/* Writes the path of the file @id below the repository. @kind is "data" or "snapshots". */
+void restic_name_file(char *name, size_t size, const char *kind, const char *id);
+
+/* Sets *@snapshots to Covey's snapshots, in the form of history.h. */
 int restic_snapshots(const struct offsite *offsite, json_t **snapshots, struct err *err);
 
-/* The newest snapshot with @id, of the cluster @host, with the data @name. Each of
- * the three may be NULL. Borrowed; NULL: there is none. */
-const json_t *snapshot_find(const json_t *snapshots, const char *id, const char *host,
-                            const char *name);
+/* These remove the snapshots with the array @ids, or with @tag. Their data stays until a prune. */
+int restic_forget(const struct offsite *offsite, json_t *ids, struct err *err);
+int restic_forget_tagged(const struct offsite *offsite, const char *tag, struct err *err);
+
+/* ---- destination.c ---- */
+
+/* Renames the repository's file @from to @to, or uploads @from if it is an absolute path. Errors:
+ * ERR_NOTFOUND (@from), ERR_IO. */
+int destination_place(const struct offsite *offsite, const char *from, const char *to,
+                      struct err *err);
+
+/* ---- repair.c ---- */
+
+/* ROUTINE_MEND. With @is_saved, the newest snapshot has the files that the next one will have. */
+int repair_mend(const struct offsite *offsite, bool is_saved, struct err *err);
+
+/* ROUTINE_ASSESS. With ERR_CORRUPT, it has added the snapshots' ids to the array @lacking. */
+int repair_assess(const struct offsite *offsite, json_t *lacking, struct err *err);
+
+/* ---- download.c ---- */
+
+struct download {
+    const struct offsite *offsite;
+    const json_t *snapshot;
+    const char *name;
+    const char *only; /* the path that is needed, below the folder; NULL: all are */
+    bool is_dump;     /* is assumed if the snapshot's description is damaged */
+    /* The results. */
+    size_t entries, files; /* that are intact; a directory is no file */
+    json_t *damaged;       /* the set of the other paths, which the caller frees */
+};
+
+/* A data_unpacker that takes a struct download. It prints the damaged paths to standard error.
+ * Errors: ERR_CORRUPT (no file is intact), and those of restic_run. */
+int download_unpack(void *download, const char *folder, struct err *err);
 
 /* ---- the verbs ---- */
 
-int offsite_backup(struct offsite *offsite, struct err *err);                    /* backup.c */
+int offsite_backup(struct offsite *offsite, bool repairs, struct err *err);      /* backup.c */
+int offsite_forget(struct offsite *offsite, const char *id, struct err *err);    /* or "damaged" */
 int offsite_recover(struct offsite *offsite, struct err *err);                   /* restore.c */
 int offsite_restore(struct offsite *offsite, const char *name, struct err *err); /* NULL: all */
 

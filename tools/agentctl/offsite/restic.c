@@ -15,14 +15,13 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/rfc3339.h"
+#include "tools/agentctl/offsite/messages.h"
 #include "tools/agentctl/offsite/offsite.h"
 
 #define EXIT_INCOMPLETE 3 /* the snapshot lacks files that could not be read */
-#define MESSAGES_MAX (1 << 20)
-#define RETRYING "returned error, retrying after "
+#define MESSAGES_MAX (16 << 20)
 #define RETRIES_MAX 3
 #define POLL_MS 20
-#define LIST_TIMEOUT_S 600
 
 /* restic shares the terminal, for ssh's questions and for Ctrl-C. It removes its lock on SIGINT. */
 static void exec_restic(const char *const *argv, const char *cwd, int output, int errors)
@@ -45,7 +44,7 @@ static bool keeps_retrying(int errors)
 
     if (pread(errors, messages, sizeof messages - 1, 0) <= 0)
         return false;
-    for (const char *at = messages; (at = strstr(at, RETRYING)) != NULL; at++)
+    for (const char *at = messages; (at = strstr(at, MESSAGE_RETRYING)) != NULL; at++)
         count++;
     return count >= RETRIES_MAX;
 }
@@ -87,7 +86,7 @@ static int spawn_restic(const struct offsite *offsite, const struct restic_call 
     snprintf(cache, sizeof cache, "--cache-dir=%s/cache", offsite->folder);
     snprintf(limit, sizeof limit, "--limit-upload=%lld", (rate + 1023) / 1024);
     argv[used++] = "restic";
-    argv[used++] = offsite->settings != NULL ? cache : "--no-cache";
+    argv[used++] = offsite->settings != NULL && !call->ignores_cache ? cache : "--no-cache";
     argv[used++] = limit;
     if (!shows)
         argv[used++] = "--quiet";
@@ -120,19 +119,19 @@ static const char *find_complaint(char *messages, bool may_vanish)
     return NULL;
 }
 
-static int explain_status(const struct offsite *offsite, int status, char *messages,
-                          struct err *err)
+static int explain_status(const struct offsite *offsite, const struct restic_call *call, int status,
+                          char *messages, struct err *err)
 {
     static const char *const prefixes[] = {
         "subprocess ssh: ", "Fatal: ", "unable to open config file: ", "Stat: "};
     bool is_incomplete = WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE;
-    bool is_locked = strstr(messages, "repository is already locked") != NULL;
+    int code = messages_classify(messages, call->is_one_read);
     const char *line;
 
     if (strstr(messages, "wrong password or no key found") != NULL)
         return err_set(err, ERR_AUTH, "the password does not open %s", offsite->repository);
     if (strstr(messages, "Host key verification failed") != NULL && offsite->settings != NULL)
-        return err_set(err, ERR_AUTH,
+        return err_set(err, ERR_DENIED,
                        "the server has a new host key. If that is right, delete %s/%s",
                        offsite->folder, "known_hosts");
     if (strstr(messages, "bucket does not exist") != NULL ||
@@ -148,12 +147,13 @@ static int explain_status(const struct offsite *offsite, int status, char *messa
         return err_set(err, ERR_IO, "restic ended with %s %d",
                        WIFEXITED(status) ? "exit code" : "signal",
                        WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
-    if (strstr(line, RETRYING) != NULL && strstr(strstr(line, RETRYING), ": ") != NULL)
-        line = strstr(strstr(line, RETRYING), ": ") + 2;
+    if (strstr(line, MESSAGE_RETRYING) != NULL &&
+        strstr(strstr(line, MESSAGE_RETRYING), ": ") != NULL)
+        line = strstr(strstr(line, MESSAGE_RETRYING), ": ") + 2;
     for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
         if (strncmp(line, prefixes[i], strlen(prefixes[i])) == 0)
             line += strlen(prefixes[i]);
-    return err_set(err, is_locked ? ERR_BUSY : ERR_IO, "restic: %s", line);
+    return err_set(err, code, "restic: %s", line);
 }
 
 static int run_once(const struct offsite *offsite, const struct restic_call *call, struct err *err)
@@ -167,7 +167,13 @@ static int run_once(const struct offsite *offsite, const struct restic_call *cal
     if (rc == ERR_NONE && status != 0 && messages != NULL) {
         if (pread(errors, messages, MESSAGES_MAX - 1, 0) < 0)
             messages[0] = '\0';
-        rc = explain_status(offsite, status, messages, err);
+        if (call->messages != NULL) {
+            text_truncate(call->messages, 0);
+            text_put(call->messages, "%s", messages);
+        }
+        rc = call->messages != NULL && call->messages->failed
+                 ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                 : explain_status(offsite, call, status, messages, err);
     }
     if (errors >= 0)
         close(errors);
@@ -179,12 +185,94 @@ static int run_once(const struct offsite *offsite, const struct restic_call *cal
 int restic_run(const struct offsite *offsite, const struct restic_call *call, struct err *err)
 {
     static const char *const unlock[] = {"unlock", NULL};
-    int rc = run_once(offsite, call, err);
+    int rc = call->args != NULL ? run_once(offsite, call, err)
+                                : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 
     if (rc == ERR_BUSY)
         rc = run_once(offsite, &(struct restic_call){.args = unlock}, err) == ERR_NONE
                  ? run_once(offsite, call, err)
                  : err->code;
+    return rc;
+}
+
+/* ---- arguments and output ---- */
+
+const char **restic_add_arguments(const char *const *args, json_t *more)
+{
+    size_t count = 0, i;
+    const json_t *value;
+    const char **all, *key;
+
+    while (args[count] != NULL)
+        count++;
+    all = (const char **)calloc(count + json_array_size(more) + json_object_size(more) + 1,
+                                sizeof *all);
+    if (all == NULL)
+        return NULL;
+    memcpy((void *)all, (const void *)args, count * sizeof *all);
+    json_array_foreach(more, i, value) all[count++] = json_string_value(value);
+    json_object_foreach(more, key, value) all[count++] = key;
+    return all;
+}
+
+void restic_put_pattern(struct text *pattern, const char *path)
+{
+    for (; *path != '\0'; path++)
+        text_put(pattern, "%s%c", strchr("\\[]*?", *path) != NULL ? "\\" : "", *path);
+}
+
+void restic_name_file(char *name, size_t size, const char *kind, const char *id)
+{
+    if (strcmp(kind, "data") == 0)
+        snprintf(name, size, "data/%.2s/%.64s", id, id);
+    else
+        snprintf(name, size, "%s/%.64s", kind, id);
+}
+
+int restic_open_output(const struct offsite *offsite, const char *const *args, int timeout_s,
+                       FILE **output, struct err *err)
+{
+    int fd = memfd_create("output", MFD_CLOEXEC);
+    int rc;
+
+    *output = NULL;
+    if (fd < 0)
+        return err_errno(err, ERR_IO, errno, "run restic");
+    rc = restic_run(offsite,
+                    &(struct restic_call){.args = args, .output = fd, .timeout_s = timeout_s}, err);
+    if (rc == ERR_NONE && lseek(fd, 0, SEEK_SET) == 0)
+        *output = fdopen(fd, "r");
+    if (*output != NULL)
+        return ERR_NONE;
+    if (rc == ERR_NONE)
+        rc = err_errno(err, ERR_IO, errno, "read restic's output");
+    close(fd);
+    return rc;
+}
+
+/* The whole array may be too large for memory, and restic prints warnings into it. */
+int restic_read_objects(const struct offsite *offsite, const char *const *args,
+                        void (*visit)(void *context, const json_t *object), void *context,
+                        struct err *err)
+{
+    FILE *output;
+    int c, rc = restic_open_output(offsite, args, 0, &output, err);
+
+    if (output == NULL)
+        return rc;
+    while (rc == ERR_NONE && (c = getc(output)) != EOF) {
+        json_t *object;
+
+        if (c != '{' || ungetc(c, output) == EOF)
+            continue;
+        object = json_loadf(output, JSON_DISABLE_EOF_CHECK | JSON_DECODE_INT_AS_REAL, NULL);
+        if (object != NULL)
+            visit(context, object);
+        else
+            rc = err_set(err, ERR_IO, "the output of restic %s is not JSON", args[0]);
+        json_decref(object);
+    }
+    (void)fclose(output);
     return rc;
 }
 
@@ -215,59 +303,57 @@ static void add_snapshot(json_t *snapshots, const json_t *listed)
                                     "data", data));
 }
 
-int restic_snapshots(const struct offsite *offsite, json_t **snapshots, struct err *err)
+static int list_tagged(const struct offsite *offsite, const char *tag, json_t **snapshots,
+                       struct err *err)
 {
-    static const char *const args[] = {"snapshots", "--no-lock", "--json",
-                                       "--tag",     OFFSITE_TAG, NULL};
-    int output = memfd_create("snapshots", MFD_CLOEXEC);
+    const char *const args[] = {"snapshots", "--no-lock", "--json", "--tag", tag, NULL};
     const json_t *item;
     json_t *listed;
+    FILE *output;
     size_t i;
-    int rc;
+    int rc = restic_open_output(offsite, args, RESTIC_READ_TIMEOUT_S, &output, err);
 
     *snapshots = NULL;
-    if (output < 0)
-        return err_errno(err, ERR_IO, errno, "run restic");
-    rc = restic_run(
-        offsite, &(struct restic_call){.args = args, .output = output, .timeout_s = LIST_TIMEOUT_S},
-        err);
-    listed = rc == ERR_NONE && lseek(output, 0, SEEK_SET) == 0
-                 ? json_loadfd(output, JSON_DECODE_ANY, NULL)
-                 : NULL;
-    close(output);
+    if (output == NULL)
+        return rc;
+    listed = json_loadf(output, JSON_DECODE_ANY, NULL);
+    (void)fclose(output);
     if (listed == NULL)
-        return rc != ERR_NONE ? rc : err_set(err, ERR_IO, "restic's list of snapshots is not JSON");
+        return err_set(err, ERR_IO, "restic's list of snapshots is not JSON");
     *snapshots = json_array();
     json_array_foreach(listed, i, item) add_snapshot(*snapshots, item);
     json_decref(listed);
     return ERR_NONE;
 }
 
-static bool has_data(const json_t *snapshot, const char *name)
+int restic_snapshots(const struct offsite *offsite, json_t **snapshots, struct err *err)
 {
-    const json_t *tag;
-    size_t i;
-
-    json_array_foreach(json_object_get(snapshot, "data"), i, tag)
-    {
-        if (strcmp(json_string_value(tag), name) == 0)
-            return true;
-    }
-    return false;
+    return list_tagged(offsite, OFFSITE_TAG, snapshots, err);
 }
 
-const json_t *snapshot_find(const json_t *snapshots, const char *id, const char *host,
-                            const char *name)
+int restic_forget(const struct offsite *offsite, json_t *ids, struct err *err)
 {
-    const json_t *snapshot;
+    static const char *const forget[] = {"forget", NULL};
+    const char **args = ids != NULL ? restic_add_arguments(forget, ids) : NULL;
+    int rc = args != NULL && args[1] == NULL
+                 ? ERR_NONE
+                 : restic_run(offsite, &(struct restic_call){.args = args}, err);
+
+    free((void *)args);
+    return rc;
+}
+
+int restic_forget_tagged(const struct offsite *offsite, const char *tag, struct err *err)
+{
+    json_t *ids = json_array(), *snapshots, *snapshot;
     size_t i;
+    int rc = list_tagged(offsite, tag, &snapshots, err);
 
     json_array_foreach(snapshots, i, snapshot)
-    {
-        if ((id == NULL || member_is(snapshot, "id", id)) &&
-            (host == NULL || member_is(snapshot, "cluster", host)) &&
-            (name == NULL || has_data(snapshot, name)))
-            return snapshot;
-    }
-    return NULL;
+        json_array_append(ids, json_object_get(snapshot, "id"));
+    if (rc == ERR_NONE)
+        rc = restic_forget(offsite, ids, err);
+    json_decref(snapshots);
+    json_decref(ids);
+    return rc;
 }

@@ -1,22 +1,19 @@
 /* agentctl offsite recover, which makes a new SD card the node of a snapshot, and agentctl offsite
  * restore, which gives the workloads their data. Neither overwrites any. */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "agent/data/listing.h"
+#include "agent/data/os_offsite.h"
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_clock.h"
-#include "agent/sys/os_file.h"
-#include "agent/sys/os_folder.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/offsite/offsite.h"
 
 #define AGE_TEXT 24
-#define MUNGED "/rsyncd-munged/" /* before each link's target in a stored copy: os_copies.h */
+#define DEFAULT_STATE_DIR "/var/lib/covey"
 
 /* ---- the node ---- */
 
@@ -44,23 +41,29 @@ static const json_t *choose_node_snapshot(const struct offsite *offsite, const j
     return found;
 }
 
-static int recover_from(const struct offsite *offsite, const json_t *snapshot, struct err *err)
+static int recover_from(const struct offsite *offsite, const json_t *snapshots,
+                        const json_t *snapshot, struct err *err)
 {
     const char *const args[] = {"dump", "--no-lock", member_string(snapshot, "id"),
                                 ("/" OFFSITE_ARCHIVE), NULL};
-    int fd = memfd_create(OFFSITE_ARCHIVE, MFD_CLOEXEC);
-    FILE *archive = fd >= 0 ? fdopen(fd, "r") : NULL;
+    const json_t *older = snapshot_find_older(snapshots, snapshot, NULL);
+    const char *state_dir = option_value(offsite->context, "--state-dir");
     char text[AGE_TEXT];
-    int rc;
+    FILE *archive;
+    int rc = restic_open_output(offsite, args, 0, &archive, err);
 
+    if (archive == NULL && older != NULL)
+        return err_wrap(
+            err,
+            "the snapshot cannot be read. To use the one before it, add --snapshot %s. The cause",
+            member_string(older, "id"));
     if (archive == NULL)
-        return err_errno(err, ERR_IO, errno, "read the snapshot");
-    rc = restic_run(offsite, &(struct restic_call){.args = args, .output = fd}, err);
-    if (rc == ERR_NONE && fseek(archive, 0, SEEK_SET) != 0)
-        rc = err_errno(err, ERR_IO, errno, "read the snapshot");
-    if (rc == ERR_NONE)
-        rc = restore_node_plain(offsite->context, archive, err);
+        return rc;
+    rc = restore_node_plain(offsite->context, archive, err);
     (void)fclose(archive);
+    if (rc == ERR_NONE)
+        rc = os_offsite_write_recovered(state_dir != NULL ? state_dir : DEFAULT_STATE_DIR,
+                                        offsite->repository, err);
     if (rc == ERR_NONE && offsite->context->json)
         print_member(offsite->context, "OffsiteRecover", "snapshot", member_string(snapshot, "id"));
     else if (rc == ERR_NONE && !offsite->context->quiet)
@@ -83,126 +86,84 @@ int offsite_recover(struct offsite *offsite, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     snapshot = choose_node_snapshot(offsite, snapshots, err);
-    rc = snapshot != NULL ? recover_from(offsite, snapshot, err) : err->code;
+    rc = snapshot != NULL ? recover_from(offsite, snapshots, snapshot, err) : err->code;
     json_decref(snapshots);
     return rc;
 }
 
 /* ---- one data folder ---- */
 
-struct download {
-    const struct offsite *offsite;
-    const char *snapshot, *name;
-    bool is_empty; /* a result */
-};
-
-/* Collects the links first: one that is replaced during the walk could be visited again. */
-static int find_link(void *context, const struct tree_entry *entry, struct err *err)
+static void offer_older(const json_t *snapshots, const struct download *download)
 {
-    struct text *links = context;
+    const json_t *older = snapshot_find_older(snapshots, download->snapshot, download->name);
+    char text[AGE_TEXT];
 
-    if (S_ISLNK(entry->stat.st_mode) && !text_append(links, entry->path, strlen(entry->path) + 1))
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (older != NULL)
+        fprintf(stderr,
+                "To look for one file in earlier snapshots: sudo agentctl file list %s PATH\n"
+                "To restore the snapshot before it (%s old): sudo agentctl offsite restore %s "
+                "--snapshot %s\n",
+                download->name, age(json_object_get(older, "time"), text, sizeof text),
+                download->name, member_string(older, "id"));
+}
+
+/* A database that lacks a file may start and be wrong, so its intact files only become a copy. */
+static int install_download(const json_t *item, const json_t *copy, const char *node,
+                            const struct download *download, struct err *err)
+{
+    const struct context *context = download->offsite->context;
+    const char *name = download->name, *id = member_string(download->snapshot, "id");
+    size_t damaged = json_object_size(download->damaged);
+    bool is_k3s = storage_is_name(name);
+    char text[AGE_TEXT];
+
+    if (damaged > 0 &&
+        (is_k3s || member_is(copy, "kind", "dump") || member_is(item, "backup", "stop")))
+        return err_set(err, ERR_CORRUPT,
+                       "%s was not restored, because %zu of its files are damaged. To use the "
+                       "others all the same: agentctl data restore %s %s",
+                       name, damaged, name, member_string(copy, "id"));
+    if (!is_k3s &&
+        data_install(context, item, download->entries > 0 ? copy : NULL, node, err) != ERR_NONE)
+        return err->code;
+    if (damaged > 0)
+        return err_set(
+            err, ERR_CORRUPT,
+            "%s was restored on %s from snapshot %s, but without the damaged files (%zu)", name,
+            node, id, damaged);
+    age(json_object_get(download->snapshot, "time"), text, sizeof text);
+    if (!context->quiet && !context->json && is_k3s)
+        printf("%s has a copy from snapshot %s (%s old). To use it: agentctl data restore %s %s "
+               "--node NODE\n",
+               name, id, text, name, member_string(copy, "id"));
+    else if (!context->quiet && !context->json)
+        printf("%s was restored on %s from snapshot %s (%s old).\n", name, node, id, text);
     return ERR_NONE;
 }
 
-static int unmunge_link(int top, const char *path, struct err *err)
-{
-    char target[PATH_MAX];
-    struct stat info;
-    ssize_t len = readlinkat(top, path, target, sizeof target - 1);
-
-    if (len < 0 || fstatat(top, path, &info, AT_SYMLINK_NOFOLLOW) != 0)
-        return err_errno(err, ERR_IO, errno, "read the link %s", path);
-    target[len] = '\0';
-    if (strncmp(target, MUNGED, strlen(MUNGED)) == 0 &&
-        (unlinkat(top, path, 0) != 0 || symlinkat(target + strlen(MUNGED), top, path) != 0 ||
-         fchownat(top, path, info.st_uid, info.st_gid, AT_SYMLINK_NOFOLLOW) != 0))
-        return err_errno(err, ERR_IO, errno, "restore the link %s", path);
-    return ERR_NONE;
-}
-
-static int unmunge_links(int top, struct err *err)
-{
-    struct text links = {0};
-    int rc = os_folder_walk(top, 0, find_link, &links, err);
-
-    for (size_t at = 0; rc == ERR_NONE && at < links.size; at += strlen(links.data + at) + 1)
-        rc = unmunge_link(top, links.data + at, err);
-    text_free(&links);
-    return rc;
-}
-
-static int find_any(void *context, const struct tree_entry *entry, struct err *err)
-{
-    (void)entry;
-    (void)err;
-    *(bool *)context = false;
-    return WALK_STOP;
-}
-
-/* A data_unpacker. restic writes @folder/data/NAME, whose two entries then move up. */
-static int download_export(void *context, const char *folder, struct err *err)
-{
-    static const char *const entries[] = {DATA_DESCRIPTION, "files"};
-    struct download *download = context;
-    char include[PATH_MAX], from[PATH_MAX], to[PATH_MAX];
-    const char *const args[] = {
-        "restore", "--no-lock", download->snapshot, "--target", folder, "--include", include, NULL};
-    json_t *description = NULL;
-    int top;
-    int rc = os_path_format(include, err, "/data/%s", download->name);
-
-    if (rc == ERR_NONE)
-        rc = restic_run(download->offsite, &(struct restic_call){.args = args}, err);
-    for (size_t i = 0; rc == ERR_NONE && i < sizeof entries / sizeof entries[0]; i++) {
-        rc = os_path_format(from, err, "%s%s/%s", folder, include, entries[i]);
-        if (rc == ERR_NONE)
-            rc = os_path_format(to, err, "%s/%s", folder, entries[i]);
-        if (rc == ERR_NONE && rename(from, to) != 0)
-            rc =
-                err_errno(err, ERR_CORRUPT, errno, "the snapshot lacks %s/%s", include, entries[i]);
-        if (rc == ERR_NONE && i == 0)
-            description = json_load_file(to, 0, NULL);
-    }
-    top = rc == ERR_NONE ? open(to, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
-    if (rc == ERR_NONE && top < 0)
-        rc = err_errno(err, ERR_IO, errno, "read %s", to);
-    if (rc == ERR_NONE && member_true(description, "mungedLinks"))
-        rc = unmunge_links(top, err);
-    if (top >= 0)
-        close(top);
-    json_decref(description);
-    download->is_empty = rc == ERR_NONE;
-    return rc == ERR_NONE ? os_folder_walk_path(to, 0, find_any, &download->is_empty, err) : rc;
-}
-
-static int restore_item(const struct offsite *offsite, const json_t *item, const json_t *snapshot,
-                        struct err *err)
+static int restore_item(const struct offsite *offsite, const json_t *item, const json_t *snapshots,
+                        const json_t *snapshot, struct err *err)
 {
     const struct context *context = offsite->context;
     const char *name = member_string(item, "name");
-    struct download download = {offsite, member_string(snapshot, "id"), name, false};
-    bool is_k3s = storage_is_name(name);
-    const char *node = is_k3s ? "" : choose_node(item, option_value(context, "--node"), NULL, err);
+    struct download download = {offsite, snapshot, name,
+                                .is_dump = member_is(item, "backup", "dump")};
+    const char *node =
+        storage_is_name(name) ? "" : choose_node(item, option_value(context, "--node"), NULL, err);
     json_t *copy = NULL;
-    char text[AGE_TEXT];
     int rc;
 
     if (node == NULL)
         return err->code;
-    age(json_object_get(snapshot, "time"), text, sizeof text);
-    offsite_say(offsite, "Reading %s from snapshot %s", name, download.snapshot);
-    rc = data_import_with(context, item, download_export, &download, "the snapshot", &copy, err);
-    if (rc == ERR_NONE && !is_k3s)
-        rc = data_install(context, item, download.is_empty ? NULL : copy, node, err);
-    if (rc == ERR_NONE && !context->quiet && !context->json && is_k3s)
-        printf("%s has a copy from snapshot %s (%s old). To use it: agentctl data restore %s %s "
-               "--node NODE\n",
-               name, download.snapshot, text, name, member_string(copy, "id"));
-    else if (rc == ERR_NONE && !context->quiet && !context->json)
-        printf("%s was restored on %s from snapshot %s (%s old).\n", name, node, download.snapshot,
-               text);
+    offsite_say(offsite, "Reading %s from snapshot %s", name, member_string(snapshot, "id"));
+    rc = data_import_with(context, item, download_unpack, &download, "the snapshot", &copy, err);
+    if (rc == ERR_NONE)
+        rc = install_download(item, copy, node, &download, err);
+    else
+        err_wrap(err, "%s was not restored", name);
+    if (rc == ERR_CORRUPT)
+        offer_older(snapshots, &download);
+    json_decref(download.damaged);
     json_decref(copy);
     return rc;
 }
@@ -279,12 +240,12 @@ static int restore_if_lost(const struct offsite *offsite, const json_t *list, co
                        id != NULL ? "no snapshot " : "no snapshot of this cluster",
                        id != NULL ? id : "", name);
     if (storage_is_name(name))
-        return restore_item(offsite, item, snapshot, err);
+        return restore_item(offsite, item, snapshots, snapshot, err);
     if (!member_is(item, "data", "keep") || member_is(item, "workload", ""))
         return err_set(err, ERR_CONFLICT, "no workload with data: keep owns %s", name);
     if (!(is_named && id != NULL) && check_is_lost(list, item, snapshot, err) != ERR_NONE)
         return err->code;
-    return restore_item(offsite, item, snapshot, err);
+    return restore_item(offsite, item, snapshots, snapshot, err);
 }
 
 /* k3s' data has no claim, so the newest snapshot says what there was. */
@@ -328,7 +289,8 @@ static int restore_all(const struct offsite *offsite, const json_t *list, const 
     }
     json_decref(lost);
     if (failures > 0)
-        return err_set(err, ERR_IO, "%zu of %zu data folders were not restored", failures, count);
+        return err_set(err, ERR_IO, "%zu of %zu data folders were not restored completely",
+                       failures, count);
     if (!offsite->context->quiet && !offsite->context->json)
         puts(count > 0 ? "The workloads are starting: agentctl --timeout 300 wait healthy"
                        : "No workload waits for its data, so nothing was restored.");
@@ -342,7 +304,7 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
     int rc = offsite_lock(offsite, err);
 
     if (rc == ERR_NONE)
-        rc = restic_snapshots(offsite, &snapshots, err);
+        rc = offsite_list(offsite, &snapshots, err);
     if (rc == ERR_NONE)
         rc = fetch_settled_list(offsite->context, &list, err);
     if (rc == ERR_NONE && name == NULL) {

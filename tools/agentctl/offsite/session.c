@@ -15,6 +15,8 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/shorten.h"
+#include "proto/base/unicode.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/offsite/offsite.h"
@@ -41,6 +43,21 @@ void offsite_say(const struct offsite *offsite, const char *format, ...)
     vfprintf(stderr, format, args);
     va_end(args);
     fputc('\n', stderr);
+}
+
+void offsite_note(const struct offsite *offsite, const char *format, ...)
+{
+    char text[ERR_TEXT_MAX];
+    va_list args;
+    json_t *body;
+
+    va_start(args, format);
+    shorten_vformat(text, sizeof text, format, args);
+    va_end(args);
+    offsite_say(offsite, "Warning: %s", text);
+    body = json_pack("{s:s}", "warning", utf8_repair(text));
+    (void)client_request(offsite->context, "POST", "/v1/offsite", body, NULL, NULL, NULL);
+    json_decref(body);
 }
 
 static int set_variable(const char *name, const char *value, size_t len, struct err *err)
@@ -115,45 +132,59 @@ static int begin_session(struct offsite *offsite, struct err *err)
     return set_variable("RESTIC_REPOSITORY", offsite->repository, strlen(offsite->repository), err);
 }
 
-static int use_secret(const struct offsite *offsite, json_t *secret, struct err *err)
+/* The user's own key must not be mixed with parts of the sealed one. */
+static bool is_given(const char *variable, bool has_key)
 {
-    const char *key;
+    return getenv(variable) != NULL || (has_key && strcmp(variable, "AWS_SESSION_TOKEN") == 0);
+}
+
+static int use_secret(const struct offsite *offsite, bool user_wins, struct err *err)
+{
+    json_t *secret = json_object_get(offsite->settings, "secret");
+    bool has_key = getenv("AWS_ACCESS_KEY_ID") != NULL;
     const json_t *value;
-    int rc = set_credential("RESTIC_PASSWORD", member_string(secret, OFFSITE_PASSWORD), err);
+    const char *key;
+    int rc = ERR_NONE;
 
     json_object_foreach(secret, key, value)
     {
         if (rc != ERR_NONE || !json_is_string(value))
             continue;
-        if (strcmp(key, OFFSITE_SSH_KEY) == 0)
+        if (strcmp(key, OFFSITE_PASSWORD) == 0)
+            rc = set_credential("RESTIC_PASSWORD", json_string_value(value), err);
+        else if (strcmp(key, OFFSITE_SSH_KEY) == 0)
             rc = use_ssh_key(offsite, json_string_value(value), err);
-        else if (strncmp(key, OFFSITE_ENV_PREFIX, strlen(OFFSITE_ENV_PREFIX)) == 0)
+        else if (strncmp(key, OFFSITE_ENV_PREFIX, strlen(OFFSITE_ENV_PREFIX)) == 0 &&
+                 !(user_wins && is_given(key, has_key)))
             rc = set_credential(key, json_string_value(value), err);
     }
     return rc;
 }
 
-int offsite_open(struct offsite *offsite, const struct context *context, const char *repository,
-                 struct err *err)
+static int fetch_settings(struct offsite *offsite, const struct context *context, const char *path,
+                          struct err *err)
 {
     int rc;
 
     *offsite = (struct offsite){.context = context, .lock = -1};
-    rc = client_request(context, "GET", "/v1/offsite", NULL, &offsite->settings, NULL, err);
+    rc = client_request(context, "GET", path, NULL, &offsite->settings, NULL, err);
     if (rc != ERR_NONE)
         return rc;
-    offsite->repository =
-        repository != NULL ? repository : member_string(offsite->settings, "repository");
+    offsite->repository = member_string(offsite->settings, "repository");
     offsite->state_dir = member_string(offsite->settings, "stateDir");
     snprintf(offsite->host, sizeof offsite->host, "covey-%s",
              member_string(offsite->settings, "cluster"));
     rc = os_path_format(offsite->folder, err, "%s/" OFFSITE_FOLDER, offsite->state_dir);
-    if (rc == ERR_NONE)
-        rc = os_folder_make(offsite->folder, 0700, 0700, err);
+    return rc == ERR_NONE ? os_folder_make(offsite->folder, 0700, 0700, err) : rc;
+}
+
+int offsite_open(struct offsite *offsite, const struct context *context, struct err *err)
+{
+    int rc = fetch_settings(offsite, context, "/v1/offsite", err);
+
     if (rc == ERR_NONE)
         rc = begin_session(offsite, err);
-    return rc == ERR_NONE ? use_secret(offsite, json_object_get(offsite->settings, "secret"), err)
-                          : rc;
+    return rc == ERR_NONE ? use_secret(offsite, false, err) : rc;
 }
 
 static int ask_password(const struct context *context, struct err *err)
@@ -174,12 +205,25 @@ static int ask_password(const struct context *context, struct err *err)
     return rc;
 }
 
+static int use_options(struct offsite *offsite, bool needs_password, struct err *err)
+{
+    const char *key_file = option_value(offsite->context, "--ssh-key");
+    char *key = NULL;
+    size_t len = 0;
+    int rc = key_file != NULL
+                 ? secret_file_read_text(key_file, CREDENTIAL_MAX, &key, &len, NULL, err)
+                 : ERR_NONE;
+
+    if (rc == ERR_NONE && key != NULL)
+        rc = use_ssh_key(offsite, key, err);
+    secret_free(key, len);
+    offsite->may_ask = !needs_password && !option_given(offsite->context, "--password-file");
+    return rc == ERR_NONE && !offsite->may_ask ? ask_password(offsite->context, err) : rc;
+}
+
 int offsite_open_bare(struct offsite *offsite, const struct context *context,
                       const char *repository, struct err *err)
 {
-    const char *key_file = option_value(context, "--ssh-key");
-    char *key = NULL;
-    size_t len = 0;
     int rc;
 
     *offsite = (struct offsite){
@@ -187,12 +231,50 @@ int offsite_open_bare(struct offsite *offsite, const struct context *context,
     if (geteuid() != 0)
         return err_set(err, ERR_DENIED, "only root may use the off-site backup: use sudo");
     rc = begin_session(offsite, err);
-    if (rc == ERR_NONE && key_file != NULL)
-        rc = secret_file_read_text(key_file, CREDENTIAL_MAX, &key, &len, NULL, err);
-    if (rc == ERR_NONE && key != NULL)
-        rc = use_ssh_key(offsite, key, err);
-    secret_free(key, len);
-    return rc == ERR_NONE ? ask_password(context, err) : rc;
+    return rc == ERR_NONE ? use_options(offsite, true, err) : rc;
+}
+
+int offsite_open_to_read(struct offsite *offsite, const struct context *context, struct err *err)
+{
+    char recovered[OFFSITE_REPOSITORY_MAX + 1];
+    int rc = fetch_settings(offsite, context, "/v1/offsite?optional=1", err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (os_offsite_read_recovered(offsite->state_dir, recovered, sizeof recovered))
+        json_object_set_new(offsite->settings, "repository", json_string(recovered));
+    offsite->repository = option_given(context, "--from")
+                              ? option_value(context, "--from")
+                              : member_string(offsite->settings, "repository");
+    if (offsite->repository[0] == '\0')
+        return err_set(err, ERR_NOTFOUND,
+                       "the applied cluster.yaml has no spec.offsite, so name the repository: see "
+                       "agentctl help offsite");
+    rc = begin_session(offsite, err);
+    if (rc == ERR_NONE)
+        rc = use_secret(offsite, true, err);
+    if (rc == ERR_NONE)
+        rc = use_options(offsite,
+                         json_object_size(json_object_get(offsite->settings, "secret")) == 0, err);
+    return rc;
+}
+
+int offsite_list(struct offsite *offsite, json_t **snapshots, struct err *err)
+{
+    int rc = restic_snapshots(offsite, snapshots, err);
+
+    if (rc == ERR_IO && offsite->settings != NULL && offsite->repository[0] != '/')
+        offsite_say(offsite, "If the sealed key is outdated, give the present one with --ssh-key, "
+                             "or in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.");
+    if (rc != ERR_AUTH || !offsite->may_ask)
+        return rc;
+    offsite->may_ask = false;
+    offsite_say(offsite, "The sealed password is outdated. Seal the present one for the backups.");
+    if (ask_password(offsite->context, err) != ERR_NONE)
+        return err_set(err, ERR_AUTH,
+                       "the password does not open %s. Give the present one with --password-file",
+                       offsite->repository);
+    return restic_snapshots(offsite, snapshots, err);
 }
 
 int offsite_lock(struct offsite *offsite, struct err *err)

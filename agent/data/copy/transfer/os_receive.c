@@ -28,6 +28,7 @@ struct receiver {
     struct copy_info *copies;
     size_t copy_count;
     struct text excludes;
+    bool has_databases;
     uint64_t files, bytes, disk_bytes; /* of the source */
     uint64_t max_bytes;
     struct copy_info result;
@@ -79,6 +80,8 @@ static int receive_plan(struct receiver *r, struct err *err)
     if (message.type != RELAY_PLAN || !copy_read_number(&at, &r->files) ||
         !copy_read_number(&at, &r->bytes) || !copy_read_number(&at, &r->disk_bytes))
         return relay_unexpected(&message, err);
+    r->has_databases = r->excludes.size > 0;
+    rsync_exclude_others(&r->excludes, r->request->only);
     return r->excludes.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : ERR_NONE;
 }
 
@@ -101,7 +104,8 @@ static int check_space(struct receiver *r, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     r->max_bytes = r->request->max_bytes != 0 ? r->request->max_bytes : size / DISK_PART;
-    if (!r->reused && r->previous[0] == '\0' && r->disk_bytes > usable)
+    if (!r->reused && r->previous[0] == '\0' && r->request->only[0] == '\0' &&
+        r->disk_bytes > usable)
         return err_set(err, ERR_NOSPACE,
                        "the disk is too full: %" PRIu64 " MiB are needed, %" PRIu64
                        " MiB can be spared",
@@ -143,7 +147,7 @@ static int fetch_files(struct receiver *r, struct err *err)
     uint64_t bytes = 0;
     int rc = ERR_NONE;
 
-    if (r->excludes.size > 0) {
+    if (r->has_databases) {
         rc = relay_send(relay, RELAY_SERVE, "snapshots", err);
         if (rc == ERR_NONE)
             rc = rsync_fetch(relay, &fetch, &bytes, err);

@@ -182,17 +182,36 @@ static bool take_connection(int socket, struct relay_session *session)
     return true;
 }
 
+static void put_path(struct text *rules, const char *path, size_t len, bool has_wildcard)
+{
+    for (size_t i = 0; i < len;
+         i++) /* a backslash is an escape only in a pattern with a wildcard */
+        has_wildcard = has_wildcard || strchr("*?[", path[i]) != NULL;
+    text_append(rules, "/", 1);
+    for (const char *c = path; c < path + len; c++) {
+        if (has_wildcard && strchr("*?[\\", *c) != NULL)
+            text_append(rules, "\\", 1);
+        text_append(rules, c, 1);
+    }
+}
+
 void rsync_exclude(struct text *excludes, const char *path, const char *suffix)
 {
-    bool has_wildcard = strpbrk(path, "*?[") != NULL; /* only then is a backslash an escape */
-
-    text_append(excludes, "/", 1);
-    for (const char *c = path; *c != '\0'; c++) {
-        if (has_wildcard && strchr("*?[\\", *c) != NULL)
-            text_append(excludes, "\\", 1);
-        text_append(excludes, c, 1);
-    }
+    put_path(excludes, path, strlen(path), false);
     text_append(excludes, suffix, strlen(suffix) + 1);
+}
+
+/* For a/b, the rules include /a, exclude its siblings, include /a/b and exclude its siblings. */
+void rsync_exclude_others(struct text *excludes, const char *path)
+{
+    for (size_t start = 0, end; start < strlen(path); start = end + 1) {
+        end = start + strcspn(path + start, "/");
+        text_put(excludes, "+ ");
+        put_path(excludes, path, end, false);
+        text_append(excludes, "", 1);
+        put_path(excludes, path, start, true);
+        text_append(excludes, "*", sizeof "*");
+    }
 }
 
 struct client {

@@ -40,6 +40,9 @@ int rsync_fetch(struct relay *relay, const struct rsync_fetch *fetch, uint64_t *
 /* Adds a pattern that matches exactly the file @path + @suffix, relative to the top. */
 void rsync_exclude(struct text *excludes, const char *path, const char *suffix);
 
+/* Adds patterns that match all but @path, what is below it, and the directories above it. */
+void rsync_exclude_others(struct text *excludes, const char *path);
+
 /* The client's remote shell, "agent-data rsh": it passes its connection to rsync_fetch and exits.
  * Returns the exit status. */
 int rsync_shell(void);

@@ -1,0 +1,83 @@
+"""agentctl file on the copies of another Pi, and a history that its size limit shortens."""
+
+import contextlib
+import json
+import os
+
+import data_lab
+import flock
+from flock import ROOT, eventually, workload
+
+MANUAL = (ROOT / "docs/backups.md").read_text()
+ODD = "a [b]*/c\\ ä"
+
+
+def notes(size: str) -> dict[str, str]:
+    return {"apps/notes/notes.yaml": workload(
+        "notes", ["sleep", "1d"], data="keep", nodeSelector={"disk": "ssd"},
+        backup={"schedule": "0 0 29 2 *", "maxSize": size, "verify": {"suspend": True}})}
+
+
+class File(data_lab.DataTest):
+    """One after the other."""
+
+    @classmethod
+    def prepare(cls):
+        cls.flock.apply({"cluster.yaml": flock.CLUSTER, **notes("5Mi")})
+
+    def back_up(self) -> str:
+        return json.loads(self.must("data", "backup", "notes", "-o", "json").stdout)["copy"]["id"]
+
+    def test_1_one_file_comes_back(self):
+        home = self.kept("notes").state / "instances/notes.0"
+        here = self.flock.folder / "here"
+        here.mkdir()
+        (home / ODD).parent.mkdir()
+        (home / ODD).write_text("odd")
+        (home / "way-out").symlink_to("/etc")
+        (home / "started.txt").write_text("first")
+        (home / "started.txt").chmod(0o4755)
+        first = self.back_up()
+        (home / "started.txt").write_text("the second")
+        self.back_up()
+        self.back_up()
+        (home / "started.txt").unlink()
+        processes = self.pi1.processes()
+
+        with contextlib.chdir(here):
+            printed = self.type(MANUAL.split("```")[1].strip())
+        self.assertEqual(printed.count(" pi2 "), 2 + printed.count("from pi2 "), printed)
+        self.assertEqual((here / "started.txt").read_text(), "the second")
+        self.refused("exists already", "file", "get", "notes", "started.txt", "--to", str(here))
+        self.must("file", "get", "notes", f"{home}/started.txt", first, "--to", f"{here}/first")
+        self.assertEqual((here / "first").read_text(), "first")
+        self.assertEqual((here / "first").stat().st_mode & 0o7000, 0)
+        self.assertEqual(self.must("file", "get", "notes", ODD, "--to", "-").stdout, "odd")
+        self.flock.must(self.pi2, "file", "get", "notes", "a [b]*/", "--to", str(here))
+        self.assertEqual((here / ODD).read_text(), "odd")
+        self.assertEqual(self.pi1.processes(), processes)
+        self.assertFalse((home / "started.txt").exists())
+
+    def test_2_nothing_outside_the_folder_is_shown(self):
+        self.refused("found in no backup", "file", "list", "notes", "way-out/passwd")
+        self.refused("a path inside the data folder", "file", "get", "notes", "../info")
+        self.refused("has no version 0bad", "file", "get", "notes", "started.txt", "0bad")
+        group = (self.pi1.run / "agent.sock").stat().st_gid
+        said = self.pi1.ctl("file", "list", "notes", "started.txt", user="nobody", group=group)
+        self.assertIn("only root", said.stderr)
+
+    def test_3_a_short_history_is_reported(self):
+        home = self.kept("notes").state / "instances/notes.0"
+        for _ in range(3):
+            (home / "video").write_bytes(os.urandom(2 << 20))
+            self.back_up()
+        eventually(lambda: "reach back only 0 hours: raise backup.maxSize" in self.pi1.headline(),
+                   self.pi1.headline)
+        self.must("--timeout", "60", "wait", "healthy")
+        self.flock.apply(notes("50Mi"))
+        self.back_up()
+        eventually(lambda: "All good" in self.pi1.headline(), self.pi1.headline)
+
+
+if __name__ == "__main__":
+    flock.main()

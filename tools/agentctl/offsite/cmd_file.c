@@ -1,0 +1,449 @@
+/* agentctl file: lists the versions of one path in the copies on the Pis and in the off-site
+ * snapshots, and fetches one. It never writes to a workload's folder, and overwrites nothing. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "agent/data/copy/os_copies.h"
+#include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+#include "proto/base/encoding.h"
+#include "proto/base/rfc3339.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/offsite/offsite.h"
+
+#define OUTSIDE "off-site"
+#define WRITE_TIMEOUT_MS 86400000
+#define CHUNK 65536
+
+struct search {
+    struct offsite offsite;
+    struct err unopened; /* why the snapshots cannot be read; ERR_NONE: they may be */
+    char name[INSTANCE_MAX];
+    char path[COPY_ONLY_MAX];
+    char stored[PATH_MAX]; /* that path in a snapshot */
+    json_t *list, *snapshots;
+    const json_t *item; /* of .list; NULL: only snapshots have the name */
+    /* Newest first: [{"id", "place", "time", "type", "bytes", "modified", "damaged"}] */
+    json_t *versions;
+};
+
+/* ---- the versions ---- */
+
+/* Accepts "./a/b/" too, and an absolute path that leads through the instance's folder. */
+static int read_path(struct search *search, const char *path, struct err *err)
+{
+    const char *home = path[0] == '/' ? strstr(path, "/instances/") : NULL;
+    size_t len;
+
+    if (home != NULL && strchr(home + strlen("/instances/"), '/') != NULL)
+        path = strchr(home + strlen("/instances/"), '/') + 1;
+    while (strncmp(path, "./", 2) == 0)
+        path += 2;
+    len = strlen(path);
+    while (len > 0 && path[len - 1] == '/')
+        len--;
+    snprintf(search->path, sizeof search->path, "%.*s", (int)len, path);
+    if (len >= sizeof search->path || !copy_path_valid(search->path))
+        return err_set(err, ERR_USAGE,
+                       "expected a path inside the data folder, such as photos/cat.jpg, of less "
+                       "than %d bytes. For the whole folder: agentctl data export",
+                       COPY_ONLY_MAX);
+    return ERR_NONE;
+}
+
+/* @file is taken over. Times in UTC compare as text. */
+static void add_version(struct search *search, const json_t *backup, const char *place,
+                        json_t *file)
+{
+    const char *time = member_string(backup, "time");
+    size_t at = 0;
+
+    json_object_set(file, "id", json_object_get(backup, "id"));
+    json_object_set_new(file, "place", json_string(place));
+    json_object_set_new(file, "time", json_sprintf("%.19sZ", time));
+    json_object_set_new(file, "damaged", json_boolean(member_true(backup, "damaged")));
+    while (strcmp(member_string(json_array_get(search->versions, at), "time"),
+                  member_string(file, "time")) >= 0 &&
+           at < json_array_size(search->versions))
+        at++;
+    json_array_insert_new(search->versions, at, file);
+}
+
+static int fetch_list(struct search *search, const char *path, struct err *err)
+{
+    json_decref(search->list);
+    search->list = NULL;
+    return client_request(search->offsite.context, "GET", path, NULL, &search->list, NULL, err);
+}
+
+/* A name that the cluster does not know may still be in a snapshot. */
+static int find_on_pis(struct search *search, const char *name, struct err *err)
+{
+    static const char *const arrays[] = {"copies", "others"};
+    struct text query = {0};
+    const json_t *entry;
+    size_t i;
+    int rc = fetch_list(search, "/v1/data?all=1", err);
+
+    search->item = rc == ERR_NONE ? choose_item(search->list, name, err) : NULL;
+    snprintf(search->name, sizeof search->name, "%s",
+             search->item != NULL ? member_string(search->item, "name") : name);
+    if (search->item == NULL)
+        return rc == ERR_NONE && err->code == ERR_NOTFOUND ? ERR_NONE : err->code;
+    text_put(&query, "/v1/data?all=1&name=%s&path=", search->name);
+    for (const char *c = search->path; *c != '\0'; c++)
+        text_put(&query, "%%%02x", (unsigned char)*c);
+    rc = query.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+                      : fetch_list(search, query.data, err);
+    text_free(&query);
+    search->item = choose_item(search->list, search->name, NULL);
+    for (size_t a = 0; a < sizeof arrays / sizeof arrays[0]; a++)
+        json_array_foreach(json_object_get(search->item, arrays[a]), i, entry)
+        {
+            if (json_object_get(entry, "file") != NULL)
+                add_version(search, entry, member_string(entry, "node"),
+                            json_copy(json_object_get(entry, "file")));
+        }
+    data_warn_incomplete(search->list);
+    return rc;
+}
+
+/* @found has the matches in one snapshot, which include all that is below a directory. */
+static void add_match(void *context, const json_t *found)
+{
+    struct search *search = context;
+    const json_t *snapshot, *match;
+    char id[sizeof "01234567"], modified[RFC3339_TEXT];
+    size_t i;
+
+    snprintf(id, sizeof id, "%.8s", member_string(found, "snapshot"));
+    snapshot = snapshot_find(search->snapshots, id, search->offsite.host, NULL);
+    json_array_foreach(json_object_get(found, "matches"), i, match)
+    {
+        const char *time = member_string(match, "mtime");
+        int64_t us = 0;
+
+        if (snapshot == NULL || !member_is(match, "path", search->stored))
+            continue;
+        (void)rfc3339_parse(time, strlen(time), &us);
+        rfc3339_format(us, 0, modified);
+        add_version(search, snapshot, OUTSIDE,
+                    json_pack("{s:s, s:I, s:s}", "type", member_string(match, "type"), "bytes",
+                              (json_int_t)json_number_value(json_object_get(match, "size")),
+                              "modified", modified));
+    }
+}
+
+static int find_outside(struct search *search, struct err *err)
+{
+    struct text pattern = {0};
+    size_t len = strlen(search->name);
+    int rc = offsite_list(&search->offsite, &search->snapshots, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (search->item == NULL && snapshot_find(search->snapshots, NULL, NULL, search->name) == NULL)
+        snprintf(search->name + len, sizeof search->name - len, ".0");
+    snprintf(search->stored, sizeof search->stored, "/data/%s/files/%s", search->name,
+             search->path);
+    restic_put_pattern(&pattern, search->stored);
+    rc = restic_read_objects(
+        &search->offsite,
+        pattern.failed ? NULL
+                       : (const char *const[]){"find", "--no-lock", "--json", pattern.data, NULL},
+        add_match, search, err);
+    text_free(&pattern);
+    return rc;
+}
+
+/* The version @id, which may end in "@NODE"; with NULL the newest undamaged one. */
+static const json_t *choose_version(const struct search *search, const char *id)
+{
+    size_t i, len = id != NULL ? strcspn(id, "@") : 0;
+    const json_t *version;
+
+    json_array_foreach(search->versions, i, version)
+    {
+        const char *own = member_string(version, "id");
+
+        if (id == NULL ? !member_true(version, "damaged")
+                       : strncmp(own, id, len) == 0 && own[len] == '\0' &&
+                             (id[len] == '\0' || member_is(version, "place", id + len + 1)))
+            return version;
+    }
+    return NULL;
+}
+
+/* The snapshots are left alone if the Pis have the version @id. */
+static int find_versions(struct search *search, const char *name, const char *id, struct err *err)
+{
+    struct err *why = &search->unopened;
+    int rc = find_on_pis(search, name, err);
+
+    if (rc != ERR_NONE || (id != NULL && choose_version(search, id) != NULL))
+        return rc;
+    if (search->offsite.repository[0] != '\0' &&
+        (why->code != ERR_NONE || find_outside(search, why) != ERR_NONE))
+        fprintf(stderr, "The off-site snapshots are not known on this Pi: %s\n", why->text);
+    if (json_array_size(search->versions) == 0)
+        return err_set(err, ERR_NOTFOUND, "%s was found in no backup of %s", search->path, name);
+    return ERR_NONE;
+}
+
+/* ---- list ---- */
+
+/* The time of a directory says nothing about the files in it. */
+static bool repeats(const json_t *versions, size_t at)
+{
+    const json_t *version = json_array_get(versions, at);
+    bool is_same = false;
+
+    for (size_t i = 0; i < at && !is_same; i++) {
+        const json_t *newer = json_array_get(versions, i);
+
+        is_same = member_is(newer, "type", "file") && !member_true(newer, "damaged") &&
+                  member_is(newer, "place", member_string(version, "place")) &&
+                  member_is(newer, "modified", member_string(version, "modified")) &&
+                  member_integer(newer, "bytes") == member_integer(version, "bytes");
+    }
+    return is_same;
+}
+
+static void print_versions(const struct search *search)
+{
+    static const char *const columns[] = {"VERSION", "WHERE", "AGE", "SIZE", "MODIFIED", NULL};
+    const struct context *context = search->offsite.context;
+    struct table *table = table_new(context, columns);
+    const json_t *version;
+    char size[SIZE_TEXT];
+    size_t i;
+
+    json_array_foreach(search->versions, i, version)
+    {
+        if (context->form != FORM_WIDE && repeats(search->versions, i))
+            continue;
+        table_cell(table, TABLE_PLAIN, "%s", member_string(version, "id"));
+        table_cell(table, TABLE_PLAIN, "%s%s", member_string(version, "place"),
+                   member_true(version, "damaged") ? " (damaged)" : "");
+        table_age(table, json_object_get(version, "time"));
+        table_cell(table, TABLE_PLAIN, "%s",
+                   member_is(version, "type", "file")
+                       ? size_format((uint64_t)member_integer(version, "bytes"), size)
+                       : member_string(version, "type"));
+        table_cell(table, TABLE_PLAIN, "%s", member_string(version, "modified"));
+    }
+    table_print(table);
+    if (!context->quiet)
+        printf("\nTo fetch one: sudo agentctl file get %s PATH VERSION\n", search->name);
+}
+
+static void list_versions(const struct search *search)
+{
+    json_t *list;
+
+    if (!search->offsite.context->json) {
+        print_versions(search);
+        return;
+    }
+    list = json_pack("{s:s, s:s, s:s, s:O}", "apiVersion", "covey.dev/v1", "kind",
+                     "FileVersionList", "name", search->name, "items", search->versions);
+    print_json(search->offsite.context, list);
+    json_decref(list);
+}
+
+/* ---- get ---- */
+
+/* Makes @folder/files, in which at least the path exists. *@damaged counts what it lacks. */
+static int stage_version(const struct search *search, const json_t *version, const char *folder,
+                         size_t *damaged, struct err *err)
+{
+    const char *id = member_string(version, "id");
+    struct download download = {&search->offsite, snapshot_find(search->snapshots, id, NULL, NULL),
+                                search->name, .only = search->path};
+    char files[PATH_MAX], place[PATH_MAX];
+    const json_t *entry;
+    int rc;
+
+    if (download.snapshot != NULL) {
+        rc = download_unpack(&download, folder, err);
+        *damaged = json_object_size(download.damaged);
+        json_decref(download.damaged);
+        return rc;
+    }
+    snprintf(place, sizeof place, "%s@%s", id, member_string(version, "place"));
+    entry = choose_entry(search->item, place, err);
+    if (entry == NULL || os_path_format(files, err, "%s/files", folder) != ERR_NONE)
+        return err->code;
+    return data_export_folder(search->offsite.context, search->item, entry, search->path, files,
+                              err);
+}
+
+static int print_file(const char *path, struct err *err)
+{
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC), rc = ERR_NONE;
+    char bytes[CHUNK];
+    ssize_t len = -1;
+
+    while (fd >= 0 && (len = read(fd, bytes, sizeof bytes)) > 0 &&
+           os_write_all(STDOUT_FILENO, bytes, (size_t)len))
+        continue;
+    if (len != 0)
+        rc = err_errno(err, ERR_IO, errno, "copy the file to standard output");
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
+/* The result belongs to the user who has run sudo. cp drops the setuid bits. */
+static int write_result(const char *from, const char *to, struct err *err)
+{
+    const char *const argv[] = {"cp", "-RPTn", "--preserve=timestamps,links", "--", from, to, NULL};
+    const char *uid = getenv("SUDO_UID"), *gid = getenv("SUDO_GID");
+    int rc = child_call(argv, "", WRITE_TIMEOUT_MS, err);
+
+    if (rc != ERR_NONE || uid == NULL || gid == NULL)
+        return rc;
+    /* A disk with FAT has no owners. */
+    (void)os_folder_give(to, (uid_t)strtoul(uid, NULL, 10), (gid_t)strtoul(gid, NULL, 10), NULL,
+                         NULL);
+    return ERR_NONE;
+}
+
+static int choose_target(const struct search *search, char target[PATH_MAX], struct err *err)
+{
+    const char *to = option_value(search->offsite.context, "--to");
+    const char *slash = strrchr(search->path, '/');
+    struct stat info;
+    int rc;
+
+    if (to != NULL && strcmp(to, "-") == 0)
+        return os_path_format(target, err, "-");
+    if (to == NULL || (stat(to, &info) == 0 && S_ISDIR(info.st_mode)))
+        rc = os_path_format(target, err, "%s/%s", to != NULL ? to : ".",
+                            slash != NULL ? slash + 1 : search->path);
+    else
+        rc = os_path_format(target, err, "%s", to);
+    if (rc == ERR_NONE && lstat(target, &info) == 0)
+        return err_set(err, ERR_EXISTS, "%s exists already. Choose another name with --to", target);
+    return rc;
+}
+
+static int fetch_version(const struct search *search, const json_t *version, const char *folder,
+                         const char *target, struct err *err)
+{
+    char files[PATH_MAX], from[PATH_MAX];
+    size_t damaged = 0;
+    struct stat info;
+    int rc = stage_version(search, version, folder, &damaged, err);
+
+    if (rc == ERR_NONE)
+        rc = os_path_format(files, err, "%s/files", folder);
+    if (rc == ERR_NONE && !os_tree_stat(files, search->path, &info))
+        rc = err_set(err, ERR_CORRUPT, "it lacks %s", search->path);
+    if (rc != ERR_NONE)
+        return err_wrap(
+            err, "the version %s cannot be read (agentctl file list -o wide shows the others)",
+            member_string(version, "id"));
+    rc = os_path_format(from, err, "%s/%s", files, search->path);
+    if (rc == ERR_NONE)
+        rc = strcmp(target, "-") == 0 ? print_file(from, err) : write_result(from, target, err);
+    if (rc == ERR_NONE && damaged > 0)
+        return err_set(err, ERR_CORRUPT, "%s is written, but without the damaged files", target);
+    return rc;
+}
+
+/* One folder serves every call, so the next one removes what an interrupted one has left. */
+static int get_version(const struct search *search, const char *id, struct err *err)
+{
+    const struct context *context = search->offsite.context;
+    const json_t *version = choose_version(search, id);
+    char target[PATH_MAX], folder[PATH_MAX], text[24];
+    int lock, rc;
+
+    if (version == NULL)
+        return err_set(err, ERR_NOTFOUND, "%s has no version %s: see agentctl file list",
+                       search->path, id != NULL ? id : "that is undamaged");
+    rc = choose_target(search, target, err);
+    if (rc == ERR_NONE)
+        rc = os_copies_lock(search->offsite.state_dir, "fetched", NULL, NULL, folder, &lock, err);
+    if (rc != ERR_NONE)
+        return rc;
+    snprintf(folder + strlen(folder), sizeof folder - strlen(folder), "/" COPY_PART);
+    rc = os_folder_remove(folder, err);
+    if (rc == ERR_NONE)
+        rc = os_folder_make(folder, 0700, 0700, err);
+    if (rc == ERR_NONE)
+        rc = fetch_version(search, version, folder, target, err);
+    (void)os_folder_remove(folder, NULL);
+    close(lock);
+    if (rc != ERR_NONE || strcmp(target, "-") == 0)
+        return rc;
+    if (context->json)
+        print_member(context, "FileGet", "file", target);
+    else if (!context->quiet)
+        printf("%s is written, from %s (%s old).\n", target, member_string(version, "id"),
+               age(json_object_get(version, "time"), text, sizeof text));
+    return ERR_NONE;
+}
+
+/* ---- the command ---- */
+
+static int cmd_file(const struct context *context, int argc, char **argv)
+{
+    bool gets = argc >= 3 && argc <= 4 && strcmp(argv[0], "get") == 0;
+    const char *id = argc == 4 ? argv[3] : NULL;
+    struct search search = {.offsite.lock = -1};
+    struct err err;
+    int rc;
+
+    if (!gets && (argc != 3 || strcmp(argv[0], "list") != 0))
+        return usage("file", "needs list NAME PATH, or get NAME PATH [VERSION]");
+    if (read_path(&search, argv[2], &err) != ERR_NONE)
+        return fail(&err);
+    if (offsite_open_to_read(&search.offsite, context, &err) != ERR_NONE)
+        search.unopened = err;
+    if (search.offsite.settings == NULL)
+        return fail(&err);
+    search.versions = json_array();
+    rc = find_versions(&search, argv[1], id, &err);
+    if (rc == ERR_NONE && gets)
+        rc = get_version(&search, id, &err);
+    else if (rc == ERR_NONE)
+        list_versions(&search);
+    json_decref(search.versions);
+    json_decref(search.snapshots);
+    json_decref(search.list);
+    offsite_close(&search.offsite);
+    return rc == ERR_NONE ? 0 : fail(&err);
+}
+
+static const struct command_option file_options[] = {
+    {"--from", "REPOSITORY", .help = "the off-site repository is here now"},
+    {"--password-file", "FILE", .help = "read its password from this file"},
+    {"--ssh-key", "FILE", .help = "log in to its SFTP server with this private key"},
+    {"--to", "PATH", .help = "the file or directory to write to; - is standard output",
+     .verb = "get"},
+    {0},
+};
+
+const struct command file_command = {
+    .name = "file",
+    .arguments = "list NAME PATH | get NAME PATH [VERSION]",
+    .summary = "get one file or directory back from the backups",
+    .help = "NAME is a workload, and PATH is inside its data folder. Both verbs need root.\n"
+            "The workload keeps running, and its folder is not changed.\n"
+            "\n"
+            "  list  its versions on the Pis and off-site; -o wide adds the unchanged ones\n"
+            "  get   write the newest version, or VERSION, into the current directory\n",
+    .examples = "  sudo agentctl file list notes todo.txt\n"
+                "  sudo agentctl file get notes todo.txt 20260131T090000Z\n"
+                "  agentctl --host pi1 file get notes todo.txt --to - > todo.txt\n",
+    .options = file_options,
+    .place = PLACE_PI,
+    .run = cmd_file,
+};

@@ -1,0 +1,31 @@
+/* Which off-site snapshots are kept. Pure. A list of snapshots is sorted newest first:
+ * [{"id", "time", "cluster", "data": [NAME]}], with times in UTC.
+ *
+ * Each data folder has a history of its own, made of the snapshots that contain it. Only days,
+ * weeks and months that have such a snapshot count. So a folder's history does not expire while its
+ * Pi is off, or after its workload was removed. */
+#ifndef COVEY_AGENTCTL_OFFSITE_HISTORY_H
+#define COVEY_AGENTCTL_OFFSITE_HISTORY_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define HISTORY_ALL_S (INT64_C(2) * 86400) /* every snapshot of this age or less is kept */
+#define HISTORY_DAYS 14                    /* and the last one of so many days, weeks and months */
+#define HISTORY_WEEKS 8
+#define HISTORY_MONTHS 12
+
+/* The newest snapshot with @id, of the cluster @host, with the data @name. Each of the three may be
+ * NULL. Borrowed; NULL: there is none. */
+const json_t *snapshot_find(const json_t *snapshots, const char *id, const char *host,
+                            const char *name);
+
+/* The next older snapshot of the cluster of @newer that has the data @name (may be NULL). */
+const json_t *snapshot_find_older(const json_t *snapshots, const json_t *newer, const char *name);
+
+/* Returns the ids of the snapshots of the cluster @host that no history needs at the Unix time
+ * @now, or NULL without memory. */
+json_t *history_list_expired(const json_t *snapshots, const char *host, int64_t now);
+
+#endif
