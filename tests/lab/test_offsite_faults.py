@@ -32,6 +32,7 @@ class Faults(offsite_lab.OffsiteTest):
         (home / "letter").write_text("Dear Ann")
         self.flock.push(self.settings(CLUSTER))
         self.backed_up()
+        (self.repository / "data/00" / ("0" * 64 + "-tmp-1")).write_bytes(bytes(15 * MIB))
         (home / "video").write_bytes(os.urandom(60 * MIB))
         self.refused("no space left", "offsite", "backup")
         self.says("no space left")
@@ -62,7 +63,8 @@ class Faults(offsite_lab.OffsiteTest):
         before = {one["id"] for one in self.snapshots()}
         cached = next(self.pi1.state.glob("data/offsite/cache/*/data")).glob("*/*")
         for file in (*(self.repository / "data" / pack.parent.name / pack.name for pack in cached),
-                     next(self.repository.glob("snapshots/*")), next(self.repository.glob("index/*"))):
+                     next(self.repository.glob("snapshots/*")),
+                     next(self.repository.glob("index/*"))):
             if file.exists():
                 flip_file(file)
         (self.pi1.state / "data/offsite/checked").unlink()  # a week

@@ -13,6 +13,7 @@
 #include "agent/data/os_offsite.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/offsite/offsite.h"
 #include "tools/agentctl/offsite/routine.h"
@@ -204,6 +205,19 @@ static int note_check(const struct run *run, struct err *err)
                : rc;
 }
 
+/* restic never removes the half-written packs that its crash or a power cut leaves on a disk. */
+static void remove_unfinished(const struct offsite *offsite)
+{
+    glob_t found;
+
+    if (offsite->repository[0] != '/')
+        return;
+    (void)os_folder_glob(offsite->repository, "data/*/*-tmp-*", 0, &found, NULL);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        (void)unlink(found.gl_pathv[i]);
+    globfree(&found);
+}
+
 /* Repacking writes before it deletes. On a full disk, whole packs are therefore deleted before it,
  * and what it has written in vain after it. */
 static int prune(const struct offsite *offsite, bool is_full, struct err *err)
@@ -225,6 +239,8 @@ static int thin_out(const struct offsite *offsite, bool is_full, struct err *err
     int rc = restic_snapshots(offsite, &snapshots, err);
 
     offsite_say(offsite, "Removing old snapshots");
+    if (is_full)
+        remove_unfinished(offsite);
     if (rc == ERR_NONE) {
         expired = history_list_expired(snapshots, offsite->host, os_clock_wall_ms() / 1000);
         rc = restic_forget(offsite, expired, err);

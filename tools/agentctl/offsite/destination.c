@@ -64,7 +64,7 @@ static int run_sftp(const struct offsite *offsite, const char *verb, const char 
     const char *const argv[] = {"sftp", "-b", "-", "-S", ssh, "--", server, NULL};
     const char *folder = end != NULL && end[1] != '\0' ? end + 1 : ".";
     const char *const remote[] = {folder, "/", from, NULL};
-    struct child_result result;
+    struct child_result result = {0};
     struct text input = {0};
     int rc = os_path_format(ssh, err, "%s/ssh", offsite->memory);
 
@@ -114,7 +114,7 @@ static int send_request(struct bucket *bucket, const char *method, const char *p
         "curl",         "-q",        "--silent", "--show-error", "-g", "--write-out",
         "%{http_code}", "--request", method,     "--config",     "-",  NULL};
     const char *token = read_variable("AWS_SESSION_TOKEN");
-    struct child_result result;
+    struct child_result result = {0};
     long status = 0;
     int rc;
 
@@ -130,7 +130,7 @@ static int send_request(struct bucket *bucket, const char *method, const char *p
     rc = run_program(argv, options, &result, err);
     secret_free(options->data, options->size);
     *options = (struct text){0};
-    if (rc != ERR_NONE)
+    if (rc != ERR_NONE || result.output == NULL)
         return rc;
     if (result.output_size >= HTTP_CODE_LEN)
         status = strtol(result.output + result.output_size - HTTP_CODE_LEN, NULL, 10);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,6 +23,7 @@
 #define MESSAGES_MAX (16 << 20)
 #define RETRIES_MAX 3
 #define POLL_MS 20
+#define PACKS_IN_FLIGHT (64 << 20) /* bytes that restic may be writing to a disk at once */
 
 /* restic shares the terminal, for ssh's questions and for Ctrl-C. It removes its lock on SIGINT. */
 static void exec_restic(const char *const *argv, const char *cwd, int output, int errors)
@@ -78,6 +80,8 @@ static int spawn_restic(const struct offsite *offsite, const struct restic_call 
     int output;
     pid_t pid;
 
+    if (call->args == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     while (call->args[count] != NULL)
         count++;
     argv = (const char **)calloc(count + 5, sizeof *argv);
@@ -119,6 +123,16 @@ static const char *find_complaint(char *messages, bool may_vanish)
     return NULL;
 }
 
+/* restic 0.14 may crash while it handles a failed write, and then does not print the cause. */
+static bool has_crashed_on_full_disk(const struct offsite *offsite, const char *messages)
+{
+    struct statvfs disk;
+
+    return strstr(messages, "panic: ") != NULL && offsite->repository[0] == '/' &&
+           statvfs(offsite->repository, &disk) == 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize < PACKS_IN_FLIGHT;
+}
+
 static int explain_status(const struct offsite *offsite, const struct restic_call *call, int status,
                           char *messages, struct err *err)
 {
@@ -140,6 +154,9 @@ static int explain_status(const struct offsite *offsite, const struct restic_cal
         return err_set(err, ERR_NOTFOUND, "there is no restic repository at %s%s",
                        offsite->repository,
                        offsite->repository[0] == '/' ? ". Is its disk mounted on this Pi?" : "");
+    if (has_crashed_on_full_disk(offsite, messages))
+        return err_set(err, ERR_NOSPACE, "restic has crashed, with no space left in %s",
+                       offsite->repository);
     line = find_complaint(messages, is_incomplete);
     if (line == NULL && is_incomplete)
         return ERR_NONE;
@@ -185,8 +202,7 @@ static int run_once(const struct offsite *offsite, const struct restic_call *cal
 int restic_run(const struct offsite *offsite, const struct restic_call *call, struct err *err)
 {
     static const char *const unlock[] = {"unlock", NULL};
-    int rc = call->args != NULL ? run_once(offsite, call, err)
-                                : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    int rc = run_once(offsite, call, err);
 
     if (rc == ERR_BUSY)
         rc = run_once(offsite, &(struct restic_call){.args = unlock}, err) == ERR_NONE
