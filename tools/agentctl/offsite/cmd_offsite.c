@@ -109,7 +109,10 @@ static int cmd_offsite(const struct context *context, int argc, char **argv)
 
     if ((backs_up || strcmp(verb, "forget") == 0) &&
         (option_given(context, "--password-file") || option_given(context, "--ssh-key")))
-        return usage("offsite", "%s uses the sealed credentials: seal the new ones and push", verb);
+        fprintf(stderr,
+                "agentctl: warning: offsite %s ignores --password-file and --ssh-key. To change "
+                "the credentials, seal the new ones and push\n",
+                verb);
     if (strcmp(verb, "list") == 0 && argc <= 2) {
         rc = argument != NULL ? offsite_open_bare(&offsite, context, argument, &err)
                               : offsite_open_to_read(&offsite, context, &err);
