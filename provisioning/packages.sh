@@ -36,7 +36,7 @@ packages_of() {
         ;;
     lint) echo git clang-tidy shellcheck mypy python3-venv ;;
     k3s) packages_of test && echo "containerd|containerd.io" "runc|containerd.io" busybox-static ;;
-    bench) packages_of build && packages_of demo && echo libcmocka-dev python3 serf s6 runit supervisor keepalived ucarp \
+    bench) packages_of build && packages_of demo && echo libcmocka-dev python3 mosquitto redis-server serf s6 runit supervisor keepalived ucarp \
         rabbitmq-server python3-pika python3-prometheus-client dnsmasq-base dnsperf postgresql wrk nginx gunicorn python3-flask \
         python3-fastapi python3-uvicorn python3-uvloop python3-httptools python3-sqlalchemy \
         "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic ;;

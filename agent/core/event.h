@@ -21,6 +21,7 @@
 #include "proto/base/mono.h"
 #include "proto/lease/lease.h"
 #include "proto/lease/voters.h"
+#include "proto/record/proxied.h"
 #include "proto/record/value.h"
 #include "proto/record/value_certificates.h"
 #include "proto/wire/msg.h"
@@ -121,6 +122,7 @@ enum node_event_type {
     NODE_CONFLICT,     /* conflict: a host outside the cluster answers for a virtual address */
     NODE_CLIENTS,      /* clients: the hosts that this node talks to while it holds an address */
     NODE_DOOR,         /* door: this node's front door has opened or closed */
+    NODE_PROXIED,      /* proxied: the endpoints that this node's reverse proxy uses */
     NODE_OWN,          /* own: this machine's own addresses in its interface's network */
     NODE_MOVE,         /* move: hand an address that is held here to another node */
     NODE_FOUND,        /* instance: a running shim was found at start */
@@ -366,6 +368,7 @@ struct node_event {
         struct node_event_own own;
         struct node_event_move move;
         struct node_event_door door;
+        struct proxied proxied;
         struct node_event_instance instance;
         struct node_event_probe probe;
         struct node_event_port port;

@@ -280,6 +280,9 @@ static void dispatch(struct node *node, const struct node_event *event)
         front_door_publish(addresses, &event->door);
         commits_door(&node->commits, event->door.refused);
         break;
+    case NODE_PROXIED:
+        draining_publish(work, &event->proxied);
+        break;
     case NODE_CRON:
         work_restore_cron(work, &event->cron);
         break;

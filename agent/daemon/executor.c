@@ -216,8 +216,10 @@ static void post_event(void *context, const struct node_event *event)
 {
     struct executor *executor = context;
 
-    if (event->type == NODE_EXITED && executor->queue->node != NULL)
+    if (event->type == NODE_EXITED && executor->queue->node != NULL) {
+        folders_note_exit(executor->folders, event->instance.instance);
         data_machine_note_exit(executor->data, &event->instance);
+    }
     if (!copier_take_event(executor->copier, event))
         queue_submit(executor->queue, event);
 }

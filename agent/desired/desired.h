@@ -137,7 +137,7 @@ enum desired_order {
     DESIRED_ORDER_UNSET, /* stop first, and wait for the whole health timeout */
     DESIRED_ORDER_START_FIRST,
     DESIRED_ORDER_STOP_FIRST,
-    DESIRED_ORDER_IF_STATELESS, /* the cluster's default: start first unless the folder is kept */
+    DESIRED_ORDER_UNDECLARED, /* stop first, only because nothing says that it has no data */
 };
 
 enum desired_restart { DESIRED_RESTART_ALWAYS, DESIRED_RESTART_ON_FAILURE, DESIRED_RESTART_NEVER };
@@ -211,6 +211,7 @@ struct desired_backup {
     const char *verify_schedule;      /* NULL: copies are not verified */
     struct desired_hook verify;       /* its command may hold references, or be NULL */
     bool verify_restores;             /* the verification of a dump runs .restore */
+    bool before_update;               /* a new version waits for a fresh copy */
 };
 
 struct desired_pair_hooks { /* spec.pair: docs/postgresql-failover.md */

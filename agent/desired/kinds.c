@@ -171,8 +171,9 @@ static const struct schema_field defaults_fields[] = {
      .low = DESIRED_ORDER_START_FIRST,
      .since = SCHEMA_0_3,
      .offset = offsetof(struct kind_defaults, order),
-     .help = "StartFirst: the old version of a Workload serves until the new one is ready, where "
-             "two can run at once. With either value, a version that keeps exiting is rolled back "
+     .help = "StartFirst: the old version of a Workload serves until the new one is ready, if it "
+             "has data: scratch and can write nowhere else. With either value, a version that "
+             "keeps exiting is rolled back "
              "before the health timeout"},
     {.name = NULL},
 };

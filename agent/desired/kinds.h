@@ -170,7 +170,7 @@ struct kind_verify {
 struct kind_backup {
     const struct kind_exec *exec;
     const struct kind_hook *restore;
-    bool stop;
+    bool stop, before_update;
     const char *schedule, *time_zone;
     const struct kind_verify *verify;
     uint32_t keep, keep_daily, keep_weekly;

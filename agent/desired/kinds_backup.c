@@ -95,6 +95,12 @@ static const struct schema_field backup_fields[] = {
      .since = SCHEMA_0_2,
      .help = "stop the workload while its folder is copied; databases other than SQLite need this "
              "or exec"},
+    {.name = "beforeUpdate",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct kind_backup, before_update),
+     .since = SCHEMA_0_4,
+     .help = "also make a backup before a new version starts on the data folder; the old version "
+             "runs until it is stored"},
     {.name = "schedule",
      .type = SCHEMA_TEXT,
      .format = &format_not_empty,

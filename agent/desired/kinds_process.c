@@ -265,9 +265,8 @@ static const struct schema_field strategy_fields[] = {
      .no_restart = true,
      .since = SCHEMA_0_3,
      .offset = offsetof(struct kind_strategy, order),
-     .help =
-         "overrides defaults.updateOrder of cluster.yaml. StartFirst also applies with a kept "
-         "data folder, a fixed port or no port; StopFirst never runs two versions of an instance"},
+     .help = "overrides defaults.updateOrder of cluster.yaml. StartFirst also applies with "
+             "data, a fixed port or no port; StopFirst never runs two versions of an instance"},
     {.name = NULL},
 };
 

@@ -13,6 +13,7 @@
 
 #include "agent/door/os_config.h"
 #include "agent/door/os_nat.h"
+#include "agent/door/os_replaced.h"
 #include "agent/door/os_runtime.h"
 #include "agent/door/os_stalled.h"
 #include "agent/process/os_files.h"
@@ -48,6 +49,7 @@ struct os_door {
     struct door_udp udp;     /* likewise */
     bool has_bridge_rules;   /* door_rules_bridge was tried */
     struct os_stalled stalled;
+    struct os_replaced replaced;
     struct door_certificates certificates; /* of the serving HAProxy */
     uint32_t inspected;                    /* the HAProxy that they were read from */
 };
@@ -215,8 +217,10 @@ static int reload_haproxy(struct os_door *door, const struct door_target *target
         remove_folder(door, number);
         return rc;
     }
-    if (door->shim != NULL)
+    if (door->shim != NULL) {
+        os_replaced_add(&door->replaced, door->folder, door->number, &door->slots);
         limit_requests(door, former, &target->config);
+    }
     os_shim_close(door->shim);
     door->shim = next;
     door->number = number;
@@ -271,11 +275,11 @@ static void retire_haproxy(const struct os_door *door, const struct shim_record 
     struct text before = {0};
     struct text now = {0};
 
-    if (read_access(door, parse_number(record), &before) && read_access(door, door->number, &now) &&
-        !door_policies_revoke(before.data, now.data, NULL))
-        os_child_signal(record->pid, record->shim_pid, SIGUSR1);
-    else
+    if (!read_access(door, parse_number(record), &before) ||
+        !read_access(door, door->number, &now) || door_policies_revoke(before.data, now.data, NULL))
         stop_haproxy(door, record->instance, SIGUSR1, DRAIN_MS);
+    else if (!os_replaced_has(&door->replaced, parse_number(record)))
+        os_child_signal(record->pid, record->shim_pid, SIGUSR1);
     text_free(&before);
     text_free(&now);
 }
@@ -423,9 +427,14 @@ void os_door_forget_rules(struct os_door *door)
     text_free(&door->udp.rules);
 }
 
-bool os_door_check_stalled(struct os_door *door)
+bool os_door_check_stalled(struct os_door *door, struct proxied *proxied)
 {
-    return os_stalled_check(&door->stalled, &door->shims);
+    bool again = os_stalled_check(&door->stalled, &door->shims);
+
+    *proxied = (struct proxied){0};
+    os_stalled_list(&door->stalled, proxied);
+    door_slots_list(&door->slots, proxied);
+    return again;
 }
 
 /* Asks HAProxy, which may use an earlier certificate in place of one that it has rejected. */
@@ -504,6 +513,8 @@ static int stop_serving(struct os_door *door, const struct text *rules, struct e
         (void)os_shim_stop(door->shim, SIGUSR1, DRAIN_MS, NULL);
     os_shim_close(door->shim);
     door->shim = NULL;
+    if (os_replaced_update(&door->replaced, door->folder, NULL, &(struct door_slots){0}))
+        scan_shims(door, clean_up_shim);
     door_slots_free(&door->slots);
     return rc;
 }
@@ -524,6 +535,8 @@ static int apply_tcp(struct os_door *door, const struct door_target *target, str
         rc = reload_haproxy(door, target, err);
         scan_shims(door, clean_up_shim);
     }
+    if (os_replaced_update(&door->replaced, door->folder, &door->slots, &target->slots))
+        scan_shims(door, clean_up_shim);
     os_stalled_watch(&door->stalled, &door->slots, &target->slots);
     door_slots_free(&door->slots);
     if (rc == ERR_NONE)

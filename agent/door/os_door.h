@@ -47,8 +47,9 @@ bool os_door_is_running(struct os_door *door);
  * text of *err names a Route whose certificate was rejected, or is "". */
 int os_door_apply(struct os_door *door, const struct door_target *target, struct err *err);
 
-/* Runs os_stalled_check for the replicas that os_door_apply has removed. */
-bool os_door_check_stalled(struct os_door *door);
+/* Runs os_stalled_check for the replicas that os_door_apply has removed, and lists the endpoints
+ * that are in use. */
+bool os_door_check_stalled(struct os_door *door, struct proxied *proxied);
 
 /* Makes the next os_door_apply write the nftables rules even if they have not changed. */
 void os_door_forget_rules(struct os_door *door);

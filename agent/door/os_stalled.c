@@ -19,7 +19,7 @@
 #define WATCH_MS 3000
 
 struct check {
-    const struct os_stalled *stalled;
+    struct os_stalled *stalled;
     mono_t now;
 };
 
@@ -27,14 +27,27 @@ void os_stalled_watch(struct os_stalled *stalled, const struct door_slots *from,
                       const struct door_slots *to)
 {
     struct addr removed[OS_STALLED_MAX];
-    size_t count = door_slots_removed(from, to, removed, OS_STALLED_MAX - stalled->count);
+    struct proxied routed = {0};
+    size_t count;
 
+    door_slots_list(to, &routed);
+    for (size_t i = stalled->count; i-- > 0;)
+        if (proxied_has(routed.bytes, routed.size, &stalled->list[i].address))
+            stalled->list[i] = stalled->list[--stalled->count];
+    count = door_slots_removed(from, to, removed, OS_STALLED_MAX - stalled->count);
     for (size_t i = 0; i < count; i++)
-        stalled->list[stalled->count++] =
-            (struct os_stalled_endpoint){.address = removed[i], .since = os_clock_now()};
+        stalled->list[stalled->count++] = (struct os_stalled_endpoint){
+            .address = removed[i], .since = os_clock_now(), .connected = true};
 }
 
-static const struct os_stalled_endpoint *find_peer(const struct os_stalled *stalled, int fd)
+void os_stalled_list(const struct os_stalled *stalled, struct proxied *proxied)
+{
+    for (size_t i = 0; i < stalled->count; i++)
+        if (stalled->list[i].connected)
+            proxied_add(proxied, &stalled->list[i].address);
+}
+
+static struct os_stalled_endpoint *find_peer(struct os_stalled *stalled, int fd)
 {
     struct sockaddr_in peer = {0};
     socklen_t size = sizeof peer;
@@ -69,15 +82,16 @@ static void set_keepalive(int fd, int seconds)
 static void check_socket(const struct check *check, int fd)
 {
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC}; /* connect(2): resets the socket */
-    const struct os_stalled_endpoint *endpoint = find_peer(check->stalled, fd);
+    struct os_stalled_endpoint *endpoint = find_peer(check->stalled, fd);
     int64_t watched_ms;
 
     if (endpoint == NULL)
         return;
+    endpoint->connected = true;
     watched_ms = mono_diff(check->now, endpoint->since);
     if (!endpoint->probed)
         set_keepalive(fd, PROBE_IDLE_S);
-    else if (watched_ms >= ANSWER_MS && is_stalled(fd))
+    else if (watched_ms >= ANSWER_MS && !endpoint->answers && is_stalled(fd))
         (void)connect(fd, &nowhere, sizeof nowhere);
     else if (watched_ms >= WATCH_MS)
         set_keepalive(fd, DOOR_KEEPALIVE_S);
@@ -111,6 +125,8 @@ bool os_stalled_check(struct os_stalled *stalled, const struct os_shims *shims)
     struct check check = {.stalled = stalled, .now = os_clock_now()};
     unsigned damaged;
 
+    for (size_t i = 0; i < stalled->count; i++)
+        stalled->list[i].connected = false;
     if (stalled->count > 0)
         (void)os_shim_scan(shims, check_process, &check, &damaged, NULL);
     for (size_t i = stalled->count; i-- > 0;) {
@@ -119,7 +135,9 @@ bool os_stalled_check(struct os_stalled *stalled, const struct os_shims *shims)
             endpoint->probed = true;
             endpoint->since = check.now;
         } else if (mono_diff(check.now, endpoint->since) >= WATCH_MS) {
-            *endpoint = stalled->list[--stalled->count];
+            endpoint->answers = true;
+            if (!endpoint->connected)
+                *endpoint = stalled->list[--stalled->count];
         }
     }
     return stalled->count > 0;

@@ -4,7 +4,9 @@
  * HAProxy cannot do this itself: "shutdown sessions" does not retry, and TCP_USER_TIMEOUT also ends
  * an upload to a program that pauses. So agentd borrows HAProxy's sockets by pidfd_getfd and asks
  * the kernel whether the peer still acknowledges. A replica that is only stopping keeps its
- * connections. */
+ * connections.
+ *
+ * The same look at the sockets tells when the last request to a removed replica has ended. */
 #ifndef COVEY_DOOR_OS_STALLED_H
 #define COVEY_DOOR_OS_STALLED_H
 
@@ -20,6 +22,8 @@ struct os_stalled { /* starts as {0} */
         struct addr address;
         mono_t since;
         bool probed;
+        bool answers;   /* it was not found stalled in time, and keeps its connections */
+        bool connected; /* at the last check; it is watched for as long as it is */
     } list[OS_STALLED_MAX];
     size_t count;
 };
@@ -27,6 +31,9 @@ struct os_stalled { /* starts as {0} */
 /* Watches the endpoints that @from has and @to lacks, for a few seconds. */
 void os_stalled_watch(struct os_stalled *stalled, const struct door_slots *from,
                       const struct door_slots *to);
+
+/* Adds the watched endpoints that may still have a connection to @proxied. */
+void os_stalled_list(const struct os_stalled *stalled, struct proxied *proxied);
 
 /* Checks the sockets of all HAProxy processes in @shims. Returns whether to call it again. */
 bool os_stalled_check(struct os_stalled *stalled, const struct os_shims *shims);

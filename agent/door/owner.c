@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/core/node_updates.h"
 #include "agent/k3s/install/owner.h"
 #include "agent/door/os_nat.h"
 #include "agent/door/plan/rules.h"
@@ -114,6 +115,17 @@ static void on_done(void *context, const struct err *err)
     report_certificates(door, &door->stats.certificates);
 }
 
+static void on_proxied(void *context, const struct proxied *proxied)
+{
+    struct door *door = context;
+
+    if (proxied->size == door->proxied.size &&
+        memcmp(proxied->bytes, door->proxied.bytes, proxied->size) == 0)
+        return;
+    door->proxied = *proxied;
+    queue_submit(door->queue, &(struct node_event){.type = NODE_PROXIED, .proxied = *proxied});
+}
+
 /* True if there is something to serve, or an earlier agentd ran HAProxy. */
 static bool is_needed(const struct door *door, const struct door_plan *plan)
 {
@@ -130,6 +142,7 @@ static bool open_haproxy(struct door *door)
                                           .done = on_done,
                                           .stats_read = on_stats,
                                           .drained = on_drained,
+                                          .proxied = on_proxied,
                                           .context = door};
     struct err err = {0};
 
@@ -243,6 +256,15 @@ static bool in_grace_period(const struct door *door, const struct door_plan *pla
            mono_before(os_clock_now(), door->grace_until);
 }
 
+static void update_holds(struct door *door, const struct door_slots *before)
+{
+    mono_t now = os_clock_now();
+    mono_t until = door_slots_hold(&door->slots, before, now);
+
+    if (!mono_is_never(until))
+        uv_timer_start(&door->hold, on_timer, (uint64_t)mono_diff(until, now) + 1, 0);
+}
+
 static int make_target(struct door *door, const struct door_plan *plan, struct door_target *target)
 {
     struct door_slots before = door->slots;
@@ -255,6 +277,8 @@ static int make_target(struct door *door, const struct door_plan *plan, struct d
         (void)strftime(now, sizeof now, "%H:%M", &local);
     door->slots = (struct door_slots){0};
     rc = door_slots_make(plan, before.rows != NULL ? &before : NULL, now, &door->slots);
+    if (rc == ERR_NONE)
+        update_holds(door, &before);
     door_slots_free(&before);
     if (rc == ERR_NONE)
         rc = door_slots_copy(&door->slots, &target->slots);
@@ -342,7 +366,7 @@ static void on_timer(uv_timer_t *timer)
 {
     struct door *door = timer->data;
     struct door_plan plan = {0};
-    struct replica *replicas = NULL;
+    struct replica *replicas = NULL, *unready = NULL;
     struct err err;
 
     if (door->self->stopping || node_desired(door->self->node) == NULL)
@@ -351,9 +375,11 @@ static void on_timer(uv_timer_t *timer)
     if (!uv_is_active((uv_handle_t *)&door->watch))
         uv_timer_start(&door->watch, on_watch, WATCH_MS, 0);
     if (door_current_plan(door, &replicas, &plan) != ERR_NONE ||
-        add_policies(door, &plan) != ERR_NONE)
+        add_policies(door, &plan) != ERR_NONE ||
+        node_unready_replicas(door->self->node, &unready, &plan.unready_count) != ERR_NONE)
         uv_timer_start(&door->timer, on_timer, RETRY_MS, 0);
     else if (is_needed(door, &plan) && open_haproxy(door)) {
+        plan.unready = unready;
         if (in_grace_period(door, &plan))
             uv_timer_start(&door->timer, on_timer, RETRY_MS, 0);
         else
@@ -361,6 +387,7 @@ static void on_timer(uv_timer_t *timer)
     }
     door_plan_free(&plan);
     free(replicas);
+    free(unready);
 }
 
 void door_sync(struct door *door)
@@ -373,7 +400,8 @@ void door_sync(struct door *door)
     if (!door->open) {
         uv_timer_init(door->self->loop, &door->timer);
         uv_timer_init(door->self->loop, &door->watch);
-        door->timer.data = door->watch.data = door;
+        uv_timer_init(door->self->loop, &door->hold);
+        door->timer.data = door->watch.data = door->hold.data = door;
         door->open = true;
         door->grace_until = mono_add(os_clock_now(), GRACE_MS);
     }
@@ -402,6 +430,7 @@ void door_close(struct door *door)
     if (door->open) {
         uv_close((uv_handle_t *)&door->timer, NULL);
         uv_close((uv_handle_t *)&door->watch, NULL);
+        uv_close((uv_handle_t *)&door->hold, NULL);
     }
     uv_changes_close(&door->changes);
     locker_close(&door->locker);

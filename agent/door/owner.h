@@ -24,6 +24,7 @@ struct door {
     uv_timer_t timer;        /* coalesces changes that arrive together */
     uv_timer_t watch;        /* checks that the nftables rules are still there */
     struct uv_changes changes; /* starts that check */
+    uv_timer_t hold;           /* ends the holding of requests */
     bool open;               /* the timers are initialized */
     unsigned rule_count;     /* of DOOR_TABLE, in the last target */
     unsigned udp_rule_count; /* likewise of DOOR_UDP_TABLE */
@@ -32,6 +33,7 @@ struct door {
     uint64_t number;         /* node_number at the last door_sync */
     mono_t grace_until;      /* end of the grace period for learning which replicas are ready */
     struct door_slots slots; /* as last requested */
+    struct proxied proxied;  /* as last reported */
     struct policies policies;
     uint64_t entries_digest;                        /* as last announced */
     bool applying;                                  /* the last target has no result yet */

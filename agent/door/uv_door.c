@@ -47,6 +47,7 @@ struct uv_door {
     struct door_stats stats;
     struct worker_job stalled_job;
     bool check_again;
+    struct proxied proxied;
 
     struct worker *drain_worker;
     uv_timer_t drain_timer; /* batches the addresses of one step */
@@ -217,7 +218,7 @@ static void run_stalled(struct worker_job *job, struct store *store)
     struct uv_door *door = (struct uv_door *)((char *)job - offsetof(struct uv_door, stalled_job));
 
     (void)store;
-    door->check_again = os_door_check_stalled(door->door);
+    door->check_again = os_door_check_stalled(door->door, &door->proxied);
 }
 
 static void on_stalled_timer(uv_timer_t *timer)
@@ -231,6 +232,8 @@ static void on_stalled_done(struct worker_job *job)
 {
     struct uv_door *door = (struct uv_door *)((char *)job - offsetof(struct uv_door, stalled_job));
 
+    if (!door->closing)
+        door->config.proxied(door->config.context, &door->proxied);
     door->checking = !door->closing && (door->check_again || door->check_requested);
     door->check_requested = false;
     if (door->checking)
@@ -255,9 +258,11 @@ static void on_apply_done(struct worker_job *job)
     door->busy = false;
     if (door->closing)
         return;
-    door->check_requested = door->checking;
-    if (!door->checking)
+    door->check_requested = door->checking && !uv_is_active((uv_handle_t *)&door->stalled_timer);
+    if (!door->check_requested) { /* a replica may be waiting for the result */
+        uv_timer_stop(&door->stalled_timer);
         on_stalled_timer(&door->stalled_timer);
+    }
     if (door->changed) {
         submit_target(door);
         return;

@@ -21,6 +21,8 @@ struct uv_door_config {
     void (*stats_read)(void *context, struct door_stats *stats);
     /* Called when uv_door_drain has finished. The callee releases @vips before it returns. */
     void (*drained)(void *context, const struct addr *vips, size_t count);
+    /* Called with the endpoints that HAProxy uses, after each target and while any drains. */
+    void (*proxied)(void *context, const struct proxied *proxied);
     void *context;
 };
 

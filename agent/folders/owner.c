@@ -394,7 +394,21 @@ int folders_set_aside(struct folders *folders, const char *instance, folders_don
     return start_change(&change, instance, NULL, err);
 }
 
-/* ---- starts ---- */
+/* ---- starts and exits ---- */
+
+void folders_note_exit(struct folders *folders, const char *process)
+{
+    char instance[INSTANCE_MAX];
+    struct data_folder folder;
+
+    (void)effect_base(process, instance);
+    if (check_instance(folders, instance, NULL) != ERR_NONE ||
+        node_folder(folders->self->node, instance).has_files)
+        return;
+    os_folders_read(state_dir(folders), instance, &folder);
+    if (folder.has_files)
+        report_folder(folders, &folder);
+}
 
 bool folders_allow_start(struct folders *folders, const struct effect_start *effect)
 {

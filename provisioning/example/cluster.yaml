@@ -12,7 +12,7 @@ spec:
   holdDownSeconds: 5
   # A workload with one replica stays with its folder once it has written a file there, unless its
   # spec says "data: scratch". See docs/data-and-backups.md.
-  # The old version of a workload serves until the new one is ready. See docs/updates.md.
+  # The old version of a scratch workload serves until the new one is ready. See docs/updates.md.
   defaults: {data: keep, updateOrder: StartFirst}
   nodes:
     - name: pi1

@@ -10,6 +10,7 @@ import time
 
 import flock as flocks
 import gitops_updates
+import gitops_writes
 import writes
 from flock import Failed, await_true, memory_kib, written_bytes
 from report import SMOKE, Report, median, parse_options, quantile
@@ -286,6 +287,8 @@ def main():
             measure(report, options.build, options.quick, options.keep)
         if options.updates or not options.idle and (SMOKE or not options.quick):
             gitops_updates.measure(report, options.build, options.keep, say)
+        if options.updates or not (options.idle or options.quick or SMOKE):
+            gitops_writes.measure(report, options.build, options.keep, say)
     except (Failed, subprocess.CalledProcessError) as failure:
         print(f"tests/bench/gitops: {failure}", file=sys.stderr)
         return 2

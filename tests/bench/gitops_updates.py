@@ -41,7 +41,7 @@ spec:
 CLIENT = f"""
 import concurrent.futures, http.client, select, sys
 def ask():
-    connection = http.client.HTTPConnection(sys.argv[1], 5000, timeout=5)
+    connection = http.client.HTTPConnection(sys.argv[1], 5000, timeout=15)
     try:
         connection.request("GET", "/health")
         return connection.getresponse().status == 200
@@ -53,7 +53,7 @@ while not ask() and not select.select([sys.stdin], [], [], 0.1)[0]:
     pass
 print("asking", flush=True)
 asked = []
-with concurrent.futures.ThreadPoolExecutor(256) as pool:
+with concurrent.futures.ThreadPoolExecutor(250) as pool:
     while not select.select([sys.stdin], [], [], {INTERVAL_S})[0]:
         asked.append(pool.submit(ask))
 print(sum(not request.result() for request in asked))
@@ -134,7 +134,7 @@ def measure_case(flock: flocks.Flock, case: Case, report: Report) -> None:
         await_true(60, "all replicas", lambda: len(ready_pids(flock, case)) == case.replicas)
         time.sleep(AFTERWARDS_S)
         failed = int(client.communicate("")[0])
-    report.add(f"{case.title}: failed requests", failed, "", 10 / INTERVAL_S if case.kept else 0)
+    report.add(f"{case.title}: failed requests", failed, "", 0)
     report.add("  from ready to the verdict" if GOOD in case.command
                else "  from the push to the verdict", seconds, "s", case.goal_s)
 

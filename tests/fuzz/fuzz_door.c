@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/door/plan/stats.h"
+#include "proto/record/proxied.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -15,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *text = calloc(1, size + 1);
     char *table;
 
+    (void)proxied_has(data, size, &vip); /* the record that lists a proxy's endpoints */
     if (text == NULL)
         return 0;
     for (size_t i = 0; i < size; i++)

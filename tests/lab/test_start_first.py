@@ -206,8 +206,8 @@ class StartFirst(flock.FlockTest):
         self.assertTrue(pi.has_event("echo.0 was handed over"))
 
     def test_a_program_that_ignores_its_port_is_stopped_first(self):
-        self.good(server("deaf", 8083, 1, env={"OWN": "8083"}))
-        self.good(server("deaf", 8083, 2, env={"OWN": "8083"}))
+        self.good(server("deaf", 8083, 1, env={"OWN": "8083"}, data="scratch"))
+        self.good(server("deaf", 8083, 2, env={"OWN": "8083"}, data="scratch"))
         self.await_versions("deaf", "2")
         self.assertTrue(self.host("deaf").has_event("deaf.0 does not listen on $PORT"))
 
@@ -225,10 +225,11 @@ class StartFirst(flock.FlockTest):
         self.assertTrue(pi.has_event("notes.0 was handed over"))
 
     def test_a_dependent_moves_to_the_new_version_before_the_old_one_stops(self):
-        self.good({**server("api", 8085, 1),
-                   **server("front", 8086, 1, env={"UPSTREAM": "${service:api/http}"})})
+        self.good({**server("api", 8085, 1, data="scratch"),
+                   **server("front", 8086, 1, env={"UPSTREAM": "${service:api/http}"},
+                            data="scratch")})
         answers = self.ask(8086)
-        self.good(server("api", 8085, 2))
+        self.good(server("api", 8085, 2, data="scratch"))
         flock.eventually(lambda: "2 good" in answers(), answers, 2 * flock.WAIT_S)
         self.assertEqual(answers(), ["1 good", "2 good"])
 

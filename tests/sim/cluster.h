@@ -48,6 +48,7 @@ struct cluster_data {
     bool by_default;   /* cluster.yaml has the default */
     bool renamed;      /* db has the name "renamed" */
     bool singleton, hand_over;
+    bool saves;         /* db has its data in memory, and writes it only when it is stopped */
     const char *backup; /* spec.backup of db; NULL: none */
     unsigned zone; /* of db's nodeSelector: 1 is a, 2 is b; 0: it has none */
 };

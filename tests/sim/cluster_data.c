@@ -1,5 +1,6 @@
-/* Data folders and claims on the nodes' cards, and the invariant: no kept instance starts on a
- * folder that is not its own.
+/* Data folders and claims on the nodes' cards, and two invariants: no kept instance starts on a
+ * folder that is not its own, and no two processes have one workload's data unless its manifest
+ * allows it.
  *
  * The check does not trust folder ids or claims. Each folder has a content, which a process changes
  * when it starts and whenever the folder has been copied. The own folder of an instance is the one
@@ -133,6 +134,35 @@ bool card_is_known_everywhere(const struct machine *m, size_t i)
     return claim != NULL && claim->state == DATA_KEPT && node_id_equal(claim->node, m->id);
 }
 
+void card_save(struct machine *m, const struct program *p)
+{
+    size_t i = card_find(p->name);
+
+    m->cluster->contents[i % SIM_KEPT] = m->card.folders[i].content = ++m->cluster->serials;
+    card_scan_folder(m, i); /* as folders_note_exit does */
+}
+
+/* A program that saves when it stops has its data in memory, so a process on any node or under its
+ * former name counts. The workloads of this model allow two processes only by handOver. */
+static void check_alone(struct machine *m, size_t i, const struct effect_start *start)
+{
+    struct cluster *c = m->cluster;
+
+    for (struct machine *other = c->machines; other < c->machines + c->options.nodes; other++)
+        for (const struct program *p = other->processes; p < other->processes + PROCESSES_MAX;
+             p++) {
+            size_t k = card_find(p->name);
+
+            if ((p->state != PROCESS_STARTING && p->state != PROCESS_RUNNING) || k == SIM_FOLDERS ||
+                (other == m && strcmp(p->name, start->instance) == 0))
+                continue;
+            if (other == m && k == i ? !start->workload->hand_over && p->probe_port == 0
+                                     : p->saves && k % SIM_KEPT == i % SIM_KEPT)
+                cluster_break(c, "pi%zu starts %s while %s on pi%zu has its data", m->index + 1,
+                              start->instance, p->name, other->index + 1);
+        }
+}
+
 static void check_start(struct machine *m, size_t i, const struct effect_start *start)
 {
     struct cluster *c = m->cluster;
@@ -146,6 +176,8 @@ static void check_start(struct machine *m, size_t i, const struct effect_start *
         cluster_break(c, "pi%zu starts %s on %s", m->index + 1, start->instance,
                       folder->content == 0 ? "an empty folder" : "a folder that is not its own");
     folder->exists = true;
+    if (start->args[1] != NULL) /* "saves" */
+        return;
     folder->content = ++c->serials;
     /* With the cluster's default, the promise begins when the first file has been reported. */
     if (*own != 0 || start->workload->data == DESIRED_DATA_KEEP || card_is_known_everywhere(m, i))
@@ -168,6 +200,7 @@ bool card_allow_start(struct machine *m, const struct effect_start *start)
         agent_post(m, &failed);
         return false;
     }
+    check_alone(m, i, start);
     check_start(m, i, start);
     snprintf(world_task(m, TASK_CARD, SCAN_MS, m->life)->folder.instance, DATA_INSTANCE_MAX, "%s",
              instances[i]);

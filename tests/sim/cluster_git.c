@@ -52,7 +52,8 @@ static size_t write_rest_api(const struct cluster_spec *spec, char *text, size_t
     return (size_t)snprintf(text, size,
                             "apiVersion: covey.dev/v1\nkind: Workload\n"
                             "metadata: {name: rest-api}\nspec:\n  replicas: %u\n"
-                            "  command: [rest-api]\n  ports: [{name: http, port: 5000}]\n"
+                            "  command: [rest-api]\n  data: scratch\n"
+                            "  ports: [{name: http, port: 5000}]\n"
                             "  env: [{name: REVISION, value: \"%s%u\"}%s]\n"
                             "  terminationGracePeriodSeconds: 10\n"
                             "  updateStrategy: {maxUnavailable: %u, handOver: %s}\n%s%s%s",
@@ -114,13 +115,14 @@ static void write_data(const struct cluster_data *data, char *text, size_t size)
         snprintf(backup, sizeof backup, "  backup: %s\n", data->backup);
     snprintf(text, size,
              "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: %s}\nspec:\n"
-             "  command: [db]\n  replicas: %u\n  singleton: %s\n  nodeSelector: %s\n%s%s"
+             "  command: [db%s]\n  replicas: %u\n  singleton: %s\n  nodeSelector: %s\n%s%s"
              "  env: [{name: REVISION, value: \"%u\"}]\n  ports: [{name: sql, port: 5432}]\n"
              "  updateStrategy: {handOver: %s}\n  terminationGracePeriodSeconds: 5\n"
              "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: notes}\nspec:\n"
              "  command: [notes]\n  env: [{name: REVISION, value: \"%u\"}]\n",
-             data->renamed ? "renamed" : "db", data->replicas, data->singleton ? "true" : "false",
-             selectors[data->zone], data->keep ? "  data: keep\n" : "", backup, data->revision,
+             data->renamed ? "renamed" : "db", data->saves ? ", saves" : "", data->replicas,
+             data->singleton ? "true" : "false", selectors[data->zone],
+             data->keep ? "  data: keep\n" : "", backup, data->revision,
              data->hand_over ? "true" : "false", data->revision);
 }
 

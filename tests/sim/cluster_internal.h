@@ -53,6 +53,7 @@ struct program {
     bool fails;         /* as its commit wants it */
     unsigned crash_ms;  /* likewise: it exits so long after its start; 0: it does not */
     bool was_ready;     /* its agent has seen it so */
+    bool saves;         /* it writes its folder only when it is stopped */
     bool starts_first;  /* its document lets it serve until its successor is ready */
     int64_t deadline;   /* of a singleton's shim, by the machine's clock */
     int64_t healthy_at; /* true time from which its probes succeed */
@@ -352,6 +353,7 @@ void card_task(struct machine *m, struct task *task);
 bool card_allow_start(struct machine *m, const struct effect_start *start);
 void card_free(struct machine *m);
 const char *card_instance(size_t i);   /* the name of folder @i */
+void card_save(struct machine *m, const struct program *p); /* as it exits on request */
 size_t card_find(const char *process); /* SIM_FOLDERS: it has no folder in this model */
 void card_scan_folder(struct machine *m, size_t i);
 bool card_is_open(const struct machine *m, size_t i); /* a process runs on that folder */

@@ -101,6 +101,8 @@ void machine_end_process(struct machine *m, struct program *p, struct supervise_
             started->well = true;
         c->jobs++;
     }
+    if (p->saves && exit.kind == SUPERVISE_EXIT_SIGNAL && exit.value == SIGTERM)
+        card_save(m, p);
     p->state = PROCESS_ENDED;
     p->exit = exit;
     post_process(m, p, NODE_EXITED);
@@ -224,7 +226,8 @@ void machine_start(struct machine *m, const struct effect_start *start)
                                    strncmp(revision, PROCESS_SICK, strlen(PROCESS_SICK)) == 0};
     m->sick_starts += p->fails || p->crash_ms > 0;
     p->was_ready = start->workload->readiness.kind == DESIRED_PROBE_NONE;
-    p->starts_first = start->workload->order == DESIRED_ORDER_IF_STATELESS;
+    p->saves = start->args[1] != NULL && strcmp(start->args[1], "saves") == 0;
+    p->starts_first = start->workload->order == DESIRED_ORDER_START_FIRST;
     if (has_bad_file(start->files, start->file_count))
         p->crash_ms = RELOAD_MS;
     snprintf(p->name, sizeof p->name, "%s", start->instance);
@@ -385,6 +388,8 @@ void machine_stop(struct machine *m, const struct effect_stop *stop)
         return;
     world_trace(c, "pi%zu     %s is told to end (%d)", m->index + 1, p->name, stop->signal);
     check_least(m, p);
+    if (p->saves && !p->stopping && stop->signal == 0)
+        cluster_break(c, "pi%zu kills %s, which cannot save its data", m->index + 1, p->name);
     if (p->starts_first)
         check_successor(m, p);
     p->stopping = true;

@@ -88,6 +88,7 @@ void play_applier(struct scenario_run *run);
 void play_data(struct scenario_run *run);
 void play_data_rules(struct scenario_run *run);
 void play_data_return(struct scenario_run *run);
+void play_data_unsaved(struct scenario_run *run);
 
 /* scenarios_pair.c */
 void play_pair_faults(struct scenario_run *run);

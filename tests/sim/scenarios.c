@@ -507,6 +507,8 @@ const struct scenario scenarios[] = {
      0.05, true, play_everything},
     {"data-return", "new workloads start once, although a node has only just returned", 2, 0, false,
      play_data_return},
+    {"data-unsaved", "a program that saves only when it stops is updated, moved or renamed", 2, 0,
+     false, play_data_unsaved},
     {"standby", "a workload with spec.pair loses no acknowledged commit, whatever happens", 2, 0.04,
      false, play_pair_faults},
     {"standby-rules", "a pair's drains, power cuts, pushes and new card, one after the other", 2, 0,

@@ -222,3 +222,75 @@ void play_data_return(struct scenario_run *run)
         cluster_break(c, "three new replicas were started %u times",
                       (unsigned)(cluster_starts(c) - starts));
 }
+
+/* ---- a program that has saved nothing yet ---- */
+
+enum unsaved_event {
+    UNSAVED_UPDATE,
+    UNSAVED_DRAIN,
+    UNSAVED_MOVE,
+    UNSAVED_RENAME,
+    UNSAVED_SWITCH_OFF,
+    UNSAVED_POWER_CUT,
+    UNSAVED_EVENTS
+};
+
+static void play_unsaved_event(struct cluster *c, struct cluster_spec *spec, size_t holder)
+{
+    struct rng *rng = cluster_rng(c);
+    struct cluster_data before = spec->data;
+
+    switch ((enum unsaved_event)rng_below(rng, UNSAVED_EVENTS)) {
+    case UNSAVED_UPDATE:
+        spec->data.revision++;
+        break;
+    case UNSAVED_DRAIN:
+        cluster_drain(c, holder, true);
+        return;
+    case UNSAVED_MOVE:
+        spec->data.zone = holder % 2 == 0 ? 2 : 1;
+        break;
+    case UNSAVED_RENAME:
+        spec->data.renamed = true;
+        break;
+    case UNSAVED_SWITCH_OFF:
+        spec->data.replicas = 0;
+        cluster_push(c, 0, spec);
+        cluster_run(c, QUIET_MS);
+        spec->data = before;
+        spec->data.zone = holder % 2 == 0 ? 2 : 1;
+        break;
+    default:
+        if (!spec->data.singleton) /* its lease would end before it is known to be off */
+            cluster_power_cut(c, holder, CLUSTER_NEVER);
+        return;
+    }
+    cluster_push(c, rng_index(rng, cluster_count(c)), spec);
+}
+
+/* It runs on with what it has saved, or anywhere if it has saved nothing. A renamed one waits for
+ * the operator instead. */
+void play_data_unsaved(struct scenario_run *run)
+{
+    struct cluster *c = run->cluster;
+    struct rng *rng = cluster_rng(c);
+    struct cluster_spec spec = {.hold_down_s = 5, .health_s = 90, .order = "StartFirst"};
+    int holder;
+
+    spec.data = (struct cluster_data){
+        .replicas = 1, .by_default = true, .saves = true, .singleton = rng_below(rng, 4) == 0};
+    spec.canary = rng_below(rng, 3) == 0;
+    cluster_run(c, QUIET_MS);
+    cluster_push(c, 0, &spec);
+    cluster_run(c, QUIET_MS);
+    holder = expect_running(c, "db.0", "at first");
+    if (holder < 0)
+        return;
+    play_unsaved_event(c, &spec, (size_t)holder);
+    if (cluster_run(c, 2 * QUIET_MS) && cluster_outcome(c) == CLUSTER_GIVEN_UP)
+        cluster_break(c, "a good commit was rolled back");
+    if (cluster_content(c, "db.0") == 0)
+        expect_running(c, spec.data.renamed ? "renamed.0" : "db.0", "with nothing saved");
+    else if (!spec.data.renamed)
+        expect_on(c, "db.0", holder, "after it has saved");
+}

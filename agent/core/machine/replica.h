@@ -11,6 +11,8 @@ struct replica {
     struct addr address; /* of its node; port 0 */
     bool here;           /* on this node */
     bool doubtful;       /* its node is suspected to be down */
+    bool running;        /* it has a process that is neither being started nor being stopped */
+    uint32_t pid;
     uint8_t port_count;
     struct value_port ports[VALUE_PORTS_MAX];
 };

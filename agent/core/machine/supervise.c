@@ -471,6 +471,17 @@ mono_t supervise_deadline(const struct supervise *m)
     }
 }
 
+bool supervise_notice_ends(const struct supervise *m, mono_t now)
+{
+    return m->state == SUPERVISE_STOPPING && m->untold && mono_reached(now, m->wake_at);
+}
+
+void supervise_extend_notice(struct supervise *m, mono_t until)
+{
+    assert(m->state == SUPERVISE_STOPPING && m->untold);
+    m->wake_at = until;
+}
+
 bool supervise_left(const struct supervise *m)
 {
     return m->state == SUPERVISE_COMPLETED && m->left;

@@ -173,6 +173,10 @@ void supervise_step(struct supervise *m, mono_t now, const struct supervise_even
 /* When SUPERVISE_TICK is wanted; MONO_NEVER: not before something else happens. */
 mono_t supervise_deadline(const struct supervise *m);
 
+/* Whether the next SUPERVISE_TICK sends the stop signal, because the notice is over at @now. */
+bool supervise_notice_ends(const struct supervise *m, mono_t now);
+void supervise_extend_notice(struct supervise *m, mono_t until); /* only while that is so */
+
 /* Forgets earlier failures, so that a restart that waits is due now. */
 void supervise_clear_backoff(struct supervise *m, mono_t now);
 

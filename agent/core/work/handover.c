@@ -85,15 +85,6 @@ static bool shares_sockets(const struct instance *instance)
     return instance->workload->hand_over && instance->process->probe_port != 0;
 }
 
-static bool is_kept(const struct work *work, const struct instance *instance)
-{
-    const struct desired_workload *w = instance->workload;
-    const struct data_claim *claim = data_find(work->data, instance->name);
-
-    return data_binds(work->data, claim, w) ||
-           (data_is_managed(w) && data_folder_of(work->data, instance->name).has_files);
-}
-
 /* The folder changes its owner with the user, and a singleton's process ends with its lease. */
 static bool can_run_beside(const struct desired_workload *old, const struct desired_workload *w)
 {
@@ -101,23 +92,21 @@ static bool can_run_beside(const struct desired_workload *old, const struct desi
            strcmp(old->user != NULL ? old->user : "", w->user != NULL ? w->user : "") == 0;
 }
 
-bool handover_starts_first(const struct work *work, const struct instance *instance)
+bool handover_starts_first(const struct instance *instance)
 {
     const struct desired_workload *w = instance->workload;
 
-    if (!can_run_beside(instance->process->judge, w) || instance->ignores_port == w->generation)
-        return false;
-    return w->order == DESIRED_ORDER_START_FIRST ||
-           (w->order == DESIRED_ORDER_IF_STATELESS && !is_kept(work, instance));
+    return w->order == DESIRED_ORDER_START_FIRST && can_run_beside(instance->process->judge, w) &&
+           instance->ignores_port != w->generation;
 }
 
-bool handover_blocks_start(const struct work *work, const struct process *process)
+bool handover_blocks_start(const struct process *process)
 {
     const struct instance *instance = process->instance;
 
     return process == instance->process && instance->next != NULL &&
            supervise_alive(&instance->next->machine) && !instance->workload->hand_over &&
-           !handover_starts_first(work, instance);
+           !handover_starts_first(instance);
 }
 
 void handover_port_in_use(struct work *work, const struct process *process)
@@ -189,12 +178,12 @@ static void cancel(struct work *work, struct instance *instance)
 }
 
 /* An old process that fails a probe in mid-switch is not replaced: it may recover. */
-static bool is_wanted(const struct work *work, const struct instance *instance, uint64_t generation)
+static bool is_wanted(const struct instance *instance, uint64_t generation)
 {
     const struct process *process = instance->process;
 
     return generation != process->machine.run_generation &&
-           (shares_sockets(instance) || handover_starts_first(work, instance)) &&
+           (shares_sockets(instance) || handover_starts_first(instance)) &&
            (process_counts(process) ||
             (process->machine.state == SUPERVISE_RUNNING && handover_under_way(instance)));
 }
@@ -216,7 +205,7 @@ static bool may_reuse_spare(const struct work *work, struct instance *instance)
 
 bool handover_update(struct work *work, struct instance *instance, uint64_t generation)
 {
-    bool wanted = is_wanted(work, instance, generation);
+    bool wanted = is_wanted(instance, generation);
     bool under_way = handover_under_way(instance);
 
     if (under_way && (supervise_alive(&instance->process->machine)
@@ -264,7 +253,7 @@ static bool is_spare_needed(const struct work *work, const struct instance *inst
 {
     int64_t age = mono_diff(work->core->now, instance->next->spare_since);
 
-    return handover_starts_first(work, instance) &&
+    return handover_starts_first(instance) &&
            ((age < WORK_HANDOVER_MS && is_unproven(work, instance)) ||
             (age < WORK_DEPENDENTS_MS && instance->workload->has_dependents));
 }
@@ -275,7 +264,7 @@ void handover_update_spare(struct work *work, struct instance *instance)
 
     assert(spare != NULL && spare->spare && !spare->dismissed);
     if (process_counts(spare) && !process_counts(instance->process) &&
-        handover_starts_first(work, instance)) {
+        handover_starts_first(instance)) {
         instance->process->relapsed = true;
         swap_processes(work, instance);
         report(work, instance, EFFECT_WARNING,

@@ -59,6 +59,7 @@ void instance_remove(struct work *work, size_t index)
     if (instance->lease != 0)
         lease_unwant(work->addresses, instance->lease);
     drift_forget(work, instance);
+    update_copy_cancel(work, instance);
     process_forget(work, instance->process);
     outbox_defer_free(work->outbox, instance);
     work->instances[index] = work->instances[--work->instance_count];
@@ -92,6 +93,8 @@ static uint8_t map_state(const struct process *process)
     };
     const struct supervise_exit *exit = &process->machine.last_exit;
 
+    if (process->lingers && process->machine.state == SUPERVISE_STOPPING && process->machine.untold)
+        return VALUE_READY;
     if (process->machine.state == SUPERVISE_COMPLETED &&
         (exit->kind != SUPERVISE_EXIT_CODE || exit->value != 0))
         return VALUE_FAILED;
@@ -140,6 +143,17 @@ void instance_publish(struct work *work, struct instance *instance)
         flock_publish(work->flock, key, bytes, len);
 }
 
+bool instance_read(const struct work *work, node_id node, const char *name,
+                   struct value_instance *value)
+{
+    char key[RECORD_KEY_MAX];
+    struct record_view record;
+
+    snprintf(key, sizeof key, "instance/%.100s", name);
+    return records_get(work->flock->records, node, key, &record) == ERR_NONE &&
+           value_instance_decode(record.value, record.value_len, value) == ERR_NONE;
+}
+
 void process_publish(struct work *work, struct process *process)
 {
     struct instance *instance = process->instance;
@@ -147,7 +161,7 @@ void process_publish(struct work *work, struct process *process)
 
     if (state != process->shown) {
         process->shown = state;
-        if (state == VALUE_READY || state == VALUE_STARTING)
+        if (process->machine.state == SUPERVISE_READY || state == VALUE_STARTING)
             process->reason[0] = '\0';
         work->dirty = true;
     }
@@ -195,7 +209,7 @@ static bool is_start_allowed(struct work *work, struct process *process)
     char *reason = supervise_alive(&process->machine) ? discarded : process->reason;
     const struct pair_copy *copy = pairs_find(work, process->instance->workload);
 
-    if (handover_blocks_start(work, process)) {
+    if (handover_blocks_start(process)) {
         snprintf(reason, sizeof discarded, "waits for its previous process to stop");
         return false;
     }
@@ -285,27 +299,23 @@ static bool is_move_done(struct work *work, struct instance *instance)
 {
     const struct peer *peer = flock_find(work->flock, instance->moved_to);
     bool is_present = peer != NULL && flock_present(peer);
-    char key[RECORD_KEY_MAX];
-    struct record_view record;
     struct value_instance value;
 
     assert(instance->placement == PLACEMENT_AWAY && instance->workload != NULL);
     if (instance->workload->cron || !supervise_alive(&instance->process->machine))
         return !supervise_alive(&instance->process->machine);
-    snprintf(key, sizeof key, "instance/%.100s", instance->name);
-    if (!is_present ||
-        records_get(work->flock->records, instance->moved_to, key, &record) != ERR_NONE ||
-        value_instance_decode(record.value, record.value_len, &value) != ERR_NONE)
+    if (unsaved_applies(instance->workload))
+        return unsaved_may_leave(work, instance);
+    if (!is_present || !instance_read(work, instance->moved_to, instance->name, &value))
         value = (struct value_instance){.state = VALUE_WAITING};
-    if (is_present && process_counts(instance->process) && handover_starts_first(work, instance) &&
+    if (is_present && process_counts(instance->process) && handover_starts_first(instance) &&
         (is_unsettled(work, peer, &value) ||
          mono_before(work->core->now, work->flock->stale_until))) {
         instance->away_since = work->core->now;
         return instance_reached(work, instance, mono_add(work->core->now, MOVE_CHECK_MS));
     }
     /* Just after a rollback, the record may still be that of the failed version. */
-    if (is_present && peer->commit.health == VALUE_HEALTH_BACK &&
-        handover_starts_first(work, instance) &&
+    if (is_present && peer->commit.health == VALUE_HEALTH_BACK && handover_starts_first(instance) &&
         !instance_reached(work, instance, mono_add(instance->away_since, WORK_PROVE_AGAIN_MS)))
         return false;
     return value.state == VALUE_READY ||
@@ -341,6 +351,10 @@ static uint64_t choose_generation(struct work *work, struct instance *instance, 
     struct process *process = instance->process;
     const struct desired_workload *w = instance->workload;
 
+    if (update_copy_is_awaited(work, instance, generation)) {
+        instance->placement = placement_state_step(instance->placement, PLACEMENT_ON_WAIT);
+        return process->machine.run_generation;
+    }
     if (handover_update(work, instance, generation))
         return instance->process->machine.run_generation;
     if (generation == process->machine.run_generation || !process_counts(process) ||
@@ -357,14 +371,14 @@ static uint64_t choose_generation(struct work *work, struct instance *instance, 
 
 /* Whether @process is replaced although it has the desired version. New probes are tried on a new
  * process if no other replica would serve while they fail. */
-static bool needs_new_process(const struct work *work, const struct process *process)
+static bool needs_new_process(const struct process *process)
 {
     const struct instance *instance = process->instance;
 
     return ports_return(process) ||
            (reload_changes_probes(process) && !turn_needed(instance->workload) &&
             (process_counts(process) || handover_under_way(instance)) &&
-            handover_starts_first(work, instance));
+            handover_starts_first(instance));
 }
 
 /* Whether the packages and mounts are there; if not, @process shows why. */
@@ -414,7 +428,7 @@ static void update_process(struct work *work, struct process *process)
     } else {
         generation = settle_references(work, process, generation);
         if (process == instance->process) {
-            if (generation == process->machine.run_generation && needs_new_process(work, process))
+            if (generation == process->machine.run_generation && needs_new_process(process))
                 generation = ~generation; /* forces a restart, which uses the rendered generation */
             generation = choose_generation(work, instance, generation);
             process = instance->process; /* the next process may have taken over */
@@ -509,6 +523,8 @@ mono_t instance_deadline(const struct work *work, const struct instance *instanc
 
     if (core->desired == NULL || core->left)
         return MONO_NEVER;
+    if (instance->placement == PLACEMENT_AWAY && unsaved_applies(instance->workload))
+        return instance->wake_at;
     if (instance->placement == PLACEMENT_AWAY && !instance->workload->cron)
         return mono_min(instance->wake_at, mono_add(instance->away_since, WORK_HANDOVER_MS));
     if (!placement_is_here(instance->placement))

@@ -99,6 +99,14 @@ static void maintain_own(struct work *work, const struct data_folder *folder,
         data_release(data, claim);
 }
 
+/* The document that the running instance @name was started from, or NULL. */
+static const struct desired_workload *find_running(const struct work *work, const char *name)
+{
+    const struct instance *instance = instance_find(work, name);
+
+    return is_running(instance) ? instance->process->judge : NULL;
+}
+
 /* Rules 4 and 5: claims the folder of @name if it has files or is in use. */
 static void adopt_folder(struct work *work, const char *name)
 {
@@ -120,6 +128,9 @@ static void adopt_folder(struct work *work, const char *name)
     }
     if (folder.has_files && (bound || (data_is_managed(w) && replica < w->replicas)))
         offer_folder(work, &folder, w, in_use ? DATA_KEPT : DATA_PROPOSED_FILES);
+    else if (folder.has_files && (w == NULL || replica >= w->replicas) &&
+             unsaved_applies(find_running(work, name))) /* rule 11: it saves as it is removed */
+        offer_folder(work, &folder, find_running(work, name), DATA_KEPT);
     else if (in_use && (bound || (w != NULL && w->data == DESIRED_DATA_KEEP)))
         offer_folder(work, &folder, w, DATA_PROPOSED_RUNNING);
     else if (folder.has_files && claim == NULL && w != NULL && w->data == DESIRED_DATA_UNSET &&
@@ -225,6 +236,33 @@ static bool offer_rename(struct work *work, const struct desired *old,
     return true;
 }
 
+bool kept_offer_rename(struct work *work, const char *name)
+{
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(work->data, name, &replica);
+
+    return w != NULL && offer_rename(work, NULL, w, replica);
+}
+
+/* Rule 11: a removed workload without a claim may still save something. */
+static void find_unsaved(struct work *work, const struct desired *old,
+                         const struct desired_workload *w, uint32_t replica)
+{
+    char name[INSTANCE_MAX], former[INSTANCE_MAX];
+
+    snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)replica);
+    for (size_t k = 0; k < old->workload_count; k++) {
+        const struct desired_workload *before = &old->workloads[k];
+        struct data_claim unmade = {0};
+
+        if (!unsaved_applies(before) || desired_workload(work->core->desired, before->name) != NULL)
+            continue;
+        snprintf(former, sizeof former, "%s.%u", before->name, (unsigned)replica);
+        if (may_be_renamed(work, &unmade, before, w))
+            unsaved_add_successor(work, name, former);
+    }
+}
+
 void kept_find_renames(struct work *work, const struct desired *old)
 {
     const struct desired *desired = work->core->desired;
@@ -235,7 +273,8 @@ void kept_find_renames(struct work *work, const struct desired *old)
 
         for (uint32_t r = before != NULL ? before->replicas : 0;
              w->data != DESIRED_DATA_SCRATCH && r < w->replicas; r++)
-            (void)offer_rename(work, old, w, r);
+            if (!offer_rename(work, old, w, r))
+                find_unsaved(work, old, w, r);
     }
 }
 
@@ -250,15 +289,14 @@ void kept_propose(struct work *work)
         const struct instance *instance = work->instances[i];
         const struct desired_workload *w = instance->workload;
         struct data_folder folder;
-        uint32_t replica;
 
         if (!placement_is_here(instance->placement) || w->data != DESIRED_DATA_KEEP ||
             data_find(data, instance->name) != NULL ||
             (w->singleton && !instance->process->machine.leased))
             continue;
         /* This node may not have seen the commit that removed the old name. */
-        if (data_workload(data, instance->name, &replica) == NULL ||
-            offer_rename(work, NULL, w, replica))
+        if (kept_offer_rename(work, instance->name) ||
+            unsaved_blocks_start(work, w, instance->name, NULL, 0))
             continue;
         folder = data_folder_of(data, instance->name);
         if (folder.exists && folder.id != 0 && !folder.was_used)
@@ -322,12 +360,16 @@ bool kept_may_start(const struct work *work, const struct instance *instance, ch
         return false;
     }
     if (!bound) {
+        bool is_standby = w->singleton && !instance->process->machine.leased;
+
+        if (unsaved_blocks_start(work, w, instance->name, reason, is_standby ? 0 : size))
+            return false;
         if (w->data != DESIRED_DATA_KEEP)
             return true;
         if (claims_count_live(&data->claims) >= CLAIMS_LIVE_MAX)
             snprintf(reason, size, "the cluster has %d data folders, the limit: see agentctl data",
                      CLAIMS_LIVE_MAX);
-        else if (!w->singleton || instance->process->machine.leased)
+        else if (!is_standby)
             snprintf(reason, size, "waits for its data folder to be created");
         return false;
     }

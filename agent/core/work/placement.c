@@ -52,7 +52,7 @@ static bool place_here(struct work *work, const struct desired_workload *w, uint
     struct instance *instance;
 
     snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)replica);
-    if (kept_is_held(work, w, name))
+    if (kept_is_held(work, w, name) || (!w->singleton && unsaved_awaits_canary(work, w, name)))
         return false;
     instance = instance_find(work, name);
     if (instance == NULL)
@@ -434,13 +434,17 @@ static void apply_singleton(struct work *work, const struct desired_workload *w,
                             bool pinned)
 {
     uint64_t id = singleton_lease(w->name);
+    char name[INSTANCE_MAX];
 
-    if (standing == PLACE_NOT_NOW)
+    /* The end of its lease kills a process. One that may have data to save keeps the lease through
+     * a drain, until it has exited. */
+    snprintf(name, sizeof name, "%s.0", w->name);
+    if (standing == PLACE_NOT_NOW && !(unsaved_applies(w) && kept_is_open(work, name)))
         lease_unwant(work->addresses, id);
     if (standing < 0)
         return;
     if (place_here(work, w, 0))
-        lease_want_singleton(work->addresses, id, (uint32_t)standing, pinned);
+        lease_want_singleton(work->addresses, id, (uint32_t)standing, pinned || unsaved_applies(w));
 }
 
 /* Whether the folder that @w shares is on this node and may be used. */

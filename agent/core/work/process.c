@@ -255,7 +255,7 @@ static void run_supervise_effect(struct work *work, struct process *process,
         process->port_free = 0;
         process->listens = process->silent = 0;
         process->probe_port = 0;
-        process->unprobed = false;
+        process->unprobed = process->lingers = false;
         process->endpoints = process->rendering.endpoints;
         work->starts++;
         process->shared_folder = kept_shared_folder(process->instance->workload);
@@ -523,6 +523,8 @@ void process_tick(struct work *work, struct process *process)
 
     if (is_throttled(work, process) && work->starts < WORK_STARTS_PER_TICK)
         process_step(work, process, &(struct supervise_event){.type = SUPERVISE_PERMIT});
+    if (supervise_notice_ends(&process->machine, work->core->now))
+        draining_check(work, process);
     if (mono_reached(work->core->now, supervise_deadline(&process->machine)))
         process_step(work, process, &tick);
     if (mono_reached(work->core->now, health_deadline(&process->health))) {

@@ -1,4 +1,4 @@
-/* Lists the ready replicas of all nodes. */
+/* Lists the replicas of all nodes for the reverse proxy. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,6 +9,7 @@
 
 struct gather {
     const struct work *work;
+    bool ready; /* which replicas are listed */
     struct replica *list;
     size_t count, capacity;
     bool no_memory;
@@ -56,7 +57,7 @@ static bool collect_replica(void *context, const struct record_view *record)
 
     if (peer == NULL || !flock_present(peer) || peer->quarantined ||
         value_instance_decode(record->value, record->value_len, &value) != ERR_NONE ||
-        value.state != VALUE_READY)
+        (value.state == VALUE_READY) != gather->ready)
         return true;
     workload = find_workload(gather->work, record->key, &number);
     /* A pair's address is on its primary's node, and other nodes' records may be out of date. */
@@ -71,6 +72,8 @@ static bool collect_replica(void *context, const struct record_view *record)
                             .address = peer->head.addr,
                             .here = peer->self,
                             .doubtful = !peer->self && peer->state == MEMBER_SUSPECT,
+                            .running = value.state == VALUE_READY || value.state == VALUE_RUNNING,
+                            .pid = value.pid,
                             .port_count = value.port_count};
     out->address.port = 0;
     memcpy(out->ports, value.ports, sizeof out->ports);
@@ -78,9 +81,9 @@ static bool collect_replica(void *context, const struct record_view *record)
     return true;
 }
 
-int work_replicas(const struct work *work, struct replica **list, size_t *count)
+static int list_replicas(const struct work *work, bool ready, struct replica **list, size_t *count)
 {
-    struct gather gather = {.work = work};
+    struct gather gather = {.work = work, .ready = ready};
 
     if (work->core->desired != NULL)
         records_each(work->flock->records, NODE_NONE, "instance/", collect_replica, &gather);
@@ -93,9 +96,20 @@ int work_replicas(const struct work *work, struct replica **list, size_t *count)
     return ERR_NONE;
 }
 
+int work_replicas(const struct work *work, struct replica **list, size_t *count)
+{
+    return list_replicas(work, true, list, count);
+}
+
+int work_unready_replicas(const struct work *work, struct replica **list, size_t *count)
+{
+    return list_replicas(work, false, list, count);
+}
+
 /* A request sent to a stopping process is lost or must be retried. So the front doors are notified
- * first, if they have another replica to use. */
-int64_t replica_notice(const struct work *work, const struct process *process)
+ * first, if they have another replica to use. Those before release 0.4 do not say when they have
+ * switched, and get a fixed time. */
+static int64_t choose_fixed_notice(const struct work *work, const struct process *process)
 {
     const struct desired_workload *w;
     bool open;
@@ -114,6 +128,15 @@ int64_t replica_notice(const struct work *work, const struct process *process)
     if (!placement_is_here(process->instance->placement))
         return WORK_LAST_NOTICE_MS + records_pace_ms(work->flock->records);
     return w->replicas > 1 ? WORK_NOTICE_MS + records_pace_ms(work->flock->records) : 0;
+}
+
+int64_t replica_notice(const struct work *work, const struct process *process)
+{
+    int64_t fixed_ms = choose_fixed_notice(work, process);
+
+    return fixed_ms == 0 && process_counts(process) && draining_is_needed(work, process)
+               ? DRAINING_CHECK_MS
+               : fixed_ms;
 }
 
 struct locked {

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/core/work/pairs.h"
-#include "proto/record/value_codec.h"
 
 /* ---- handing over ---- */
 
@@ -23,15 +22,11 @@ static bool can_peer_take_over(const struct flock *flock)
 static bool awaits_replacement(const struct work *work, const struct instance *instance)
 {
     struct value_instance there;
-    struct record_view view;
-    char key[RECORD_KEY_MAX];
 
     if (instance->placement != PLACEMENT_AWAY || instance->workload->cron ||
-        !process_counts(instance->process))
+        unsaved_applies(instance->workload) || !process_counts(instance->process))
         return false;
-    snprintf(key, sizeof key, "instance/%.100s", instance->name);
-    return records_get(work->flock->records, instance->moved_to, key, &view) != ERR_NONE ||
-           value_instance_decode(view.value, view.value_len, &there) != ERR_NONE ||
+    return !instance_read(work, instance->moved_to, instance->name, &there) ||
            there.state != VALUE_READY;
 }
 

@@ -27,6 +27,7 @@ void work_free(struct work *work)
         instance_free(work->instances[i]);
     free(work->instances);
     free(work->prerequisites);
+    free(work->successors);
     turns_free(work);
     jobs_free(work);
     pairs_free(work);
@@ -87,6 +88,7 @@ void work_update(struct work *work)
     /* Also without a desired state: this node's folders count before it stores a proposal. */
     if (changed)
         kept_adopt(work);
+    unsaved_update(work);
     work->place_dirty = work->place_dirty || data->changed;
     data->changed = false;
     if (work->core->desired == NULL || work->core->left)
@@ -139,6 +141,42 @@ void work_found(struct work *work, const struct node_event_instance *event)
     if (work->core->desired != NULL && instance->placement == PLACEMENT_NONE)
         instance->placement = PLACEMENT_UNMANAGED;
     process_adopt(work, process, event);
+}
+
+/* Makes @process look outdated, so that it is replaced like any old version: in its rollout slot,
+ * and by hand-over if the document asks for that. */
+static void mark_outdated(struct process *process)
+{
+    process->machine.run_generation = ~process->machine.generation;
+    process->wished = process->machine.run_generation;
+    process->document = ~process->instance->workload->generation;
+}
+
+void work_restart(struct work *work, const char *name)
+{
+    for (size_t i = 0; i < work->instance_count; i++) {
+        struct instance *instance = work->instances[i];
+        const struct supervise *machine = &instance->process->machine;
+        char subject[INSTANCE_MAX + 8];
+
+        /* A replica that has yet to prove a reload is renewing, but nothing replaces it. */
+        if (!(instance->placement == PLACEMENT_HERE ||
+              (instance->placement == PLACEMENT_RENEWING && instance->next == NULL)) ||
+            instance->workload == NULL || instance->workload->cron ||
+            (strcmp(instance->name, name) != 0 && strcmp(instance->workload->name, name) != 0))
+            continue;
+        if (machine->state == SUPERVISE_STARTING || machine->state == SUPERVISE_STOPPING ||
+            machine->state == SUPERVISE_WAITING || machine->state == SUPERVISE_STOPPED)
+            continue; /* already restarting, or not running (a standby singleton) */
+        if (instance->workload->pair != NULL && supervise_alive(machine))
+            pair_mark_outdated(instance->process);
+        else
+            mark_outdated(instance->process);
+        work->dirty = true;
+        snprintf(subject, sizeof subject, "app/%s", instance->name);
+        outbox_event(work->outbox, EFFECT_INFO, subject, "%s is restarted on request",
+                     instance->name);
+    }
 }
 
 void work_tick(struct work *work)

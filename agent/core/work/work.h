@@ -76,6 +76,8 @@ struct process {
     bool spare;        /* replaced, but kept running in case its successor fails */
     bool relapsed;     /* it had taken over, and then failed */
     mono_t spare_since;
+    bool lingers;           /* it is to stop, but takes requests while long ones end (draining.c) */
+    mono_t linger_since;    /* when that last changed */
     uint32_t listens;       /* bit i: it was seen listening on ports[i] */
     uint32_t silent;        /* bit i: it was last seen not listening there */
     uint64_t commit_number; /* of the latest desired state whose files and probes it has */
@@ -96,11 +98,18 @@ struct exit_tally { /* the exits of a new version that count against its commit 
     int64_t since; /* Unix seconds: the start of the run that exited first */
 };
 
+struct update_copy {   /* of backup.beforeUpdate (update_copy.c) */
+    uint64_t from, to; /* generations of the documents of the last update */
+    bool awaited;
+    mono_t since;
+    int64_t older; /* Unix seconds: copies up to this time do not count */
+};
+
 /* One workload replica that runs here, is to run here, or is being moved away. */
 struct instance {
     char name[INSTANCE_MAX];
     enum placement_state placement;
-    mono_t placed_at;                        /* when it was placed here */
+    mono_t placed_at; /* when it was placed here, or last waited for requests or a copy */
     mono_t away_since;                       /* when it became PLACEMENT_AWAY */
     node_id moved_to;                        /* the new node, in PLACEMENT_AWAY */
     const struct desired_workload *workload; /* NULL: unknown to the desired state */
@@ -110,6 +119,7 @@ struct instance {
     mono_t listen_at;      /* the next check whether the incoming process listens */
     mono_t wake_at;        /* see instance_reached */
     struct exit_tally exits;
+    struct update_copy copy;
     uint64_t lease;       /* singleton: id of its lease, else 0 */
     struct cron cron;
     bool cron_valid;
@@ -153,6 +163,9 @@ struct work {
     size_t pair_count;
     struct placement placement;
     struct shutdown shutdown;
+    struct successor *successors; /* unsaved.c */
+    size_t successor_count;
+    bool peer_held;   /* a peer held a commit for a canary at the last update */
     unsigned starts;  /* of processes since the last timer event */
     struct prerequisite *prerequisites; /* that are needed on this node */
     size_t prerequisite_count;
@@ -196,6 +209,8 @@ int work_runs(const struct work *work, const struct desired_workload *w, struct 
 
 /* Lists the ready replicas of the applied desired state. The caller frees *@list. ERR_NOMEM. */
 int work_replicas(const struct work *work, struct replica **list, size_t *count);
+/* Likewise the replicas that present nodes report as not ready. */
+int work_unready_replicas(const struct work *work, struct replica **list, size_t *count);
 size_t work_locked_ports(const struct work *work, struct locked_port *ports, size_t max);
 bool work_may_run(const struct work *work, const struct desired_workload *workload, node_id id);
 
@@ -212,6 +227,9 @@ void instance_want(struct work *work, struct process *process, uint64_t generati
 void instance_end(struct work *work, struct instance *instance); /* stops it permanently */
 void instance_update(struct work *work, struct instance *instance);
 void instance_publish(struct work *work, struct instance *instance);
+/* Reads what @node has published about the instance @name. False: nothing. */
+bool instance_read(const struct work *work, node_id node, const char *name,
+                   struct value_instance *value);
 /* Whether it is @time. If not, @instance is updated again then. Only during its update. */
 bool instance_reached(const struct work *work, struct instance *instance, mono_t time);
 mono_t instance_deadline(const struct work *work, const struct instance *instance);
@@ -268,6 +286,9 @@ void kept_adopt(struct work *work);   /* claims existing folders; before placeme
 void kept_propose(struct work *work); /* claims new folders; after placement */
 /* Call when the desired state has replaced @old, which may be NULL. */
 void kept_find_renames(struct work *work, const struct desired *old);
+/* Makes the instance @name wait if it may continue a removed workload's data. False: it does not.
+ */
+bool kept_offer_rename(struct work *work, const char *name);
 /* The claim that decides where a replica of @w runs; NULL: it is placed freely. */
 const struct data_claim *kept_binding(const struct work *work, const struct desired_workload *w,
                                       uint32_t replica);
@@ -349,9 +370,9 @@ bool handover_update(struct work *work, struct instance *instance, uint64_t gene
 void handover_update_spare(struct work *work, struct instance *instance);
 bool handover_under_way(const struct instance *instance); /* .next is the incoming process */
 /* Whether the order StartFirst applies to @instance now. */
-bool handover_starts_first(const struct work *work, const struct instance *instance);
+bool handover_starts_first(const struct instance *instance);
 /* Whether @process must wait until the other process of its instance has ended. */
-bool handover_blocks_start(const struct work *work, const struct process *process);
+bool handover_blocks_start(const struct process *process);
 /* Call when @process has exited because an address was in use. */
 void handover_port_in_use(struct work *work, const struct process *process);
 /* The process that runs the applied version, or is to: the incoming one during a hand-over. */
@@ -368,6 +389,55 @@ void reload_begin_proof(struct work *work, struct process *process);
 void reload_probe_passed(struct work *work, struct process *process, enum health_probe which);
 /* Call with a new desired state, before the instances are bound to it. */
 void reload_clear_backoff(struct work *work);
+
+/* ---- programs that may save their data as they stop: unsaved.c ---- */
+/* Whether these rules apply to the instances of @w that have no claim. @w may be NULL. */
+static inline bool unsaved_applies(const struct desired_workload *w)
+{
+    return w != NULL && w->data == DESIRED_DATA_ONCE_WRITTEN;
+}
+
+/* Notes that the new instance @name may be @former, which the same commit has removed. */
+void unsaved_add_successor(struct work *work, const char *name, const char *former);
+void unsaved_update(struct work *work); /* after kept_adopt and before the placement */
+
+/* Whether the instance @name of @w must wait for another process to exit; @reason says which. */
+bool unsaved_blocks_start(const struct work *work, const struct desired_workload *w,
+                          const char *name, char *reason, size_t size);
+/* Whether that process runs on a node that holds the commit for a canary, and so will not stop it
+ * before the canary has passed. The instance is then not placed, as if it were kept there. */
+bool unsaved_awaits_canary(const struct work *work, const struct desired_workload *w,
+                           const char *name);
+
+/* Whether @instance, which moves away, is to stop now, so that its new node can start it. */
+bool unsaved_may_leave(struct work *work, struct instance *instance);
+
+/* ---- waiting for open requests before a stop: draining.c ---- */
+#define DRAINING_CHECK_MS 20 /* interval between looks at the proxies' records */
+#define DRAINING_HOLD_MS                                                                           \
+    2000                       /* new requests wait this long for the open ones of an only replica \
+                                */
+#define DRAINING_SERVE_MS 4000 /* it then takes new requests again for this long */
+
+void draining_publish(struct work *work, const struct proxied *proxied); /* NODE_PROXIED */
+
+/* Whether @process, if it is to stop now, must first wait for the proxies. */
+bool draining_is_needed(const struct work *work, const struct process *process);
+
+/* Call when the notice of @process ends. Extends it as long as needed. */
+void draining_check(struct work *work, struct process *process);
+
+/* ---- a backup before an update: update_copy.c ---- */
+#define UPDATE_COPY_WAIT_MS 600000 /* after this wait the commit's health timeout runs */
+
+/* Whether the process of @instance must not be replaced by @generation yet. Call it with each
+ * update of the instance. */
+bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64_t generation);
+void update_copy_cancel(struct work *work, struct instance *instance);
+
+/* If an update waits for a copy of the folder @name, returns the Unix time that the copy must be
+ * newer than; else 0. */
+int64_t update_copy_wanted(const struct work *work, const char *name);
 
 /* ---- CronWorkloads: runs.c and jobs.c ---- */
 void runs_update(struct work *work, struct instance *instance);

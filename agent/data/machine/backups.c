@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/node_updates.h"
 #include "agent/data/machine/inside.h"
 #include "proto/base/shorten.h"
 
@@ -436,6 +437,35 @@ int backups_start(struct data_machine *machine, const char *instance,
                             : request_dump(machine, w, watcher, err);
 }
 
+/* Starts the backup that an update of @instance waits for, if this node makes its backups. With no
+ * other node in reach, a copy on the same card still protects the data from the new version. */
+static void back_up_for_update(struct data_machine *machine, const struct desired_workload *w,
+                               const char *instance)
+{
+    const struct copy_watcher nobody = {0};
+    int64_t older = node_wanted_copy(machine->node, instance);
+    char source[INSTANCE_MAX], job[INSTANCE_MAX];
+    struct backup_task *b;
+    const char *node;
+    node_id target;
+
+    if (older == 0)
+        return;
+    snprintf(source, sizeof source, "%.100s" DUMP_SUFFIX, w->name);
+    snprintf(job, sizeof job, "%.100s-backup", w->name);
+    b = find_backup(machine, w->backup.folder ? instance : source);
+    if (b != NULL && (b->state != BACKUP_IDLE || b->schedule.copied > older ||
+                      !mono_reached(data_now(machine), b->schedule.retry_at)))
+        return;
+    if (w->backup.folder && b != NULL && find_settings(b) != NULL) {
+        target = choose_target(b, &w->backup, false);
+        begin_attempt(b, node_id_none(target) ? machine->id : target, w->backup.stop);
+    } else if (!w->backup.folder && node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
+               strcmp(node, machine->name) == 0) {
+        (void)request_dump(machine, w, &nobody, NULL);
+    }
+}
+
 static bool has_turn(const struct backup_task *b)
 {
     return backup_has_turn(&b->schedule, data_wall(b->machine));
@@ -482,6 +512,15 @@ void backups_check(struct data_machine *machine)
         const struct desired_workload *w = node_workload_of(machine->node, claims[i].instance);
         if (w != NULL && w->backup.folder)
             (void)track_folder(machine, claims[i].instance);
+    }
+    for (size_t i = 0; i < count; i++) {
+        char instance[DATA_INSTANCE_MAX]; /* a step of the node may move the claims */
+        const struct desired_workload *w = node_workload_of(machine->node, claims[i].instance);
+
+        memcpy(instance, claims[i].instance, sizeof instance);
+        if (w != NULL && w->backup.before_update)
+            back_up_for_update(machine, w, instance);
+        claims = node_claims(machine->node, &count);
     }
     for (const struct backup_task *b = machine->backups; b != NULL; b = b->next)
         may_start = may_start && !has_turn(b);

@@ -197,6 +197,9 @@ int graph_finish(struct build *build); /* names, references, cycles: before the 
 int vips_finish(struct build *build);
 int secrets_finish(struct build *build);
 int workloads_finish(struct build *build);
+/* Names the line that lets a changed workload start first. @before may be NULL. */
+void workloads_report_order(const struct desired *before, const struct desired *next,
+                            struct text *warnings);
 /* Sets .order, .fail_early and .has_dependents of @all. */
 void workloads_choose_order(enum desired_order by_default, struct desired_workload *all,
                             size_t count);

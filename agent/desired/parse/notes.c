@@ -302,6 +302,7 @@ int desired_admit(const struct desired *before, const struct desired *next, bool
     protection_report_closed_ports(before, next, &lines);
     exposure_warn(before, next, &lines);
     protection_report(before, next, &lines);
+    workloads_report_order(before, next, &lines);
     check_k3s_version(before, next, &faults, &lines);
     limits_check(before, next, &faults, &lines);
     for (int check = 0; check < 2; check++) {

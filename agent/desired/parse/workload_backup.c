@@ -88,6 +88,7 @@ int workload_read_backup(const struct object *object, const struct kind_workload
                                       .time_zone = written->time_zone,
                                       .folder = written->exec == NULL,
                                       .stop = written->stop,
+                                      .before_update = written->before_update,
                                       .keep = written->keep,
                                       .keep_daily = written->keep_daily,
                                       .keep_weekly = written->keep_weekly};
@@ -108,6 +109,12 @@ int workload_read_backup(const struct object *object, const struct kind_workload
     if (written->exec != NULL && written->stop)
         return object_error(object, "spec.backup.stop",
                             "exec dumps the running workload: remove either stop or exec");
+    if (written->before_update && spec->pair != NULL)
+        return object_error(object, "spec.backup.beforeUpdate",
+                            "a pair's update does not wait for a backup: remove this line");
+    if (written->before_update && !backup->folder && written->restore == NULL)
+        return object_error(object, "spec.backup.beforeUpdate",
+                            "a dump cannot be restored without backup.restore: add that");
     if ((backup->folder || written->restore != NULL) && spec->data == DESIRED_DATA_SCRATCH)
         return object_error(object, "spec.data",
                             "a scratch folder has no backups: remove this line or spec.backup");

@@ -1,5 +1,5 @@
 /* Decides from the manifests whether a new version of a workload starts before the old one stops.
- * What only a node knows, such as whether a folder has files, is left to core/work/handover.c. */
+ * What a folder contains is no evidence: a program may keep its data in memory until it stops. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -56,6 +56,29 @@ static bool can_overlap(const struct desired_workload *w)
     return true;
 }
 
+/* Whether @w may write to lasting files outside its data folder. */
+static bool writes_elsewhere(const struct desired_workload *w)
+{
+    const struct desired_security *security = &w->security;
+
+    return security->writable_root || security->shared_tmp ||
+           (security->writable_paths != NULL && security->writable_paths[0] != NULL);
+}
+
+/* Whether the manifest gives @w no place to keep data. */
+static bool is_stateless(const struct desired_workload *w)
+{
+    return w->data == DESIRED_DATA_SCRATCH && !writes_elsewhere(w);
+}
+
+static enum desired_order choose_order(enum desired_order by_default,
+                                       const struct desired_workload *w)
+{
+    if (by_default != DESIRED_ORDER_START_FIRST || !can_overlap(w))
+        return DESIRED_ORDER_STOP_FIRST;
+    return is_stateless(w) || w->hand_over ? DESIRED_ORDER_START_FIRST : DESIRED_ORDER_UNDECLARED;
+}
+
 /* A CronWorkload does not count: each of its runs gets the current address. */
 static bool has_dependents(const struct desired_workload *all, size_t count, const char *name)
 {
@@ -75,11 +98,32 @@ void workloads_choose_order(enum desired_order by_default, struct desired_worklo
         struct desired_workload *w = &all[i];
 
         if (w->order == DESIRED_ORDER_UNSET && by_default != DESIRED_ORDER_UNSET && !w->cron)
-            w->order = by_default == DESIRED_ORDER_START_FIRST && can_overlap(w)
-                           ? DESIRED_ORDER_IF_STATELESS
-                           : DESIRED_ORDER_STOP_FIRST;
+            w->order = choose_order(by_default, w);
         w->fail_early = w->order != DESIRED_ORDER_UNSET;
-        w->has_dependents = w->fail_early && w->order != DESIRED_ORDER_STOP_FIRST &&
-                            has_dependents(all, count, w->name);
+        w->has_dependents =
+            w->order == DESIRED_ORDER_START_FIRST && has_dependents(all, count, w->name);
+    }
+}
+
+/* Only a push that replaces the workload, or takes its overlap away, has this warning. */
+void workloads_report_order(const struct desired *before, const struct desired *next,
+                            struct text *warnings)
+{
+    for (size_t i = 0; before != NULL && i < next->workload_count; i++) {
+        const struct desired_workload *w = &next->workloads[i];
+        const struct desired_workload *old = desired_workload(before, w->name);
+
+        if (w->order != DESIRED_ORDER_UNDECLARED || w->replicas == 0 || old == NULL ||
+            (old->generation == w->generation && old->order != DESIRED_ORDER_START_FIRST))
+            continue;
+        text_put(warnings, "%s:%d: %s is stopped before its new version starts, because it may ",
+                 w->file, w->line, w->name);
+        if (writes_elsewhere(w))
+            text_put(warnings,
+                     "write outside its data folder. Add \"updateStrategy: {order: "
+                     "StartFirst}\" if two versions can run at once, or else StopFirst\n");
+        else
+            text_put(warnings, "have data. Add \"data: scratch\" to start the new version first "
+                               "if it has none, or else \"data: keep\"\n");
     }
 }

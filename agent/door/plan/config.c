@@ -8,9 +8,12 @@
 #include "agent/door/plan/sign_in.h"
 #include "agent/door/plan/stats.h"
 
+#define CONNECT_MS 500 /* "timeout connect" below */
+
 /* httpclient.ssl.verify: without it, each start loads all CA certificates for an unused client.
  * bufsize: 32 KB of headers fit, with room for those that are added. There is no tcp-ut, because
- * it also ends an upload to a program that pauses; see os_stalled.h. */
+ * it also ends an upload to a program that pauses; see os_stalled.h. pool-purge-delay: an idle
+ * connection to a replica would delay its stop. */
 static const char head[] =
     "    nbthread 1\n"
     "    httpclient.ssl.verify none\n"
@@ -32,6 +35,7 @@ static const char head[] =
     "    option srvtcpka\n"
     "    srvtcpka-intvl 2s\n"
     "    srvtcpka-cnt 3\n"
+    "    default-server pool-purge-delay 250ms\n"
     "    http-error status 503 content-type \"text/plain; charset=utf-8\" hdr Retry-After 2 "
     "hdr Refresh 5 lf-string \"%[be_name,field(1,.)] %[be_name,map(" DOOR_STATE_FILE ")].\\n"
     "Try again in a moment; a browser reloads this page automatically.\\n\"\n";
@@ -208,6 +212,20 @@ static const char *server_options(const struct door_service *service)
     return "";
 }
 
+/* HAProxy waits for "timeout connect" between two tries. There is no other replica on which a
+ * request could be repeated, so only one that was not sent is tried again. */
+static void put_hold(struct text *out, const struct door_service *service, bool holds)
+{
+    text_put(out,
+             "    retries %d\n%s"
+             "    %s if { be_conn ge %d } { be_name,map(" DOOR_STATE_FILE ") -m beg " DOOR_EMPTY
+             " }\n"
+             "    server hold 127.0.0.1:1 backup%s\n",
+             DOOR_HOLD_MS / CONNECT_MS, service->http ? "    retry-on conn-failure\n" : "",
+             service->http ? "http-request deny deny_status 503" : "tcp-request content reject",
+             DOOR_HELD_MAX, holds ? "" : " disabled");
+}
+
 /* Without @assigned, every server is written as a free slot. */
 static void put_service(struct text *out, const struct door_service *service,
                         const struct door_row *row, bool assigned)
@@ -219,6 +237,8 @@ static void put_service(struct text *out, const struct door_service *service,
         put_slot(out, 'h', i + 1U, assigned ? &row->here[i] : NULL, server_options(service));
     for (uint8_t i = 0; i < row->slots; i++)
         put_slot(out, 't', i + 1U, assigned ? &row->remote[i] : NULL, server_options(service));
+    if (row->can_hold)
+        put_hold(out, service, assigned && row->holds);
 }
 
 static void put_frontend(struct text *out, const struct door_plan *plan, const char *name, int port)

@@ -312,20 +312,30 @@ static int compare_endpoints(const void *a, const void *b)
     return order != 0 ? order : x->address.port - y->address.port;
 }
 
-static void add_endpoint(struct door_service *service, const struct replica *replica)
+struct addr door_endpoint_of(const struct door_service *service, const struct replica *replica)
 {
-    struct door_endpoint endpoint = {.address = replica->address, .here = replica->here};
+    struct addr address = replica->address;
 
     if (service->workload->listen == DESIRED_LISTEN_LOCAL) {
         if (!replica->here)
-            return;
-        endpoint.address = (struct addr){.family = 4, .ip = {127, 0, 0, 1}};
+            return address;
+        address = (struct addr){.family = 4, .ip = {127, 0, 0, 1}};
     }
     for (uint8_t i = 0; i < replica->port_count; i++)
         if (strcmp(replica->ports[i].name, service->port->name) == 0)
-            endpoint.address.port = replica->ports[i].port;
-    if (endpoint.address.port != 0 && service->endpoint_count < DOOR_ENDPOINTS_MAX)
-        service->endpoints[service->endpoint_count++] = endpoint;
+            address.port = replica->ports[i].port;
+    return address;
+}
+
+static void add_endpoint(struct door_service *service, const struct replica *replica)
+{
+    struct door_endpoint endpoint = {.address = door_endpoint_of(service, replica),
+                                     .here = replica->here};
+
+    if (endpoint.address.port == 0 || service->endpoint_count == DOOR_ENDPOINTS_MAX)
+        return;
+    service->endpoints[service->endpoint_count++] = endpoint;
+    service->pid = replica->pid;
 }
 
 /* Replicas on a suspected node are used only if there are no others. */

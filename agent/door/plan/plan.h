@@ -31,6 +31,7 @@ struct door_service {
     bool udp; /* nftables serves it, not HAProxy */
     bool raw; /* the twin of an HTTP service, for connections that pass unchanged */
     bool signs_in; /* a Route asks it whether requests may pass */
+    uint32_t pid; /* of one of its ready replicas */
     uint8_t endpoint_count;
     struct door_endpoint endpoints[DOOR_ENDPOINTS_MAX]; /* local first, then by address */
 };
@@ -71,6 +72,8 @@ struct door_plan {
     size_t policy_count;
     const struct desired_allowed *proxies; /* trusted to name the client */
     size_t proxy_count;
+    const struct replica *unready; /* the replicas that are known not to be ready */
+    size_t unready_count;
 };
 
 struct door_view {
@@ -87,6 +90,16 @@ struct door_view {
 /* Errors: ERR_NOMEM, which leaves *plan empty. */
 int door_plan_make(const struct door_view *view, struct door_plan *plan);
 void door_plan_free(struct door_plan *plan);
+
+/* The address at which @replica serves @service; port 0: none that this node can reach. */
+struct addr door_endpoint_of(const struct door_service *service, const struct replica *replica);
+
+/* Whether requests to @service wait while its only replica restarts. */
+static inline bool door_service_holds(const struct door_service *service)
+{
+    return service->workload != NULL && !service->udp && service->workload->replicas == 1 &&
+           service->workload->pair == NULL;
+}
 
 /* Whether there is anything to serve. */
 static inline bool door_plan_serves(const struct door_plan *plan)

@@ -79,7 +79,9 @@ static void fill_row(const struct door_service *service, const struct door_row *
     memcpy(row->name, service->name, sizeof row->name);
     row->udp = service->udp;
     row->slots = count_slots(service);
+    row->can_hold = door_service_holds(service);
     if (!no_endpoints) {
+        row->pid = service->pid;
         assign_slots(service, true, old != NULL ? old->here : NULL, row->slots, row->here);
         assign_slots(service, false, old != NULL ? old->remote : NULL, row->slots, row->remote);
     } else if (row->empty[0] == '\0') {
@@ -104,6 +106,41 @@ static void free_reused(const struct door_plan *plan, const struct door_service 
     }
 }
 
+/* Whether the node of @slot reports the workload of @idle, but not the process that had the slot.
+ * An only replica's next process usually has the same port, so the pid tells them apart. */
+static bool has_ended(const struct door_plan *plan, const struct door_service *idle,
+                      const struct door_row *row, const struct addr *slot, bool here)
+{
+    bool reported = false;
+
+    for (size_t i = 0; slot->family != 0 && i < plan->unready_count; i++) {
+        const struct replica *replica = &plan->unready[i];
+        struct addr endpoint;
+
+        if (replica->workload != idle->workload || replica->here != here)
+            continue;
+        endpoint = door_endpoint_of(idle, replica);
+        if (memcmp(endpoint.ip, slot->ip, sizeof slot->ip) != 0)
+            continue;
+        if (replica->running && endpoint.port == slot->port &&
+            (!row->can_hold || replica->pid == row->pid))
+            return false;
+        reported = true;
+    }
+    return reported;
+}
+
+static void free_ended(const struct door_plan *plan, const struct door_service *idle,
+                       struct door_row *row)
+{
+    for (uint8_t k = 0; k < row->slots; k++) {
+        if (has_ended(plan, idle, row, &row->here[k], true))
+            row->here[k] = (struct addr){0};
+        if (has_ended(plan, idle, row, &row->remote[k], false))
+            row->remote[k] = (struct addr){0};
+    }
+}
+
 int door_slots_make(const struct door_plan *plan, const struct door_slots *before, const char *time,
                     struct door_slots *slots)
 {
@@ -116,8 +153,51 @@ int door_slots_make(const struct door_plan *plan, const struct door_slots *befor
         fill_row(service, find_row(before, service->name, i), time, &slots->rows[i]);
         if (service->endpoint_count == 0)
             free_reused(plan, service, &slots->rows[i]);
+        if (service->endpoint_count == 0 && !service->udp)
+            free_ended(plan, service, &slots->rows[i]);
     }
     return ERR_NONE;
+}
+
+static bool has_endpoint(const struct door_row *row)
+{
+    for (uint8_t k = 0; k < row->slots; k++)
+        if (row->here[k].family != 0 || row->remote[k].family != 0)
+            return true;
+    return false;
+}
+
+mono_t door_slots_hold(struct door_slots *slots, const struct door_slots *before, mono_t now)
+{
+    mono_t next = MONO_NEVER;
+
+    for (size_t i = 0; i < slots->count; i++) {
+        struct door_row *row = &slots->rows[i];
+        const struct door_row *old = find_row(before, row->name, i);
+
+        if (!row->can_hold || old == NULL || has_endpoint(row))
+            row->hold_until = MONO_ZERO;
+        else
+            row->hold_until = has_endpoint(old) ? mono_add(now, DOOR_HOLD_MS) : old->hold_until;
+        row->holds = mono_before(now, row->hold_until);
+        if (row->holds)
+            next = mono_min(next, row->hold_until);
+    }
+    return next;
+}
+
+void door_slots_list(const struct door_slots *slots, struct proxied *proxied)
+{
+    for (size_t i = 0; i < slots->count; i++) {
+        const struct door_row *row = &slots->rows[i];
+
+        for (uint8_t k = 0; !row->udp && k < row->slots; k++) {
+            if (row->here[k].family != 0)
+                proxied_add(proxied, &row->here[k]);
+            if (row->remote[k].family != 0)
+                proxied_add(proxied, &row->remote[k]);
+        }
+    }
 }
 
 void door_slots_free(struct door_slots *slots)
@@ -145,10 +225,10 @@ size_t door_slots_removed(const struct door_slots *from, const struct door_slots
     for (size_t i = 0; i < from->count; i++) {
         const struct door_row *old = &from->rows[i];
         const struct door_row *row = find_row(to, old->name, i);
-        for (uint8_t k = 0; row != NULL && !row->udp && k < 2 * old->slots && count < max; k++) {
+        for (uint8_t k = 0; !old->udp && k < 2 * old->slots && count < max; k++) {
             const struct addr *was = k < old->slots ? &old->here[k] : &old->remote[k - old->slots];
-            if (was->family != 0 && !has_slot(row->here, row->slots, was) &&
-                !has_slot(row->remote, row->slots, was))
+            if (was->family != 0 && (row == NULL || (!has_slot(row->here, row->slots, was) &&
+                                                     !has_slot(row->remote, row->slots, was))))
                 removed[count++] = *was;
         }
     }
@@ -158,8 +238,8 @@ size_t door_slots_removed(const struct door_slots *from, const struct door_slots
 void door_slots_put_state(const struct door_row *row, const char *space, struct text *out)
 {
     if (row->empty[0] != '\0')
-        text_put(out, "has%sno%sready%sreplica%ssince%s%s", space, space, space, space, space,
-                 row->empty);
+        text_put(out, DOOR_EMPTY "%sno%sready%sreplica%ssince%s%s", space, space, space, space,
+                 space, row->empty);
     else
         text_put(out, "takes%sno%srequests%snow", space, space, space);
 }
@@ -205,6 +285,9 @@ void door_slots_put_commands(const struct door_slots *from, const struct door_sl
         if (row->udp)
             continue;
         put_row_commands(old, row, true, commands);
+        if (row->can_hold && (old == NULL || old->holds != row->holds))
+            text_put(commands, "set server %s/hold state %s\n", row->name,
+                     row->holds ? "ready" : "maint");
         put_row_commands(old, row, false, commands);
         if (old == NULL || strcmp(old->empty, row->empty) != 0) {
             text_put(commands, "set map " DOOR_STATE_FILE " %s ", row->name);

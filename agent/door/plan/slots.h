@@ -2,15 +2,25 @@
  *
  * The number of slots depends only on the desired state. Their endpoints change through the runtime
  * API, without a reload. An endpoint keeps its slot while it is ready. Servers h1, h2, … are local
- * replicas; t1, t2, … are remote ones, which get requests only if there is no local one. */
+ * replicas; t1, t2, … are remote ones, which get requests only if there is no local one.
+ *
+ * A workload with one replica also has the server "hold", which refuses every connection. It is
+ * enabled while the replica restarts. HAProxy then tries each new request again twice a second,
+ * without having sent a byte of it, until a replica has a slot or the retries are used up. */
 #ifndef COVEY_DOOR_PLAN_SLOTS_H
 #define COVEY_DOOR_PLAN_SLOTS_H
 
 #include "agent/door/plan/plan.h"
+#include "proto/base/mono.h"
 #include "proto/base/text.h"
+#include "proto/record/proxied.h"
 
 #define DOOR_SLOTS_MAX DOOR_ENDPOINTS_MAX /* local slots per service, and as many remote ones */
 #define DOOR_TIME_MAX 16                  /* bytes of a time of day, as shown to users */
+
+#define DOOR_HOLD_MS 30000 /* how long a request waits, and how long new ones are made to wait */
+#define DOOR_HELD_MAX 600  /* requests and connections that wait for one port */
+#define DOOR_EMPTY "has"   /* begins a value of DOOR_STATE_FILE while no replica is ready */
 
 #define DOOR_STATE_FILE "state.map" /* why each service may be unavailable, for the 503 page */
 
@@ -21,6 +31,10 @@ struct door_row { /* the slots of one service */
     struct addr here[DOOR_SLOTS_MAX];   /* family 0: free */
     struct addr remote[DOOR_SLOTS_MAX]; /* likewise */
     char empty[DOOR_TIME_MAX];          /* time since which no replica is ready, or "" */
+    uint32_t pid;                       /* door_service.pid when a replica was last ready */
+    bool can_hold;                      /* it has the server "hold" */
+    bool holds;                         /* that server is enabled */
+    mono_t hold_until;                  /* zero: it has not lost its replica */
 };
 
 struct door_slots {
@@ -31,10 +45,15 @@ struct door_slots {
 /* Assigns the endpoints of @plan to slots, keeping the assignments of @before (may be NULL) where
  * possible. A service with no endpoints keeps its previous ones: a restarting agent briefly reports
  * no replicas, and trying them costs nothing. k3s pods are not kept, nor a pair's primary, nor an
- * address at which another workload now listens. @time is the current time of day, for the 503
- * page. Errors: ERR_NOMEM. */
+ * address at which another workload now listens, nor a process that its node reports as stopping or
+ * gone. @time is the current time of day, for the 503 page. Errors: ERR_NOMEM. */
 int door_slots_make(const struct door_plan *plan, const struct door_slots *before, const char *time,
                     struct door_slots *slots);
+/* Decides which services hold their requests at @now. Call it after door_slots_make, with the same
+ * @before. Returns when to make the slots again, or MONO_NEVER. */
+mono_t door_slots_hold(struct door_slots *slots, const struct door_slots *before, mono_t now);
+/* Adds the TCP endpoints that have a slot to @proxied. */
+void door_slots_list(const struct door_slots *slots, struct proxied *proxied);
 void door_slots_free(struct door_slots *slots);
 int door_slots_copy(const struct door_slots *from, struct door_slots *to); /* ERR_NOMEM */
 

@@ -7,6 +7,7 @@ spec:
   build: {source: src, command: [gcc, -O2, -o, hello, hello.c], packages: [gcc, libc6-dev]}
   command: ["${self:buildDir}/hello"]
   replicas: 2
+  data: scratch # it stores nothing, so two versions may run at once
   listen: all
   ports: [{name: http, port: 8081}]
   readinessProbe: {httpGet: {path: /, port: http}}

@@ -11,6 +11,7 @@ spec:
     env: [{name: CGO_ENABLED, value: "0"}]
   command: ["${self:buildDir}/server"]
   replicas: 2
+  data: scratch # it stores nothing, so two versions may run at once
   listen: all
   ports: [{name: http, port: 8011}]
   readinessProbe: {httpGet: {path: /, port: http}}

@@ -27,7 +27,7 @@ spec:
   listen: all
   ports: [{name: http, port: 4533}]
   readinessProbe: {httpGet: {path: /ping, port: http}}
-  backup: {}
+  backup: {beforeUpdate: true}
 ---
 apiVersion: covey.dev/v1
 kind: Route

@@ -12,6 +12,7 @@ spec:
     packages: [npm]
   command: [node, "${self:buildDir}/server.js"]
   replicas: 2
+  data: scratch # it stores nothing, so two versions may run at once
   listen: all
   ports: [{name: http, port: 8012}]
   readinessProbe: {httpGet: {path: /, port: http}}

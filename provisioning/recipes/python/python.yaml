@@ -22,7 +22,7 @@ spec:
   ports: [{name: http, port: 8010}]
   readinessProbe: {httpGet: {path: /ready, port: http}}
   updateStrategy: {order: StartFirst} # two versions may share $HOME, as SQLite allows
-  backup: {}
+  backup: {beforeUpdate: true}
 ---
 apiVersion: covey.dev/v1
 kind: Route

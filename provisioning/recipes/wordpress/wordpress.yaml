@@ -18,7 +18,7 @@ spec:
     - {path: install.sh, source: install-wordpress.sh}
   lifecycle: {preStart: {exec: {command: [sh, "${file:install.sh}"]}}}
   readinessProbe: {exec: {command: [test, -S, "${self:home}/php.sock"]}}
-  backup: {stop: true} # stops all three for a moment each night
+  backup: {stop: true, beforeUpdate: true} # stops all three for a moment each night
 ---
 apiVersion: covey.dev/v1
 kind: Workload

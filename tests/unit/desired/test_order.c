@@ -1,11 +1,16 @@
 /* Which workloads start a new version before the old one stops. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "tests/unit/desired_fixture.h"
 
 #define DEFAULT "  defaults: {data: keep, updateOrder: StartFirst}\n"
-#define NUMBER "  ports: [{name: http, port: 8080}]\n"
-#define PLAIN "  command: [web]\n" NUMBER
+#define PORT "  ports: [{name: http, port: 8080}]\n"
+#define NUMBER PORT "  data: scratch\n"
+#define PLAIN "  command: [web]\n" PORT
+#define SCRATCH PLAIN "  data: scratch\n"
+#define ON_DISK SCRATCH "  securityContext: {writablePaths: [/media/usb]}\n"
 
 static struct desired *parse(const char *cluster_lines, const char *spec)
 {
@@ -22,16 +27,23 @@ static void the_default_applies_where_two_processes_can_run(void **state)
         enum desired_order order;
         const char *spec;
     } cases[] = {
-        {DESIRED_ORDER_IF_STATELESS, PLAIN},
-        {DESIRED_ORDER_IF_STATELESS, "  command: [web, '18080']\n" NUMBER},
-        {DESIRED_ORDER_IF_STATELESS, "  command: [sh, -c, 'web ${PORT:-8080}']\n" NUMBER},
-        {DESIRED_ORDER_IF_STATELESS, "  command: [web, '${port:http}', db=8080]\n" NUMBER},
-        {DESIRED_ORDER_IF_STATELESS, "  command: [web]\n  ports: [{protocol: UDP}]\n"},
+        {DESIRED_ORDER_UNDECLARED, PLAIN},
+        {DESIRED_ORDER_UNDECLARED, PLAIN "  replicas: 2\n"},
+        {DESIRED_ORDER_UNDECLARED, ON_DISK},
+        {DESIRED_ORDER_UNDECLARED, SCRATCH "  securityContext: {readOnlyRootFilesystem: false}\n"},
+        {DESIRED_ORDER_UNDECLARED, SCRATCH "  securityContext: {privateTmp: false}\n"},
+        {DESIRED_ORDER_START_FIRST, ON_DISK "  updateStrategy: {order: StartFirst}\n"},
+        {DESIRED_ORDER_START_FIRST, SCRATCH},
+        {DESIRED_ORDER_START_FIRST, "  command: [web, '18080']\n" NUMBER},
+        {DESIRED_ORDER_START_FIRST, "  command: [sh, -c, 'web ${PORT:-8080}']\n" NUMBER},
+        {DESIRED_ORDER_START_FIRST, "  command: [web, '${port:http}', db=8080]\n" NUMBER},
+        {DESIRED_ORDER_START_FIRST,
+         "  command: [web]\n  ports: [{protocol: UDP}]\n  data: scratch\n"},
         {DESIRED_ORDER_STOP_FIRST, "  command: [web]\n"},
         {DESIRED_ORDER_STOP_FIRST, "  command: [web, ':8080', SUPPORT]\n" NUMBER},
-        {DESIRED_ORDER_STOP_FIRST, PLAIN "  files: [{path: conf, content: 'listen 8080;'}]\n"},
+        {DESIRED_ORDER_STOP_FIRST, SCRATCH "  files: [{path: conf, content: 'listen 8080;'}]\n"},
         {DESIRED_ORDER_STOP_FIRST, "  command: [web]\n  ports: [{port: 53, protocol: UDP}]\n"},
-        {DESIRED_ORDER_STOP_FIRST, PLAIN "  singleton: true\n"},
+        {DESIRED_ORDER_STOP_FIRST, SCRATCH "  singleton: true\n"},
         {DESIRED_ORDER_STOP_FIRST, PLAIN "  data: keep\n"},
         {DESIRED_ORDER_STOP_FIRST, PLAIN "  updateStrategy: {order: StopFirst}\n"},
         {DESIRED_ORDER_START_FIRST, PLAIN "  data: keep\n  updateStrategy: {order: StartFirst}\n"},
@@ -60,6 +72,46 @@ static void setting_an_order_restarts_nothing(void **state)
     desired_free(after);
 }
 
+static void a_push_names_the_line_that_lets_it_start_first(void **state)
+{
+    static const struct {
+        const char *before, *after, *line;
+    } cases[] = {
+        {PLAIN, PLAIN "  args: [new]\n", "Add \"data: scratch\""},
+        {SCRATCH, PLAIN, "Add \"data: scratch\""},
+        {SCRATCH, ON_DISK, "Add \"updateStrategy: {order: StartFirst}\""},
+        {PLAIN, PLAIN, NULL},
+        {PLAIN, SCRATCH "  args: [new]\n", NULL},
+        {PLAIN, PLAIN "  args: [new]\n  data: keep\n", NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct desired *before = parse(DEFAULT, cases[i].before);
+        struct desired *after = parse(DEFAULT, cases[i].after);
+        char *warnings = NULL;
+        struct err err;
+
+        assert_int_equal(desired_admit(before, after, false, NULL, &warnings, NULL, &err), 0);
+        if (cases[i].line != NULL ? warnings == NULL || strstr(warnings, cases[i].line) == NULL
+                                  : warnings != NULL && strstr(warnings, "is stopped") != NULL)
+            fail_msg("case %zu: %s", i, warnings != NULL ? warnings : "no warning");
+        free(warnings);
+        desired_free(before);
+        desired_free(after);
+    }
+}
+
+static void a_backup_before_updates_must_be_restorable(void **state)
+{
+    (void)state;
+    refused(FILES(FILE_OF("apps/x/all.yaml", WORKLOAD_HEAD("web") PLAIN
+                          "  backup: {beforeUpdate: true, exec: {command: [dump]}}\n")),
+            "apps/x/all.yaml:7: spec.backup.beforeUpdate: a dump cannot be restored without "
+            "backup.restore: add that",
+            NULL);
+}
+
 static void a_singleton_cannot_start_first(void **state)
 {
     (void)state;
@@ -75,6 +127,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_default_applies_where_two_processes_can_run),
         cmocka_unit_test(setting_an_order_restarts_nothing),
+        cmocka_unit_test(a_push_names_the_line_that_lets_it_start_first),
+        cmocka_unit_test(a_backup_before_updates_must_be_restorable),
         cmocka_unit_test(a_singleton_cannot_start_first),
     };
 

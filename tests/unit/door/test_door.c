@@ -316,6 +316,51 @@ static void test_endpoints_keep_their_slots(void **state)
                     "set map state.map api.http takes\\ no\\ requests\\ now\n");
 }
 
+/* Returns the row of the only service at @now_ms, with @unready as its replica if it is not NULL.
+ */
+static const struct door_row *hold_at(int64_t now_ms, const struct replica *unready)
+{
+    struct door_slots before;
+
+    assert_int_equal(door_slots_copy(&slots, &before), ERR_NONE);
+    make_plan("14:05");
+    door_slots_free(&slots);
+    plan.unready = unready;
+    plan.unready_count = unready != NULL;
+    assert_int_equal(door_slots_make(&plan, &before, "14:05", &slots), ERR_NONE);
+    (void)door_slots_hold(&slots, &before, (mono_t){now_ms});
+    door_slots_free(&before);
+    return &slots.rows[0];
+}
+
+static void test_requests_wait_while_an_only_replica_restarts(void **state)
+{
+    struct proxied proxied = {0};
+    struct replica other;
+    struct addr endpoint;
+
+    (void)state;
+    load_files(FILES(
+        FILE_OF("cluster.yaml", CLUSTER), FILE_OF("apps/edge/a.yaml", VIP("front", "mode: solo")),
+        FILE_OF("apps/web/b.yaml", PORTS("b", "1", "{name: http, port: 5001}", PROBE))));
+    assert_false(hold_at(1, NULL)->holds); /* it has never been ready */
+    add_replica("b", 2, 5001, false);
+    replicas[0].running = true;
+    endpoint = hold_at(2, NULL)->remote[0];
+    door_slots_list(&slots, &proxied);
+    assert_true(proxied_has(proxied.bytes, proxied.size, &endpoint));
+    replica_count = 0;
+    assert_int_equal(hold_at(3, NULL)->remote[0].port, 5001);         /* its agent is away */
+    assert_int_equal(hold_at(4, &replicas[0])->remote[0].port, 5001); /* and has adopted it */
+    other = replicas[0];
+    other.pid++;
+    assert_true(hold_at(5, &other)->holds);
+    assert_int_equal(slots.rows[0].remote[0].port, 0);
+    validate_config();
+    assert_true(hold_at(4 + DOOR_HOLD_MS, &other)->holds);
+    assert_false(hold_at(5 + DOOR_HOLD_MS, &other)->holds);
+}
+
 /* It may be a standby by now, which would answer reads with old data. */
 static void test_a_former_primary_is_not_kept(void **state)
 {
@@ -523,6 +568,7 @@ int main(void)
         cmocka_unit_test_teardown(test_k3s_api_is_served, tear_down),
         cmocka_unit_test_teardown(test_suspected_node_is_last_resort, tear_down),
         cmocka_unit_test_teardown(test_endpoints_keep_their_slots, tear_down),
+        cmocka_unit_test_teardown(test_requests_wait_while_an_only_replica_restarts, tear_down),
         cmocka_unit_test_teardown(test_a_former_primary_is_not_kept, tear_down),
         cmocka_unit_test_teardown(test_a_reused_port_is_not_kept, tear_down),
         cmocka_unit_test_teardown(test_more_replicas_than_slots, tear_down),

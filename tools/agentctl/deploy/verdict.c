@@ -7,6 +7,7 @@
 
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/deploy/builds.h"
+#include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/repeats.h"
 
 #define LOG_LINES 15      /* of the version that failed */
@@ -321,6 +322,7 @@ void verdict_print_failure(const struct context *context, const json_t *status, 
         builds_print_failure(context, member_string(failure, "node"),
                              member_string(failure, "cause"), prefix);
         print_earlier(context, commit, member_string(failure, "cause"), prefix);
+        failed_data_print(context, failure, prefix);
     } else {
         fprintf(stderr,
                 "%s" VERDICT_FAILED_TEXT "the changes of commit %.10s were not ready in time: see "

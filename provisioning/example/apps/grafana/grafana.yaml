@@ -13,7 +13,7 @@ spec:
   # It stays with its users and the dashboards that you make by hand. They are in SQLite, so the nightly
   # copy needs no stop. After a dead card: agentctl data restore grafana
   data: keep
-  backup: {schedule: "30 2 * * *", keep: 7}
+  backup: {schedule: "30 2 * * *", keep: 7, beforeUpdate: true}
   nodeSelector: {data: "true"}
   user: grafana
   command: [/bin/sh, "${file:grafana.sh}"]

@@ -7,6 +7,7 @@ metadata:
   labels: {tier: orders}
 spec:
   replicas: 0 # on: 1
+  updateStrategy: {order: StopFirst} # its folder has the orders that it could not send yet
   dependsOn: [rabbitmq]
   command: [order-generator]
   listen: all
@@ -38,6 +39,7 @@ metadata:
   labels: {tier: orders}
 spec:
   replicas: 0 # on: 2
+  data: scratch
   dependsOn: [rabbitmq]
   command: [payment-service]
   listen: all
@@ -69,6 +71,7 @@ metadata:
   labels: {tier: orders}
 spec:
   replicas: 0 # on: 1
+  data: scratch
   dependsOn: [rabbitmq]
   command: [fulfillment-service]
   listen: all
@@ -100,6 +103,7 @@ metadata:
   labels: {tier: orders}
 spec:
   replicas: 0 # on: 1
+  data: scratch
   dependsOn: [rabbitmq]
   command: [notification-service]
   listen: all

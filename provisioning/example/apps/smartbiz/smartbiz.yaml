@@ -8,6 +8,7 @@ metadata:
   labels: {tier: shop}
 spec:
   replicas: 0 # on: 1
+  data: scratch
   dependsOn: [postgres]
   command: [smartbiz-api]
   listen: cluster # it trusts the user name that smartbiz-ui passes on
@@ -40,6 +41,7 @@ metadata:
   labels: {tier: shop}
 spec:
   replicas: 0 # on: 1
+  data: scratch
   dependsOn: [smartbiz-api]
   command: [smartbiz-ui]
   listen: all # on: cluster

@@ -6,6 +6,7 @@ metadata:
   labels: {tier: front}
 spec:
   replicas: 1
+  data: scratch
   command: [metrics-app]
   nodeSelector: {network: wifi}
   listen: all

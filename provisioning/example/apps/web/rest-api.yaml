@@ -6,6 +6,7 @@ metadata:
   labels: {tier: front}
 spec:
   replicas: 2
+  data: scratch
   command: [rest-api]
   listen: all
   ports:

@@ -1,0 +1,118 @@
+/* Draining: a process that is to stop gets its signal when no reverse proxy uses it any more, or
+ * when its grace period is over. Each proxy publishes the endpoints that it uses (proxied.h).
+ * docs/design/updates.md has the rules. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/work/work.h"
+
+#define KEY "proxied"
+#define REASON "waits for its open requests to end"
+
+void draining_publish(struct work *work, const struct proxied *proxied)
+{
+    if (proxied->size > 0)
+        flock_publish(work->flock, KEY, proxied->bytes, proxied->size);
+    else
+        flock_unpublish(work->flock, KEY);
+}
+
+static bool uses_port(const struct work *work, const struct peer *peer, uint16_t port)
+{
+    const struct addr loopback = {.family = 4, .ip = {127, 0, 0, 1}, .port = port};
+    struct addr endpoint = flock_self(work->flock)->head.addr;
+    struct record_view record;
+
+    endpoint.port = port;
+    return records_get(work->flock->records, peer->id, KEY, &record) == ERR_NONE &&
+           (proxied_has(record.value, record.value_len, &endpoint) ||
+            (peer->self && proxied_has(record.value, record.value_len, &loopback)));
+}
+
+/* A port that the instance's serving process has too is a shared socket, which stays in use. */
+static bool is_proxied(const struct work *work, const struct process *process)
+{
+    const struct process *serving = process->instance->process;
+
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        for (uint8_t k = 0; (peer->self || flock_present(peer)) && k < process->port_count; k++)
+            if ((process == serving || !process_has_port(serving, process->ports[k].port)) &&
+                uses_port(work, peer, process->ports[k].port))
+                return true;
+    }
+    return false;
+}
+
+/* Whether each further write of @process would go to the wrong place. */
+static bool writes_astray(const struct work *work, const struct process *process)
+{
+    char folder[INSTANCE_MAX];
+    const struct data_claim *claim;
+
+    effect_folder_name(process->judge, process->name, folder);
+    claim = data_find(work->data, folder);
+    return prerequisites_lost_mount(work, process->judge) ||
+           (claim != NULL && !data_is_own(work->data, claim) &&
+            (process->judge->data_from != NULL || data_binds(work->data, claim, process->judge)));
+}
+
+/* A pair has its own order of steps, and a shutdown has no time. */
+bool draining_is_needed(const struct work *work, const struct process *process)
+{
+    return process->judge != NULL && process->judge->pair == NULL &&
+           work->shutdown.phase == SHUTDOWN_NONE && !writes_astray(work, process) &&
+           is_proxied(work, process);
+}
+
+/* Whether new requests wait for @process to exit, because nothing else can serve them. */
+static bool blocks_requests(const struct work *work, const struct process *process)
+{
+    const struct instance *instance = process->instance;
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(work->data, instance->name, &replica);
+
+    return process == instance->process && w != NULL && w->replicas == 1 && replica == 0 &&
+           (placement_is_here(instance->placement) || w->singleton || unsaved_applies(w));
+}
+
+/* A copy or a move of its folder waits for it, and has a time limit of its own. */
+static mono_t find_end(const struct work *work, const struct process *process)
+{
+    int64_t limit_ms = (int64_t)process->judge->stop_grace_s * 1000;
+
+    if (limit_ms > DRAINING_HOLD_MS && kept_is_held(work, process->judge, process->name))
+        limit_ms = DRAINING_HOLD_MS;
+    return mono_add(process->machine.since, limit_ms);
+}
+
+/* New requests must not wait for a download of minutes. So an only replica alternates: it is
+ * withdrawn, and if its open requests do not end soon, it serves again for a while. It is always
+ * withdrawn for the last DRAINING_HOLD_MS, so that short requests are not cut. */
+void draining_check(struct work *work, struct process *process)
+{
+    mono_t now = work->core->now;
+    int64_t phase_ms = mono_diff(now, mono_max(process->linger_since, process->machine.since));
+    int64_t left_ms = process->judge != NULL ? mono_diff(find_end(work, process), now) : 0;
+    bool may_linger = left_ms > DRAINING_HOLD_MS && blocks_requests(work, process) &&
+                      work->shutdown.phase == SHUTDOWN_NONE && !writes_astray(work, process);
+    /* Even if this agent was late, the proxies get their time after it has last served. */
+    bool is_over = left_ms <= 0 && mono_diff(now, process->linger_since) >= DRAINING_HOLD_MS;
+
+    if (!process->lingers && (is_over || !draining_is_needed(work, process))) {
+        if (strcmp(process->reason, REASON) == 0)
+            process->reason[0] = '\0';
+        return;
+    }
+    if (process->lingers ? phase_ms >= DRAINING_SERVE_MS || !may_linger
+                         : phase_ms >= DRAINING_HOLD_MS && may_linger) {
+        snprintf(process->reason, sizeof process->reason, REASON);
+        process->lingers = !process->lingers;
+        process->linger_since = now;
+        process_publish(work, process);
+    }
+    if (placement_is_here(process->instance->placement)) /* not the next version's fault */
+        process->instance->placed_at = now;
+    supervise_extend_notice(&process->machine, mono_add(now, DRAINING_CHECK_MS));
+}

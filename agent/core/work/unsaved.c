@@ -1,0 +1,138 @@
+/* Instances that are kept once they have written a file, and have written none yet. Such a program
+ * may have its data in memory and save it when it is stopped. So its empty folder counts only after
+ * it has exited, and until then nothing starts in its place: neither the same instance on another
+ * node, nor a workload that may be the same under a new name. Rule 11 of docs/design/data.md. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/core/work/work.h"
+
+#define CHECK_MS 250 /* interval between checks whether the new node is ready for a move */
+
+struct successor {
+    char name[INSTANCE_MAX];
+    char former[INSTANCE_MAX];
+};
+
+/* A present node on which the instance @name has a process or is about to get one; or NULL. A node
+ * publishes the claim for what a process has saved before it publishes that the process is gone. */
+static const struct peer *find_user(const struct work *work, const char *name, bool self_too)
+{
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+        struct value_instance value;
+
+        if ((peer->self ? self_too : flock_present(peer)) &&
+            instance_read(work, peer->id, name, &value) && value.state != VALUE_WAITING &&
+            value.state != VALUE_COMPLETED)
+            return peer;
+    }
+    return NULL;
+}
+
+/* The node on which the process *@awaited must exit before the instance @name starts; or NULL. */
+static const struct peer *find_blocker(const struct work *work, const struct desired_workload *w,
+                                       const char *name, const char **awaited)
+{
+    const struct peer *peer = NULL;
+
+    if (data_find(work->data, name) != NULL)
+        return NULL;
+    for (size_t i = 0; peer == NULL && i < work->successor_count; i++) {
+        *awaited = work->successors[i].former;
+        if (strcmp(work->successors[i].name, name) == 0)
+            peer = find_user(work, *awaited, true);
+    }
+    if (peer != NULL || !unsaved_applies(w))
+        return peer;
+    *awaited = name;
+    return find_user(work, name, false);
+}
+
+bool unsaved_blocks_start(const struct work *work, const struct desired_workload *w,
+                          const char *name, char *reason, size_t size)
+{
+    const char *awaited;
+    const struct peer *peer = find_blocker(work, w, name, &awaited);
+
+    if (peer != NULL && size > 0)
+        snprintf(reason, size, "waits for %.50s to stop on %.40s, where it may save data", awaited,
+                 peer->head.name);
+    return peer != NULL;
+}
+
+static bool holds_commit(const struct peer *peer)
+{
+    return peer != NULL && !peer->self && peer->commit.health == VALUE_HEALTH_HELD;
+}
+
+bool unsaved_awaits_canary(const struct work *work, const struct desired_workload *w,
+                           const char *name)
+{
+    const struct instance *instance = instance_find(work, name);
+    const char *awaited;
+
+    return work->peer_held && (instance == NULL || instance->process->machine.starts == 0) &&
+           holds_commit(find_blocker(work, w, name, &awaited));
+}
+
+void unsaved_add_successor(struct work *work, const char *name, const char *former)
+{
+    struct successor *grown =
+        realloc(work->successors, (work->successor_count + 1) * sizeof *grown);
+
+    if (grown == NULL) {
+        work->outbox->no_memory = true;
+        return;
+    }
+    work->successors = grown;
+    grown += work->successor_count++;
+    snprintf(grown->name, sizeof grown->name, "%s", name);
+    snprintf(grown->former, sizeof grown->former, "%s", former);
+}
+
+/* False: @successor no longer depends on whether the former instance saves anything. */
+static bool is_undecided(struct work *work, const struct successor *successor)
+{
+    uint32_t replica;
+
+    if (data_workload(work->data, successor->former, &replica) != NULL)
+        return false;
+    if (data_find(work->data, successor->former) == NULL)
+        return find_user(work, successor->former, true) != NULL;
+    (void)kept_offer_rename(work, successor->name);
+    return false;
+}
+
+void unsaved_update(struct work *work)
+{
+    bool held = false;
+
+    for (size_t i = work->successor_count; i-- > 0;) {
+        if (is_undecided(work, &work->successors[i]))
+            continue;
+        work->successors[i] = work->successors[--work->successor_count];
+        work->dirty = true;
+    }
+    for (size_t i = 0; i < work->flock->peer_count; i++)
+        held = held || holds_commit(&work->flock->peers[i]);
+    if (held != work->peer_held || (held && work->dirty))
+        work->place_dirty = true;
+    work->peer_held = held;
+}
+
+/* It serves on while the new node lacks the commit or installs packages, and while this node could
+ * not claim what it saves. */
+bool unsaved_may_leave(struct work *work, struct instance *instance)
+{
+    const struct peer *peer = flock_find(work->flock, instance->moved_to);
+    struct value_instance there;
+
+    if (work->data->caught_up &&
+        (mono_reached(work->core->now, mono_add(instance->away_since, WORK_HANDOVER_MS)) ||
+         (peer != NULL && flock_present(peer) && !prerequisites_peer_installs(work, peer) &&
+          instance_read(work, peer->id, instance->name, &there))))
+        return true;
+    return instance_reached(work, instance, mono_add(work->core->now, CHECK_MS));
+}

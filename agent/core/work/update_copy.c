@@ -1,0 +1,133 @@
+/* backup.beforeUpdate: the old version runs on until its folder has a fresh copy. The instance asks
+ * for it in a record, and the node that makes the workload's backups answers by making one. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/work/work.h"
+#include "proto/base/bytes.h"
+
+#define KEY "copy-wanted/" /* followed by the instance; the value is update_copy.older */
+#define TIME_BYTES 8
+#define CHECK_MS 250
+#define FRESH_S 60 /* an older copy does not count, even if it becomes known only now */
+#define REASON NEXT_VERSION "waits for a backup of its data folder (backup.beforeUpdate)"
+
+static void publish(struct work *work, const struct instance *instance)
+{
+    char key[RECORD_KEY_MAX];
+    uint8_t value[TIME_BYTES];
+
+    snprintf(key, sizeof key, KEY "%.100s", instance->name);
+    put_uint(value, (uint64_t)instance->copy.older, sizeof value);
+    if (instance->copy.awaited)
+        flock_publish(work->flock, key, value, sizeof value);
+    else
+        flock_unpublish(work->flock, key);
+}
+
+void update_copy_cancel(struct work *work, struct instance *instance)
+{
+    if (!instance->copy.awaited)
+        return;
+    instance->copy.awaited = false;
+    if (strcmp(instance->process->reason, REASON) == 0)
+        instance->process->reason[0] = '\0';
+    publish(work, instance);
+}
+
+/* The id of the folder that @instance uses, if its owner asks for these copies; else 0. */
+static uint64_t find_folder(const struct work *work, const struct instance *instance)
+{
+    char name[INSTANCE_MAX];
+    uint32_t replica;
+    const struct desired_workload *owner;
+    const struct data_claim *claim;
+
+    effect_folder_name(instance->workload, instance->name, name);
+    owner = data_workload(work->data, name, &replica);
+    if (owner == NULL || !owner->backup.before_update)
+        return 0;
+    claim = data_find(work->data, name);
+    return claim != NULL && claim->state == DATA_KEPT && data_folder_of(work->data, name).has_files
+               ? claim->folder
+               : 0;
+}
+
+/* A restart on request is no update, and a return to the previous version must not wait. Neither
+ * must the repair of a version that does not serve. */
+static bool begins_update(const struct instance *instance)
+{
+    const struct process *process = instance->process;
+    uint64_t wanted = instance->workload->generation;
+
+    return process_counts(process) && process->document != wanted && process->document != ~wanted &&
+           wanted != instance->copy.from &&
+           (wanted != instance->copy.to || process->document != instance->copy.from);
+}
+
+bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64_t generation)
+{
+    struct process *process = instance->process;
+    struct update_copy *copy = &instance->copy;
+    uint64_t folder =
+        generation != process->machine.run_generation ? find_folder(work, instance) : 0;
+    int64_t newest = 0;
+
+    if (generation == process->machine.run_generation && process->document == copy->from)
+        copy->from = copy->to = 0; /* the last update was undone */
+    if (folder != 0)
+        (void)data_find_copy(work->data, folder, &newest);
+    if (folder != 0 && !copy->awaited && begins_update(instance)) {
+        int64_t stale = work->core->wall > FRESH_S ? work->core->wall - FRESH_S : 1;
+
+        *copy = (struct update_copy){
+            .awaited = true, .since = work->core->now, .older = newest > stale ? newest : stale};
+        publish(work, instance);
+    }
+    if (!copy->awaited)
+        return false;
+    if (folder == 0 || newest > copy->older || !process_counts(process)) {
+        copy->from = folder != 0 ? process->document : 0;
+        copy->to = instance->workload->generation;
+        update_copy_cancel(work, instance);
+        return false;
+    }
+    snprintf(process->reason, sizeof process->reason, REASON);
+    if (mono_diff(work->core->now, copy->since) < UPDATE_COPY_WAIT_MS)
+        instance->placed_at = work->core->now;
+    (void)instance_reached(work, instance, mono_add(work->core->now, CHECK_MS));
+    return true;
+}
+
+struct search {
+    const struct work *work;
+    const char *folder;
+    int64_t older;
+};
+
+static bool read_request(void *context, const struct record_view *record)
+{
+    struct search *search = context;
+    const char *instance = record->key + strlen(KEY);
+    const struct peer *peer = flock_find(search->work->flock, record->author);
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(search->work->data, instance, &replica);
+    char folder[INSTANCE_MAX];
+    int64_t older;
+
+    if (w == NULL || peer == NULL || !flock_present(peer) || record->value_len != TIME_BYTES)
+        return true;
+    effect_folder_name(w, instance, folder);
+    older = (int64_t)get_uint(record->value, TIME_BYTES);
+    if (strcmp(folder, search->folder) == 0 && older > search->older)
+        search->older = older;
+    return true;
+}
+
+int64_t update_copy_wanted(const struct work *work, const char *name)
+{
+    struct search search = {.work = work, .folder = name};
+
+    records_each(work->flock->records, NODE_NONE, KEY, read_request, &search);
+    return search.older;
+}

@@ -1,0 +1,202 @@
+"""A push loses no data and no request: a program that saves only when it stops, requests that wait
+for a restart, downloads that outlast a push, and the copy from before a failed version."""
+
+import http.client
+import re
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import flock
+from flock import WAIT_S, eventually
+
+CLUSTER = flock.CLUSTER + "  defaults: {data: keep, updateOrder: StartFirst}\n"
+
+# Counts POSTs in memory, and saves the count when it is stopped. /upload reads a body to its end.
+COUNTER = """
+import http.server, os, signal, socketserver, sys
+version, path = os.environ["VERSION"], os.environ["HOME"] + "/count"
+if version == "broken":
+    sys.exit(1)
+posts = [None] * (int(open(path).read()) if os.path.exists(path) else 0)
+def save(*_):
+    with open(path, "w") as file:
+        file.write(str(len(posts)))
+    os._exit(0)
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    def do_GET(self):
+        if self.path == "/upload":
+            self.wfile.write(b"HTTP/1.1 103 Begun\\r\\n\\r\\n")
+            self.rfile.read(int(self.headers["Content-Length"]))
+        body = f"{version} {len(posts)}"
+        head = f"HTTP/1.1 200 OK\\r\\nContent-Length: {len(body)}\\r\\n\\r\\n"
+        self.wfile.write((head + body).encode())
+    def do_POST(self):
+        posts.append(None)
+        self.do_GET()
+signal.signal(signal.SIGTERM, save)
+socketserver.ThreadingTCPServer.allow_reuse_address = True
+socketserver.ThreadingTCPServer.request_queue_size = 64
+socketserver.ThreadingTCPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
+"""
+HTTP = {"httpGet": {"path": "/", "port": "main"}, "periodSeconds": 1, "timeoutSeconds": 10}
+TCP = {"tcpSocket": {"port": "main"}, "periodSeconds": 1, "timeoutSeconds": 10}
+
+
+def counter(name, port, version, probe=None, **spec):
+    return {f"apps/{name}/{name}.yaml": flock.workload(
+        name, ["python3", "-c", COUNTER], listen="all", ports=[{"name": "main", "port": port}],
+        env=[{"name": "VERSION", "value": str(version)}], readinessProbe=probe or HTTP,
+        terminationGracePeriodSeconds=600, **spec)}
+
+
+def documents(version):
+    return {**counter("web", 8081, version), **counter("raw", 8082, version, TCP)}
+
+
+def read_answer(link):
+    with http.client.HTTPResponse(link) as response:
+        response.begin()
+        return f"{response.status} {response.read().decode()}"
+
+
+class GoodPush(flock.FlockTest):
+    @classmethod
+    def prepare(cls):
+        cls.flock.apply({"cluster.yaml": CLUSTER, "apps/front/vip.yaml": flock.VIP})
+        cls.flock.owner()
+        cls.address = cls.pi1.vip()["address"].partition("/")[0]
+
+    def connect(self, port):
+        link = self.flock.socket("client", socket.AF_INET, socket.SOCK_STREAM)
+        self.addCleanup(link.close)
+        link.settimeout(2 * WAIT_S)
+        link.connect((self.address, port))
+        return link
+
+    @staticmethod
+    def exchange(link, method="GET"):
+        link.sendall(f"{method} / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n".encode())
+        return read_answer(link)
+
+    def ask(self, port, method="GET"):
+        try:
+            with self.connect(port) as link:
+                return self.exchange(link, method)
+        except (OSError, http.client.HTTPException) as error:
+            return repr(error)
+
+    def await_version(self, port, version):
+        eventually(lambda: self.ask(port).startswith(f"200 {version} "), lambda: self.ask(port),
+                   2 * WAIT_S)
+
+    def push(self, files):
+        """Returns what git push prints, which ends with the verdict."""
+        self.flock.write(files)
+        return self.flock.git("push", self.pi1.repository, "HEAD:main", check=False).stderr
+
+    def deploy(self, files, *ports):
+        self.assertIn("covey: ready:", self.push(files))
+        for port in ports:
+            self.await_version(port, 1)
+
+    def post_during(self, ports, action):
+        """Posts to each port while @action runs. Each post must be answered, and counted once."""
+        done = threading.Event()
+
+        def post(port):
+            answers = [self.ask(port, "POST")]
+            while not done.wait(0.02):
+                answers.append(self.ask(port, "POST"))
+            return [*answers, self.ask(port, "POST")]
+
+        with ThreadPoolExecutor() as pool:
+            clients = [pool.submit(post, port) for port in ports]
+            try:
+                result = action()
+            finally:
+                done.set()
+        for client in clients:
+            answers = client.result()
+            self.assertEqual([answer for answer in answers if not answer.startswith("200 ")], [])
+            counts = [int(answer.split()[2]) for answer in answers]
+            self.assertEqual(counts, list(range(counts[0], counts[0] + len(counts))))
+        return result
+
+    def begin_upload(self, port):
+        link = self.connect(port)
+        link.sendall(b"GET /upload HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\na")
+        self.assertIn(b" 103 ", link.recv(100))
+        return link
+
+    def test_an_update_and_a_restart_lose_no_write_and_no_request(self):
+        def update():
+            said = self.push(documents(2))
+            self.flock.must(self.pi1, "restart", "web")
+            return said
+
+        self.deploy(documents(1), 8081, 8082)
+        idle = self.connect(8081)  # if it counted as a request, the push would take 600 s
+        self.exchange(idle)
+        said = self.post_during((8081, 8082), update)
+        self.assertIn("covey: ready:", said)
+        self.assertRegex(said, 'web is stopped before its new version starts.*"data: scratch"')
+        self.assertRegex(self.exchange(idle), "^200 2 ")
+
+    def test_a_drain_leaves_a_program_with_what_it_saves(self):
+        self.deploy(counter("drained", 8083, 1), 8083)
+        name = self.pi1.instances("drained")["drained.0"]["node"]
+        pi = next(pi for pi in self.flock.pis if pi.name == name)
+        self.flock.hand_to(self.flock.other(pi))
+        self.addCleanup(self.flock.must, pi, "undrain", name)
+
+        def drain():
+            self.flock.must(pi, "drain", name)
+            eventually(lambda: pi.has_event("drained.0 exited"), pi.events)
+
+        self.post_during((8083,), drain)
+        self.assertIn("drained.0", dict(pi.processes()))
+
+    def test_an_open_request_is_answered_by_the_old_version(self):
+        def versions(version):
+            return {**counter("first", 8084, version, data="scratch"),
+                    **counter("only", 8085, version)}
+
+        def is_draining(name):
+            return "open requests" in self.pi1.instances(name)[name + ".0"]["reason"]
+
+        self.deploy(versions(1), 8084, 8085)
+        uploads = [self.begin_upload(port) for port in (8084, 8085)]
+        self.flock.push(counter("first", 8084, 2, data="scratch"))
+        self.await_version(8084, 2)
+        self.flock.push(versions(2))
+        eventually(lambda: is_draining("only"), lambda: self.pi1.instances("only"))
+        self.assertRegex(self.ask(8085), "^200 1 ")  # new requests do not wait for the upload
+        for link in uploads:
+            link.sendall(b"b")
+            self.assertRegex(read_answer(link), "^200 1 ")
+        self.await_version(8085, 2)
+
+    def test_a_failed_version_fails_no_request_and_its_copy_is_named(self):
+        def notes(version):
+            return counter("notes", 8086, version, backup={"beforeUpdate": True})
+
+        def list_copies():
+            return [copy["id"] for item in self.pi1.items("data") if item["name"] == "notes.0"
+                    for copy in item["copies"]]
+
+        self.deploy(notes(1), 8086)
+        self.flock.must(self.pi1, "restart", "notes")  # it saves, so there is something to copy
+        earlier = eventually(list_copies, "no first copy", 2 * WAIT_S)
+        extra = counter("extra", 8087, 1, data="scratch")  # its rollback replaces HAProxy
+        self.addCleanup(self.flock.write, {**notes(1), **dict.fromkeys(extra)})
+        said = self.post_during((8086,), lambda: self.push({**notes("broken"), **extra}))
+        named = re.search(r"may have changed the data folder of notes.0 .* restore notes.0 (\w+)",
+                          said)
+        self.assertTrue(named, said)
+        self.assertIn(named[1], set(list_copies()) - set(earlier))
+
+
+if __name__ == "__main__":
+    flock.main()

@@ -1,0 +1,114 @@
+/* A rollback brings the old program back, but not the data that the failed version has changed. */
+#include "tools/agentctl/lib/failed_data.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/rfc3339.h"
+
+#define SECOND_US INT64_C(1000000)
+
+/* Microseconds since 1970; 0: there is no such time. */
+static int64_t read_time(const json_t *object, const char *name)
+{
+    const char *text = member_string(object, name);
+    int64_t us;
+
+    return rfc3339_parse(text, strlen(text), &us) ? us : 0;
+}
+
+/* The first element of @list whose member @name is @value, or NULL. */
+static const json_t *find_element(const json_t *list, const char *name, const char *value)
+{
+    const json_t *element;
+    size_t i;
+
+    json_array_foreach(list, i, element)
+    {
+        if (member_is(element, name, value))
+            return element;
+    }
+    return NULL;
+}
+
+/* Whether the instance of @folder has been started or stopped since @time. */
+static bool has_changed(const json_t *status, const json_t *folder, int64_t time)
+{
+    const json_t *app, *instance;
+    size_t i, k;
+
+    json_array_foreach(json_object_get(status, "apps"), i, app)
+    {
+        json_array_foreach(json_object_get(app, "instances"), k, instance)
+        {
+            if (member_is(instance, "name", member_string(folder, "name")) &&
+                read_time(instance, "since") >= time)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The newest usable copy of @folder that began before @time, or NULL. */
+static const json_t *find_copy(const json_t *folder, int64_t time)
+{
+    const json_t *copy;
+    size_t i;
+
+    json_array_foreach(json_object_get(folder, "copies"), i, copy)
+    {
+        if (member_is(copy, "folder", member_string(folder, "folder")) &&
+            !member_true(copy, "damaged") && read_time(copy, "time") <= time)
+            return copy;
+    }
+    return NULL;
+}
+
+static void print_folder(const json_t *folder, int64_t started, const char *prefix)
+{
+    const char *name = member_string(folder, "name");
+    const json_t *copy = find_copy(folder, started);
+
+    fprintf(stderr, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
+            name, member_string(folder, "node"));
+    if (copy != NULL)
+        fprintf(stderr, "The newest copy from before is on %s: agentctl data restore %s %s\n",
+                member_string(copy, "node"), name, member_string(copy, "id"));
+    else
+        fprintf(stderr, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
+                        "before each update\n");
+}
+
+/* The start of the failed version is known only for the instance that has failed. For the others,
+ * a copy counts if it is older than the commit. */
+void failed_data_print(const struct context *context, const json_t *failure, const char *prefix)
+{
+    const char *log = member_string(failure, "log");
+    json_t *list = NULL, *status = NULL, *history = NULL;
+    char failed[INSTANCE_MAX];
+    const json_t *folder;
+    int64_t applied;
+    size_t i;
+
+    if (log[0] == '\0') /* the version has not run */
+        return;
+    snprintf(failed, sizeof failed, "%.*s", (int)strcspn(log, "_"), log);
+    (void)client_request(context, "GET", "/v1/history", NULL, &history, NULL, NULL);
+    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
+    (void)client_request(context, "GET", "/v1/data", NULL, &list, NULL, NULL);
+    applied = read_time(find_element(json_object_get(history, "deployments"), "commit",
+                                     member_string(failure, "commit")),
+                        "time");
+    json_array_foreach(json_object_get(list, "items"), i, folder)
+    {
+        if (!member_is(folder, "data", "keep") || json_object_get(folder, "claim") == NULL)
+            continue;
+        if (member_is(folder, "name", failed))
+            print_folder(folder, read_time(failure, "since") + SECOND_US, prefix);
+        else if (applied != 0 && has_changed(status, folder, applied))
+            print_folder(folder, applied - SECOND_US, prefix);
+    }
+    json_decref(history);
+    json_decref(status);
+    json_decref(list);
+}

@@ -1,0 +1,10 @@
+#ifndef COVEY_AGENTCTL_LIB_FAILED_DATA_H
+#define COVEY_AGENTCTL_LIB_FAILED_DATA_H
+
+#include "tools/agentctl/lib/agentctl.h"
+
+/* Prints to standard error, after @prefix, each kept folder on which a version of the failed commit
+ * has run, with its newest copy from before. @failure is that member of the status. */
+void failed_data_print(const struct context *context, const json_t *failure, const char *prefix);
+
+#endif
