@@ -79,6 +79,7 @@ enum effect_type {
     EFFECT_STOP,          /* stop */
     EFFECT_EXTEND,        /* stop.instance, stop.until: the shim of a singleton lives till then */
     EFFECT_PROBE,         /* probe */
+    EFFECT_VERDICT,       /* probe.instance, probe.verdict: keep it for NODE_FOUND */
     EFFECT_FORGET,        /* stop.instance: no longer placed here; its ended shim may be removed */
     EFFECT_FETCH,         /* fetch: get a commit from a peer, then apply it */
     EFFECT_MARKS,         /* marks: make them durable, before EFFECT_APPLY */
@@ -203,6 +204,7 @@ struct effect_probe {
     uint32_t ticket; /* comes back in NODE_PROBE */
     int64_t timeout_ms;
     struct addr target; /* HTTP, TCP */
+    enum health_verdict verdict; /* VERDICT */
 };
 
 struct effect_fetch {

@@ -242,6 +242,7 @@ struct node_event_instance {
     uint16_t probe_port; /* FOUND, STARTED: this process's own port on 127.0.0.1; 0: none */
     bool stopping;       /* FOUND: an earlier run of the agent asked it to stop */
     uint8_t port_count;
+    enum health_verdict verdict; /* FOUND: of the last EFFECT_VERDICT for this process */
     struct value_port ports[VALUE_PORTS_MAX];
     struct endpoints endpoints; /* FOUND: as given in EFFECT_START */
     struct supervise_exit exit; /* EXITED */

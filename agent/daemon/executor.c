@@ -131,6 +131,10 @@ static void execute_effect(struct executor *executor, const struct effect *effec
     case EFFECT_EXTEND:
         uv_instances_extend(executor->instances, &effect->stop);
         break;
+    case EFFECT_VERDICT:
+        uv_instances_keep_verdict(executor->instances, effect->probe.instance,
+                                  effect->probe.verdict);
+        break;
     case EFFECT_FORGET:
         uv_instances_forget(executor->instances, &effect->stop);
         break;

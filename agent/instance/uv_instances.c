@@ -135,6 +135,8 @@ static void post_instance(struct run *run, enum node_event_type type,
         event.instance.started_at = (mono_t){record->started_ms};
         event.instance.stopping = record->state == SHIM_STOPPING;
     }
+    if (type == NODE_FOUND)
+        event.instance.verdict = instance_read_verdict(run);
     run->owner->post.event(run->owner->post.context, &event);
 }
 
@@ -270,6 +272,7 @@ void uv_instances_forget(struct uv_instances *instances, const struct effect_sto
     os_shim_acknowledge(&instances->where, effect->instance, NULL);
     os_files_remove(instances->config.run_dir, effect->instance);
     instance_groups_remove(instances, effect->instance);
+    uv_instances_keep_verdict(instances, effect->instance, HEALTH_UNKNOWN);
     uv_instances_forget_sockets(instances, effect->instance);
 }
 

@@ -60,6 +60,10 @@ void uv_instances_forget(struct uv_instances *instances, const struct effect_sto
  * a reason on failure. */
 void uv_instances_probe(struct uv_instances *instances, const struct effect_probe *effect);
 
+/* EFFECT_VERDICT, for the process @name. HEALTH_UNKNOWN removes what was kept. */
+void uv_instances_keep_verdict(struct uv_instances *instances, const char *name,
+                               enum health_verdict verdict);
+
 /* EFFECT_HOOK: runs it as an exec probe is run, and posts NODE_PAIR_HOOK. */
 void uv_instances_hook(struct uv_instances *instances, const struct effect_hook *effect);
 

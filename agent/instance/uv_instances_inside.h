@@ -131,4 +131,7 @@ void uv_instances_keep_sockets(struct run *run); /* that its shim has sent */
 void uv_instances_forget_sockets(struct uv_instances *instances, const char *process);
 void uv_instances_close_sockets(struct uv_instances *instances);
 
+/* uv_instances_verdict.c: what an earlier agent has kept for the process of @run. */
+enum health_verdict instance_read_verdict(const struct run *run);
+
 #endif

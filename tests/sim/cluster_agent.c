@@ -334,6 +334,10 @@ static void carry_out(struct machine *m, const struct effect *effect)
     case EFFECT_PROBE:
         machine_probe(m, &effect->probe);
         break;
+    case EFFECT_VERDICT:
+        if (machine_process(m, effect->probe.instance) != NULL)
+            machine_process(m, effect->probe.instance)->verdict = effect->probe.verdict;
+        break;
     case EFFECT_FORGET:
         break;
     case EFFECT_MARKS:

@@ -45,6 +45,7 @@ struct program {
     int32_t pid;
     mono_t started_at; /* by the machine's clock */
     bool singleton, cron;
+    enum health_verdict verdict; /* as the agent has kept it */
     bool orphan; /* was starting when the agent that asked for it ended */
     bool stop_wanted;
     bool stopping;

@@ -45,6 +45,7 @@ static void post_process(struct machine *m, const struct program *p, enum node_e
     event.instance.pid = p->pid;
     event.instance.started_at = p->started_at;
     event.instance.stopping = p->stopping;
+    event.instance.verdict = p->verdict;
     event.instance.probe_port = p->probe_port;
     event.instance.endpoints = p->endpoints;
     event.instance.port_count = p->port_count;
@@ -228,6 +229,7 @@ void machine_start(struct machine *m, const struct effect_start *start)
     p->was_ready = start->workload->readiness.kind == DESIRED_PROBE_NONE;
     p->saves = start->args[1] != NULL && strcmp(start->args[1], "saves") == 0;
     p->starts_first = start->workload->order == DESIRED_ORDER_START_FIRST;
+    p->verdict = p->was_ready ? HEALTH_UNKNOWN : HEALTH_STARTING;
     if (has_bad_file(start->files, start->file_count))
         p->crash_ms = RELOAD_MS;
     snprintf(p->name, sizeof p->name, "%s", start->instance);

@@ -24,6 +24,36 @@ void health_init(struct health *h, const struct health_policy policy[HEALTH_PROB
     }
 }
 
+void health_adopt(struct health *h, enum health_verdict verdict)
+{
+    h->adopted = true;
+    h->inherited = verdict;
+}
+
+void health_set_policy(struct health *h, const struct health_policy policy[HEALTH_PROBES])
+{
+    const struct health before = *h;
+
+    health_init(h, policy);
+    h->ready = before.ready;
+    h->adopted = before.adopted;
+    h->inherited = before.inherited;
+}
+
+enum health_verdict health_verdict(const struct health *h)
+{
+    if (h->adopted)
+        return h->inherited;
+    if (!h->active || !h->started)
+        return HEALTH_STARTING;
+    return h->ready ? HEALTH_READY : HEALTH_UNREADY;
+}
+
+bool health_presumes_ready(const struct health *h)
+{
+    return h->adopted && (h->inherited == HEALTH_READY || h->inherited == HEALTH_UNKNOWN);
+}
+
 static bool in_flight(const struct health_track *t)
 {
     return !mono_is_never(t->timeout);
@@ -43,6 +73,13 @@ static void set_ready(struct health *h, bool ready, struct health_out *out)
     out->ready_changed = true;
 }
 
+/* A verdict of this agent's own probes. */
+static void conclude(struct health *h, bool ready, struct health_out *out)
+{
+    h->adopted = false;
+    set_ready(h, ready, out);
+}
+
 /* The startup probe has succeeded, or there is none: the others begin. */
 static void begin_others(struct health *h, mono_t now, struct health_out *out)
 {
@@ -53,7 +90,19 @@ static void begin_others(struct health *h, mono_t now, struct health_out *out)
             schedule(t, mono_max(now, mono_add(h->started_at, t->policy.initial_delay_ms)));
     }
     if (!h->probe[HEALTH_READINESS].policy.present)
-        set_ready(h, true, out);
+        conclude(h, true, out);
+}
+
+/* Without a kept verdict, the age tells: the startup probe would have given the process up. */
+static bool has_passed_startup(const struct health *h, mono_t now)
+{
+    const struct health_policy *p = &h->probe[HEALTH_STARTUP].policy;
+    int64_t run_ms = p->period_ms + p->timeout_ms + HEALTH_RESULT_GRACE_MS;
+
+    if (!p->present || !h->adopted || h->inherited == HEALTH_STARTING)
+        return !p->present;
+    return h->inherited != HEALTH_UNKNOWN ||
+           (mono_diff(now, h->started_at) - p->initial_delay_ms) / run_ms >= p->failure_threshold;
 }
 
 static void give_up(struct health *h, struct health_out *out)
@@ -70,6 +119,8 @@ static void judge(struct health *h, mono_t now, enum health_probe probe, bool su
 
     t->timeout = MONO_NEVER;
     schedule(t, mono_max(t->regular, now));
+    if (!success && probe != HEALTH_LIVENESS && h->inherited != HEALTH_READY)
+        h->adopted = false;
     if (success) {
         t->eager_ms = 0;
     } else if (t->eager_ms > 0) {
@@ -83,14 +134,14 @@ static void judge(struct health *h, mono_t now, enum health_probe probe, bool su
     t->failures = success ? 0 : t->failures + 1;
     if (t->successes >= t->policy.success_threshold) {
         if (probe == HEALTH_READINESS) {
-            set_ready(h, true, out);
+            conclude(h, true, out);
         } else if (probe == HEALTH_STARTUP) {
             schedule(t, MONO_NEVER);
             begin_others(h, now, out);
         }
     } else if (t->failures >= t->policy.failure_threshold) {
         if (probe == HEALTH_READINESS)
-            set_ready(h, false, out);
+            conclude(h, false, out);
         else
             give_up(h, out);
     }
@@ -115,9 +166,12 @@ static void run_due(struct health *h, mono_t now, struct health_out *out)
 
 void health_begin(struct health *h, mono_t now, mono_t started_at, struct health_out *out)
 {
+    bool adopted = h->adopted;
+
     *out = (struct health_out){.dead = false};
     health_end(h);
     set_ready(h, false, out);
+    h->adopted = adopted;
     h->active = true;
     h->started_at = started_at;
     h->started = false;
@@ -126,7 +180,7 @@ void health_begin(struct health *h, mono_t now, mono_t started_at, struct health
         h->probe[i].failures = 0;
         h->probe[i].eager_ms = i == HEALTH_LIVENESS ? 0 : HEALTH_EAGER_MS;
     }
-    if (h->probe[HEALTH_STARTUP].policy.present)
+    if (!has_passed_startup(h, now))
         schedule(
             &h->probe[HEALTH_STARTUP],
             mono_max(now, mono_add(started_at, h->probe[HEALTH_STARTUP].policy.initial_delay_ms)));
@@ -137,7 +191,7 @@ void health_begin(struct health *h, mono_t now, mono_t started_at, struct health
 
 void health_end(struct health *h)
 {
-    h->active = false;
+    h->active = h->adopted = false;
     for (int i = 0; i < HEALTH_PROBES; i++) {
         schedule(&h->probe[i], MONO_NEVER);
         h->probe[i].timeout = MONO_NEVER;

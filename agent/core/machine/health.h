@@ -24,6 +24,14 @@ enum health_probe { HEALTH_STARTUP, HEALTH_READINESS, HEALTH_LIVENESS, HEALTH_PR
 /* Pause before the first try between regular runs; it doubles with each. */
 #define HEALTH_EAGER_MS 25
 
+/* What the probes have found out about a process. It is kept for the next agent. */
+enum health_verdict {
+    HEALTH_UNKNOWN,  /* the previous agent has kept nothing */
+    HEALTH_STARTING, /* the startup probe has not succeeded yet */
+    HEALTH_UNREADY,
+    HEALTH_READY,
+};
+
 struct health_policy {
     bool present;
     int64_t initial_delay_ms;   /* from the start of the process */
@@ -63,6 +71,8 @@ struct health {
     bool active;
     bool started; /* the startup probe has succeeded, or there is none */
     bool ready;
+    enum health_verdict inherited; /* valid while .adopted */
+    bool adopted;                  /* the probes have not replaced the previous agent's verdict */
 };
 
 /* Defaults of Kubernetes: no delay, period 10 s, timeout 1 s, thresholds 1 and 3. */
@@ -71,11 +81,26 @@ struct health_policy health_policy_default(void);
 /* Idle: no probe runs, not ready. @policy has HEALTH_PROBES entries. */
 void health_init(struct health *h, const struct health_policy policy[HEALTH_PROBES]);
 
+/* The process was found running, and the previous agent had come to @verdict. Until the probes
+ * overrule it by their usual thresholds, it stays in force: a startup probe that has succeeded is
+ * not repeated, and health_verdict reports a ready process as ready. HEALTH_UNKNOWN counts as
+ * ready until the first failure. */
+void health_adopt(struct health *h, enum health_verdict verdict);
+
+/* Replaces the policy and stops the probes. Readiness and an inherited verdict stay. */
+void health_set_policy(struct health *h, const struct health_policy policy[HEALTH_PROBES]);
+
+/* The verdict of the probes, or else the inherited one. */
+enum health_verdict health_verdict(const struct health *h);
+
+/* Whether the process counts as ready only by an inherited verdict. */
+bool health_presumes_ready(const struct health *h);
+
 /* The process started at @started_at (in the past for one that was found running): schedule its
  * probes from the beginning. Tickets of earlier runs are void. */
 void health_begin(struct health *h, mono_t now, mono_t started_at, struct health_out *out);
 
-/* No more probes; results that still come are ignored. */
+/* No more probes; results that still come are ignored. An inherited verdict ends. */
 void health_end(struct health *h);
 
 /* A probe ended. A result with an old ticket is ignored. */

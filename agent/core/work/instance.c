@@ -98,6 +98,8 @@ static uint8_t map_state(const struct process *process)
     if (process->machine.state == SUPERVISE_COMPLETED &&
         (exit->kind != SUPERVISE_EXIT_CODE || exit->value != 0))
         return VALUE_FAILED;
+    if (process_counts(process) && process->instance->placement != PLACEMENT_UNMANAGED)
+        return VALUE_READY;
     return shown[process->machine.state];
 }
 

@@ -63,7 +63,7 @@ struct process *process_find(const struct work *work, const char *name)
 bool process_counts(const struct process *process)
 {
     return process->machine.state == SUPERVISE_READY ||
-           (process->machine.state == SUPERVISE_RUNNING && process->unprobed);
+           (process->machine.state == SUPERVISE_RUNNING && health_presumes_ready(&process->health));
 }
 
 int32_t process_exit_code(const struct supervise_exit *exit)
@@ -123,6 +123,20 @@ static struct addr probe_target(const struct work *work, const struct process *p
     return target;
 }
 
+/* Returns whether the verdict has changed. A process without probes needs none. */
+static bool keep_verdict(struct work *work, struct process *process)
+{
+    enum health_verdict verdict =
+        process->machine.policy.probed ? health_verdict(&process->health) : HEALTH_UNKNOWN;
+
+    if (verdict == process->verdict)
+        return false;
+    process->verdict = (uint8_t)verdict;
+    outbox_add(work->outbox, EFFECT_VERDICT)->probe =
+        (struct effect_probe){.instance = process->name, .verdict = verdict};
+    return true;
+}
+
 static void run_health_effects(struct work *work, struct process *process,
                                const struct health_out *out)
 {
@@ -152,6 +166,8 @@ static void run_health_effects(struct work *work, struct process *process,
                                                                       : SUPERVISE_PROBE_UNREADY};
         process_step(work, process, &event);
     }
+    if (keep_verdict(work, process))
+        process_publish(work, process);
     if (out->dead) {
         struct supervise_event event = {.type = SUPERVISE_PROBE_DEAD};
         char subject[INSTANCE_MAX + 8];
@@ -168,11 +184,9 @@ static void set_probes(struct work *work, struct process *process,
                        const struct health_policy probes[HEALTH_PROBES])
 {
     bool active = process->health.active;
-    bool ready = process->health.ready;
     struct health_out out;
 
-    health_init(&process->health, probes);
-    process->health.ready = ready;
+    health_set_policy(&process->health, probes);
     if (!active)
         return;
     health_begin(&process->health, work->core->now, process->machine.started_at, &out);
@@ -255,7 +269,9 @@ static void run_supervise_effect(struct work *work, struct process *process,
         process->port_free = 0;
         process->listens = process->silent = 0;
         process->probe_port = 0;
-        process->unprobed = process->lingers = false;
+        process->lingers = false;
+        health_end(&process->health);
+        (void)keep_verdict(work, process);
         process->endpoints = process->rendering.endpoints;
         work->starts++;
         process->shared_folder = kept_shared_folder(process->instance->workload);
@@ -356,7 +372,8 @@ void process_adopt(struct work *work, struct process *process,
     process->probe_port = event->probe_port;
     process->endpoints = event->endpoints;
     process->wished = event->generation;
-    process->unprobed = true;
+    process->verdict = (uint8_t)event->verdict;
+    health_adopt(&process->health, event->verdict);
     process_step(work, process, &found);
     ports_check(work, process);
     if (process->instance->lease == 0)
@@ -486,8 +503,6 @@ void work_probe(struct work *work, const struct node_event_probe *event)
 
     if (process == NULL)
         return;
-    if (event->which != HEALTH_LIVENESS)
-        process->unprobed = false;
     /* A probe can end after the process, whose exit is then the better reason. */
     if (!event->success && event->reason != NULL && supervise_alive(&process->machine))
         snprintf(process->reason, sizeof process->reason, PROBE "%.140s", event->reason);

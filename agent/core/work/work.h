@@ -71,7 +71,7 @@ struct process {
     uint64_t wished;   /* generation of the desired run; 0: none */
     uint64_t document; /* generation of the desired run's document; 0: unknown */
     uint64_t shared_folder; /* kept_shared_folder, as of its start */
-    bool unprobed;     /* adopted while running; its readiness is not known yet */
+    uint8_t verdict;        /* the enum health_verdict that is kept for the next agent */
     bool dismissed;    /* being stopped permanently */
     bool spare;        /* replaced, but kept running in case its successor fails */
     bool relapsed;     /* it had taken over, and then failed */
@@ -250,7 +250,7 @@ void process_tick(struct work *work, struct process *process);
 mono_t process_deadline(const struct work *work, const struct process *process);
 /* Switches @process to the probes of its instance's current document. */
 void process_bind_probes(struct work *work, struct process *process);
-/* Whether @process counts as serving: it is ready, or was adopted and not probed yet. */
+/* Whether @process counts as serving: it is ready, or was so when it was adopted. */
 bool process_counts(const struct process *process);
 
 /* How many ms a process runs on after its stop was published (replicas.c). */

@@ -273,6 +273,76 @@ static void a_process_that_was_found_is_probed_at_once(void **state)
     assert_false(w.h.ready);
 }
 
+/* A process of the age @age_ms, with a startup and a readiness probe that may fail twice. */
+static void adopt(struct world *w, enum health_verdict verdict, int64_t age_ms)
+{
+    const struct health_policy policy[HEALTH_PROBES] = {
+        [HEALTH_STARTUP] = present(0, 1, 3), [HEALTH_READINESS] = present(0, 1, 3)};
+
+    *w = (struct world){.now = {1000000}};
+    health_adopt(&w->h, verdict);
+    health_set_policy(&w->h, policy);
+    health_begin(&w->h, w->now, mono_add(w->now, -age_ms), &w->out);
+}
+
+static void an_adopted_process_stays_ready_up_to_the_threshold(void **state)
+{
+    struct world w;
+    (void)state;
+
+    adopt(&w, HEALTH_READY, 1);
+    for (int i = 0; i < 3; i++) {
+        check(&w, "R");
+        assert_true(health_presumes_ready(&w.h));
+        assert_int_equal(health_verdict(&w.h), HEALTH_READY);
+        result(&w, HEALTH_READINESS, false);
+        w.now = w.h.probe[HEALTH_READINESS].regular;
+        health_tick(&w.h, w.now, &w.out);
+    }
+    assert_false(health_presumes_ready(&w.h));
+    assert_int_equal(health_verdict(&w.h), HEALTH_UNREADY);
+}
+
+static void adoption_makes_no_process_ready(void **state)
+{
+    struct world w;
+    (void)state;
+
+    adopt(&w, HEALTH_STARTING, 900000);
+    check(&w, "S");
+    assert_false(health_presumes_ready(&w.h));
+    adopt(&w, HEALTH_UNREADY, 1);
+    check(&w, "R");
+    assert_false(health_presumes_ready(&w.h));
+    result(&w, HEALTH_READINESS, true);
+    check(&w, "+");
+    assert_int_equal(health_verdict(&w.h), HEALTH_READY);
+}
+
+static void without_a_kept_verdict_the_first_failure_decides(void **state)
+{
+    struct world w;
+    (void)state;
+
+    adopt(&w, HEALTH_UNKNOWN, 1);
+    check(&w, "S");
+    result(&w, HEALTH_STARTUP, true);
+    check(&w, "R");
+    assert_true(health_presumes_ready(&w.h));
+    result(&w, HEALTH_READINESS, false);
+    assert_false(health_presumes_ready(&w.h));
+
+    adopt(&w, HEALTH_UNKNOWN, 1);
+    check(&w, "S");
+    result(&w, HEALTH_STARTUP, false);
+    assert_int_equal(health_verdict(&w.h), HEALTH_STARTING);
+
+    adopt(&w, HEALTH_UNKNOWN, 900000); /* it has outlived its startup probe */
+    check(&w, "R");
+    health_end(&w.h);
+    assert_false(health_presumes_ready(&w.h));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +353,9 @@ int main(void)
         cmocka_unit_test(startup_holds_the_others_back),
         cmocka_unit_test(a_late_result_counts_as_failure_and_is_ignored),
         cmocka_unit_test(a_process_that_was_found_is_probed_at_once),
+        cmocka_unit_test(an_adopted_process_stays_ready_up_to_the_threshold),
+        cmocka_unit_test(adoption_makes_no_process_ready),
+        cmocka_unit_test(without_a_kept_verdict_the_first_failure_decides),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
