@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/versions.h"
 #include "proto/base/shorten.h"
 
 #define RETRY_SHOWN_MS 5000 /* a retry of "follow" that runs this long is shown as a copy */
@@ -98,6 +99,7 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
     const struct pair *m = &copy->machine;
     const struct data_claim *claim = data_find(work->data, copy->instance);
     struct data_folder folder = data_folder_of(work->data, copy->instance);
+    const struct peer *peer = flock_find(work->flock, m->peer.node);
     uint64_t id = m->mark.folder;
 
     *view = (struct pair_view){.setting = PAIR_OFF};
@@ -121,6 +123,8 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
         flock_self(work->flock)->facts.draining || !work_may_run(work, w, work->core->config.self);
     if (m->mark.role == PAIR_ROLE_SOLE || m->storing)
         view->candidate = choose_standby(work, w, m);
+    view->peer_is_old = peer != NULL && peer->head.version[0] != '\0' &&
+                        versions_schema(peer->head.version) < SCHEMA_0_4;
     view->lease_epoch = pair_lease_held(work->addresses, w->name, &view->lease_end);
 }
 
