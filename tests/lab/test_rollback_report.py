@@ -69,6 +69,19 @@ class Report(flock.FlockTest):
         self.assertIn(f"also undone: {first[:10]}", waited.stderr)
         self.assertIn("is not ready after 5 s", waited.stderr)
 
+    def test_flux_is_not_rolled_back(self):
+        def beside_flux(timeout):
+            return cluster(timeout).replace("sync: {", "sync: {applier: flux, ")
+
+        good = self.flock.push({"cluster.yaml": beside_flux(600), **dict.fromkeys(
+            self.flock.git("ls-files", "apps/blog").stdout.split())})
+        eventually(lambda: all((pi.commit()["commit"], pi.commit()["health"]) == (good, "good")
+                               for pi in self.flock.pis), self.pi1.headline)
+        self.flock.write({"cluster.yaml": beside_flux(5), "apps/x/x.yaml": workload(
+            "x", SLEEP, readinessProbe={"exec": {"command": ["false"]}})})
+        said = self.flock.git("push", "-q", self.pi1.repository, "HEAD:main").stderr
+        self.assertIn("k3s was not rolled back", said)
+
 
 if __name__ == "__main__":
     flock.main()

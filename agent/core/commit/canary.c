@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/commit/flux_note.h"
 #include "agent/core/commit/unbuilt.h"
 
 #define MISSED_MS 10000 /* report a canary's absence after this long, to allow for a restart */
@@ -271,6 +272,8 @@ void canary_fill(const struct commits *commits, struct value_commit *commit)
     if (commit->state == VALUE_COMMIT_APPLIED || commit->state == VALUE_COMMIT_NONE)
         snprintf(commit->reason, sizeof commit->reason, "%s",
                  commit->health == VALUE_HEALTH_BACK ? commits->undone : "");
+    if (commit->state == VALUE_COMMIT_APPLIED)
+        flux_note_append(commits->core->desired, commit);
     if (commits->held.event.desired == NULL)
         return;
     /* Builds leave the health alone, so that the applied commit can still pass its probation. */
