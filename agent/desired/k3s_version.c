@@ -46,3 +46,22 @@ bool k3s_version_is_unknown(const char *version)
     return parse_version(version, its) && parse_version(K3S_KNOWN_VERSION ".0", known) &&
            (its[MAJOR] != known[MAJOR] ? its[MAJOR] > known[MAJOR] : its[MINOR] > known[MINOR]);
 }
+
+bool k3s_version_is_unsupported(const char *version, int64_t now)
+{
+    /* The dates of kubernetes.io/releases. Versions before the first have ended earlier. */
+    static const struct {
+        unsigned long minor;
+        int64_t end;
+    } ends[] = {{34, 1793059200},  /* 2026-10-27 */
+                {35, 1803772800},  /* 2027-02-28 */
+                {36, 1814140800}}; /* 2027-06-28 */
+    unsigned long its[PARTS];
+
+    if (!parse_version(version, its) || its[MAJOR] != 1)
+        return false;
+    for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++)
+        if (its[MINOR] <= ends[i].minor)
+            return now >= ends[i].end;
+    return false;
+}

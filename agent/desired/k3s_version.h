@@ -4,6 +4,7 @@
 #define COVEY_DESIRED_K3S_VERSION_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* The newest minor version whose sources Covey follows, above all in how it runs Helm. */
 #define K3S_KNOWN_VERSION "v1.36"
@@ -19,5 +20,9 @@ enum k3s_change k3s_version_change(const char *from, const char *to);
 
 /* Whether @version is of a later minor version than K3S_KNOWN_VERSION. */
 bool k3s_version_is_unknown(const char *version);
+
+/* Whether Kubernetes has stopped publishing fixes for the minor version of @version, at the Unix
+ * time @now. False for a version that cannot be parsed, or whose end of support is not known. */
+bool k3s_version_is_unsupported(const char *version, int64_t now);
 
 #endif

@@ -7,7 +7,7 @@ export LC_ALL=C
 . "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/agent-reach"
 
 KNOWN="grafana loki cloudflared k3s victoria-logs"
-K3S_VERSION=v1.34.3+k3s1
+K3S_VERSION=v1.36.4+k3s1 # for a Pi that has no k3s yet
 K3S_SERVER=/var/lib/rancher/k3s/server
 GRAFANA_KEY=B53AE77BADB630A683046005963FA27710458545
 CLOUDFLARE_KEY=CC94B39C77AE7342A68B89628A682D308D4E5E73
@@ -153,12 +153,12 @@ WantedBy=multi-user.target
 UNIT
 }
 
-# k3s_choose_version: without --version an installed k3s is never downgraded. A datastore is upgraded one
+# k3s_choose_version: without --version an installed k3s keeps its version. A datastore is upgraded one
 # minor version at a time.
 k3s_choose_version() {
     local installed minor='^v1\.([0-9]+)\.' had
     installed=$(/usr/local/bin/k3s --version 2>/dev/null | awk 'NR == 1 { print $3 }') || true
-    version=${version:-$(printf '%s\n' "$K3S_VERSION" "$installed" | sort -V | tail -n 1)}
+    version=${version:-${installed:-$K3S_VERSION}}
     [[ -e $K3S_SERVER/token && $installed =~ $minor ]] || return 0
     had=${BASH_REMATCH[1]}
     [[ $version =~ $minor ]] || return 0

@@ -128,16 +128,16 @@ static void detects_ports_in_use(void **state)
     expect_finding("k3s-ports", false, DOCTOR_BAD, "taken: 8472");
 }
 
-static void detects_unknown_version(void **state)
+static void detects_unknown_or_unsupported_version(void **state)
 {
-    static const char *const versions[] = {"v1.34.7", K3S_KNOWN_VERSION ".19", "v1.100.0",
-                                           "v2.0.0"};
-    const struct doctor_where where = {.proc = proc, .sys = sys};
+    static const char *const versions[] = {
+        "v1.35.7", K3S_KNOWN_VERSION ".19", "v1.100.0", "v2.0.0", "v1.34.7", "v1.20.1"};
+    const struct doctor_where where = {.proc = proc, .sys = sys, .now = 1798761600}; /* 2027 */
     char text[128];
 
     (void)state;
     write_file("proc/swaps", "");
-    for (size_t i = 0; i < 4; i++) {
+    for (size_t i = 0; i < sizeof versions / sizeof versions[0]; i++) {
         struct doctor_finding finding = {.result = DOCTOR_OK};
         snprintf(text, sizeof text, "#!/bin/sh\necho k3s version %s+k3s1\n", versions[i]);
         write_file("usr/local/bin/k3s", text);
@@ -145,7 +145,9 @@ static void detects_unknown_version(void **state)
         assert_int_equal(chmod(text, 0755), 0);
         doctor_k3s_version(&where, &finding);
         assert_int_equal(finding.result, i < 2 ? DOCTOR_OK : DOCTOR_WARNING);
+        assert_int_equal(strstr(finding.cause, "end of support") != NULL, i >= 4);
     }
+    assert_true(k3s_version_is_unsupported(K3S_KNOWN_VERSION ".0", INT64_MAX)); /* it has a date */
 }
 
 int main(void)
@@ -156,7 +158,7 @@ int main(void)
         cmocka_unit_test(detects_low_memory),
         cmocka_unit_test(detects_swap_on_disk),
         cmocka_unit_test(detects_ports_in_use),
-        cmocka_unit_test(detects_unknown_version),
+        cmocka_unit_test(detects_unknown_or_unsupported_version),
     };
 
     return cmocka_run_group_tests(tests, make_root, remove_root);

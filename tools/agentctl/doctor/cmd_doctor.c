@@ -8,6 +8,7 @@
 #include "agent/data/listing.h"
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_backup_age.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/choose.h"
 #include "tools/agentctl/doctor/os_doctor.h"
@@ -297,7 +298,8 @@ static void look_at_machine(json_t *items, const struct known *known)
                                  .proc = proc,
                                  .sys = sys,
                                  .k3s_server = known->k3s_server,
-                                 .k3s_runs = known->k3s_runs};
+                                 .k3s_runs = known->k3s_runs,
+                                 .now = os_clock_wall_ms() / 1000};
 
     snprintf(proc, sizeof proc, "%s/proc", root != NULL ? root : "");
     snprintf(sys, sizeof sys, "%s/sys", root != NULL ? root : "");

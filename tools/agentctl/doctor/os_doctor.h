@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #define DOCTOR_TEXT_MAX 256
 
@@ -23,6 +24,7 @@ struct doctor_where {
     const char *proc, *sys; /* "/proc" and "/sys"; other folders in tests */
     bool k3s_server;        /* for doctor_k3s_checks: it shall run a server, not an agent */
     bool k3s_runs;
+    int64_t now; /* Unix seconds */
 };
 
 struct doctor_finding {

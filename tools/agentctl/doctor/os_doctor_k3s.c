@@ -258,6 +258,12 @@ void doctor_k3s_version(const struct doctor_where *where, struct doctor_finding 
         return;
     }
     doctor_seen(f, "k3s %s; Covey knows versions up to " K3S_KNOWN_VERSION, version);
+    if (k3s_version_is_unsupported(version, where->now)) {
+        doctor_wrong(f, DOCTOR_WARNING,
+                     "this version of k3s is past its end of support, and gets no security fixes");
+        doctor_fix(f, "upgrade one minor version at a time: change spec.version of the K3s "
+                      "manifest, or run sudo agentctl software install k3s --version VERSION");
+    }
     if (!k3s_version_is_unknown(version))
         return;
     doctor_wrong(f, DOCTOR_WARNING,
