@@ -1,6 +1,6 @@
 # A real Kubernetes starts in each: they take longer than others, and much of the processor.
 foreach(subject IN ITEMS stand_in k3s bare before move objects picture servers services addresses faults adopt
-                         datastore volumes sops appliers)
+                         datastore volumes sops appliers hand_over)
   add_test(NAME k3s.${subject}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs.sh
                    ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_${subject}.py

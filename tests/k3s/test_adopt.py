@@ -60,8 +60,9 @@ class Question(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         answers = {"/v1/k3s/applier": self.server.answer,
                    "/v1/vips": {"items": self.server.addresses}}
-        text = json.dumps(answers.get(self.path)).encode()
-        self.send_response(200 if self.path in answers else 404)
+        path = self.path.partition("?")[0]
+        text = json.dumps(answers.get(path)).encode()
+        self.send_response(200 if path in answers else 404)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(text)))
         self.end_headers()

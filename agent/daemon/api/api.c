@@ -295,7 +295,7 @@ static const struct {
     {"GET", "/v1/names", api_get_names, true},
     /* The kubeconfig of k3s. */
     {"GET", "/v1/k3s/kubeconfig", api_get_kubeconfig, true},
-    /* The settings with which commits are applied to k3s. */
+    /* The settings with which commits are applied to k3s. Query: any=1, also if Flux applies. */
     {"GET", "/v1/k3s/applier", api_get_applier, true},
     /* Starts a k3s backup or restore, or reports the last one. Body: node, verb, name, copy. */
     {"POST", "/v1/k3s/job", api_post_k3s_job, true},

@@ -161,7 +161,7 @@ void api_get_applier(struct api *api, struct http_request *request)
         uv_http_text(request, 404, "no commit was pushed yet: see agentctl push\n");
         return;
     }
-    if (desired->sync.applier == DESIRED_APPLIER_FLUX) {
+    if (desired->sync.applier == DESIRED_APPLIER_FLUX && http_query(request, "any") == NULL) {
         uv_http_text(request, 409,
                      "Flux applies to k3s by choice: first remove sync.applier from cluster.yaml, "
                      "and push\n");
@@ -169,10 +169,11 @@ void api_get_applier(struct api *api, struct http_request *request)
     }
     kube_find_k3s(config, k3s);
     api_reply_json(request,
-                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "apiVersion", API_VERSION,
-                             "kind", "Applier", "repository", config->repository.path, "runDir",
-                             config->run_dir, "kubeconfig", config->kubeconfig, "k3s", k3s,
-                             "commit", desired->commit, "cluster", desired->cluster_name));
+                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "apiVersion",
+                             API_VERSION, "kind", "Applier", "repository", config->repository.path,
+                             "runDir", config->run_dir, "kubeconfig", config->kubeconfig, "k3s",
+                             k3s, "commit", desired->commit, "cluster", desired->cluster_name,
+                             "flux", desired->sync.applier == DESIRED_APPLIER_FLUX));
 }
 
 /* GET /metrics/k3s?of=apiserver|kubelet|cadvisor&node=NAME serves the metrics of the k3s components

@@ -160,3 +160,77 @@ json_t *adopt_references(const json_t *document)
     }
     return found;
 }
+
+/* ---- returning to Flux ---- */
+
+bool adopt_is_suspended_by(const json_t *live, const char *manager)
+{
+    const json_t *entry;
+    size_t at;
+
+    json_array_foreach(object_at(live, "metadata.managedFields"), at, entry)
+    {
+        if (strcmp(object_text(entry, "manager"), manager) == 0 &&
+            object_at(entry, "fieldsV1.f:spec.f:suspend") != NULL)
+            return json_is_true(object_at(live, "spec.suspend"));
+    }
+    return false;
+}
+
+/* The API server drops null, and kustomize may drop an empty collection. */
+static bool is_empty(const json_t *value)
+{
+    return value == NULL || json_is_null(value) ||
+           ((json_is_object(value) || json_is_array(value)) &&
+            json_object_size(value) + json_array_size(value) == 0);
+}
+
+/* Whether each value in @part is in @whole too. Arrays must have the same length. */
+static bool is_contained(const json_t *part, const json_t *whole)
+{
+    const char *key;
+    json_t *value;
+    size_t at;
+
+    json_object_foreach((json_t *)part, key, value)
+    {
+        if (!is_contained(value, json_object_get(whole, key)))
+            return false;
+    }
+    json_array_foreach(part, at, value)
+    {
+        if (!is_contained(value, json_array_get(whole, at)))
+            return false;
+    }
+    if (json_is_array(part))
+        return json_array_size(part) == json_array_size(whole);
+    if (json_is_number(part) && json_is_number(whole)) /* the server writes 1.0 as 1 */
+        return json_number_value(part) == json_number_value(whole);
+    return is_empty(part) || json_is_object(part) || json_equal(part, whole);
+}
+
+bool adopt_is_same(const json_t *a, const json_t *b, const char *path)
+{
+    return is_contained(object_at(a, path), object_at(b, path)) &&
+           is_contained(object_at(b, path), object_at(a, path));
+}
+
+const char *adopt_find_outdated(const json_t *wanted, const json_t *live)
+{
+    static const char *const exact[] = {"spec.releaseName", "spec.targetNamespace",
+                                        "spec.storageNamespace", "spec.values"};
+    /* The API server adds defaults to these. */
+    static const char *const defaulted[] = {"spec.chart", "spec.chartRef", "spec.valuesFrom"};
+
+    for (size_t i = 0; i < sizeof exact / sizeof exact[0]; i++)
+        if (!adopt_is_same(wanted, live, exact[i]))
+            return exact[i];
+    for (size_t i = 0; i < sizeof defaulted / sizeof defaulted[0]; i++) {
+        const json_t *part = object_at(wanted, defaulted[i]);
+        const json_t *whole = object_at(live, defaulted[i]);
+
+        if (is_empty(part) != is_empty(whole) || !is_contained(part, whole))
+            return defaulted[i];
+    }
+    return NULL;
+}

@@ -47,4 +47,14 @@ void adopt_release(const json_t *release, struct adopt_release *out);
  * own namespace. Each has only apiVersion, kind and metadata. */
 json_t *adopt_references(const json_t *document);
 
+/* Returns whether @live is suspended, and the field manager @manager has done that. */
+bool adopt_is_suspended_by(const json_t *live, const char *manager);
+
+/* Returns whether @a and @b have the same value at @path, or both have none. */
+bool adopt_is_same(const json_t *a, const json_t *b, const char *path);
+
+/* Returns the first field that decides what Helm installs, or where, in which the HelmRelease
+ * @live differs from the manifest @wanted. NULL: there is none. */
+const char *adopt_find_outdated(const json_t *wanted, const json_t *live);
+
 #endif

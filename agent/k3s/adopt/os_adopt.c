@@ -11,11 +11,11 @@
 #include "agent/k3s/adopt/managed_fields.h"
 #include "agent/sys/os_folder.h"
 
-#define WAIT_S 300   /* time for agentd to apply the commit */
+#define WAIT_S 300   /* time for agentd or Flux to apply the commit */
 #define SHOWN_MAX 20 /* lines printed per type of finding; there may be thousands */
 
 struct options {
-    bool dry_run, yes, restart;
+    bool dry_run, yes, restart, hand_over;
     const char *remove; /* "flux", "metallb" or NULL */
 };
 
@@ -326,6 +326,24 @@ static int run_remove(struct adoption *adoption, const struct options *options, 
     return rc;
 }
 
+static int run_hand_over(struct adoption *adoption, const struct options *options, struct err *err)
+{
+    size_t count = json_array_size(adoption->kustomizations);
+    int rc;
+
+    printf("Commit %.10s, and Flux in k3s (Kustomizations: %zu, HelmReleases: %zu):\n",
+           adoption->kube.commit, count, json_array_size(adoption->releases));
+    print_findings(adoption->kube.plan.faults);
+    rc = adopt_preview_hand_over(adoption, err);
+    if (rc != ERR_NONE || !confirm_action(options, "Hand it over to Flux?"))
+        return rc;
+    rc = adopt_hand_over(adoption, WAIT_S, err);
+    if (rc == ERR_NONE)
+        puts(count > 0 ? "Flux is resumed; agentctl apps shows its progress."
+                       : "The charts are prepared. Now install Flux with flux bootstrap.");
+    return rc;
+}
+
 /* Parses the user's arguments, such as "adopt --yes" or "remove flux". */
 static bool parse_options(struct options *options, char **args)
 {
@@ -341,6 +359,8 @@ static bool parse_options(struct options *options, char **args)
         if (options->remove == NULL ||
             (strcmp(options->remove, "flux") != 0 && strcmp(options->remove, "metallb") != 0))
             return false;
+    } else if (args[0] != NULL && strcmp(args[0], "hand-over") == 0) {
+        options->hand_over = true;
     } else if (args[0] == NULL || strcmp(args[0], "adopt") != 0) {
         return false;
     }
@@ -370,10 +390,13 @@ int adopt_main(int argc, char **argv)
     kube->render = (struct render){.repository = argv[1], .folder = argv[2], .k3s = argv[4]};
     kube->kubeconfig = argv[3];
     kube->socket = argv[7];
+    kube->releases = json_array();
     adoption.restart = options.restart;
     curl_global_init(CURL_GLOBAL_DEFAULT);
     rc = load_cluster(&adoption, argv[5], argv[6], &err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && options.hand_over)
+        rc = run_hand_over(&adoption, &options, &err);
+    else if (rc == ERR_NONE)
         rc = options.remove != NULL ? run_remove(&adoption, &options, &err)
                                     : run_adopt(&adoption, &options, &err);
     if (rc != ERR_NONE)
@@ -384,6 +407,7 @@ int adopt_main(int argc, char **argv)
     json_decref(adoption.releases);
     json_decref(adoption.repositories);
     json_decref(adoption.controllers);
+    json_decref(kube->releases);
     kube_close(kube);
     curl_global_cleanup();
     return rc == ERR_NONE ? 0 : err_exit_status(rc);

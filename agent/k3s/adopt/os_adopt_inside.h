@@ -1,4 +1,4 @@
-/* Private interface of os_adopt.c, os_adopt_steps.c and os_adopt_remove.c. */
+/* Private interface of this folder's os_*.c files. */
 #ifndef COVEY_K3S_ADOPT_ADOPT_INSIDE_H
 #define COVEY_K3S_ADOPT_ADOPT_INSIDE_H
 
@@ -31,6 +31,16 @@ int adopt_send(struct kube *kube, const char *method, const char *path, const js
 int adopt_list(struct kube *kube, const char *group, const char *kind, const char *ns,
                const char *query, json_t **items, struct err *err);
 
+/* Sends the merge patch @body, which it frees, to the subresource @part ("" or "/status") of
+ * @document. Errors: as adopt_send. */
+int adopt_patch(struct kube *kube, const json_t *document, const char *part, const char *manager,
+                json_t *body, struct err *err);
+
+/* Copies Helm's history from release->from to release->to, unless it is as new there. */
+int adopt_copy_history(struct kube *kube, const struct adopt_release *release, struct err *err);
+/* ERR_CONFLICT: by its history in release->to, Helm is changing the release. */
+int adopt_check_idle(struct kube *kube, const struct adopt_release *release, struct err *err);
+
 /* os_adopt_steps.c. Every step is idempotent. */
 int adopt_stop_controllers(struct kube *kube, const json_t *deployments, struct err *err);
 /* Waits until the pods of @deployment, which may also be a DaemonSet, have terminated. */
@@ -49,5 +59,10 @@ json_t *adopt_dry_run(struct kube *kube, const struct object *object, const char
 /* os_adopt_remove.c */
 int adopt_remove_flux(struct adoption *adoption, struct err *err);
 int adopt_remove_metallb(struct adoption *adoption, struct err *err);
+
+/* os_hand_over.c. The preview prints its findings, and fails if data would be left behind. */
+int adopt_preview_hand_over(struct adoption *adoption, struct err *err);
+/* ERR_TIMEOUT: Flux has not applied the commit within @timeout_s. */
+int adopt_hand_over(struct adoption *adoption, int timeout_s, struct err *err);
 
 #endif

@@ -72,8 +72,8 @@ int adopt_list(struct kube *kube, const char *group, const char *kind, const cha
     return ERR_NONE;
 }
 
-static int patch_object(struct kube *kube, const json_t *document, const char *part,
-                        const char *manager, json_t *body, struct err *err)
+int adopt_patch(struct kube *kube, const json_t *document, const char *part, const char *manager,
+                json_t *body, struct err *err)
 {
     const struct kind *kind = kinds_find(&kube->kinds, object_text(document, "apiVersion"),
                                          object_text(document, "kind"));
@@ -144,8 +144,8 @@ int adopt_stop_controllers(struct kube *kube, const json_t *deployments, struct 
     json_array_foreach(deployments, at, deployment)
     {
         if (rc == ERR_NONE && object_number(deployment, "spec.replicas", 1) != 0)
-            rc = patch_object(kube, deployment, "/scale", ADOPT_MANAGER,
-                              json_pack("{s:{s:i}}", "spec", "replicas", 0), err);
+            rc = adopt_patch(kube, deployment, "/scale", ADOPT_MANAGER,
+                             json_pack("{s:{s:i}}", "spec", "replicas", 0), err);
     }
     json_array_foreach(deployments, at, deployment)
     {
@@ -174,11 +174,11 @@ static int transfer_fields(struct kube *kube, const char *api_version, const cha
         if (owners != NULL) {
             json_object_set_new(live, "apiVersion", json_string(api_version));
             json_object_set_new(live, "kind", json_string(kind));
-            rc = patch_object(kube, live, "", manager,
-                              json_pack("{s:{s:s, s:O}}", "metadata", "resourceVersion",
-                                        object_text(live, "metadata.resourceVersion"),
-                                        "managedFields", owners),
-                              err);
+            rc = adopt_patch(kube, live, "", manager,
+                             json_pack("{s:{s:s, s:O}}", "metadata", "resourceVersion",
+                                       object_text(live, "metadata.resourceVersion"),
+                                       "managedFields", owners),
+                             err);
         }
         json_decref(owners);
         json_decref(live);
@@ -226,9 +226,9 @@ static int check_restart(struct adoption *adoption, const struct object *object,
 
     if (object->mode != OBJECT_MODE_NEVER && object_is_excluded(live))
         /* agent-kube sees the exclusion only on an object that has Covey's label. */
-        rc = patch_object(&adoption->kube, live, "", ADOPT_MANAGER,
-                          json_pack("{s:{s:{s:s}}}", "metadata", "labels", OBJECT_APP, object->app),
-                          err);
+        rc = adopt_patch(&adoption->kube, live, "", ADOPT_MANAGER,
+                         json_pack("{s:{s:{s:s}}}", "metadata", "labels", OBJECT_APP, object->app),
+                         err);
     else if (after != NULL && !apply_leaves_alone(object, live) && !adoption->restart &&
              adopt_restarts(live, after, path, sizeof path))
         rc = err_set(err, ERR_CONFLICT, "the pods of %s would restart, because of %.100s",
@@ -294,21 +294,49 @@ static int compare_versions(const void *left, const void *right)
     return (versions[0] > versions[1]) - (versions[0] < versions[1]);
 }
 
+static int list_history(struct kube *kube, const char *name, const char *ns, json_t **revisions,
+                        struct err *err)
+{
+    char query[ADOPT_NAME_MAX + 64];
+
+    snprintf(query, sizeof query, "labelSelector=owner%%3Dhelm%%2Cname%%3D%s", name);
+    return adopt_list(kube, "", "Secret", ns, query, revisions, err);
+}
+
+int adopt_check_idle(struct kube *kube, const struct adopt_release *release, struct err *err)
+{
+    const json_t *revision, *newest = NULL;
+    json_t *revisions = NULL;
+    size_t at;
+    int rc = list_history(kube, release->name, release->to, &revisions, err);
+
+    json_array_foreach(revisions, at, revision)
+    {
+        if (newest == NULL || compare_versions(&revision, &newest) > 0)
+            newest = revision;
+    }
+    if (strncmp(object_text(newest, "metadata.labels.status"), "pending", strlen("pending")) == 0)
+        rc = err_set(err, ERR_CONFLICT,
+                     "Helm is still changing the chart %.53s in %.63s: run this again when it has "
+                     "finished",
+                     release->name, release->to);
+    json_decref(revisions);
+    return rc;
+}
+
 /* Helm expects a release's history in the release's namespace, but Flux stores it in the
  * HelmRelease's. Without the copy, k3s would install the chart a second time. */
-static int copy_history(struct kube *kube, const struct adopt_release *release, struct err *err)
+int adopt_copy_history(struct kube *kube, const struct adopt_release *release, struct err *err)
 {
     json_t *from = NULL, *to = NULL, **sorted;
-    char query[ADOPT_NAME_MAX + 64];
     size_t count;
     int rc;
 
     if (strcmp(release->from, release->to) == 0)
         return ERR_NONE;
-    snprintf(query, sizeof query, "labelSelector=owner%%3Dhelm%%2Cname%%3D%s", release->name);
-    rc = adopt_list(kube, "", "Secret", release->from, query, &from, err);
+    rc = list_history(kube, release->name, release->from, &from, err);
     if (rc == ERR_NONE)
-        rc = adopt_list(kube, "", "Secret", release->to, query, &to, err);
+        rc = list_history(kube, release->name, release->to, &to, err);
     count = json_array_size(from);
     sorted = calloc(count + 1, sizeof *sorted);
     for (size_t i = 0; sorted != NULL && i < count; i++)
@@ -389,7 +417,7 @@ int adopt_transfer_releases(struct adoption *adoption, struct err *err)
             found; /* includes releases that the commit lacks, which outlive Flux */
         adopt_release(release, &found);
         if (rc == ERR_NONE)
-            rc = copy_history(kube, &found, err);
+            rc = adopt_copy_history(kube, &found, err);
         if (rc == ERR_NONE)
             rc = transfer_chart_objects(kube, release, err);
     }
@@ -414,8 +442,8 @@ int adopt_suspend(struct adoption *adoption, struct err *err)
         json_array_foreach(lists[i], at, document)
         {
             if (rc == ERR_NONE && !json_is_true(object_at(document, "spec.suspend")))
-                rc = patch_object(&adoption->kube, document, "", ADOPT_MANAGER,
-                                  json_pack("{s:{s:b}}", "spec", "suspend", 1), err);
+                rc = adopt_patch(&adoption->kube, document, "", ADOPT_MANAGER,
+                                 json_pack("{s:{s:b}}", "spec", "suspend", 1), err);
         }
     return rc;
 }

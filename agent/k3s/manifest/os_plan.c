@@ -182,6 +182,8 @@ int plan_add_document(struct plan *plan, const struct render *render, unsigned s
     size_t at;
     int rc = ERR_NONE;
 
+    if (plan->releases != NULL && strcmp(kind, "HelmRelease") == 0)
+        json_array_append(plan->releases, document);
     if (!check_features(plan, render, document, source))
         return ERR_NONE;
     if (is_ignored(document))

@@ -25,6 +25,7 @@ struct plan {
     size_t set_count;
     json_t *known;     /* documents that others refer to: ConfigMaps, Secrets, sources, releases */
     json_t *artifacts; /* Flux's sources, in any folder: [{"file", "document"}, …] */
+    json_t *releases;  /* the caller's array for all HelmReleases, supported or not; or NULL */
     json_t *faults;    /* messages ("file:line: reason") about what could not be read */
     json_t *notes;     /* messages about what was skipped on purpose */
     json_t *missing;   /* messages about what the cluster still lacks; the plan is rebuilt later */

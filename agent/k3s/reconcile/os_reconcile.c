@@ -134,8 +134,10 @@ static int read_plan(struct kube *kube, const char *commit, const char *cluster,
     int rc = render_open(&kube->render, commit, err);
 
     (void)connect_api(kube);
-    *plan = (struct plan){
-        .lookup = kube_lookup_value_source, .context = kube, .age_keys = &kube->age_keys};
+    *plan = (struct plan){.lookup = kube_lookup_value_source,
+                          .context = kube,
+                          .age_keys = &kube->age_keys,
+                          .releases = kube->releases};
     if (rc == ERR_NONE)
         rc = plan_make(plan, &kube->render, cluster, err);
     if (rc != ERR_NONE) {

@@ -121,6 +121,7 @@ struct kube {
     struct kube_write_failure write_failure;
     struct render render;
     struct plan plan;
+    json_t *releases; /* for plan.releases; borrowed */
     struct blame blame;
     struct age_keys age_keys; /* for SOPS, from agentd */
     struct policy policy;

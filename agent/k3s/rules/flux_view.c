@@ -240,13 +240,13 @@ const char *flux_view_find_problem(const struct flux_view *view)
     }
     if (!any)
         return "nothing applies to k3s: sync.applier is flux, but k3s has no Kustomization of "
-               "Flux. Install Flux with flux bootstrap";
+               "Flux. Run agentctl k3s hand-over, then flux bootstrap";
     if (stopped)
-        return "nothing applies to k3s: sync.applier is flux, but Flux is stopped: kubectl scale "
-               "deployment --all --replicas=1 -n flux-system";
+        return "nothing applies to k3s: sync.applier is flux, but Flux is stopped: sudo agentctl "
+               "k3s hand-over starts it";
     return active ? NULL
-                  : "nothing applies to k3s: sync.applier is flux, but Flux is suspended: flux "
-                    "resume kustomization --all";
+                  : "nothing applies to k3s: sync.applier is flux, but Flux is suspended: after "
+                    "adopt, sudo agentctl k3s hand-over resumes it";
 }
 
 bool flux_view_find_lag(const struct flux_view *view,

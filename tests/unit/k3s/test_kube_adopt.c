@@ -217,6 +217,34 @@ static void test_releases_and_references(void **state)
     json_decref(release);
 }
 
+static void test_outdated_releases(void **state)
+{
+    static const struct {
+        const char *wanted, *live, *field;
+    } cases[] = {
+        {"spec: {chart: {spec: {chart: a}}, values: {a: 1.0, b: null, c: {}}}",
+         "spec: {chart: {spec: {chart: a, version: '*'}}, values: {a: 1}, suspend: true}", NULL},
+        {"spec: {values: {a: [1]}}", "spec: {values: {a: [1, 2]}}", "spec.values"},
+        {"spec: {}", "spec: {values: {persistence: {enabled: false}}}", "spec.values"},
+        {"spec: {values: {a: {b: 1}}}", "spec: {values: {a: 1}}", "spec.values"},
+        {"spec: {}", "spec: {storageNamespace: web}", "spec.storageNamespace"},
+        {"spec: {chart: {spec: {version: '2'}}}", "spec: {chart: {spec: {version: '1'}}}",
+         "spec.chart"},
+        {"spec: {}", "spec: {valuesFrom: [{kind: Secret, name: a}]}", "spec.valuesFrom"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        json_t *wanted = parse_document(cases[i].wanted), *live = parse_document(cases[i].live);
+        const char *field = adopt_find_outdated(wanted, live);
+
+        assert_string_equal(field != NULL ? field : "",
+                            cases[i].field != NULL ? cases[i].field : "");
+        json_decref(wanted);
+        json_decref(live);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +255,7 @@ int main(void)
         cmocka_unit_test(test_outcomes),
         cmocka_unit_test(test_differences),
         cmocka_unit_test(test_releases_and_references),
+        cmocka_unit_test(test_outdated_releases),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
