@@ -86,6 +86,23 @@ package_version() {
     on "$1" dpkg-query -W -f '${Version}' covey 2>/dev/null || true
 }
 
+# check_release NODE: the new release checks the node's agent.yaml and the applied commit, from an
+# unpacked package. Release 0.3 cannot, nor can a program that still lacks a library.
+check_release() {
+    local status=0
+    # shellcheck disable=SC2016 # there, not here
+    on "$1" sh -c 'folder=$(mktemp -d -p /var/tmp) && trap "rm -r $folder" EXIT && cd "$folder" &&
+        cat >covey.deb && dpkg-deb -x covey.deb . || exit 1
+        usr/bin/agentctl upgrade --help 2>/dev/null | grep -q -- --check || exit 2
+        ln usr/libexec/covey/agentd usr/bin && usr/bin/agentctl upgrade --check 2>&1' \
+        <"$(fits "$1" | sed -n 1p)" | sed "s/^/$1: /" || status=$?
+    case $status in
+    0) ;;
+    2) echo "$1: this package cannot check the cluster before it is installed" ;;
+    *) die "$1 is not ready for the new release (see above), so nothing was begun" ;;
+    esac
+}
+
 install_packages() {
     local files said before folder=/var/tmp/covey-upgrade
     before=$(package_version "$1")
@@ -203,6 +220,7 @@ for node in "${nodes[@]}"; do
     on "$node" true || die "$(refusal "$node")"
     ((${#packages[@]} == 0)) || [[ -n $(fits "$node") ]] ||
         die "no package fits $node, so nothing was begun: provisioning/package.sh makes one"
+    ((${#packages[@]} == 0)) || check_release "$node"
     # By itself apt only warns of a source that it cannot reach, and then finds nothing to upgrade.
     [[ -z $system ]] || apt_on "$node" update -qq --error-on=any ||
         die "$node cannot fetch Debian's lists (see above), so nothing was begun. Has it no internet?

@@ -108,6 +108,29 @@ class Row(flock.FlockTest):
         self.pi2.start()
         self.flock.settle()
 
+    def test_4_the_new_release_checks_first(self) -> None:
+        """The package has only two programs. The apt-get that the logins find installs nothing."""
+        tree, stand_in = self.flock.folder / "package", self.flock.folder / "no-apt/apt-get"
+        for folder in (tree / "DEBIAN", tree / "usr/bin", tree / "usr/libexec/covey",
+                       stand_in.parent):
+            folder.mkdir(parents=True)
+        stand_in.symlink_to("/bin/false")
+        shutil.copy(flock.programs / "agentctl", tree / "usr/bin")
+        shutil.copy(flock.programs / "agentd", tree / "usr/libexec/covey")
+        (tree / "DEBIAN/control").write_text(
+            "Package: covey\nVersion: 99\nArchitecture: all\nMaintainer: -\nDescription: -\n")
+        suffix = flock.run("sh", "-c", ". /etc/os-release; printf %s "
+                           "~deb${VERSION_ID}u1_$(dpkg --print-architecture)").stdout
+        package = self.flock.folder / f"covey_99.0.0{suffix}.deb"
+        flock.run("dpkg-deb", "-Znone", "--build", tree, package)
+        self.pi1.write_config("unknown_key: 1\n")
+        self.addCleanup(self.pi1.write_config)
+        result = self.pi1.ctl("upgrade", "--all", str(package), env={
+            **self.environment, "PATH": f"{stand_in.parent}:{self.environment['PATH']}"})
+        self.assertRegex(result.stdout, "pi2: Covey .* can run.*\npi1: .*unknown_key")
+        self.assertIn("pi1 is not ready for the new release", result.stderr)
+        self.assertNotIn("==>", result.stdout)
+
     def test_5_software_where_an_app_is(self) -> None:
         """The agentctl that the logins find installs nothing: it says what it is asked."""
         self.flock.apply({"apps/x/one.yaml": flock.workload("one", ["sleep", "1d"])})

@@ -1,15 +1,26 @@
 """agentctl upgrade: the agent becomes another program, and no workload notices."""
 
 import contextlib
+import json
 import os
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
 import flock
 
 COUNTS = ["/bin/sh", "-c", "n=0; while :; do n=$((n + 1)); echo $n; sleep 0.02; done"]
-FILES = {"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
+# Its startup probe succeeds only once. Its readiness probe answers when the file "hold" is gone.
+PROBED = flock.workload(
+    "probed", ["/bin/sleep", "1000000"], nodeSelector={"disk": "ssd"},
+    startupProbe={"exec": {"command": ["/bin/sh", "-c", 'mkdir "$HOME/started"']},
+                  "failureThreshold": 1, "timeoutSeconds": 60},
+    readinessProbe={"exec": {"command": ["/bin/sh", "-c", """cd "$HOME"
+        while [ -e hold ]; do touch "held-$(cat hold)"; sleep 0.1; done; [ ! -e unready ]"""]},
+                    "failureThreshold": 1, "periodSeconds": 1, "timeoutSeconds": 120})
+FILES = {"apps/x/probed.yaml": PROBED,
+         "cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
          "apps/x/counts.yaml": flock.workload("counts", COUNTS, nodeSelector={"disk": "ssd"}),
          "apps/web/rest-api.yaml": flock.http_workload("rest-api", replicas=2)}
 
@@ -67,6 +78,67 @@ class Upgrade(flock.FlockTest):
         self.assertTrue(self.pi1.has_event("upgraded from agentd"), self.pi1.events())
         # A program leaves its raw sockets, at most two, to the next one, which closes them.
         flock.eventually(lambda: 0 < self.raw_sockets() <= 2, "no raw socket is left open")
+
+    def test_readiness_outlives_the_agent(self):
+        def states():
+            return {pi.instances().get("probed.0", {}).get("state") for pi in self.flock.pis}
+
+        home = self.pi1.state / "instances/probed.0"
+        pid = self.pi1.instances()["probed.0"]["pid"]
+        for state in ("ready", "running"):
+            flock.eventually(lambda state=state: states() == {state}, states)
+            self.pi1.kill()
+            (home / "hold").write_text(state)
+            self.pi1.start()
+            flock.eventually((home / f"held-{state}").exists, self.pi1.events)
+            self.assertEqual(self.pi1.instances()["probed.0"]["state"], state)
+            (home / "unready").touch()
+            (home / "hold").unlink()
+        (home / "unready").unlink()
+        self.flock.settle()
+        self.assertEqual(self.pi1.instances()["probed.0"]["pid"], pid)
+
+    def test_it_reports_what_has_changed(self):
+        self.flock.settle()
+        victim = next(i for i in self.pi1.instances("rest-api").values() if i["node"] == "pi2")
+        with subprocess.Popen([flock.programs / "agentctl", "--socket", self.pi1.run / "agent.sock",
+                               "upgrade", self.program("agentd", "agentd-reports")],
+                              stdout=subprocess.PIPE, text=True) as upgrade:
+            flock.eventually(lambda: self.pi1.get("/v1/upgrade").get("state") == "trial", "no trial")
+            upgrade.send_signal(signal.SIGSTOP)
+            try:
+                os.kill(victim["pid"], signal.SIGKILL)
+                flock.eventually(lambda: self.pi1.instances().get(victim["name"], victim)["pid"]
+                                 not in (victim["pid"], 0, None), self.pi1.headline)
+            finally:
+                upgrade.send_signal(signal.SIGCONT)
+            said = upgrade.stdout.read()
+        self.assertIn(f"{victim['name']} on pi2 was ready with pid {victim['pid']}, and is", said)
+        self.assertNotIn("no workload was touched", said)
+        self.flock.settle()
+
+    def test_the_check_names_a_step(self):
+        """The commit goes past the hook, as one that an earlier release has accepted."""
+        def route(name, **spec):
+            return json.dumps({"apiVersion": "covey.dev/v1", "kind": "Route",
+                               "metadata": {"name": name}, "spec": {
+                                   "hosts": ["home.local"], "path": f"/{name}",
+                                   "service": {"name": "rest-api"}, **spec}})
+
+        self.assertEqual(self.pi1.json("upgrade", "--check")["steps"], [])
+        commit = self.flock.write({
+            "apps/web/wiki.yaml": route("wiki", stripPrefix=True, allow=["10.77.0.0/24"]),
+            "apps/web/admin.yaml": route("admin", allow=["10.77.0.100/32"])})
+        self.flock.git("fetch", "-q", self.flock.desired, "main:main", folder=self.pi1.repository)
+        [step] = self.pi1.json("upgrade", "--check")["steps"]
+        self.assertIn("apps/web/wiki.yaml:1: spec.stripPrefix", step)
+        self.assertIn(step, self.upgrade(self.program("agentd", "agentd-warns")).stderr)
+        self.flock.settle(commit)
+        self.pi1.write_config("unknown_key: 1\n")
+        self.addCleanup(self.pi1.write_config)
+        refused = self.pi1.ctl("upgrade", "--check")
+        self.assertEqual(refused.status, 1)
+        self.assertIn("unknown_key", refused.stderr)
 
     def failing(self, how, reason):
         before = self.pi1.processes()

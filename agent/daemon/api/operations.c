@@ -250,9 +250,10 @@ void api_get_upgrade(struct api *api, struct http_request *request)
     const char *state = u->under_way ? "trial" : u->failure[0] != '\0' ? "failed" : "done";
 
     api_reply_json(request,
-                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:I, s:s}", "apiVersion", API_VERSION,
+                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:s}", "apiVersion", API_VERSION,
                              "kind", "Upgrade", "state", state, "version", COVEY_VERSION, "from",
-                             u->trial.from, "gapMs", (json_int_t)u->gap_ms, "failure", u->failure));
+                             u->trial.from, "gapMs", (json_int_t)u->gap_ms, "failure", u->failure,
+                             "config", u->config_path));
 }
 
 static void reply_upgrade(void *request, int code, const char *text)

@@ -7,30 +7,71 @@
 #include <unistd.h>
 
 #include "agent/desired/versions.h"
-#include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/admin/upgrade_report.h"
 
 #define WAIT_S 45 /* longer than a trial lasts */
 #define POLL_MS 200
 
-static int report(const struct context *context, const json_t *answer)
+/* NULL: the agent does not say, for example outside a cluster. */
+static json_t *take_snapshot(const struct context *context)
 {
-    const char *state = json_string_value(json_object_get(answer, "state"));
-    bool failed = state == NULL || strcmp(state, "done") != 0;
+    json_t *apps = NULL, *vips = NULL, *snapshot;
 
-    if (context->json)
-        print_json(context, answer);
-    else if (failed)
-        fprintf(stderr, "agentctl: the upgrade failed: %s\n",
-                json_string_value(json_object_get(answer, "failure")));
+    (void)client_request(context, "GET", "/v1/apps", NULL, &apps, NULL, NULL);
+    (void)client_request(context, "GET", "/v1/vips", NULL, &vips, NULL, NULL);
+    snapshot = upgrade_snapshot(apps, vips);
+    json_decref(apps);
+    json_decref(vips);
+    return snapshot;
+}
+
+static void print_list(FILE *out, const json_t *texts)
+{
+    const json_t *text;
+    size_t i;
+
+    json_array_foreach(texts, i, text)
+    {
+        fprintf(out, "  %s\n", json_string_value(text));
+    }
+}
+
+static void print_result(const json_t *answer, const json_t *before, const json_t *changes)
+{
+    printf("upgraded from %s to %s: %lld ms without supervision", member_string(answer, "from"),
+           member_string(answer, "version"), member_integer(answer, "gapMs"));
+    if (changes == NULL)
+        printf("; the agent has not listed its processes and virtual IPs\n");
+    else if (json_array_size(changes) == 0)
+        printf(", and no workload was touched (compared processes: %zu, virtual IPs: %zu)\n",
+               json_object_size(json_object_get(before, "processes")),
+               json_object_size(json_object_get(before, "addresses")));
     else
-        printf("upgraded from %s to %s: %lld ms without supervision, and no workload was touched\n",
-               json_string_value(json_object_get(answer, "from")),
-               json_string_value(json_object_get(answer, "version")),
-               member_integer(answer, "gapMs"));
+        printf(". This has changed meanwhile, and agentctl events says why:\n");
+    print_list(stdout, changes);
+}
+
+static int report(const struct context *context, json_t *answer, const json_t *before)
+{
+    bool failed = !member_is(answer, "state", "done");
+    json_t *after = before != NULL ? take_snapshot(context) : NULL;
+    json_t *changes = after != NULL ? upgrade_compare(before, after) : NULL;
+
+    json_object_set(answer, "changes", changes != NULL ? changes : json_null());
+    if (context->json) {
+        print_json(context, answer);
+    } else if (failed) {
+        fprintf(stderr, "agentctl: the upgrade failed: %s\n", member_string(answer, "failure"));
+        print_list(stderr, changes);
+    } else {
+        print_result(answer, before, changes);
+    }
+    json_decref(changes);
+    json_decref(after);
     return failed ? 1 : 0;
 }
 
-static int follow(const struct context *context)
+static int follow(const struct context *context, const json_t *before)
 {
     const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
     struct err err = {.code = ERR_NONE};
@@ -45,7 +86,7 @@ static int follow(const struct context *context)
             continue;
         state = json_string_value(json_object_get(answer, "state"));
         if (state == NULL || strcmp(state, "trial") != 0) {
-            status = report(context, answer);
+            status = report(context, answer, before);
             json_decref(answer);
             return status;
         }
@@ -110,51 +151,96 @@ static int check_packages(const struct context *context, int argc, char **argv, 
     return rc == ERR_NONE ? check_claims(context, version, err) : rc;
 }
 
+static void warn_of_steps(const json_t *steps)
+{
+    if (json_array_size(steps) > 0)
+        fprintf(stderr, "warning: the workloads keep running, but agentctl validate of "
+                        "Covey " COVEY_VERSION " refuses this. Change it, and push:\n");
+    print_list(stderr, steps);
+}
+
+static int check_release(const struct context *context)
+{
+    json_t *steps = json_array();
+    struct err err;
+    int rc = upgrade_check_config(context, &err);
+
+    if (rc == ERR_NONE)
+        rc = upgrade_check_commits(context, steps, &err);
+    if (rc == ERR_NONE && context->json) {
+        json_t *answer = json_pack("{s:s, s:s, s:s, s:O}", "apiVersion", "covey.dev/v1", "kind",
+                                   "UpgradeCheck", "version", COVEY_VERSION, "steps", steps);
+        print_json(context, answer);
+        json_decref(answer);
+    } else if (rc == ERR_NONE) {
+        printf("Covey " COVEY_VERSION " can run this node's agent.yaml and the applied commit\n");
+        warn_of_steps(steps);
+    }
+    json_decref(steps);
+    return rc == ERR_NONE ? 0 : fail(&err);
+}
+
+/* Without @program, the new agentd is of this agentctl's release, so it must accept the commit.
+ * The agent checks the configuration itself. */
+static int upgrade_node(const struct context *context, const char *program)
+{
+    json_t *body = json_pack("{s:s*}", "program", program), *steps = json_array(), *before;
+    char *text = NULL;
+    struct err err;
+    int rc = upgrade_check_commits(context, steps, &err), status;
+
+    warn_of_steps(steps);
+    json_decref(steps);
+    if (program == NULL && (rc == ERR_INVALID || rc == ERR_LIMIT)) {
+        json_decref(body);
+        return fail(&err);
+    }
+    before = take_snapshot(context);
+    rc = client_request(context, "POST", "/v1/upgrade", body, NULL, &text, &err);
+    status = rc == ERR_NONE ? follow(context, before) : fail(&err);
+    json_decref(before);
+    json_decref(body);
+    free(text);
+    return status;
+}
+
 static int cmd_upgrade(const struct context *context, int argc, char **argv)
 {
     char path[PATH_MAX];
-    json_t *body = json_object();
-    char *text = NULL;
     struct err err;
-    int rc;
 
-    if (option_given(context, "--all")) {
-        json_decref(body);
+    if (option_given(context, "--check"))
+        return argc > 0 || option_given(context, "--all") || option_given(context, "--system")
+                   ? usage("upgrade", "--check takes no other argument")
+                   : check_release(context);
+    if (option_given(context, "--all"))
         return check_packages(context, argc, argv, &err) == ERR_NONE ? others_upgrade(context)
                                                                      : fail(&err);
-    }
-    if (argc > 1 || option_given(context, "--system")) {
-        json_decref(body);
+    if (argc > 1 || option_given(context, "--system"))
         return usage("upgrade", argc > 1 ? "takes at most one program" : "--system needs --all");
+    if (argc == 1 && realpath(argv[0], path) == NULL) {
+        err_set(&err, ERR_NOTFOUND, "there is no program %s", argv[0]);
+        return fail(&err);
     }
-    if (argc == 1) {
-        if (realpath(argv[0], path) == NULL) {
-            json_decref(body);
-            err_set(&err, ERR_NOTFOUND, "there is no program %s", argv[0]);
-            return fail(&err);
-        }
-        json_object_set_new(body, "program", json_string(path));
-    }
-    rc = client_request(context, "POST", "/v1/upgrade", body, NULL, &text, &err);
-    json_decref(body);
-    free(text);
-    return rc == ERR_NONE ? follow(context) : fail(&err);
+    return upgrade_node(context, argc == 1 ? path : NULL);
 }
 
 static const struct command_option upgrade_options[] = {
     {"--all", .help = "upgrade every Pi, one after the other"},
     {"--system", .help = "with --all: upgrade Debian's packages too"},
+    {"--check", .help = "only check agent.yaml and the applied commit with this release"},
     {0},
 };
 
 const struct command upgrade_command = {
     .name = "upgrade",
-    .arguments = "[PROGRAM] | --all [--system] [PACKAGE.deb... | SOURCE]",
+    .arguments = "[PROGRAM] | --check | --all [--system] [PACKAGE.deb... | SOURCE]",
     .summary = "upgrade agentd without restarting workloads",
     .help = "PROGRAM is the new agentd. The default is the path that the running agentd was\n"
             "started from, where a package installs the new one. The new agentd must accept\n"
             "the configuration, start within 30 s and keep running. Otherwise the old one is\n"
-            "restored, with its store, in the same process.\n\n"
+            "restored, with its store, in the same process. The command compares the cluster's\n"
+            "processes and virtual IPs before and after, and lists what has changed.\n\n"
             "--all upgrades one Pi at a time, with the given packages if any, and stops at\n"
             "the first Pi that is not healthy afterwards. SOURCE is a .tar.gz or .zip of\n"
             "Covey's source, which is compiled first, once for each kind of system. --system\n"
