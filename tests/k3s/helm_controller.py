@@ -1,5 +1,5 @@
-"""Flux's helm-controller, for HelmReleases of one chart. FLUX_HELM_CONTROLLER names the real program.
-Without it, a stand-in takes the decisions of version 1.5 (ReleaseTargetChanged and
+"""Flux's helm-controller, for HelmReleases of one chart. FLUX_HELM_CONTROLLER names the real
+program. Without it, a stand-in takes the decisions of version 1.5 (ReleaseTargetChanged and
 DetermineReleaseState) and runs Helm."""
 
 import hashlib

@@ -146,19 +146,20 @@ class HandOver(unittest.TestCase):
                       self.k3s("hand-over", "--dry-run", status=6))
         releases = in_web("blog", "posts"), release("moved", "files", targetNamespace="kube-system")
         # The built-in applier would leave this one out.
-        self.push(in_web("blog", "posts", postRenderers=[{"kustomize": {}}]), releases[1], flux=True)
+        self.push(in_web("blog", "posts", postRenderers=[{"kustomize": {}}]), releases[1],
+                  flux=True)
         self.await_commit()
-        newest = f"/api/v1/namespaces/web/secrets/sh.helm.release.v1.blog.v{self.revision('blog', 'web')}"
+        installed = self.revision("blog", "web")
+        newest = f"/api/v1/namespaces/web/secrets/sh.helm.release.v1.blog.v{installed}"
         for state, status in (("pending-upgrade", 6), ("deployed", 0)):
             self.api.request(newest, {"metadata": {"labels": {"status": state}}}, "PATCH", MERGE)
             self.k3s("hand-over", "--dry-run", status=status)
         self.assertEqual(self.revision("blog", SPACE), 0)
         self.assertIn("flux bootstrap", self.k3s("hand-over", "--yes"))
 
-        upgraded = self.revision("blog", "web") + 1
         Flux(self.api).kustomization("apps", *self.base, *releases)
         HelmController(self.api, *self.chart).reconcile()
-        self.assertEqual((self.claims(), self.revision("blog", SPACE)), (before, upgraded))
+        self.assertEqual((self.claims(), self.revision("blog", SPACE)), (before, installed + 1))
         eventually(lambda: UNMANAGED in self.api.kubectl(
             "get", "helmcharts.helm.cattle.io", "blog", "-n", "kube-system", "-o", "json"),
             lambda: "k3s keeps the chart", WAIT_S)
@@ -175,7 +176,7 @@ class HandOver(unittest.TestCase):
         self.await_commit()
         self.finish(adopt)
 
-        # Flux's own HelmReleases now lack a claim, have another storage namespace, or are left over.
+        # Flux's HelmReleases now lack a claim, have another storage namespace, or are left over.
         releases = in_web("blog", "posts", "images"), release(
             "moved", "files", targetNamespace="kube-system", storageNamespace="kube-system")
         self.push(*releases, old)
