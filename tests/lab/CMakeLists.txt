@@ -49,6 +49,9 @@ set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long")
 set_tests_properties(lab.victorialogs PROPERTIES LABELS "lab;long")
 # lego 5 is built with Go, and oauth2-proxy comes from conda-forge.
 set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
+# It builds the previous release first, and runs the whole example.
+set_tests_properties(lab.previous_release PROPERTIES LABELS "lab;long" TIMEOUT 1800)
+covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
 
 # agentd of the next two releases as far as versions of the protocol go: its own objects, but for the
 # one that knows them.
