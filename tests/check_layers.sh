@@ -1,6 +1,7 @@
 #!/bin/bash
 # Checks the rules of CONTRIBUTING.md that a machine can see: which folder may include which, where each
-# library is used, what pure files may not call, and how large files and folders may be.
+# library is used, what pure files may not call, what a 32-bit time_t forbids, and how large files and
+# folders may be.
 #
 #   tests/check_layers.sh [ROOT]       prints each breach as file:line: what; 1 if there is one
 #   tests/check_layers.sh --self-test  breaks each rule once and sees it found
@@ -101,6 +102,10 @@ export PURE_CALLS='time|clock|clock_gettime|gettimeofday|rand|srand|random|drand
 export PURE_HEADERS='(time|unistd|fcntl|signal|pthread|syslog|poll|dirent|sys/(time|socket|stat|random|timerfd))\.h'
 export PURE_HEADERS_BUT='^agent/(core|desired)/.*<signal\.h>' # names of signals are values there
 
+# time_t has 32 bits on a 32-bit Debian 12. Only these files cast to it: a timer or the present time.
+TIME_T_CASTS='agent/data/copy/os_copies|agent/k3s/client/os_lease|agent/shim/os_life'
+TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table'
+
 sources() {
     { find proto agent store workloads tools -name '*.[ch]' 2>/dev/null || true; } | sort
 }
@@ -194,6 +199,22 @@ check_sources() {
     sources | xargs -r awk "$CHECK_SOURCES"
 }
 
+# refuse PATTERN WHY: prints each line that matches, of the files that are named on standard input.
+refuse() {
+    { xargs -r grep -HnE -- "$1" || true; } | cut -d: -f1,2 | sed "s|\$|: $2|"
+}
+
+check_time_t() {
+    { find CMake* cmake proto agent store workloads tools provisioning -type f ! -name '*.md' \
+        2>/dev/null || true; } |
+        refuse '(^|[^A-Z]|-D)_TIME_BITS' "_TIME_BITS makes time_t differ from that of Debian's libraries"
+    sources | { grep -vE "^($TIME_T_CASTS)\.c$" || true; } |
+        refuse '\(time_t\)[^ ]' "time_t may end in 2038: use int64_t and proto/base/calendar.h"
+    sources | { grep -E '^(agent|tools)/' || true; } | { grep -v '^agent/sys/os_stat\.c$' || true; } |
+        refuse '(^|[^A-Za-z0-9_.>])([fl]?stat|fstatat)\([^2]' \
+            "this fails for a file dated after 2038: call its os_ form in agent/sys/os_file.h"
+}
+
 check_folder_sizes() {
     sources | sed 's|/[^/]*$||' | sort | uniq -c |
         awk -v max="$FILES_MAX" '$1 > max { print $2 ": more than " max " files: split the folder" }'
@@ -221,7 +242,7 @@ check_lengths() {
 check_tree() {
     local breaches
     cd "$1"
-    breaches=$(check_sources && check_lengths && check_folder_sizes)
+    breaches=$(check_sources && check_time_t && check_lengths && check_folder_sizes)
     if [[ -n $breaches ]]; then
         echo "$breaches"
         return 1
@@ -290,6 +311,10 @@ self_test() {
     breaks agent/desired/x.c '    x = time(NULL);'
     breaks proto/member/x.c '/* a */ y = rand() /* b */;'
     breaks agent/core/x.c '/* one' ' two */ printf("x");'
+    breaks cmake/x.cmake 'add_compile_definitions(_TIME_BITS=64)'
+    breaks workloads/dev/x.mk 'compile := cc -D_TIME_BITS=64'
+    breaks workloads/x.c '    seconds = (time_t)days * 86400;'
+    breaks tools/agentctl/x.c '    if (lstat(path, &info) != 0)'
     mapfile -t long < <(seq $((LINES_MAX + 1)))
     breaks agent/sys/os_x.c "${long[@]}"
     holds agent/core/x.c '/* time(NULL) is not called, nor' ' * rand() */' 'x = "open(";' 'node->write(1);' \

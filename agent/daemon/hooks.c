@@ -9,6 +9,7 @@
 
 #include "agent/runtime/task.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
 #include "proto/base/shorten.h"
 
 #define HOOK_TIMEOUT_MS 5000
@@ -31,7 +32,7 @@ static bool is_program(const char *path, char *why, size_t size)
 {
     struct stat status;
 
-    if (stat(path, &status) != 0 || !S_ISREG(status.st_mode) || access(path, X_OK) != 0)
+    if (os_stat(path, &status) != 0 || !S_ISREG(status.st_mode) || access(path, X_OK) != 0)
         return false;
     /* It runs as root: who can write it is root. */
     if (status.st_uid == geteuid() && (status.st_mode & (S_IWGRP | S_IWOTH)) == 0)

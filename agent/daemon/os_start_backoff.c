@@ -74,7 +74,7 @@ static bool has_changed(const char *path, const struct stat *before)
 {
     struct stat now = {0};
 
-    (void)stat(path, &now);
+    (void)os_stat(path, &now);
     return now.st_ino != before->st_ino || now.st_size != before->st_size ||
            now.st_mtim.tv_sec != before->st_mtim.tv_sec ||
            now.st_mtim.tv_nsec != before->st_mtim.tv_nsec;
@@ -99,7 +99,7 @@ void os_start_backoff_wait(const char *config)
     sigaddset(&ends, SIGTERM);
     sigaddset(&ends, SIGINT);
     sigprocmask(SIG_BLOCK, &ends, NULL);
-    (void)stat(config, &before);
+    (void)os_stat(config, &before);
     for (int i = 0; i < pause_s; i++)
         if (sigtimedwait(&ends, NULL, &second) > 0 || has_changed(config, &before)) {
             os_start_backoff_reset();

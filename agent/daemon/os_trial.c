@@ -15,6 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/sys/os_file.h"
+
 #define FORMER "COVEY_TRIAL_FORMER" /* descriptor of the former program */
 #define FROM "COVEY_TRIAL_FROM"
 #define BEGAN "COVEY_TRIAL_BEGAN"
@@ -187,7 +189,7 @@ int os_trial_check(const char *program, struct err *err)
     void *data;
     bool knows;
 
-    if (fd < 0 || fstat(fd, &info) != 0 || info.st_size == 0 ||
+    if (fd < 0 || os_fstat(fd, &info) != 0 || info.st_size == 0 ||
         (data = mmap(NULL, (size_t)info.st_size, PROT_READ, MAP_PRIVATE, fd, 0)) == MAP_FAILED) {
         if (fd >= 0)
             close(fd);

@@ -12,6 +12,7 @@
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_clock.h"
 #include "agent/daemon/os_notify.h"
+#include "agent/sys/os_file.h"
 
 #define PASS_MS 3000 /* a new program that runs this long after its start is healthy */
 #define REPLY_MS 50  /* lets the reply reach the client before the exec */
@@ -132,7 +133,7 @@ static int check_owner(const char *program, struct err *err)
 {
     struct stat info;
 
-    if (stat(program, &info) != 0)
+    if (os_stat(program, &info) != 0)
         return err_errno(err, ERR_NOTFOUND, errno, "upgrade to %s", program);
     if (!S_ISREG(info.st_mode) || (info.st_uid != 0 && info.st_uid != geteuid()) ||
         (info.st_mode & (S_IWGRP | S_IWOTH)) != 0)

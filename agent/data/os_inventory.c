@@ -51,7 +51,7 @@ static int64_t measure(const struct inventory *inventory, const char *path, json
     struct measured measured = {.end_ms = inventory->end_ms};
     struct tree_entry top = {0};
 
-    if (lstat(path, &top.stat) == 0 && measure_entry(&measured, &top, NULL) == ERR_NONE &&
+    if (os_lstat(path, &top.stat) == 0 && measure_entry(&measured, &top, NULL) == ERR_NONE &&
         os_folder_walk_path(path, WALK_ONE_DEVICE | WALK_LENIENT, measure_entry, &measured, NULL) ==
             ERR_TIMEOUT)
         json_object_set_new(entry, "partial", json_true());

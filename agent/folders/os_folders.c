@@ -209,7 +209,7 @@ static int move_aside(const char *state_dir, const struct data_folder *folder, c
     do
         rc = os_path_format(to, err, "%s/data/aside/%s/%" PRId64, state_dir, folder->instance,
                             seconds++);
-    while (rc == ERR_NONE && lstat(to, &info) == 0);
+    while (rc == ERR_NONE && os_lstat(to, &info) == 0);
     if (rc == ERR_NONE)
         rc = os_path_format(id_path, err, "%s.id", to);
     if (rc == ERR_NONE)
@@ -227,7 +227,7 @@ int os_folders_set_aside(const char *state_dir, const char *instance, struct err
     if (rc != ERR_NONE)
         return rc;
     os_folders_read(state_dir, instance, &folder);
-    if (lstat(paths.folder, &info) == 0 && rmdir(paths.folder) != 0)
+    if (os_lstat(paths.folder, &info) == 0 && rmdir(paths.folder) != 0)
         rc = move_aside(state_dir, &folder, paths.folder, err);
     if (rc == ERR_NONE && unlink(paths.id) != 0 && errno != ENOENT)
         return err_errno(err, ERR_IO, errno, "remove %s", paths.id);
@@ -253,7 +253,7 @@ int os_folders_install(const char *state_dir, const char *instance, const char *
     struct stat info;
     int rc = format_paths(&paths, state_dir, instance, err);
 
-    if (rc == ERR_NONE && staged != NULL && (stat(staged, &info) != 0 || !S_ISDIR(info.st_mode)))
+    if (rc == ERR_NONE && staged != NULL && (os_stat(staged, &info) != 0 || !S_ISDIR(info.st_mode)))
         return err_set(err, ERR_NOTFOUND, "%s is not a directory", staged);
     /* The folder itself is chosen: only its identity changes. */
     if (rc == ERR_NONE && staged != NULL && strcmp(staged, paths.folder) == 0)

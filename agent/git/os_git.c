@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/git/os_git_run.h"
+#include "agent/sys/os_file.h"
 
 #define REF_MAX (GIT_BRANCH_MAX + 16)
 #define STALE_LOCK_S 15 /* git holds a branch's lock for milliseconds, at worst seconds */
@@ -169,7 +170,7 @@ bool git_unlock(const struct git_repo *repo)
     time_t now = time(NULL);
 
     snprintf(path, sizeof path, "%s/refs/heads/%s.lock", repo->path, repo->branch);
-    if (lstat(path, &st) != 0)
+    if (os_lstat(path, &st) != 0)
         return false;
     /* From the future: the clock was set back since. */
     if (st.st_mtime <= now && now - st.st_mtime < STALE_LOCK_S)

@@ -63,7 +63,7 @@ static int give_to_user(const struct git_repo *repo, struct err *err)
 {
     struct stat st;
 
-    if (!repo->set_ids || stat(repo->path, &st) != 0 || st.st_uid == repo->uid)
+    if (!repo->set_ids || os_stat(repo->path, &st) != 0 || st.st_uid == repo->uid)
         return ERR_NONE;
     if (os_folder_give(repo->path, repo->uid, repo->gid, "hooks", err) != ERR_NONE)
         return err_wrap(err, "give the repository %s to its user", repo->path);
@@ -77,7 +77,7 @@ static int make_folder(const struct git_repo *repo, struct err *err)
     if (mkdir(repo->path, 0750) != 0) {
         if (errno != EEXIST)
             return err_errno(err, ERR_IO, errno, "cannot create the repository %s", repo->path);
-        if (stat(repo->path, &st) != 0 || !S_ISDIR(st.st_mode))
+        if (os_stat(repo->path, &st) != 0 || !S_ISDIR(st.st_mode))
             return err_set(err, ERR_IO, "cannot create the repository: %s is not a folder",
                            repo->path);
         return ERR_NONE;
@@ -186,7 +186,7 @@ static bool file_holds(int folder, const char *name, const char *text)
     struct stat st;
 
     return os_file_read_into(folder, name, O_NOFOLLOW, now, sizeof now) == (ssize_t)strlen(text) &&
-           strcmp(now, text) == 0 && fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+           strcmp(now, text) == 0 && os_fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
            (st.st_mode & 0777) == 0755;
 }
 

@@ -13,6 +13,7 @@
 
 #include "agent/sys/os_child.h"
 #include "agent/process/os_users.h"
+#include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
 #define SECCOMP_MS 10000
@@ -32,7 +33,8 @@ static bool is_fresh(const char *filter, const char *program)
     struct stat made;
     struct stat maker;
 
-    return stat(filter, &made) == 0 && stat(program, &maker) == 0 && made.st_mtime > maker.st_mtime;
+    return os_stat(filter, &made) == 0 && os_stat(program, &maker) == 0 &&
+           made.st_mtime > maker.st_mtime;
 }
 
 static void make_filter(struct instance_keeper *keeper)
@@ -177,7 +179,7 @@ static int make_folder(const struct instance_keeper *keeper, const char *process
         return err_errno(err, ERR_IO, errno, "create the folder %s", path);
     if (!spec->shim.switch_user)
         return ERR_NONE;
-    if (lstat(path, &info) != 0)
+    if (os_lstat(path, &info) != 0)
         return err_errno(err, ERR_IO, errno, "inspect the folder %s", path);
     if (info.st_uid == spec->shim.uid && info.st_gid == spec->shim.gid)
         return ERR_NONE;

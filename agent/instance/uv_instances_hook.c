@@ -146,7 +146,7 @@ static void kill_holder(int lock, const char *path)
         os_file_read_into(AT_FDCWD, path, 0, text, sizeof text) > 0 ? strtol(text, NULL, 10) : 0;
 
     snprintf(held, sizeof held, "/proc/%ld/fd/%d", pid, LOCK_FD);
-    if (pid > 1 && fstat(lock, &ours) == 0 && stat(held, &theirs) == 0 &&
+    if (pid > 1 && os_fstat(lock, &ours) == 0 && os_stat(held, &theirs) == 0 &&
         ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino)
         (void)kill((pid_t)-pid, SIGKILL);
 }

@@ -7,6 +7,7 @@
 #include "agent/process/os_enter.h"
 #include "agent/instance/uv_instances_inside.h"
 #include "agent/instance/uv_probe.h"
+#include "agent/sys/os_file.h"
 
 static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason)
 {
@@ -48,7 +49,7 @@ static bool find_owner(const struct uv_instances *instances, const char *process
 
     effect_base(process, name);
     n = snprintf(path, sizeof path, "%s/instances/%s", instances->config.state_dir, name);
-    return n > 0 && (size_t)n < sizeof path && lstat(path, info) == 0;
+    return n > 0 && (size_t)n < sizeof path && os_lstat(path, info) == 0;
 }
 
 int instance_enter(struct uv_instances *instances, const char *name, const char *const *command,

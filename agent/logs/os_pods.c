@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sys/os_file.h"
 #include "proto/base/rfc3339.h"
 
 #define SECONDS 19 /* bytes of "2026-12-23T16:00:00" */
@@ -75,7 +76,7 @@ size_t pod_files(DIR *dir, struct pod_file files[POD_FILES_MAX])
         if (strstr(entry->d_name, ".log") == NULL || len >= sizeof file->name ||
             strcmp(entry->d_name + len - 3, ".gz") == 0 ||
             strcmp(entry->d_name + len - 4, ".tmp") == 0 ||
-            fstatat(dirfd(dir), entry->d_name, &info, 0) != 0 || !S_ISREG(info.st_mode))
+            os_fstatat(dirfd(dir), entry->d_name, &info, 0) != 0 || !S_ISREG(info.st_mode))
             continue;
         *file = (struct pod_file){.restart = strtol(entry->d_name, NULL, 10),
                                   .inode = info.st_ino,

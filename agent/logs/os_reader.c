@@ -12,6 +12,7 @@
 
 #include "agent/logs/os_pods.h"
 #include "agent/shim/shim.h"
+#include "agent/sys/os_file.h"
 
 #define FILES_MAX (SHIM_LOG_FILES_MAX + 1)
 #define BUFFER (64 * 1024)
@@ -70,7 +71,7 @@ static bool open_file(int folder, const char *name, struct file *file)
 
     if (fd < 0)
         return false;
-    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
+    if (os_fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
         close(fd);
         return false;
     }
@@ -512,7 +513,7 @@ bool log_is_quiet(const char *dir, const char *instance, const struct log_positi
         return true;
     shim_instance_file(instance, name);
     snprintf(path, sizeof path, "%.3800s/%s/" SHIM_LOG, dir, name);
-    return stat(path, &info) == 0 && info.st_ino == position->inode &&
+    return os_stat(path, &info) == 0 && info.st_ino == position->inode &&
            (uint64_t)info.st_size == position->offset;
 }
 

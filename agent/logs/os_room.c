@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/shim/shim.h"
+#include "agent/sys/os_file.h"
 #include "proto/base/array.h"
 
 #define BLOCK 512 /* of st_blocks */
@@ -47,7 +48,7 @@ static int look_at_file(struct looked *l, int folder, const char *name, bool gon
     struct stat info;
 
     if (!is_log(name) || l->count >= LOG_ROOM_FILES_MAX ||
-        fstatat(folder, name, &info, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(info.st_mode))
+        os_fstatat(folder, name, &info, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(info.st_mode))
         return ERR_NONE;
     if (!grow((void **)&l->files, l->count, &l->room, sizeof *l->files))
         return ERR_NOMEM;
@@ -135,7 +136,7 @@ static void remove_file(int dir, const struct looked *l, const struct log_file *
     struct stat info;
 
     snprintf(path, sizeof path, "%s/%s", l->folders[file->folder], file->name);
-    if (fstatat(dir, path, &info, AT_SYMLINK_NOFOLLOW) != 0 || info.st_ino != file->inode ||
+    if (os_fstatat(dir, path, &info, AT_SYMLINK_NOFOLLOW) != 0 || info.st_ino != file->inode ||
         unlinkat(dir, path, 0) != 0) {
         found->bytes += file->bytes;
         return;

@@ -25,7 +25,7 @@ static int check_access(const struct keyfile_dir *d, const struct keyfile_kind *
     mode_t refused = kind->secret ? 077 : 022;
     struct stat st;
 
-    if (fstat(fd, &st) != 0)
+    if (os_fstat(fd, &st) != 0)
         return err_errno(err, ERR_IO, errno, "inspect %s/%s", d->path, name);
     if (!S_ISREG(st.st_mode))
         return err_set(err, ERR_DENIED, "%s/%s is not a regular file", d->path, name);

@@ -57,7 +57,7 @@ static bool read_spec(int fd, struct text *variables)
     void *text;
     bool valid;
 
-    if (fstat(fd, &st) != 0)
+    if (os_fstat(fd, &st) != 0)
         return false;
     size = (size_t)st.st_size;
     text = mmap(NULL, size, PROT_READ, MAP_PRIVATE, fd, 0);

@@ -88,7 +88,7 @@ static bool same(const char *path, const struct desired_content *file,
 
     if (fd < 0)
         return false;
-    if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (size_t)st.st_size == size &&
+    if (os_fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (size_t)st.st_size == size &&
         (st.st_mode & 07777) == file->mode && (!owner->set || st.st_uid == owner->uid)) {
         ssize_t n = 0;
         while (done < size && (n = read(fd, block, sizeof block)) > 0 && (size_t)n <= size - done &&

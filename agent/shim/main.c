@@ -157,7 +157,7 @@ int main(int argc, char **argv)
         printf("agent-shim %s\n", COVEY_VERSION);
         return 0;
     }
-    if (fstat(SHIM_FD_SPEC, &st) != 0 || fcntl(SHIM_FD_CLIENT, F_GETFD) < 0) {
+    if (os_fstat(SHIM_FD_SPEC, &st) != 0 || fcntl(SHIM_FD_CLIENT, F_GETFD) < 0) {
         fputs("agent-shim is started by agentd: it expects a specification on descriptor 3 and a "
               "socket on descriptor 4.\n",
               stderr);

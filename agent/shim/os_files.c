@@ -20,7 +20,8 @@ static bool same_file(int dir, int fd)
     struct stat named;
     struct stat opened;
 
-    return fstat(fd, &opened) == 0 && fstatat(dir, SHIM_LOCK, &named, AT_SYMLINK_NOFOLLOW) == 0 &&
+    return os_fstat(fd, &opened) == 0 &&
+           os_fstatat(dir, SHIM_LOCK, &named, AT_SYMLINK_NOFOLLOW) == 0 &&
            named.st_ino == opened.st_ino && named.st_dev == opened.st_dev;
 }
 

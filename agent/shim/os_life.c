@@ -130,7 +130,7 @@ static bool abandoned(const struct shim *s)
 {
     struct stat st;
 
-    return s->clients.count == 0 && fstat(s->dir, &st) == 0 && st.st_nlink == 0;
+    return s->clients.count == 0 && os_fstat(s->dir, &st) == 0 && st.st_nlink == 0;
 }
 
 static void log_end(struct shim *s)

@@ -1,4 +1,5 @@
 #include "agent/shim/log.h"
+#include "agent/sys/os_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -38,7 +39,7 @@ static void open_file(struct shim_log *log)
         log->errnum = errno;
         return;
     }
-    log->size = fstat(log->fd, &st) == 0 ? (uint64_t)st.st_size : 0;
+    log->size = os_fstat(log->fd, &st) == 0 ? (uint64_t)st.st_size : 0;
     log->began_s = log->size > 0 ? began_at(log->dir, &st) : time(NULL);
 }
 

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "agent/sys/os_file.h"
+
 #define PATH_SIZE 4096
 #define DAY_S 86400
 
@@ -13,7 +15,7 @@ static int64_t read_mtime(const char *state_dir, const char *name)
     struct stat st;
 
     if (snprintf(path, sizeof path, "%s/%s", state_dir, name) >= (int)sizeof path ||
-        stat(path, &st) != 0)
+        os_stat(path, &st) != 0)
         return 0;
     return st.st_mtime;
 }

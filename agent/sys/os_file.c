@@ -111,7 +111,7 @@ int os_fd_read(int fd, const char *name, size_t max, struct text *out, struct er
     size_t start = out->size, chunk = READ_CHUNK;
 
     /* A regular file takes one allocation of its size. The extra byte finds its end. */
-    if (fstat(fd, &info) == 0 && info.st_size > 0 && (unsigned long long)info.st_size < max)
+    if (os_fstat(fd, &info) == 0 && info.st_size > 0 && (unsigned long long)info.st_size < max)
         chunk = (size_t)info.st_size + 1;
     for (;; chunk = READ_CHUNK) {
         ssize_t n;

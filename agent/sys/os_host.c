@@ -63,7 +63,7 @@ bool os_host_root_device(const char *root, char name[64])
     ssize_t n;
     char *last;
 
-    if (stat("/", &info) != 0)
+    if (os_stat("/", &info) != 0)
         return false;
     n = snprintf(link, sizeof link, "%s/sys/dev/block/%u:%u", root, major(info.st_dev),
                  minor(info.st_dev));

@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sys/os_file.h"
+
 #define FOLDER "/usr/share/zoneinfo"
 
 int os_zone_rule(const char *name, char text[OS_ZONE_TEXT], struct err *err)
@@ -25,7 +27,7 @@ int os_zone_rule(const char *name, char text[OS_ZONE_TEXT], struct err *err)
                        "this node does not know the time zone %.64s: is tzdata installed, and is "
                        "it spelt as in Europe/Berlin?",
                        name);
-    if (fstat(fd, &info) == 0 && S_ISREG(info.st_mode)) {
+    if (os_fstat(fd, &info) == 0 && S_ISREG(info.st_mode)) {
         from = info.st_size > (off_t)sizeof end - 1 ? info.st_size - (off_t)sizeof end + 1 : 0;
         n = pread(fd, end, sizeof end - 1, from);
     }

@@ -223,7 +223,7 @@ static int move_result(const struct download *download, struct err *err)
     closedir(folder);
     if (rc != ERR_NONE)
         return rc;
-    if (count != 1 || lstat(top, &info) != 0 || !S_ISDIR(info.st_mode))
+    if (count != 1 || os_lstat(top, &info) != 0 || !S_ISDIR(info.st_mode))
         memcpy(top, download->unpacked, sizeof top);
     if (rename(top, download->job->result) != 0)
         return err_errno(err, ERR_IO, errno, "create %s", download->job->result);

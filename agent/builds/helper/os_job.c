@@ -198,7 +198,7 @@ static int prepare(const struct job *job, const struct job_command *command, str
     struct shim_spec *spec = &launch->spec;
     struct stat owner = {.st_uid = job->uid, .st_gid = job->uid};
 
-    if (command->owner_of != NULL && stat(command->owner_of, &owner) != 0)
+    if (command->owner_of != NULL && os_stat(command->owner_of, &owner) != 0)
         return err_errno(err, ERR_IO, errno, "inspect %s", command->owner_of);
     spec->instance = "the build";
     spec->dir = job->work;

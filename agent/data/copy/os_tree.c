@@ -91,7 +91,7 @@ static bool is_shared(int other_top, const struct tree_entry *entry)
     struct stat other;
 
     return other_top >= 0 && S_ISREG(entry->stat.st_mode) && entry->stat.st_nlink > 1 &&
-           fstatat(other_top, entry->path, &other, AT_SYMLINK_NOFOLLOW) == 0 &&
+           os_fstatat(other_top, entry->path, &other, AT_SYMLINK_NOFOLLOW) == 0 &&
            other.st_ino == entry->stat.st_ino;
 }
 
@@ -179,7 +179,7 @@ bool os_tree_stat(const char *top, const char *path, struct stat *info)
         close(parent);
         path += len + (path[len] != '\0');
     }
-    exists = at >= 0 && fstat(at, info) == 0;
+    exists = at >= 0 && os_fstat(at, info) == 0;
     if (at >= 0)
         close(at);
     return exists;

@@ -204,7 +204,7 @@ static bool is_program_new(struct k3s_installer *k3s)
     struct stat program = {0};
     uint64_t before = k3s->program;
 
-    (void)stat(K3S_PROGRAM, &program);
+    (void)os_stat(K3S_PROGRAM, &program);
     k3s->program = hash64_mix(program.st_ino, (uint64_t)program.st_mtim.tv_sec) | 1;
     return k3s->program != before;
 }

@@ -47,7 +47,7 @@ void os_certificates_read(struct certificates *certificates, bool server)
     for (size_t i = 0; i < count; i++) {
         struct stat info;
 
-        if (stat(files[i], &info) == 0)
+        if (os_stat(files[i], &info) == 0)
             fingerprint = hash64_mix(hash64_mix(fingerprint, (uint64_t)info.st_mtim.tv_sec),
                                      (uint64_t)info.st_mtim.tv_nsec);
     }
@@ -73,7 +73,7 @@ bool os_certificates_may_restart(const char *run_dir, int64_t now)
     struct stat last;
 
     if (os_path_format(path, NULL, "%s/k3s-renewed", run_dir) != ERR_NONE ||
-        (stat(path, &last) == 0 && llabs(now - last.st_mtim.tv_sec) < DAY_S))
+        (os_stat(path, &last) == 0 && llabs(now - last.st_mtim.tv_sec) < DAY_S))
         return false;
     return os_file_replace(AT_FDCWD, path, "", 0, 0600, OS_VOLATILE, NULL) == ERR_NONE;
 }

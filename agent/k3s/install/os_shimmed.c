@@ -12,6 +12,7 @@
 
 #include "agent/sys/os_clock.h"
 #include "agent/process/os_shim.h"
+#include "agent/sys/os_file.h"
 #include "proto/base/shorten.h"
 
 #define INSTANCE "k3s" /* agentctl logs k3s */
@@ -70,7 +71,7 @@ static uint64_t compute_generation(const struct shimmed *k3s)
 {
     struct stat program = {0};
 
-    (void)stat(K3S_PROGRAM, &program);
+    (void)os_stat(K3S_PROGRAM, &program);
     return hash64_mix(hash64_mix(hash64_string(k3s->hash), program.st_ino),
                       (uint64_t)program.st_mtim.tv_sec);
 }

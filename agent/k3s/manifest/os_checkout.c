@@ -78,7 +78,7 @@ static int remove_ignored(int parent_fd, const char *name, const char *path,
         char inner[RENDER_PATH_MAX];
         struct stat of;
         if (strcmp(child, ".") == 0 || strcmp(child, "..") == 0 ||
-            fstatat(fd, child, &of, AT_SYMLINK_NOFOLLOW) != 0 ||
+            os_fstatat(fd, child, &of, AT_SYMLINK_NOFOLLOW) != 0 ||
             snprintf(inner, sizeof inner, "%s%s%s", path, child, S_ISDIR(of.st_mode) ? "/" : "") >=
                 (int)sizeof inner)
             continue;
@@ -121,7 +121,7 @@ static void link_file(struct links *links, json_t *value, bool keyed)
     if (os_path_format(path, NULL, "%s%s", links->folder, equals != NULL ? equals + 1 : text) !=
             ERR_NONE ||
         !checkout_resolve(links->render, path, source) || is_within(source, links->real) ||
-        stat(source, &of) != 0 || !S_ISREG(of.st_mode))
+        os_stat(source, &of) != 0 || !S_ISREG(of.st_mode))
         return;
     if (snprintf(name, sizeof name, LINK_PREFIX "%u-%s", links->count, base) >= (int)sizeof name ||
         os_path_format(path, NULL, "%s/%s", links->real, name) != ERR_NONE ||

@@ -75,7 +75,7 @@ int render_open(struct render *render, const char *commit, struct err *err)
     struct stat of;
     int rc;
 
-    if (stat(render->repository, &of) != 0)
+    if (os_stat(render->repository, &of) != 0)
         return err_errno(err, ERR_IO, errno, "find the repository %s", render->repository);
     render->uid = of.st_uid;
     render->gid = of.st_gid;
@@ -112,7 +112,7 @@ bool render_is_behind(const struct render *render, const char *other, const char
     struct err ignored;
     struct stat of;
 
-    if (stat(render->repository, &of) != 0)
+    if (os_stat(render->repository, &of) != 0)
         return false;
     owner.uid = of.st_uid;
     owner.gid = of.st_gid;
@@ -161,7 +161,8 @@ json_t *render_list(const struct render *render, const char *path)
         const char *name = entries[i]->d_name;
         struct stat of;
         snprintf(file, sizeof file, "%s/%s", folder, name);
-        if (name[0] != '.' && lstat(file, &of) == 0 && (S_ISREG(of.st_mode) || S_ISDIR(of.st_mode)))
+        if (name[0] != '.' && os_lstat(file, &of) == 0 &&
+            (S_ISREG(of.st_mode) || S_ISDIR(of.st_mode)))
             json_array_append_new(list, json_sprintf("%s%s", name, S_ISDIR(of.st_mode) ? "/" : ""));
         free(entries[i]);
     }

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sys/os_file.h"
+
 #define BUFFER (64 * 1024)     /* containerd splits lines at 16 KiB */
 #define READ_MAX (BATCH_BYTES) /* bytes that are read at a time */
 
@@ -175,7 +177,7 @@ static bool is_position_in(DIR *dir, const struct pod_file *file, const struct l
 
     if (fd < 0)
         return same;
-    if (fstat(fd, &info) == 0 && info.st_ino == at->inode) /* else it has just been rotated */
+    if (os_fstat(fd, &info) == 0 && info.st_ino == at->inode) /* else it has just been rotated */
         same = pod_file_begin_ms(fd) == at->begin_ms;
     close(fd);
     return same;

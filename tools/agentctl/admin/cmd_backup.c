@@ -61,7 +61,7 @@ static int add_file(struct backup_job *s, const char *from, const char *to)
         return err_set(s->err, ERR_BUSY, "%s was removed during the backup: try again", path);
     if (fd < 0)
         return err_errno(s->err, errno == EACCES ? ERR_DENIED : ERR_IO, errno, "read %s", path);
-    if (fstat(fd, &st) == 0 && strlen(to) < sizeof file.path) {
+    if (os_fstat(fd, &st) == 0 && strlen(to) < sizeof file.path) {
         memcpy(file.path, to, strlen(to));
         file.mode = st.st_mode & 0777;
         file.size = (uint64_t)st.st_size;
@@ -103,7 +103,7 @@ static int add_entry(struct backup_job *s, const char *folder, const char *name,
             (int)sizeof inner ||
         snprintf(path, sizeof path, "%s/%s", s->state_dir, inner) >= (int)sizeof path)
         return err_set(s->err, ERR_LIMIT, "%s: the path is too long", name);
-    if (lstat(path, &st) != 0)
+    if (os_lstat(path, &st) != 0)
         return ERR_NONE; /* a temporary file was removed meanwhile */
     if (S_ISREG(st.st_mode))
         return folder[0] != '\0' || is_backed_up(name) ? add_file(s, inner, inner) : ERR_NONE;

@@ -176,12 +176,12 @@ static int name_file(const char *to, const char *name, char path[PATH_MAX], stru
     int rc;
 
     rfc3339_format(os_clock_wall_ms() * 1000, 0, now);
-    if (stat(to, &info) == 0 && S_ISDIR(info.st_mode))
+    if (os_stat(to, &info) == 0 && S_ISDIR(info.st_mode))
         rc = os_path_format(path, err, "%s/%s-%.10s-%.2s%.2s%.2s.tar.gz", to, name, now, now + 11,
                             now + 14, now + 17);
     else
         rc = os_path_format(path, err, "%s", to);
-    if (rc == ERR_NONE && lstat(path, &info) == 0)
+    if (rc == ERR_NONE && os_lstat(path, &info) == 0)
         return err_set(err, ERR_EXISTS, "%s exists already. Choose another name", path);
     return rc;
 }
@@ -276,7 +276,7 @@ static int check_unpacked(const struct staging *staging, const char *from, bool 
     *dump = member_true(description, "dump");
     if (!member_is(description, "kind", "DataExport") ||
         os_path_format(path, NULL, "%s/files", staging->path) != ERR_NONE ||
-        lstat(path, &info) != 0 || !S_ISDIR(info.st_mode))
+        os_lstat(path, &info) != 0 || !S_ISDIR(info.st_mode))
         rc = err_set(err, ERR_INVALID,
                      "%s is not a complete archive of agentctl data export. Nothing has changed",
                      from);

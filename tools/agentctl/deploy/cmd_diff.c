@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "agent/desired/desired.h"
+#include "agent/sys/os_file.h"
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/deploy/os_tree.h"
 #include "tools/agentctl/lib/agentctl.h"
@@ -209,7 +210,7 @@ static int cmd_diff(const struct context *context, int argc, char **argv)
     if (argc > 1)
         return usage("diff", "takes one folder or revision at most");
     rc = read_commit(context, "/v1/files", &from, &err);
-    if (rc == ERR_NONE && argc == 1 && stat(argv[0], &st) == 0 && S_ISDIR(st.st_mode)) {
+    if (rc == ERR_NONE && argc == 1 && os_stat(argv[0], &st) == 0 && S_ISDIR(st.st_mode)) {
         rc = read_folder(argv[0], &to, &report, &err);
     } else if (rc == ERR_NONE) {
         if (argc == 1 && (strlen(argv[0]) > 100 || strcspn(argv[0], " ?#%&+") != strlen(argv[0])))

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sys/os_file.h"
 #include "proto/base/array.h"
 
 struct os_tree {
@@ -77,7 +78,7 @@ static int read_open_file(const struct place *place, const char *path, int fd)
     ssize_t size;
     int rc;
 
-    if (fstat(fd, &st) != 0)
+    if (os_fstat(fd, &st) != 0)
         return err_errno(place->err, ERR_IO, errno, "read %s/%s", place->top, path);
     if (!S_ISREG(st.st_mode))
         return err_set(place->err, ERR_INVALID, "%s/%s: not a regular file", place->top, path);
@@ -172,7 +173,7 @@ static int read_entry(const struct place *place, const char *name)
     if (len < 0 || (size_t)len >= sizeof path)
         return err_set(place->err, ERR_LIMIT, "%s/%.80s...: the path is longer than %d bytes",
                        place->top, path, DESIRED_PATH_MAX - 1);
-    if (fstatat(place->fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+    if (os_fstatat(place->fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
         return err_errno(place->err, ERR_IO, errno, "read %s/%s", place->top, path);
     if (is_passed_over(place, path, &st))
         return 0;
@@ -258,7 +259,7 @@ static int read_top(struct place *place)
     if ((rc == ERR_INVALID || rc == ERR_LIMIT) && sources->unreadable.code != ERR_NONE)
         rc = err_set(place->err, sources->unreadable.code, "%s", sources->unreadable.text);
     if (rc == 0 && place->tree->count == 0 &&
-        fstatat(place->fd, "apps", &st, AT_SYMLINK_NOFOLLOW) != 0)
+        os_fstatat(place->fd, "apps", &st, AT_SYMLINK_NOFOLLOW) != 0)
         rc = err_set(place->err, ERR_NOTFOUND,
                      "%s holds neither cluster.yaml nor apps/: is this the root of the repository? "
                      "If so, " DESIRED_ADD_CLUSTER("flock", ""),

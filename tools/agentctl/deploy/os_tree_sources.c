@@ -63,7 +63,8 @@ static int scan_folder(int top, const char *folder, struct text *queue, struct s
         int len = snprintf(path, sizeof path, "%s/%s", folder, entry->d_name);
 
         if (len < 0 || (size_t)len >= sizeof path || strcmp(entry->d_name, ".") == 0 ||
-            strcmp(entry->d_name, "..") == 0 || fstatat(top, path, &st, AT_SYMLINK_NOFOLLOW) != 0)
+            strcmp(entry->d_name, "..") == 0 ||
+            os_fstatat(top, path, &st, AT_SYMLINK_NOFOLLOW) != 0)
             continue;
         if (S_ISDIR(st.st_mode))
             (void)text_append(queue, path, (size_t)len + 1);
@@ -92,7 +93,7 @@ int os_tree_find_sources(int top, struct sources *sources, struct err *err)
     for (size_t i = 0; i < sources->count; i++) {
         struct stat st;
 
-        if (fstatat(top, sources->items[i].folder, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+        if (os_fstatat(top, sources->items[i].folder, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
             S_ISDIR(st.st_mode))
             memcpy(sources->items[i].tree, UNKNOWN_TREE, COMMIT_TEXT);
     }

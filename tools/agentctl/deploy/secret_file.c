@@ -228,6 +228,6 @@ int secret_file_write(const char *path, const char *text, struct err *err)
 {
     struct stat st = {.st_mode = 0644};
 
-    (void)stat(path, &st);
+    (void)os_stat(path, &st);
     return os_file_replace(AT_FDCWD, path, text, strlen(text), st.st_mode & 07777, OS_DURABLE, err);
 }

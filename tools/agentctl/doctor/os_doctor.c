@@ -158,7 +158,7 @@ static int probe_disk(const char *state_dir)
     int result = os_disk_probe(state_dir, DISK_PROBE_TEMPORARY);
     struct stat state, other;
 
-    if (result == EACCES && stat(state_dir, &state) == 0 && stat(shared, &other) == 0 &&
+    if (result == EACCES && os_stat(state_dir, &state) == 0 && os_stat(shared, &other) == 0 &&
         state.st_dev == other.st_dev)
         result = os_disk_probe(shared, DISK_PROBE_TEMPORARY);
     return result;

@@ -12,6 +12,7 @@
 #include "agent/desired/k3s_version.h"
 #include "agent/k3s/install/os_unit.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
 #include "tools/agentctl/doctor/os_doctor_inside.h"
 
 #define FILE_MAX 16384
@@ -146,7 +147,7 @@ static bool is_on_card(const struct doctor_where *where, const char *path)
     char link[PATH_LEN], target[PATH_LEN];
     ssize_t n;
 
-    if (stat(path, &status) != 0)
+    if (os_stat(path, &status) != 0)
         return false;
     snprintf(link, sizeof link, "%.400s/dev/block/%u:%u", where->sys, major(status.st_dev),
              minor(status.st_dev));

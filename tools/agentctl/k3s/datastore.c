@@ -37,8 +37,8 @@ static int add_file(struct backup_writer *writer, const char *name, const char *
     uint8_t buffer[BACKUP_PIECE];
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct stat info = {0};
-    int rc = fd >= 0 && fstat(fd, &info) == 0 ? ERR_NONE
-                                              : err_errno(err, ERR_IO, errno, "open %s", path);
+    int rc = fd >= 0 && os_fstat(fd, &info) == 0 ? ERR_NONE
+                                                 : err_errno(err, ERR_IO, errno, "open %s", path);
 
     snprintf(file.path, sizeof file.path, "%s", name);
     file.size = (uint64_t)info.st_size;

@@ -111,7 +111,7 @@ static int open_streams(const struct job *job, const struct exec_call *call,
     keys_random(random, sizeof random);
     base64_encode(BASE64_URL, random, sizeof random, stpcpy(streams->marker, MARKER_PREFIX));
     streams->input = open(input, O_RDONLY | O_CLOEXEC);
-    if (streams->input < 0 || fstat(streams->input, &status) != 0)
+    if (streams->input < 0 || os_fstat(streams->input, &status) != 0)
         return err_errno(err, ERR_IO, errno, "open %s", input);
     snprintf(streams->input_size, sizeof streams->input_size, "%lld", (long long)status.st_size);
     streams->output = open(output, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);

@@ -138,7 +138,7 @@ static int send_dump(struct job *job, const struct volume *volume, struct copy_r
     if (rc == ERR_NONE)
         rc = pods_exec(job, &volume->claim, &(struct exec_call){.command = command, .output = file},
                        0, err);
-    if (rc == ERR_NONE && (stat(file, &dump) != 0 || dump.st_size == 0))
+    if (rc == ERR_NONE && (os_stat(file, &dump) != 0 || dump.st_size == 0))
         rc =
             err_set(err, ERR_INVALID, BACKUP_COMMAND " has written nothing to its standard output");
     request->kind = COPY_DUMP;
@@ -319,12 +319,12 @@ static int restore_or_keep_id(struct job *job, const struct volume *volume, cons
 {
     char id[K3S_ID_TEXT];
     struct stat before, after;
-    bool existed = stat(volume->path, &before) == 0;
+    bool existed = os_stat(volume->path, &before) == 0;
     int rc;
 
     os_storage_volume_id(job->state_dir, volume->directory, id);
     rc = restore_volume(job, volume, source, err);
-    if (rc != ERR_NONE && existed && stat(volume->path, &after) == 0 &&
+    if (rc != ERR_NONE && existed && os_stat(volume->path, &after) == 0 &&
         after.st_ino == before.st_ino)
         (void)os_storage_set_volume_id(job->state_dir, volume->directory, id, NULL);
     return rc;

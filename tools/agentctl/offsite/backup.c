@@ -44,7 +44,7 @@ static int find_device(const char *path, dev_t *device, struct err *err)
 
     if (rc != ERR_NONE)
         return rc;
-    while (stat(at[0] != '\0' ? at : "/", &info) != 0) {
+    while (os_stat(at[0] != '\0' ? at : "/", &info) != 0) {
         char *slash = strrchr(at, '/');
 
         if (errno != ENOENT || slash == NULL)
@@ -65,7 +65,7 @@ static int check_disk(const struct offsite *offsite, struct err *err)
     int rc = find_device(offsite->repository, &device, err);
 
     for (size_t i = 0; rc == ERR_NONE && i < sizeof own / sizeof own[0]; i++)
-        if (stat(own[i], &info) == 0 && info.st_dev == device)
+        if (os_stat(own[i], &info) == 0 && info.st_dev == device)
             rc = err_set(err, ERR_IO, "no disk is mounted for %s. Plug it in and mount it",
                          offsite->repository);
     return rc;
@@ -175,7 +175,7 @@ static bool is_check_due(struct run *run)
     struct stat info;
 
     if (os_path_format(path, NULL, "%s/checked", run->offsite->folder) != ERR_NONE ||
-        stat(path, &info) != 0)
+        os_stat(path, &info) != 0)
         return true;
     (void)os_file_read_into(AT_FDCWD, path, 0, number, sizeof number);
     run->part = strtoul(number, NULL, 10) % CHECK_PARTS;

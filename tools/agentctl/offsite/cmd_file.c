@@ -323,12 +323,12 @@ static int choose_target(const struct search *search, char target[PATH_MAX], str
 
     if (to != NULL && strcmp(to, "-") == 0)
         return os_path_format(target, err, "-");
-    if (to == NULL || (stat(to, &info) == 0 && S_ISDIR(info.st_mode)))
+    if (to == NULL || (os_stat(to, &info) == 0 && S_ISDIR(info.st_mode)))
         rc = os_path_format(target, err, "%s/%s", to != NULL ? to : ".",
                             slash != NULL ? slash + 1 : search->path);
     else
         rc = os_path_format(target, err, "%s", to);
-    if (rc == ERR_NONE && lstat(target, &info) == 0)
+    if (rc == ERR_NONE && os_lstat(target, &info) == 0)
         return err_set(err, ERR_EXISTS, "%s exists already. Choose another name with --to", target);
     return rc;
 }

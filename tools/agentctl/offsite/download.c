@@ -180,7 +180,7 @@ static int unmunge_link(int top, const char *path, struct err *err)
     struct stat info;
     ssize_t len = readlinkat(top, path, target, sizeof target - 1);
 
-    if (len < 0 || fstatat(top, path, &info, AT_SYMLINK_NOFOLLOW) != 0)
+    if (len < 0 || os_fstatat(top, path, &info, AT_SYMLINK_NOFOLLOW) != 0)
         return err_errno(err, ERR_IO, errno, "read the link %s", path);
     target[len] = '\0';
     if (strncmp(target, MUNGED, strlen(MUNGED)) == 0 &&

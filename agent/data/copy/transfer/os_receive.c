@@ -178,7 +178,7 @@ static int close_to_others(const char *path, struct err *err)
     struct stat st;
 
     if (geteuid() == 0 &&
-        (stat(path, &st) != 0 || chown(path, 0, 0) != 0 || chmod(path, st.st_mode & 0770) != 0))
+        (os_stat(path, &st) != 0 || chown(path, 0, 0) != 0 || chmod(path, st.st_mode & 0770) != 0))
         return err_errno(err, ERR_IO, errno, "change the owner of %s", path);
     return ERR_NONE;
 }

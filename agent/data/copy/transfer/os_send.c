@@ -133,7 +133,7 @@ static int check_same_source(const struct sender *s, struct err *err)
 {
     struct stat opened, named;
 
-    if (fstat(s->top, &opened) != 0 || stat(s->source, &named) != 0 ||
+    if (os_fstat(s->top, &opened) != 0 || os_stat(s->source, &named) != 0 ||
         opened.st_dev != named.st_dev || opened.st_ino != named.st_ino)
         return err_set(err, ERR_CONFLICT, "the folder was replaced while it was being copied");
     return ERR_NONE;

@@ -31,7 +31,7 @@ static bool starts_with_header(const struct tree_entry *entry)
     fd = openat(entry->dir, entry->name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
     if (fd < 0)
         return false;
-    found = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
+    found = os_fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
             os_read_all(fd, header, sizeof header) == sizeof header &&
             memcmp(header, HEADER, sizeof header) == 0;
     close(fd);
@@ -163,7 +163,7 @@ static struct stat include_log(const struct tree_entry *entry)
     char name[NAME_MAX + sizeof "-wal"];
 
     snprintf(name, sizeof name, "%s-wal", entry->name);
-    if (fstatat(entry->dir, name, &log, AT_SYMLINK_NOFOLLOW) != 0 || log.st_size == 0)
+    if (os_fstatat(entry->dir, name, &log, AT_SYMLINK_NOFOLLOW) != 0 || log.st_size == 0)
         return all;
     all.st_size += log.st_size;
     if (log.st_mtim.tv_sec > all.st_mtim.tv_sec ||
