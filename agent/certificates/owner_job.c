@@ -11,6 +11,7 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
 #include "proto/base/rfc3339.h"
+#include "proto/base/shorten.h"
 
 #define SIGN_MS 60000
 #define RETRY_MS 10000     /* after a job that did not involve another CA */
@@ -218,7 +219,7 @@ static void finish_job(struct certifier *certifier, const char *why)
     if (job->action == RENEWAL_ORDER)
         end_order(certifier, now, err.text);
     else
-        snprintf(certifier->failure, sizeof certifier->failure, "%.150s", err.text);
+        shorten_format(certifier->failure, sizeof certifier->failure, "%s", err.text);
     if (err.text[0] != '\0' && (job->action != RENEWAL_ORDER || job->request.failed))
         certifier->job_after = mono_add(os_clock_now(), RETRY_MS);
     job->process = NULL;
@@ -259,7 +260,7 @@ void certifier_run_job(struct certifier *certifier)
     text_put(&job->request, "\n");
     if (job->request.failed ||
         uv_job_start(certifier->self->loop, &spec, &job->process, &err) != ERR_NONE) {
-        snprintf(why, sizeof why, "cannot be started: %.100s", err.text);
+        shorten_format(why, sizeof why, "cannot be started: %s", err.text);
         finish_job(certifier, why);
     } else if (uv_job_write(job->process, job->request.data, job->request.size) != ERR_NONE) {
         uv_job_kill(job->process, SIGKILL);

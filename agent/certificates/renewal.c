@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "proto/base/rfc3339.h"
+#include "proto/base/shorten.h"
 
 #define HOUR_S 3600
 #define SLACK_S ((int64_t)RENEWAL_CLOCK_SLACK_H * HOUR_S)
@@ -405,7 +406,7 @@ __attribute__((format(printf, 2, 3))) static void describe(char problem[VALUE_RE
 
     va_start(args, format);
     if (problem[0] == '\0')
-        (void)vsnprintf(problem, VALUE_REASON_MAX, format, args);
+        shorten_vformat(problem, VALUE_REASON_MAX, format, args);
     va_end(args);
 }
 

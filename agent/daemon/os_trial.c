@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
+#include "proto/base/shorten.h"
 
 #define FORMER "COVEY_TRIAL_FORMER" /* descriptor of the former program */
 #define FROM "COVEY_TRIAL_FROM"
@@ -152,7 +153,7 @@ void os_trial_begin(char **argv, struct os_trial *trial)
     snprintf(trial->from, sizeof trial->from, "%.31s", from != NULL ? from : "");
     if (failed != NULL) {
         trial->state = OS_TRIAL_ROLLED_BACK;
-        snprintf(trial->reason, sizeof trial->reason, "%.190s", failed);
+        shorten_format(trial->reason, sizeof trial->reason, "%s", failed);
     } else if (former != NULL) {
         trial->state = OS_TRIAL_RUNNING;
         trial->began_us = began != NULL ? strtoll(began, NULL, 10) : 0;

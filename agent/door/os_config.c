@@ -7,6 +7,7 @@
 #include "agent/door/os_runtime.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/shorten.h"
 
 #define PATH_MAX_BYTES 4352
 #define CHECK_MS 20000 /* for haproxy -c, on a busy Pi */
@@ -54,7 +55,7 @@ static int explain_rejection(struct err *err)
 
     why = why != NULL ? strstr(why, ") : ") : NULL;
     snprintf(text, sizeof text, "%s", why != NULL ? why + strlen(") : ") : err->text);
-    return err_set(err, ERR_INVALID, "HAProxy rejects its configuration: %.300s", text);
+    return err_set(err, ERR_INVALID, "HAProxy rejects its configuration: %s", text);
 }
 
 static int validate_config(const char *folder, const char *file, struct err *err)
@@ -79,8 +80,8 @@ static int record_rejection(const char *folder, const char *certificate, const c
 
     for (const char *next; (next = strstr(last, " : ")) != NULL;)
         last = next + strlen(" : ");
-    snprintf(text, sizeof text, "HAProxy refuses the certificate of the Route %.*s: %.200s",
-             (int)strcspn(certificate, "."), certificate, last);
+    shorten_format(text, sizeof text, "HAProxy refuses the certificate of the Route %.*s: %s",
+                   (int)strcspn(certificate, "."), certificate, last);
     return write_file(folder, REFUSED_FILE, text, err);
 }
 

@@ -15,6 +15,7 @@
 #include "agent/process/os_users.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/shorten.h"
 
 #define SECCOMP_MS 10000
 
@@ -63,7 +64,7 @@ static void make_filter(struct instance_keeper *keeper)
     if (rc == ERR_NONE)
         return;
     keeper->seccomp[0] = '\0';
-    snprintf(text, sizeof text, "workloads run without a system call filter: %.300s", err.text);
+    shorten_format(text, sizeof text, "workloads run without a system call filter: %s", err.text);
     report(config, text);
 }
 

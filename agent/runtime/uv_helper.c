@@ -7,6 +7,8 @@
 #include <string.h>
 #include <uv.h>
 
+#include "proto/base/shorten.h"
+
 #define RESTART_MS 5000
 
 struct uv_helper {
@@ -72,7 +74,7 @@ static void start_process(struct uv_helper *helper)
     if (helper->args[0] == NULL)
         return;
     if (uv_job_start(helper->loop, &spec, &helper->job, &err) != ERR_NONE) {
-        snprintf(why, sizeof why, "it cannot be started: %.100s", err.text);
+        shorten_format(why, sizeof why, "it cannot be started: %s", err.text);
         restart_later(helper, why);
     } else if (helper->config.started != NULL) {
         helper->config.started(helper->config.context);

@@ -6,6 +6,7 @@
 
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial.h"
+#include "proto/base/shorten.h"
 #include "proto/record/value_codec.h"
 
 #define MOVE_CHECK_MS 500 /* interval between checks of a move that waits for a commit */
@@ -170,8 +171,8 @@ void process_publish(struct work *work, struct process *process)
     if (process == instance->next) { /* it is published only after it has taken over */
         if (!handover_under_way(instance) || process->reason[0] == '\0')
             return;
-        snprintf(instance->process->reason, sizeof instance->process->reason, NEXT_VERSION "%.130s",
-                 process->reason);
+        shorten_format(instance->process->reason, sizeof instance->process->reason,
+                       NEXT_VERSION "%s", process->reason);
     }
     instance_publish(work, instance);
 }

@@ -7,6 +7,7 @@
 #include "agent/core/work/exit_reason.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial.h"
+#include "proto/base/shorten.h"
 
 #define PROBE "probe: " /* prefix of a reason that comes from a probe */
 
@@ -407,23 +408,24 @@ static void describe_exit(struct process *process, const struct node_event_insta
         if (quotes_error(event))
             snprintf(process->reason, sizeof process->reason, "%s", more);
         else
-            snprintf(process->reason, sizeof process->reason, "exited with code %d%s%.100s",
-                     event->exit.value, more[0] != '\0' ? " " : "", more);
+            shorten_format(process->reason, sizeof process->reason, "exited with code %d%s%s",
+                           event->exit.value, more[0] != '\0' ? " " : "", more);
         break;
     case SUPERVISE_EXIT_SIGNAL:
-        snprintf(process->reason, sizeof process->reason, "was killed by signal %d (%s)%s%.90s",
-                 event->exit.value, strsignal(event->exit.value), more[0] != '\0' ? " " : "", more);
+        shorten_format(process->reason, sizeof process->reason, "was killed by signal %d (%s)%s%s",
+                       event->exit.value, strsignal(event->exit.value), more[0] != '\0' ? " " : "",
+                       more);
         break;
     case SUPERVISE_EXIT_FAILED:
-        snprintf(process->reason, sizeof process->reason, "could not be started: %.137s",
-                 event->reason != NULL ? event->reason : strerror(event->exit.value));
+        shorten_format(process->reason, sizeof process->reason, "could not be started: %s",
+                       event->reason != NULL ? event->reason : strerror(event->exit.value));
         break;
     case SUPERVISE_EXIT_LEASE:
         snprintf(process->reason, sizeof process->reason, "was stopped because its lease expired");
         break;
     default:
-        snprintf(process->reason, sizeof process->reason, "%.150s",
-                 more[0] != '\0' ? more : "exited with an unknown status");
+        shorten_format(process->reason, sizeof process->reason, "%s",
+                       more[0] != '\0' ? more : "exited with an unknown status");
         break;
     }
 }
@@ -505,7 +507,7 @@ void work_probe(struct work *work, const struct node_event_probe *event)
         return;
     /* A probe can end after the process, whose exit is then the better reason. */
     if (!event->success && event->reason != NULL && supervise_alive(&process->machine))
-        snprintf(process->reason, sizeof process->reason, PROBE "%.140s", event->reason);
+        shorten_format(process->reason, sizeof process->reason, PROBE "%s", event->reason);
     health_result(&process->health, work->core->now, event->which, event->ticket, event->success,
                   &out);
     run_health_effects(work, process, &out);

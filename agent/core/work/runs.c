@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "agent/core/work/jobs.h"
+#include "proto/base/shorten.h"
 
 #define CLAIM_WAIT_MIN_S 10 /* promises are waited for at least that long */
 #define REPLACED 143        /* as a shell has it: SIGTERM */
@@ -99,8 +100,8 @@ static void prepare(struct work *work, struct instance *instance, int64_t newest
         instance->cron_generation = text;
         instance->cron.handled_s = first && newest < work->core->wall ? newest : work->core->wall;
         if (!instance->cron_valid)
-            snprintf(instance->process->reason, sizeof instance->process->reason, "%.150s",
-                     err.text);
+            shorten_format(instance->process->reason, sizeof instance->process->reason, "%s",
+                           err.text);
     }
     instance->cron.concurrency = concurrency[schedule->concurrency];
     instance->cron.starting_deadline_s = schedule->starting_deadline_s;

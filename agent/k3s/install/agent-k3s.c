@@ -29,6 +29,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/rfc3339.h"
+#include "proto/base/shorten.h"
 
 #define COMMAND_MS 30000
 #define STARTING_POLL_MS 1000 /* poll interval while k3s starts */
@@ -310,7 +311,7 @@ static bool prepare_k3s(struct k3s_installer *k3s, bool *as_it_is)
     if (!k3s->options_fine ||
         (keep_node_name(k3s, &err) && (is_configured(k3s) || install_config(k3s, &err))))
         return true;
-    snprintf(line, sizeof line, "! k3s cannot be configured: %.150s", err.text);
+    shorten_format(line, sizeof line, "! k3s cannot be configured: %s", err.text);
     report_state(k3s, line);
     return false;
 }
@@ -324,7 +325,7 @@ static bool ensure_unit(const struct k3s_installer *k3s, char problem[SHIMMED_PR
     if (run_systemctl("is-active", k3s->unit, NULL))
         return true;
     if (child_call(start, "", COMMAND_MS, &err) != ERR_NONE)
-        snprintf(problem, SHIMMED_PROBLEM_MAX, "k3s cannot be started: %.130s", err.text);
+        shorten_format(problem, SHIMMED_PROBLEM_MAX, "k3s cannot be started: %s", err.text);
     return false;
 }
 
@@ -384,7 +385,7 @@ static bool finish_restore(struct k3s_installer *k3s, bool as_it_is)
                      : os_shimmed_stop(&k3s->shimmed)) {
         if (install_datastore(k3s, &err) == ERR_NONE)
             return true;
-        snprintf(line, sizeof line, "! k3s cannot be restored: %.150s", err.text);
+        shorten_format(line, sizeof line, "! k3s cannot be restored: %s", err.text);
     } else if (as_it_is && !k3s->systemd) {
         snprintf(line, sizeof line,
                  "! stop k3s, so that its restored datastore can be put in place");

@@ -8,6 +8,7 @@
 #include "agent/k3s/manifest/os_plan_inside.h"
 #include "agent/k3s/manifest/values.h"
 #include "proto/base/id.h"
+#include "proto/base/shorten.h"
 
 /* Adds a chart's namespace, as Flux does, because ConfigMaps and Ingresses next to the chart need
  * it. As with Flux, the namespace is not pruned with the chart. */
@@ -127,7 +128,7 @@ static int add_chart(struct plan *plan, const struct render *render, const json_
     if (rc == ERR_NOTFOUND && object != NULL) {
         object->incomplete = true;
         object->state = OBJECT_WAITING;
-        snprintf(object->why, sizeof object->why, "waits for %.240s", err->text);
+        shorten_format(object->why, sizeof object->why, "waits for %s", err->text);
         plan_add_message(plan->missing, "HelmRelease %s %s", object_text(release, "metadata.name"),
                          object->why);
         plan->whole = false;
