@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/git/os_git_run.h"
+#include "proto/base/text.h"
 
 #define TRAILERS_MAX (64 * 1024)
 
@@ -43,6 +44,62 @@ struct desired *git_load_desired(const struct git_repo *repo, const char *commit
     return desired;
 }
 
+static void put_removed(struct text *lines, const char *kind, const char *name, const char *file)
+{
+    text_put(lines, "this push removes the %s %s, which was in %s\n", kind, name, file);
+}
+
+static bool has_foreign(const struct desired *desired, const struct desired_foreign *wanted)
+{
+    for (size_t i = 0; i < desired->foreign_count; i++)
+        if (strcmp(desired->foreign[i].kind, wanted->kind) == 0 &&
+            strcmp(desired->foreign[i].name, wanted->name) == 0)
+            return true;
+    return false;
+}
+
+/* Appends a warning for each object of @old that @next lacks. A file that was emptied or renamed
+ * by mistake is valid, so nothing else would mention it. */
+static int warn_of_removed(const struct desired *old, const struct desired *next, char **warnings,
+                           struct err *err)
+{
+    struct text lines = {0};
+
+    text_put(&lines, "%s", *warnings != NULL ? *warnings : "");
+    for (const struct desired_workload *w = old->workloads;
+         w < old->workloads + old->workload_count; w++)
+        if (w->apart_from == NULL && desired_workload(next, w->name) == NULL)
+            put_removed(&lines, w->cron ? "CronWorkload" : "Workload", w->name, w->file);
+    for (const struct desired_vip *v = old->vips; v < old->vips + old->vip_count; v++) {
+        size_t k = 0;
+
+        while (k < next->vip_count && strcmp(next->vips[k].name, v->name) != 0)
+            k++;
+        if (k == next->vip_count && !v->pair)
+            put_removed(&lines, "VirtualIP", v->name, v->file);
+    }
+    for (const struct desired_route *r = old->routes; r < old->routes + old->route_count; r++) {
+        size_t k = 0;
+
+        while (k < next->route_count && strcmp(next->routes[k].name, r->name) != 0)
+            k++;
+        if (k == next->route_count)
+            put_removed(&lines, "Route", r->name, r->file);
+    }
+    if (old->k3s_count > 0 && next->k3s_count == 0)
+        put_removed(&lines, "K3s", old->k3s[0].name, old->k3s[0].file);
+    for (size_t i = 0; i < old->foreign_count; i++)
+        if (!has_foreign(next, &old->foreign[i]))
+            put_removed(&lines, old->foreign[i].kind, old->foreign[i].name, old->foreign[i].file);
+    if (lines.size == 0 && !lines.failed) {
+        text_free(&lines);
+        return ERR_NONE;
+    }
+    free(*warnings);
+    *warnings = text_take(&lines);
+    return *warnings != NULL ? ERR_NONE : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+}
+
 int git_admit(const struct git_repo *repo, const char *before, const char *commit,
               const struct desired *desired, const struct desired_network *network,
               const struct outdated_members *outdated, char **warnings, char **report,
@@ -60,6 +117,8 @@ int git_admit(const struct git_repo *repo, const char *before, const char *commi
     }
     if (rc == ERR_NONE)
         rc = versions_check_members(old, desired, outdated, report, err);
+    if (rc == ERR_NONE && old != NULL)
+        rc = warn_of_removed(old, desired, warnings, err);
     desired_free(old);
     return rc;
 }

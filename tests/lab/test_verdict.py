@@ -132,6 +132,15 @@ class Push(Verdict):
         self.assertEqual(result.returncode, 3, result.stderr)
         self.assertIn("is applied, but worker has 0 of 1 replicas ready", result.stderr)
 
+    def test_4_a_push_with_a_tag_names_what_it_removes(self):
+        bell = worker(GOOD, name="bell")
+        self.good({WORKER: worker(GOOD), "apps/a/bell.yaml": bell})
+        self.flock.git("tag", "-a", "-m", "the first release", "v1.0")
+        commit = self.flock.write({"apps/a/bell.yaml": None, "apps/a/bell.yaml.bak": bell})
+        said = self.git_push("--follow-tags")
+        self.assertIn("this push removes the Workload bell, which was in apps/a/bell.yaml", said)
+        self.assertIn(f"covey: ready: commit {commit[:10]}", said)
+
 
 class Early(Verdict):
     def test_1_a_worker_without_a_probe_that_crashes_later(self):

@@ -18,6 +18,7 @@
 #define NETWORK_S 2    /* that a push waits for an agent which hangs */
 #define CHECK_MS 20000 /* a push waits this long for the list of what is unsupported */
 #define COUNT_FILE "covey-unsupported" /* takes their number from one hook to the next */
+#define TAGS "refs/tags/"
 #define ZERO "0000000000000000000000000000000000000000"
 
 /* The repository's folder and the branch that HEAD names: the flock's. */
@@ -169,9 +170,18 @@ static int check_commit(const struct context *context, const struct git_repo *re
     return rc;
 }
 
-/* One line of standard input: "<old> <new> <reference>". */
+/* Whether @reference is a tag that may be stored. Git would prefer a tag to the branch of the same
+ * name. */
+static bool is_plain_tag(const struct git_repo *repo, const char *reference)
+{
+    return strncmp(reference, TAGS, strlen(TAGS)) == 0 &&
+           strcmp(reference + strlen(TAGS), repo->branch) != 0 &&
+           strcmp(reference + strlen(TAGS), "HEAD") != 0;
+}
+
+/* One line of standard input: "<old> <new> <reference>". Sets *@has_branch if it is the branch. */
 static int check_reference(const struct context *context, const struct git_repo *repo, char *line,
-                           char **report, struct err *err)
+                           bool *has_branch, char **report, struct err *err)
 {
     char *rest = NULL;
     char *old = strtok_r(line, " \n", &rest);
@@ -180,11 +190,14 @@ static int check_reference(const struct context *context, const struct git_repo 
 
     if (old == NULL || new == NULL || reference == NULL)
         return err_set(err, ERR_INVALID, "Git gave the hook a line that it does not understand");
+    if (is_plain_tag(repo, reference))
+        return ERR_NONE;
     if (strncmp(reference, "refs/heads/", 11) != 0 || strcmp(reference + 11, repo->branch) != 0)
         return err_set(
             err, ERR_DENIED,
             "%.100s is refused: this repository accepts only the branch %s. Push with \"HEAD:%s\"",
             reference, repo->branch, repo->branch);
+    *has_branch = true;
     if (strcmp(new, ZERO) == 0)
         return err_set(err, ERR_DENIED, "the branch %s cannot be deleted", repo->branch);
     if (git_is_strict(repo)) {
@@ -204,6 +217,7 @@ static int pre_receive(const struct context *context)
     struct git_repo repo = {.path = path, .branch = branch, .in_hook = true};
     char line[LINE_SIZE];
     char *report = NULL;
+    bool has_branch = false;
     struct err err;
     int rc = this_repository(path, branch, &err);
 
@@ -212,8 +226,13 @@ static int pre_receive(const struct context *context)
     while (rc == ERR_NONE && fgets(line, sizeof line, stdin) != NULL) {
         free(report);
         report = NULL;
-        rc = check_reference(context, &repo, line, &report, &err);
+        rc = check_reference(context, &repo, line, &has_branch, &report, &err);
     }
+    if (rc == ERR_NONE && !has_branch)
+        rc = err_set(&err, ERR_DENIED,
+                     "a tag deploys nothing: the cluster applies only the branch %s. Push the tag "
+                     "together with a new commit, as git push --follow-tags does",
+                     branch);
     if (rc != ERR_NONE)
         fprintf(stderr, "covey: this push is refused, and nothing has changed:\n  %s\n%s", err.text,
                 report != NULL ? report : "");
@@ -252,6 +271,17 @@ static bool read_push_options(long *seconds)
     }
 }
 
+/* Reads the new commit of the branch from the lines "<old> <new> <reference>" of standard input. */
+static bool read_pushed_commit(char commit[COMMIT_TEXT])
+{
+    char line[LINE_SIZE];
+
+    while (fgets(line, sizeof line, stdin) != NULL)
+        if (strstr(line, " refs/heads/") != NULL)
+            return sscanf(line, "%*40s %40s", commit) == 1;
+    return false;
+}
+
 static int post_receive(const struct context *context)
 {
     char commit[COMMIT_TEXT] = "";
@@ -270,8 +300,7 @@ static int post_receive(const struct context *context)
     else
         fprintf(stderr, "covey: accepted here; %s%s\n", member_string(document, "message"),
                 unsupported);
-    /* Git passes "<old> <new> <reference>", and pre-receive accepts only one reference. */
-    if (follow && member_string(document, "commit")[0] != '\0' && scanf("%*40s %40s", commit) == 1)
+    if (follow && member_string(document, "commit")[0] != '\0' && read_pushed_commit(commit))
         progress_follow(context, commit, seconds);
     json_decref(document);
     return 0;
