@@ -33,6 +33,7 @@ struct held_commit {                 /* a commit that waits for its builds or a 
     char progress[VALUE_REASON_MAX]; /* how far they are */
     mono_t fetch_until;              /* peers without the commit are awaited; MONO_NEVER: no more */
     char built[COMMIT_TEXT];         /* the last commit whose results all nodes had */
+    uint64_t made_elsewhere;         /* the key of a result that fails only on this node */
 };
 
 enum refused_by { REFUSED_HERE, REFUSED_PEER, REFUSED_REMOTE }; /* a refused commit's source */

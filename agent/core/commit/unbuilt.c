@@ -77,15 +77,25 @@ bool unbuilt_peer_builds(const struct commits *commits, const char *commit)
     return false;
 }
 
+/* Whether a present peer has proven @commit, so that a failure here is not the commit's fault. */
+static bool is_proven_by_peer(const struct commits *commits, const char *commit)
+{
+    for (size_t i = 0; i < commits->flock->peer_count; i++) {
+        const struct peer *peer = &commits->flock->peers[i];
+
+        if (!peer->self && flock_present(peer) && is_applied_by(peer, commit) &&
+            commits_peer_proven(peer))
+            return true;
+    }
+    return false;
+}
+
 /* The first present peer that does not have the results yet, or NULL. A peer that has not fetched
  * the commit counts only for a while, because it may never do so. */
 static const struct peer *find_awaited_peer(const struct commits *commits, const char *commit)
 {
-    for (size_t i = 0; i < commits->flock->peer_count; i++)
-        if (flock_present(&commits->flock->peers[i]) &&
-            is_applied_by(&commits->flock->peers[i], commit) &&
-            commits_peer_proven(&commits->flock->peers[i]))
-            return NULL; /* this node is late, and must not stay behind any longer */
+    if (is_proven_by_peer(commits, commit))
+        return NULL; /* this node is late, and must not stay behind any longer */
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
 
@@ -94,30 +104,6 @@ static const struct peer *find_awaited_peer(const struct commits *commits, const
             return peer;
     }
     return NULL;
-}
-
-/* Giving a commit up sends every node to its last good commit, so it waits for the verdict on the
- * applied one. No verdict can come while a peer that holds the same commit has applied another.
- * A commit that has proven itself elsewhere is not at fault. */
-static bool may_give_up(const struct commits *commits, const char *commit)
-{
-    bool is_on_probation = strcmp(commits->own.commit, commits->rollout.marks.good[0]) != 0;
-    bool can_get_verdict = true;
-
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
-        uint8_t health = peer->commit.health;
-
-        if (peer->self || !flock_present(peer))
-            continue;
-        if (is_applied_by(peer, commit) && commits_peer_proven(peer))
-            return false;
-        if (is_applied_by(peer, commits->own.commit))
-            is_on_probation |= health == VALUE_HEALTH_TRYING || health == VALUE_HEALTH_READY;
-        else if (strcmp(peer->commit.next, commit) == 0)
-            can_get_verdict = false;
-    }
-    return !is_on_probation || !can_get_verdict;
 }
 
 static void show_progress(struct commits *commits, const char *text)
@@ -151,32 +137,44 @@ static void publish_built(struct commits *commits, const char *commit)
     flock_publish(commits->flock, KEY, built, sizeof built);
 }
 
-/* A node that cannot make a result must not hold the others for ever. It gives the commit up, or
- * else lets them apply it and stays behind, as an absent node does. */
-static void handle_failure(struct commits *commits, bool blocked, const char *reason, bool overdue)
+/* Whether the result of @progress has been made elsewhere, so that only this node is at fault. That
+ * is remembered, because the peer's record stops saying so when it tries the next commit. */
+static bool is_made_elsewhere(struct commits *commits, const struct unbuilt_progress *progress)
 {
-    const char *commit = commits->held.event.desired->commit;
-    bool is_drained = flock_self(commits->flock)->facts.draining;
-    char text[2 * VALUE_REASON_MAX], cause[VALUE_REASON_MAX];
-
-    if (blocked && overdue && !is_drained && may_give_up(commits, commit)) {
-        snprintf(text, sizeof text, "%s gave up after %d minutes: %s",
-                 commits->core->config.head.name, UNBUILT_RETRY_MINUTES, reason);
-        utf8_shorten(cause, sizeof cause, text);
-        commits_fail(commits, commit, cause);
-    } else if (!blocked && may_give_up(commits, commit)) {
-        commits_fail(commits, commit, reason);
-    } else {
-        if (overdue || (blocked && is_drained))
-            publish_built(commits, commit);
-        snprintf(text, sizeof text, "%s%s", blocked ? "retrying: " : "", reason);
-        show_progress(commits, text);
-    }
+    if (progress->runs_elsewhere || is_proven_by_peer(commits, commits->held.event.desired->commit))
+        commits->held.made_elsewhere = progress->key;
+    return commits->held.made_elsewhere == progress->key;
 }
 
-void unbuilt_update(struct commits *commits, enum prerequisite_state state, const char *reason,
-                    bool overdue)
+/* A node that cannot make a result must not hold the others for ever. It gives the commit up, or
+ * else lets them apply it and stays behind, as an absent node does. */
+static void handle_failure(struct commits *commits, const struct unbuilt_progress *progress,
+                           bool overdue)
 {
+    const char *commit = commits->held.event.desired->commit;
+    bool blocked = progress->state == PREREQUISITE_BLOCKED;
+    char text[2 * VALUE_REASON_MAX], cause[VALUE_REASON_MAX];
+
+    if (is_made_elsewhere(commits, progress) ||
+        (blocked && flock_self(commits->flock)->facts.draining)) {
+        publish_built(commits, commit);
+    } else if (!blocked) {
+        commits_fail(commits, commit, progress->reason);
+        return;
+    } else if (overdue) {
+        snprintf(text, sizeof text, "%s gave up after %d minutes: %s",
+                 commits->core->config.head.name, UNBUILT_RETRY_MINUTES, progress->reason);
+        utf8_shorten(cause, sizeof cause, text);
+        commits_fail(commits, commit, cause);
+        return;
+    }
+    snprintf(text, sizeof text, "%s%s", blocked ? "retrying: " : "", progress->reason);
+    show_progress(commits, text);
+}
+
+void unbuilt_update(struct commits *commits, const struct unbuilt_progress *progress, bool overdue)
+{
+    enum prerequisite_state state = progress->state;
     struct held_commit *held = &commits->held;
     const char *commit = held->event.desired->commit;
     const struct peer *awaited;
@@ -185,9 +183,9 @@ void unbuilt_update(struct commits *commits, enum prerequisite_state state, cons
     if (mono_reached(commits->core->now, held->fetch_until))
         held->fetch_until = MONO_NEVER;
     if (state == PREREQUISITE_FAILED || state == PREREQUISITE_BLOCKED)
-        handle_failure(commits, state == PREREQUISITE_BLOCKED, reason, overdue);
+        handle_failure(commits, progress, overdue);
     else if (state == PREREQUISITE_INSTALLING)
-        show_progress(commits, reason);
+        show_progress(commits, progress->reason);
     if (state != PREREQUISITE_MET)
         return;
     publish_built(commits, commit);

@@ -10,14 +10,21 @@
 #define UNBUILT_PROGRESS_MAX 128 /* bytes that the record "commit" has room for */
 #define UNBUILT_RETRY_MINUTES 30 /* how long a node that cannot make a result holds the commit */
 
+struct unbuilt_progress { /* of all results of a commit that this node needs */
+    enum prerequisite_state state;
+    const struct desired_workload *workload; /* that lacks a result; NULL: all are met */
+    uint64_t key;                            /* of that result */
+    bool runs_elsewhere;                     /* a peer runs that workload with this commit */
+    char reason[VALUE_REASON_MAX];
+};
+
 /* Whether the commit of @event must wait for its results. */
 bool unbuilt_must_hold(const struct commits *commits, const struct node_event_desired *event);
 void unbuilt_begin(struct commits *commits); /* the held commit waits for them from now on */
 
 /* Tells how far this node is with the results of the held commit, and why they are not met.
  * @overdue: one of them still fails after UNBUILT_RETRY_MINUTES. It may give the commit up. */
-void unbuilt_update(struct commits *commits, enum prerequisite_state state, const char *reason,
-                    bool overdue);
+void unbuilt_update(struct commits *commits, const struct unbuilt_progress *progress, bool overdue);
 
 /* Whether a present peer holds @commit because it still lacks a result. */
 bool unbuilt_peer_builds(const struct commits *commits, const char *commit);

@@ -6,32 +6,26 @@
 #include <string.h>
 
 #include "agent/core/commit/unbuilt.h"
+#include "agent/core/work/trial.h"
 #include "proto/base/unicode.h"
 
 #define SUBJECT "builds"
 
-struct progress { /* of all results of a commit that this node needs */
-    enum prerequisite_state state;
-    const char *workload; /* that lacks a result; NULL: the state is PREREQUISITE_MET */
-    uint64_t key;         /* of that result */
-    char reason[VALUE_REASON_MAX];
-};
-
 /* Reports the worst state; of equals the first, which is the one that is being made. */
-static struct progress find_progress(const struct work *work, const struct desired *desired)
+static struct unbuilt_progress find_progress(const struct work *work, const struct desired *desired)
 {
     static const int weight[] = {[PREREQUISITE_MET] = 0,
                                  [PREREQUISITE_UNKNOWN] = 1,
                                  [PREREQUISITE_INSTALLING] = 2,
                                  [PREREQUISITE_BLOCKED] = 3,
                                  [PREREQUISITE_FAILED] = 4};
-    struct progress worst = {.state = PREREQUISITE_MET};
+    struct unbuilt_progress worst = {.state = PREREQUISITE_MET};
 
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
 
         for (size_t k = 0; k < w->result_count; k++) {
-            struct progress one = {.workload = w->name, .key = w->results[k].key};
+            struct unbuilt_progress one = {.workload = w, .key = w->results[k].key};
 
             if (!prerequisites_has_result(work, &w->results[k]))
                 continue;
@@ -139,7 +133,7 @@ static void send_results(struct builds *builds, struct work *work)
  * one. That happens on a new card and after a Debian upgrade. */
 static void report_trouble(struct builds *builds, struct work *work)
 {
-    struct progress progress = find_progress(work, work->core->desired);
+    struct unbuilt_progress progress = find_progress(work, work->core->desired);
     bool troubled =
         progress.state != PREREQUISITE_MET && progress.state != PREREQUISITE_UNKNOWN &&
         (work->commits->rollout.state != ROLLOUT_WAITING || progress.state == PREREQUISITE_BLOCKED);
@@ -149,7 +143,7 @@ static void report_trouble(struct builds *builds, struct work *work)
         return;
     builds->troubled = troubled;
     if (troubled)
-        snprintf(what, sizeof what, "cannot run %.30s yet: %.*s", progress.workload,
+        snprintf(what, sizeof what, "cannot run %.30s yet: %.*s", progress.workload->name,
                  (int)utf8_prefix(progress.reason, strlen(progress.reason), 110), progress.reason);
     flock_trouble(work->flock,
                   &(struct node_event_trouble){.subject = SUBJECT, .what = troubled ? what : NULL});
@@ -199,7 +193,7 @@ static void follow_commits(struct builds *builds, struct work *work)
 }
 
 /* A blocked job counts when a try has ended, so that no retry is cut short. */
-static bool is_overdue(struct builds *builds, struct work *work, const struct progress *progress)
+static bool is_overdue(struct builds *builds, struct work *work, const struct unbuilt_progress *progress)
 {
     bool blocked = progress->state == PREREQUISITE_BLOCKED;
 
@@ -227,10 +221,11 @@ void builds_update(struct builds *builds, struct work *work)
         return;
     follow_commits(builds, work);
     if (unbuilt != NULL) {
-        struct progress progress = find_progress(work, unbuilt);
+        struct unbuilt_progress progress = find_progress(work, unbuilt);
 
-        unbuilt_update(work->commits, progress.state, progress.reason,
-                       is_overdue(builds, work, &progress));
+        progress.runs_elsewhere = progress.workload != NULL &&
+                                  trial_runs_on_peer(work, progress.workload->name, unbuilt->commit);
+        unbuilt_update(work->commits, &progress, is_overdue(builds, work, &progress));
         follow_commits(builds, work);
     }
     if (work->prerequisite_count > 0 || builds->sent != 0)
@@ -241,7 +236,7 @@ void builds_update(struct builds *builds, struct work *work)
 
 void builds_view(const struct work *work, struct commit_view *view)
 {
-    struct progress progress = find_progress(work, work->core->desired);
+    struct unbuilt_progress progress = find_progress(work, work->core->desired);
 
     if (unbuilt_peer_builds(work->commits, work->core->desired->commit))
         view->rollout.peers_trying = view->rollout.peers_wait = true; /* it may have the replicas */

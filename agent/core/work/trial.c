@@ -14,6 +14,8 @@
 struct survey {
     const struct work *work;
     const char *name;
+    const char *commit;
+    bool served;   /* a replica is ready on a peer that has applied .commit */
     bool placed;   /* a process runs or has run, and is not just leaving its node */
     bool tried;    /* the same, on a node that has applied this commit */
     bool starting; /* a process runs that is not ready yet */
@@ -38,19 +40,31 @@ static bool survey_instance(void *context, const struct record_view *record)
     survey->placed |= placed;
     survey->tried |= placed && (peer->self || strcmp(peer->commit.commit,
                                                      survey->work->commits->own.commit) == 0);
+    survey->served |= !peer->self && value.state == VALUE_READY &&
+                      strcmp(peer->commit.commit, survey->commit) == 0;
     survey->starting |= value.state == VALUE_STARTING || value.state == VALUE_RUNNING;
     survey->outdated |= strncmp(value.reason, NEXT_VERSION, strlen(NEXT_VERSION)) == 0;
     return true;
 }
 
-static struct survey survey_workload(const struct work *work, const char *name)
+static struct survey survey_commit(const struct work *work, const char *name, const char *commit)
 {
-    struct survey survey = {.work = work, .name = name};
+    struct survey survey = {.work = work, .name = name, .commit = commit};
     char prefix[RECORD_KEY_MAX];
 
     snprintf(prefix, sizeof prefix, "instance/%.100s.", name);
     records_each(work->flock->records, NODE_NONE, prefix, survey_instance, &survey);
     return survey;
+}
+
+static struct survey survey_workload(const struct work *work, const char *name)
+{
+    return survey_commit(work, name, work->commits->own.commit);
+}
+
+bool trial_runs_on_peer(const struct work *work, const char *name, const char *commit)
+{
+    return survey_commit(work, name, commit).served;
 }
 
 /* Whether something that @process declares is not ready, or not in the applied version. A suspect

@@ -14,6 +14,9 @@
 void trial_exited(const struct work *work, const struct process *process,
                   const struct supervise_exit *exit);
 
+/* Whether a present peer has applied @commit, and has a ready replica of the workload @name. */
+bool trial_runs_on_peer(const struct work *work, const char *name, const char *commit);
+
 /* Writes what an instance that is starting or being replaced is doing; "": neither is the case. */
 void trial_describe(const struct instance *instance, char text[VALUE_REASON_MAX]);
 

@@ -232,16 +232,20 @@ static void a_drained_node_that_cannot_build_holds_nobody(void **state)
     assert_true(runs(2));
 }
 
-static void a_node_that_may_not_fail_the_commit_stays_behind(void **state)
+static void a_node_that_is_behind_fails_no_later_commit(void **state)
 {
+    struct peer *peer = add_peer();
+
     (void)state;
-    add_peer()->commit.health = VALUE_HEALTH_TRYING;
+    memcpy(peer->commit.commit, id_of(2), COMMIT_TEXT);
     push(2, 2, WEB(""));
     report(seen.key, PREREQUISITE_FAILED);
-    assert_false(lets_peers_go_on(2));
-    node->builds.failing_since.ms -= UNBUILT_RETRY_MINUTES * 60000;
-    step((struct node_event){.type = NODE_TIMER}, 1);
-    assert_true(runs(1) && !is_bad(2) && lets_peers_go_on(2));
+    memcpy(peer->commit.commit, id_of(3), COMMIT_TEXT);
+    peer->commit.health = VALUE_HEALTH_TRYING;
+    wait_s(1);
+    push(3, 2, WEB("") "  restartPolicy: OnFailure\n");
+    report(seen.key, PREREQUISITE_FAILED);
+    assert_true(runs(1) && !is_bad(2) && !is_bad(3) && lets_peers_go_on(3));
 }
 
 static void a_commit_with_the_same_inputs_is_not_held(void **state)
@@ -270,9 +274,8 @@ static void a_failed_build_does_not_undo_the_push_before_it(void **state)
     push(2, 1, WEB("") "  terminationGracePeriodSeconds: 1\n  restartPolicy: OnFailure\n");
     push(3, 2, WEB(""));
     report(seen.key, PREREQUISITE_FAILED);
-    assert_false(is_bad(3));
+    assert_true(runs(2) && is_bad(3));
     wait_s(30);
-    assert_true(is_bad(3));
     assert_string_equal(marks.good[0], id_of(2));
 }
 
@@ -287,20 +290,6 @@ static void a_peers_failed_build_does_not_end_the_probation_before_it(void **sta
     commits_follow_rollback(&node->commits, peer);
     assert_true(runs(2) && is_bad(3));
     assert_int_equal(node->commits.own.health, VALUE_HEALTH_TRYING);
-}
-
-static void a_failed_build_waits_for_no_verdict_that_cannot_come(void **state)
-{
-    struct peer *peer = add_peer();
-
-    (void)state;
-    push(2, 1, WEB("") "  restartPolicy: OnFailure\n");
-    push(3, 2, WEB(""));
-    report(seen.key, PREREQUISITE_FAILED);
-    assert_false(is_bad(3));
-    memcpy(peer->commit.next, id_of(3), COMMIT_TEXT); /* the peer has skipped commit 2 */
-    step((struct node_event){.type = NODE_TIMER}, 1);
-    assert_true(is_bad(3));
 }
 
 static void a_commit_that_replaces_a_failed_one_waits_for_its_build(void **state)
@@ -389,12 +378,11 @@ int main(void)
         TEST(the_old_version_runs_and_restarts_during_a_build),
         TEST(a_blocked_build_fails_the_commit_after_its_last_try),
         TEST(a_drained_node_that_cannot_build_holds_nobody),
-        TEST(a_node_that_may_not_fail_the_commit_stays_behind),
+        TEST(a_node_that_is_behind_fails_no_later_commit),
         TEST(a_commit_with_the_same_inputs_is_not_held),
         TEST(a_failed_build_fails_the_commit_at_once),
         TEST(a_failed_build_does_not_undo_the_push_before_it),
         TEST(a_peers_failed_build_does_not_end_the_probation_before_it),
-        TEST(a_failed_build_waits_for_no_verdict_that_cannot_come),
         TEST(a_commit_that_replaces_a_failed_one_waits_for_its_build),
         TEST(a_commit_that_is_good_elsewhere_is_not_failed),
         TEST(a_new_commit_tries_a_failed_build_again),
