@@ -29,7 +29,7 @@ BUGS = {
     ),
     "untried-commit-is-good": (
         "agent/core/work/trial.c",
-        "seen->ready && has_untried_change(work)",
+        "is_strict(work, w) && commits_just_changed(work->commits, w)",
         "false",
     ),
     "failed-manual-backup-is-not-retried": (

@@ -4,7 +4,7 @@
 #define COVEY_CORE_COMMIT_COMMITS_H
 
 #include "agent/core/flock/flock.h"
-#include "agent/core/machine/rollout.h"
+#include "agent/core/machine/judge.h"
 #include "agent/core/machine/suspend.h"
 
 #define COMMITS_FOREIGN_MAX 8 /* peers' commits whose fetch state is remembered */
@@ -68,10 +68,12 @@ struct commits {
     mono_t suspend_at;              /* the next expiry check; MONO_NEVER: none expires */
 };
 
-/* What work/ reports about a commit that is on probation here. */
+/* What is known about a commit that is on probation here. It starts as {0}. */
 struct commit_view {
     struct rollout_view rollout;
-    char why[VALUE_REASON_MAX]; /* a message about the first thing that is not ready */
+    struct evidence *items; /* malloc; commits_evaluate frees it */
+    size_t count;
+    const struct evidence *cause; /* of .items, once they are judged; NULL: all is ready */
 };
 
 void commits_create(struct commits *commits, const struct core *core, struct outbox *outbox,
@@ -96,6 +98,8 @@ mono_t commits_deadline(const struct commits *commits);
 /* Moves the held commit to @event if it may be applied now. */
 bool commits_release(struct commits *commits, struct node_event_desired *event);
 bool commits_update(struct commits *commits); /* true: on probation; call commits_evaluate */
+void commits_add_evidence(const struct commits *commits, struct commit_view *view,
+                          const struct evidence *item);
 void commits_evaluate(struct commits *commits, struct commit_view *view);
 /* Whether the applied commit changed @w, so that @w counts for the probation. */
 bool commits_changed(const struct commits *commits, const struct desired_workload *w);

@@ -53,10 +53,10 @@ void failure_prepare(struct commits *commits, const struct commit_view *view)
     if (view->rollout.ready)
         return;
     unready->waited = view->rollout.blocked;
-    unready->since = view->rollout.log_since > 0 ? view->rollout.log_since : 0;
+    unready->since = view->cause->log_since > 0 ? view->cause->log_since : 0;
     memcpy(unready->commit, commits->rollout.commit, sizeof unready->commit);
-    memcpy(unready->log, view->rollout.log, sizeof unready->log);
-    memcpy(unready->cause, view->why, sizeof unready->cause);
+    memcpy(unready->log, view->cause->log, sizeof unready->log);
+    memcpy(unready->cause, view->cause->text, sizeof unready->cause);
 }
 
 void failure_report(struct commits *commits, const struct commit_view *view)

@@ -74,6 +74,7 @@ void commits_view_k3s(const struct commits *commits, struct commit_view *view)
 {
     const struct value_k3s *k3s = &commits->k3s;
     const char *commit = commits->rollout.commit;
+    struct evidence item = {.why = WHY_K3S_STARTING, .text = "it was not ready in time"};
     struct value_k3s theirs;
 
     for (size_t i = 0; commits->flock->k3s_reported && i < commits->flock->peer_count; i++) {
@@ -83,11 +84,10 @@ void commits_view_k3s(const struct commits *commits, struct commit_view *view)
             view->rollout.peers_wait = true;
     }
     if (is_starting(k3s, commit) || (k3s->state == 0 && commits->k3s_awaited)) {
-        view->rollout.waits = view->rollout.waits || view->rollout.ready;
-        view->rollout.ready = false;
+        commits_add_evidence(commits, view, &item);
     } else if (k3s->state == VALUE_K3S_FAILED) {
-        if (view->rollout.ready)
-            snprintf(view->why, sizeof view->why, "%s", k3s->why);
-        view->rollout.ready = view->rollout.blocked = false;
+        item.why = WHY_K3S_FAILED;
+        snprintf(item.text, sizeof item.text, "%s", k3s->why);
+        commits_add_evidence(commits, view, &item);
     }
 }

@@ -149,7 +149,7 @@ static void apply_verdict(struct commits *commits, enum rollout_verdict verdict,
                           const struct commit_view *view)
 {
     struct rollout *r = &commits->rollout;
-    const char *why = view->why;
+    const char *why = view->cause != NULL ? view->cause->text : "";
 
     switch (verdict) {
     case ROLLOUT_NO_CHANGE:
@@ -285,19 +285,35 @@ void commits_door(struct commits *commits, bool refused)
              refused ? commits->rollout.commit : "");
 }
 
+void commits_add_evidence(const struct commits *commits, struct commit_view *view,
+                          const struct evidence *item)
+{
+    struct evidence *grown = realloc(view->items, (view->count + 1) * sizeof *grown);
+
+    if (grown == NULL) {
+        commits->outbox->no_memory = true;
+        return;
+    }
+    view->items = grown;
+    view->items[view->count++] = *item;
+}
+
 void commits_evaluate(struct commits *commits, struct commit_view *view)
 {
+    static const struct evidence refused = {
+        .why = WHY_PROXY, .text = "HAProxy rejects its reverse proxy configuration"};
     struct rollout *r = &commits->rollout;
 
     assert(r->state == ROLLOUT_WAITING || r->state == ROLLOUT_UNHEALTHY);
-    if (view->rollout.ready && strcmp(commits->door_refused, r->commit) == 0) {
-        view->rollout.ready = view->rollout.blocked = false;
-        snprintf(view->why, sizeof view->why, "HAProxy rejects its reverse proxy configuration");
-    }
+    if (strcmp(commits->door_refused, r->commit) == 0)
+        commits_add_evidence(commits, view, &refused);
     commits_view_k3s(commits, view);
+    view->cause = judge_evidence(view->items, view->count, &view->rollout);
     view_peers(commits, &view->rollout);
     failure_prepare(commits, view);
-    apply_verdict(commits, rollout_look(r, commits->core->now, &view->rollout), view);
+    if (!commits->outbox->no_memory) /* evidence may be missing */
+        apply_verdict(commits, rollout_look(r, commits->core->now, &view->rollout), view);
+    free(view->items);
     /* A hold for a canary takes the place of the health in the record. One for builds does not. */
     if ((commits->held.event.desired == NULL || commits->held.unbuilt) &&
         rollout_health(r, commits->core->now) != commits->own.health)

@@ -237,15 +237,16 @@ void builds_update(struct builds *builds, struct work *work)
 void builds_view(const struct work *work, struct commit_view *view)
 {
     struct unbuilt_progress progress = find_progress(work, work->core->desired);
+    struct evidence item = {.why = WHY_BUILDING, .workload = progress.workload};
 
     if (unbuilt_peer_builds(work->commits, work->core->desired->commit))
         view->rollout.peers_trying = view->rollout.peers_wait = true; /* it may have the replicas */
     if (progress.state == PREREQUISITE_MET)
         return;
-    if (view->rollout.ready || progress.state == PREREQUISITE_FAILED)
-        snprintf(view->why, sizeof view->why, "%s", progress.reason);
-    view->rollout.ready = view->rollout.blocked = false;
-    view->rollout.waits = progress.state != PREREQUISITE_FAILED;
-    if (progress.state == PREREQUISITE_FAILED)
-        view->rollout.fails_at = work->core->now;
+    if (progress.state == PREREQUISITE_FAILED) {
+        item.why = WHY_BUILD_FAILED;
+        item.at = work->core->now;
+    }
+    memcpy(item.text, progress.reason, sizeof item.text);
+    commits_add_evidence(work->commits, view, &item);
 }

@@ -1,5 +1,4 @@
 /* How the instances that a commit changed are doing while it is on probation. */
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -243,21 +242,6 @@ static mono_t find_failover_time(const struct work *work)
     return (mono_t){0};
 }
 
-/* Only the commit that changes such a workload waits for it. If later commits waited too, one
- * rollback could undo all pushes of the days for which a node is off. */
-static bool has_untried_change(const struct work *work)
-{
-    const struct desired *desired = work->core->desired;
-
-    for (size_t i = 0; i < desired->workload_count; i++) {
-        const struct desired_workload *w = &desired->workloads[i];
-        if (is_strict(work, w) && commits_just_changed(work->commits, w) &&
-            !survey_workload(work, w->name).tried)
-            return true;
-    }
-    return false;
-}
-
 /* When all nodes know of the newest member, to which a changed replica may have moved. A node that
  * does not know it yet would not wait for its verdict. 0 ms: no such workload has changed. */
 static mono_t find_known_time(const struct work *work)
@@ -374,10 +358,11 @@ static const char *describe_standby(const struct work *work, const struct instan
     return text;
 }
 
-/* Makes @instance the cause that @view gives. */
-static void blame(const struct work *work, const struct instance *instance, bool keeps_exiting,
-                  struct commit_view *view)
+/* Writes the text and the log of @item, which is about the unready @instance. */
+static void describe_unready(const struct work *work, const struct instance *instance,
+                             struct evidence *item)
 {
+    bool keeps_exiting = item->why == WHY_EXITED;
     const struct process *process = instance_newest(instance);
     const struct exit_tally *exits = find_exits(work, instance);
     const char *node = work->core->config.head.name;
@@ -395,65 +380,89 @@ static void blame(const struct work *work, const struct instance *instance, bool
         reason = instance->placement == PLACEMENT_WAITING ? "waits for its turn"
                                                           : describe_start(process);
     if (keeps_exiting && exits->count > 1)
-        snprintf(view->why, sizeof view->why, "%.60s on %.30s failed %u times", instance->name,
+        snprintf(item->text, sizeof item->text, "%.60s on %.30s failed %u times", instance->name,
                  node, exits->count);
     else if (keeps_exiting)
-        snprintf(view->why, sizeof view->why, "%.60s on %.30s failed", instance->name, node);
+        snprintf(item->text, sizeof item->text, "%.60s on %.30s failed", instance->name, node);
     else
-        snprintf(view->why, sizeof view->why, "%.60s on %.30s is not ready after %lld s",
+        snprintf(item->text, sizeof item->text, "%.60s on %.30s is not ready after %lld s",
                  instance->name, node, (long long)work->commits->rollout.timeout_ms / 1000);
-    used = strlen(view->why);
-    snprintf(view->why + used, sizeof view->why - used, " (%s)",
+    used = strlen(item->text);
+    snprintf(item->text + used, sizeof item->text - used, " (%s)",
              reason[0] != '\0' ? reason : "no reason known");
-    snprintf(view->rollout.log, sizeof view->rollout.log, "%s", has_run ? process->name : "");
-    view->rollout.log_since =
+    snprintf(item->log, sizeof item->log, "%s", has_run ? process->name : "");
+    item->log_since =
         exits != NULL ? exits->since : wall_at(work, process->machine.started_at) - 1;
+}
+
+/* ---- evidence ---- */
+
+static struct evidence examine_instance(const struct work *work, const struct instance *instance)
+{
+    struct evidence item = {.why = WHY_READY, .workload = instance->workload};
+    bool installing;
+
+    if (is_ready(work, instance)) {
+        item.at = find_stable_time(work, instance);
+        return item;
+    }
+    installing = prerequisites_delay(work, instance) || is_preparing(instance);
+    item.at = find_failure_time(work, instance);
+    if (item.at.ms != 0)
+        item.why = WHY_EXITED;
+    else if (is_blocked(work, instance))
+        item.why = installing ? WHY_DEPENDENCY_INSTALLS : WHY_DEPENDENCY;
+    else
+        item.why = installing ? WHY_INSTALLING : WHY_STARTING;
+    item.since = instance->placed_at;
+    if (instance->workload->packages != NULL)
+        item.since = mono_max(item.since, work->installed_at);
+    describe_unready(work, instance, &item);
+    return item;
+}
+
+/* Only the commit that changes a workload waits for its node. If later commits waited too, one
+ * rollback could undo all pushes of the days for which a node is off. */
+static struct evidence examine_workload(const struct work *work, const struct desired_workload *w)
+{
+    struct evidence item = {.why = WHY_ELSEWHERE, .workload = w};
+
+    if (!survey_workload(work, w->name).tried)
+        item.why = is_strict(work, w) && commits_just_changed(work->commits, w) ? WHY_NODE_AWAITED
+                                                                                : WHY_NODE_AWAY;
+    return item;
 }
 
 void work_view(const struct work *work, struct commit_view *view)
 {
+    const struct desired *desired = work->core->desired;
     struct rollout_view *seen = &view->rollout;
-    bool only_installing = true;
+    struct evidence item;
+    bool ready = true;
 
-    *view = (struct commit_view){.rollout = {.ready = true, .blocked = true}};
-    snprintf(view->why, sizeof view->why, "it was not ready in time");
+    *view = (struct commit_view){0};
     for (size_t i = 0; i < work->instance_count; i++) {
         const struct instance *instance = work->instances[i];
-        const struct desired_workload *w = instance->workload;
-        mono_t fails_at;
-        bool blocked;
-        if (!placement_is_here(instance->placement) || w == NULL ||
-            !commits_changed(work->commits, w))
+
+        if (!placement_is_here(instance->placement) || instance->workload == NULL ||
+            !commits_changed(work->commits, instance->workload))
             continue;
-        if (is_ready(work, instance)) {
-            seen->stable_at = mono_max(seen->stable_at, find_stable_time(work, instance));
-            continue;
-        }
-        fails_at = find_failure_time(work, instance);
-        blocked = fails_at.ms == 0 && is_blocked(work, instance);
-        /* Name the instance that fails first, and not one that waits for it. */
-        if (fails_at.ms != 0 && (seen->fails_at.ms == 0 || fails_at.ms < seen->fails_at.ms)) {
-            seen->fails_at = fails_at;
-            blame(work, instance, true, view);
-        } else if (seen->ready || (seen->blocked && !blocked)) {
-            blame(work, instance, false, view);
-        }
-        seen->ready = false;
-        seen->blocked = seen->blocked && blocked;
-        seen->since = mono_max(seen->since, instance->placed_at);
-        if (w->packages != NULL)
-            seen->since = mono_max(seen->since, work->installed_at);
-        only_installing =
-            only_installing && (prerequisites_delay(work, instance) || is_preparing(instance));
+        item = examine_instance(work, instance);
+        ready = ready && evidence_result(&item) <= EVIDENCE_NOT_TRIED;
+        commits_add_evidence(work->commits, view, &item);
     }
-    if (seen->ready)
-        seen->stable_at =
-            mono_max(mono_max(seen->stable_at, find_failover_time(work)), find_known_time(work));
-    seen->untried = seen->ready && has_untried_change(work);
-    seen->blocked = seen->blocked && !seen->ready;
-    /* An instance that keeps exiting is not ready, and gets no more time for an absent node. */
-    assert(seen->fails_at.ms == 0 || (!seen->ready && !seen->blocked));
-    seen->waits = turns_restart_timeout(work) || (!seen->ready && only_installing);
+    /* What runs on other nodes matters only once this node has done its part. */
+    for (size_t i = 0; ready && i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (w->replicas == 0 || !commits_changed(work->commits, w))
+            continue;
+        item = examine_workload(work, w);
+        commits_add_evidence(work->commits, view, &item);
+    }
+    if (ready)
+        seen->stable_at = mono_max(find_failover_time(work), find_known_time(work));
+    seen->waits = turns_restart_timeout(work);
     seen->peers_trying = is_peer_trying(work);
     seen->peers_wait = seen->peers_trying;
     view_peer_timeouts(work, seen);
