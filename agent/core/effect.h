@@ -86,6 +86,7 @@ enum effect_type {
     EFFECT_CRON,          /* cron: make it durable, then NODE_CRON */
     EFFECT_APPLY,         /* apply: an earlier commit that the repository has; then NODE_DESIRED */
     EFFECT_SUSPENDED, /* suspensions: make them durable; apps that are suspended stay as they are */
+    EFFECT_STANDINGS, /* standings: make them durable, and load commits by their holds */
     EFFECT_APPLIER,   /* until: so long this server of the K3s document applies to k3s, and no
                        * longer, whatever becomes of the agent. MONO_ZERO: it does not; MONO_NEVER:
                        * it is the only one */
@@ -219,6 +220,11 @@ struct effect_marks { /* good and bad commits */
     char ready[COMMIT_TEXT];       /* a commit that has just passed its health check, or "" */
 };
 
+struct effect_standings {
+    const struct standings *all;
+    bool reload; /* the commit that was loaded last has a version that is held back now */
+};
+
 struct effect_cron { /* what this node has claimed and promised of a CronWorkload */
     char workload[INSTANCE_MAX];
     struct value_cron value; /* nothing in it: it may be forgotten */
@@ -286,6 +292,7 @@ struct effect {
         struct effect_fetch fetch;
         const struct effect_marks *marks;
         const struct suspensions *suspensions;
+        struct effect_standings standings;
         const struct pool *pool;
         const struct services *services;
         const struct effect_cron *cron;

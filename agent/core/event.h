@@ -87,6 +87,7 @@ struct node_config {
     const struct rollout_marks *marks;   /* as stored; borrowed for node_create; NULL: none yet */
     const struct suspension *suspended;  /* as stored; borrowed for node_create */
     size_t suspended_count;
+    const struct standings *standings; /* as stored; borrowed for node_create; NULL: none */
     const struct pool *pool;         /* as stored; borrowed for node_create; NULL: nothing */
     const struct services *services; /* EFFECT_SERVICES of an earlier run in this boot; borrowed for
                                         node_create; NULL: none */
@@ -201,6 +202,13 @@ struct node_event_door {
     bool refused; /* the door was open, and HAProxy rejects the new configuration */
 };
 
+#define HOLDS_MAX 8 /* apps that can be held back at once (commit/standing.h) */
+
+struct held_apps {            /* what was held back when a commit was loaded */
+    uint64_t number;          /* of the holds that were known then */
+    uint64_t apps[HOLDS_MAX]; /* hashes of their names; 0 ends them */
+};
+
 struct node_event_desired {
     struct desired *desired;
     const char *subject; /* first line of the commit's message */
@@ -209,6 +217,7 @@ struct node_event_desired {
         *canary; /* the nodes that try it first: "pi1, pi2"; NULL or "": as in cluster.yaml */
     const char *instead; /* the branch's commit, if it was rolled back to this one; else NULL */
     bool requested;      /* it answers an EFFECT_APPLY */
+    struct held_apps held; /* the apps that were taken from an earlier commit */
 };
 
 struct node_event_fence {
@@ -262,6 +271,7 @@ struct node_event_port {
     const char *instance;
     uint16_t port;
     bool free; /* of a port that was given to this process: nothing listens there */
+    bool loopback; /* of such a port: it is served only at a loopback address */
 };
 
 enum prerequisite_state {

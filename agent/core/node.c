@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/node_certificates.h"
 #include "agent/core/node_parts.h"
@@ -38,6 +39,7 @@ int node_create(const struct node_config *config, struct node **out, struct err 
                 &node->addresses, &node->data);
     /* The caller's, and used above only. */
     node->core.config.saved = NULL;
+    node->core.config.standings = NULL;
     node->core.config.marks = NULL;
     node->core.config.crons = NULL;
     node->core.config.claims = NULL;
@@ -136,6 +138,8 @@ static void take_record(struct node *node, const struct flock_news *news)
         failure_seen(&node->commits, &record);
     else if (strncmp(news->key, "suspend/", strlen("suspend/")) == 0)
         commits_suspend_seen(&node->commits, &record);
+    else if (strncmp(news->key, "standing/", strlen("standing/")) == 0)
+        apps_seen(&node->commits, &record);
     else if (strncmp(news->key, "vip/", strlen("vip/")) == 0)
         holder_seen(&node->addresses, peer, &record);
     else if (strncmp(news->key, "pool/", strlen("pool/")) == 0)
@@ -366,7 +370,6 @@ static void dispatch(struct node *node, const struct node_event *event)
 static void settle(struct node *node)
 {
     struct node_event_desired released;
-    struct commit_view view;
 
     commits_suspend_update(&node->commits);
     if (addresses_update(&node->addresses)) {
@@ -389,12 +392,7 @@ static void settle(struct node *node)
             take_desired(node, &released);
             builds_update(&node->builds, &node->work);
         }
-        /* Workloads that a shutdown stops say nothing about the commit. */
-        if (commits_update(&node->commits) && node->work.shutdown.phase == SHUTDOWN_NONE) {
-            work_view(&node->work, &view);
-            builds_view(&node->work, &view);
-            commits_evaluate(&node->commits, &view);
-        }
+        work_judge(&node->work);
     }
     data_settle(&node->data);
     flock_settle(&node->flock);

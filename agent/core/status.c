@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/status_parts.h"
@@ -219,10 +220,12 @@ static void fill_apps(const struct work *work, struct status *status, size_t roo
                                    .schedule = w->cron ? w->schedule.expression : NULL,
                                    .next_run = next_run(work, w, status->now),
                                    .first = status->instance_count};
+        out->pending = work_pending(work, w->name);
+        out->untried = apps_is_untried(work->commits, w);
         out->changed = (work->commits->rollout.state == ROLLOUT_WAITING ||
                         work->commits->rollout.state == ROLLOUT_UNHEALTHY) &&
-                       commits_changed(work->commits, w);
-        out->pending = work_pending(work, w->name);
+                       commits_changed(work->commits, w) && !out->untried &&
+                       (out->pending == NULL || commits_just_changed(work->commits, w));
         if (w->cron && work_runs(work, w, &out->runs, &out->run_count) != ERR_NONE)
             out->run_count = 0;
         if (suspended != NULL)

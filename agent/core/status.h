@@ -125,6 +125,7 @@ struct status_app {
     uint32_t ready;
     bool off; /* nothing of it shall run (replicas: 0; suspend: true), and nothing does */
     bool changed;                  /* by the commit that is on probation on this node */
+    bool untried;                  /* this version has not passed a health check yet */
     const char *const *depends_on; /* NULL-terminated names of workloads; or NULL */
     bool is_pair; /* and one of its copies reports, so that status->pairs says what is wrong */
     const char *schedule;                  /* cron only, else NULL */

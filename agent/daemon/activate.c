@@ -37,6 +37,7 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
                                    .marks = &known->marks,
                                    .suspended = known->suspended,
                                    .suspended_count = known->suspended_count,
+                                   .standings = &known->standings,
                                    .pool = &known->pool,
                                    .crons = known->crons,
                                    .cron_count = known->cron_count,

@@ -154,6 +154,11 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         repository_freeze(executor->repository, effect->suspensions->items,
                           effect->suspensions->count);
         break;
+    case EFFECT_STANDINGS:
+        persist_fact(executor->persist, FACT_STANDING, effect->standings.all->items,
+                     effect->standings.all->count);
+        uv_sync_standings(executor->repository->sync, &effect->standings);
+        break;
     case EFFECT_POOL:
         persist_fact(executor->persist, FACT_POOL, effect->pool->entries, effect->pool->count);
         follow_desired(executor);

@@ -247,6 +247,8 @@ static int open_sync(struct repository *repository, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     uv_sync_marks(repository->sync, &repository->persist->known.marks);
+    uv_sync_standings(repository->sync,
+                      &(struct effect_standings){.all = &repository->persist->known.standings});
     repository_freeze(repository, repository->persist->known.suspended,
                       repository->persist->known.suspended_count);
     return rc;

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/git/os_git_run.h"
+
 struct git_mixed {
     struct desired_file *files;
     size_t count;
@@ -62,6 +64,15 @@ static bool continued_by(const struct git_repo *repo, const char *old, const cha
 
     return old[0] != '\0' && strcmp(old, commit) != 0 &&
            git_is_ancestor(repo, old, commit, &yes, NULL) == ERR_NONE && yes;
+}
+
+bool git_is_empty(const struct git_repo *repo, const char *commit, const char *parent)
+{
+    struct git_call call = {.args = {"diff-tree", "--quiet", parent, commit, "--"}};
+
+    return git_check_commit(parent, NULL) == ERR_NONE &&
+           git_check_commit(commit, NULL) == ERR_NONE &&
+           git_do(repo, &call, ERR_IO, NULL, "compare two commits") == ERR_NONE;
 }
 
 int git_mixed_read(const struct git_repo *repo, const char *commit, const struct git_frozen *frozen,

@@ -17,6 +17,9 @@ struct git_mixed;
 int git_mixed_read(const struct git_repo *repo, const char *commit, const struct git_frozen *frozen,
                    size_t count, struct git_mixed **mixed, struct err *err);
 
+/* Whether @commit has the same files as @parent, which may be "". False if Git cannot say. */
+bool git_is_empty(const struct git_repo *repo, const char *commit, const char *parent);
+
 /* Borrowed until git_mixed_free. */
 const struct desired_file *git_mixed_files(const struct git_mixed *mixed, size_t *count);
 void git_mixed_free(struct git_mixed *mixed); /* NULL is allowed */

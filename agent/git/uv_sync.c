@@ -67,6 +67,7 @@ static void finish(struct uv_sync *sync)
         event.desired.canary = sync->info.canary;
         event.desired.instead = sync->instead[0] != '\0' ? sync->instead : NULL;
         event.desired.requested = sync->requested;
+        event.desired.held = sync->held;
         sync->desired = NULL;
         sync->config.post.event(sync->config.post.context, &event);
         break;
@@ -165,6 +166,7 @@ static void start(struct uv_sync *sync, enum phase phase)
         sync->marks = sync->next_marks;
         memcpy(sync->frozen, sync->next_frozen, sizeof sync->frozen);
         sync->frozen_count = sync->next_frozen_count;
+        sync->holds = sync->next_holds;
     }
     if (phase == PHASE_REMOTE && sync->config.outdated != NULL)
         sync->config.outdated(sync->config.context, &sync->outdated);
@@ -197,6 +199,13 @@ void uv_sync_marks(struct uv_sync *sync, const struct rollout_marks *marks)
         sync->marks = *marks;
 }
 
+static void reload(struct uv_sync *sync)
+{
+    sync->reload_waits = !sync->closing && (sync->busy || sync->applied[0] != '\0');
+    if (sync->reload_waits && !sync->busy)
+        next(sync);
+}
+
 void uv_sync_frozen(struct uv_sync *sync, const struct git_frozen *frozen, size_t count)
 {
     bool same = count == sync->next_frozen_count &&
@@ -206,9 +215,14 @@ void uv_sync_frozen(struct uv_sync *sync, const struct git_frozen *frozen, size_
         return;
     memcpy(sync->next_frozen, frozen, count * sizeof *frozen);
     sync->next_frozen_count = count;
-    sync->reload_waits = !sync->closing && (sync->busy || sync->applied[0] != '\0');
-    if (sync->reload_waits && !sync->busy)
-        next(sync);
+    reload(sync);
+}
+
+void uv_sync_standings(struct uv_sync *sync, const struct effect_standings *effect)
+{
+    standings_list_holds(effect->all, &sync->next_holds);
+    if (effect->reload)
+        reload(sync);
 }
 
 void uv_sync_apply(struct uv_sync *sync, const char *commit)

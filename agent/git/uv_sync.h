@@ -62,6 +62,9 @@ void uv_sync_marks(struct uv_sync *sync, const struct rollout_marks *marks);
  * EFFECT_SUSPENDED: what is applied is then read again. */
 void uv_sync_frozen(struct uv_sync *sync, const struct git_frozen *frozen, size_t count);
 
+/* The apps that are held back. At the start, and with EFFECT_STANDINGS. */
+void uv_sync_standings(struct uv_sync *sync, const struct effect_standings *effect);
+
 /* EFFECT_APPLY: posts NODE_DESIRED, or NODE_COMMIT. */
 void uv_sync_apply(struct uv_sync *sync, const char *commit);
 

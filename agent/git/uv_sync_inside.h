@@ -3,6 +3,7 @@
 #ifndef COVEY_GIT_UV_SYNC_INSIDE_H
 #define COVEY_GIT_UV_SYNC_INSIDE_H
 
+#include "agent/core/commit/standing.h"
 #include "agent/git/uv_sync.h"
 
 enum phase {
@@ -40,6 +41,7 @@ struct uv_sync {
     struct rollout_marks next_marks; /* of the next work */
     struct git_frozen frozen[SUSPEND_MAX], next_frozen[SUSPEND_MAX]; /* likewise */
     size_t frozen_count, next_frozen_count;
+    struct holds holds, next_holds; /* likewise */
     char to_apply[COMMIT_TEXT];
     bool branch_failed; /* what the branch stands at could not be read or stored */
     struct effect_fetch waiting[SYNC_WAITING_MAX];
@@ -57,6 +59,7 @@ struct uv_sync {
     size_t bundle_size;
     enum outcome outcome;
     struct desired *desired;
+    struct held_apps held; /* in .desired */
     struct git_commit info;
     int64_t applied_at;
     struct err err;

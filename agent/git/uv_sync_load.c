@@ -16,13 +16,13 @@ static bool is_bad(const struct uv_sync *sync, const char *commit)
 }
 
 static enum outcome parse_commit(const struct uv_sync *sync, const char *commit,
+                                 const struct git_frozen *frozen, size_t frozen_count,
                                  struct desired **desired, struct err *err)
 {
     const struct desired_file *files;
     struct git_mixed *tree;
     size_t count;
-    int rc =
-        git_mixed_read(sync->config.repo, commit, sync->frozen, sync->frozen_count, &tree, err);
+    int rc = git_mixed_read(sync->config.repo, commit, frozen, frozen_count, &tree, err);
 
     if (rc != ERR_NONE)
         return rc == ERR_INVALID || rc == ERR_LIMIT ? OUTCOME_FAILED : OUTCOME_BLOCKED;
@@ -34,30 +34,72 @@ static enum outcome parse_commit(const struct uv_sync *sync, const char *commit,
     return rc == ERR_NOMEM ? OUTCOME_BLOCKED : OUTCOME_FAILED;
 }
 
-/* A rollback does not take off the passwords that the head of the branch asks for. */
-static void keep_protection(struct uv_sync *sync)
+/* Takes the apps whose version in sync->desired is known to fail from an earlier commit. Returns
+ * the state as it was pushed, or NULL if nothing is held back or the mixture is invalid. */
+static struct desired *hold_back(struct uv_sync *sync)
+{
+    struct git_frozen frozen[SUSPEND_MAX + HOLDS_MAX];
+    struct desired *pushed = sync->desired, *mixed = NULL;
+    bool is_empty =
+        sync->holds.count > 0 && git_is_empty(sync->config.repo, sync->commit, sync->info.parent);
+    size_t count = sync->frozen_count; /* a suspension comes first, and so it counts */
+    struct err err;
+
+    sync->held = (struct held_apps){.number = sync->holds.number};
+    memcpy(frozen, sync->frozen, count * sizeof frozen[0]);
+    for (const struct standing *item = sync->holds.items;
+         item < sync->holds.items + sync->holds.count; item++) {
+        if (!standing_holds(item, pushed, is_empty))
+            continue;
+        memcpy(frozen[count].app, item->app, sizeof frozen[count].app);
+        memcpy(frozen[count++].commit, item->value.held_at, COMMIT_TEXT);
+    }
+    if (count == sync->frozen_count ||
+        parse_commit(sync, sync->commit, frozen, count, &mixed, &err) != OUTCOME_LOADED)
+        return NULL;
+    if (!holds_compare(&sync->holds, pushed, mixed, &sync->held)) {
+        desired_free(mixed);
+        return NULL;
+    }
+    sync->desired = mixed;
+    return pushed;
+}
+
+/* The state of the head of the branch, if that was rolled back to sync->commit; else NULL. */
+static struct desired *parse_failed_head(const struct uv_sync *sync)
 {
     struct desired *failed = NULL;
     char head[COMMIT_TEXT];
     struct err err;
 
-    if (sync->marks.bad[0][0] != '\0' && git_head(sync->config.repo, head, &err) == ERR_NONE &&
-        is_bad(sync, head) && strcmp(head, sync->commit) != 0 &&
-        parse_commit(sync, head, &failed, &err) == OUTCOME_LOADED)
-        (void)protection_keep(sync->desired, failed); /* else an event says what was opened */
+    if ((sync->phase == PHASE_APPLY || sync->phase == PHASE_BRANCH) &&
+        sync->marks.bad[0][0] != '\0' && git_head(sync->config.repo, head, &err) == ERR_NONE &&
+        is_bad(sync, head) && strcmp(head, sync->commit) != 0)
+        (void)parse_commit(sync, head, sync->frozen, sync->frozen_count, &failed, &err);
+    return failed;
+}
+
+/* Neither a hold nor a rollback takes off the passwords that the newest commit asks for. */
+static void take_failures_out(struct uv_sync *sync)
+{
+    struct desired *newest = hold_back(sync);
+    struct desired *failed = parse_failed_head(sync);
+
+    if (failed != NULL) {
+        desired_free(newest);
+        newest = failed;
+    }
+    if (newest != NULL)
+        (void)protection_keep(sync->desired, newest); /* else an event says what was opened */
 }
 
 /* Reads, parses and validates sync->commit. */
 static enum outcome load(struct uv_sync *sync)
 {
-    enum outcome outcome;
-
     if (git_describe(sync->config.repo, sync->commit, &sync->info, &sync->err) != ERR_NONE)
         return OUTCOME_BLOCKED;
-    outcome = parse_commit(sync, sync->commit, &sync->desired, &sync->err);
-    if (outcome == OUTCOME_LOADED && (sync->phase == PHASE_APPLY || sync->phase == PHASE_BRANCH))
-        keep_protection(sync);
-    return outcome;
+    return parse_commit(sync, sync->commit, sync->frozen, sync->frozen_count, &sync->desired,
+                        &sync->err);
 }
 
 static bool runs_usable_commit(const struct uv_sync *sync)
@@ -252,6 +294,8 @@ void uv_sync_load(struct worker_job *job, struct store *store)
         else if (rc == ERR_CORRUPT)
             sync->outcome = sync->phase == PHASE_CHECK ? OUTCOME_NEED_BUNDLE : OUTCOME_NOTHING;
     }
-    if (sync->outcome == OUTCOME_LOADED)
-        sync->emptied = sync->mend_tried = false;
+    if (sync->outcome != OUTCOME_LOADED)
+        return;
+    take_failures_out(sync);
+    sync->emptied = sync->mend_tried = false;
 }

@@ -82,6 +82,7 @@ void uv_instances_port(struct uv_instances *instances, const struct effect_port 
     event.port.free = was_given(uv_instances_run(instances, effect->instance), effect->port)
                           ? !os_port_served(effect->port)
                           : can_have(instances, effect->workload, effect->port, &address);
+    event.port.loopback = !event.port.free && os_port_loopback_only(effect->port);
     instances->post.event(instances->post.context, &event);
 }
 

@@ -3,6 +3,7 @@
 #ifndef COVEY_PERSIST_FACTS_H
 #define COVEY_PERSIST_FACTS_H
 
+#include "agent/core/commit/standing.h"
 #include "agent/core/node.h"
 #include "store/store.h"
 
@@ -14,8 +15,9 @@ enum fact {                /* each with the type of its value */
             FACT_SUSPEND,  /* struct suspension, one for each app */
             /* struct pool_entry, one for each name; names that are not listed are deleted */
             FACT_POOL,
-            FACT_CRON,    /* struct effect_cron, one for each workload; answered by NODE_CRON */
-            FACT_VERSION, /* struct peer_version, one for each peer */
+            FACT_CRON,     /* struct effect_cron, one for each workload; answered by NODE_CRON */
+            FACT_VERSION,  /* struct peer_version, one for each peer */
+            FACT_STANDING, /* struct standing, one for each app */
             FACTS
 };
 
@@ -30,6 +32,7 @@ struct known { /* the state that was loaded at the start */
     struct rollout_marks marks;
     struct suspension suspended[SUSPEND_MAX];
     size_t suspended_count;
+    struct standings standings;
     struct pool pool;
     struct node_cron *crons; /* malloc */
     size_t cron_count;

@@ -219,6 +219,7 @@ void persist_free(struct persist *persist)
     keystore_close(persist->keys);
     kept_close(persist->kept);
     free(persist->known.peers);
+    standings_free(&persist->known.standings);
     free(persist->known.crons);
     free(persist->known.versions);
 }

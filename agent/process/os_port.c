@@ -84,9 +84,30 @@ bool os_port_free(uint16_t port, unsigned protocols, const struct addr *address,
            ((protocols & OS_PORT_UDP) == 0 || is_udp_free(address, port));
 }
 
+/* Whether @hex, an address of /proc/net, is 127.0.0.0/8, that in IPv6, or ::1. Each word of 32 bits
+ * is printed in the machine's byte order. */
+static bool is_loopback(const char *hex)
+{
+    size_t words = strcspn(hex, ":") / 8;
+    struct in6_addr address = {0};
+
+    for (size_t i = 0; i < words && i < 4; i++) {
+        char digits[9] = "";
+        uint32_t word;
+
+        memcpy(digits, hex + 8 * i, 8);
+        word = (uint32_t)strtoul(digits, NULL, 16);
+        memcpy(&address.s6_addr[4 * i], &word, sizeof word);
+    }
+    if (words == 1)
+        return address.s6_addr[0] == IN_LOOPBACKNET;
+    return IN6_IS_ADDR_LOOPBACK(&address) ||
+           (IN6_IS_ADDR_V4MAPPED(&address) && address.s6_addr[12] == IN_LOOPBACKNET);
+}
+
 /* The lines of @path are "N: ADDRESS:PORT ADDRESS:PORT STATE ...", in hexadecimal (proc(5)). A
  * socket that is not connected has the remote port 0. */
-static bool is_listed(const char *path, uint16_t port)
+static bool is_listed(const char *path, uint16_t port, bool skip_loopback)
 {
     FILE *file = fopen(path, "re");
     char line[256];
@@ -100,16 +121,28 @@ static bool is_listed(const char *path, uint16_t port)
         const char *remote = local != NULL ? strchr(local + 1, ':') : NULL;
 
         found = remote != NULL && strtoul(local + 1, NULL, 16) == port &&
-                strtoul(remote + 1, NULL, 16) == 0;
+                strtoul(remote + 1, NULL, 16) == 0 && !(skip_loopback && is_loopback(number + 2));
     }
     (void)fclose(file);
     return found;
 }
 
+static bool is_served(uint16_t port, bool skip_loopback)
+{
+    return is_listed("/proc/net/tcp", port, skip_loopback) ||
+           is_listed("/proc/net/tcp6", port, skip_loopback) ||
+           is_listed("/proc/net/udp", port, skip_loopback) ||
+           is_listed("/proc/net/udp6", port, skip_loopback);
+}
+
 bool os_port_served(uint16_t port)
 {
-    return is_listed("/proc/net/tcp", port) || is_listed("/proc/net/tcp6", port) ||
-           is_listed("/proc/net/udp", port) || is_listed("/proc/net/udp6", port);
+    return is_served(port, false);
+}
+
+bool os_port_loopback_only(uint16_t port)
+{
+    return !is_served(port, true) && is_served(port, false);
 }
 
 int os_port_pick(uint16_t declared, unsigned protocols, const struct addr *address,

@@ -30,6 +30,7 @@ bool os_port_free(uint16_t port, unsigned protocols, const struct addr *address,
 /* Whether a TCP socket listens on @port, or a UDP socket is bound to it, at any address. Unlike
  * os_port_free, it cannot disturb a program that is about to bind. */
 bool os_port_served(uint16_t port);
+bool os_port_loopback_only(uint16_t port); /* it is served, but only at loopback addresses */
 
 /* A socket that listens at @address, port @port (0: the kernel chooses). *fd is the caller's and is
  * closed by execve. Errors: ERR_EXISTS somebody else listens there, ERR_IO. */

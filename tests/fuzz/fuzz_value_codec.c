@@ -6,6 +6,7 @@
 #include "proto/record/value_codec.h"
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
+#include "proto/record/value_standing.h"
 #include "proto/record/value_pair.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -40,6 +41,7 @@ static union {
     struct value_copies copies;
     struct value_pair pair;
     struct value_failure failure;
+    struct value_standing standing;
     struct value_certificates certificates;
 } value;
 
@@ -154,6 +156,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 27:
         TRY(stage)
+        break;
+    case 35:
+        TRY(standing)
         break;
     case 40:
         TRY(certificates)

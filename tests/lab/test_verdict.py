@@ -127,10 +127,13 @@ class Push(Verdict):
         self.assertEqual(self.pi1.commit()["health"], "good")
 
     def test_3_a_workload_that_runs_nowhere_is_not_ready(self):
-        self.flock.write({WORKER: worker(GOOD, nodeSelector={"disk": "none"})})
+        nowhere = {"nodeSelector": {"disk": "none"}}
+        self.flock.write({WORKER: worker(GOOD, **nowhere)})
+        self.assertRegex(self.git_push(), "(?s)failed: worker fits no node: .* was rolled back")
+        self.flock.write({"apps/new/new.yaml": worker(GOOD, name="new", **nowhere)})
         result = self.agentctl_push()
         self.assertEqual(result.returncode, 3, result.stderr)
-        self.assertIn("is applied, but worker has 0 of 1 replicas ready", result.stderr)
+        self.assertIn("is applied, but new has 0 of 1 replicas ready", result.stderr)
 
     def test_4_a_push_with_a_tag_names_what_it_removes(self):
         bell = worker(GOOD, name="bell")
@@ -171,6 +174,51 @@ class Early(Verdict):
         (self.pi1.state / "instances/worker.0/db").touch()
         gate.touch()
         self.flock.must(self.pi2, "--timeout", "100", "wait", "healthy", f"commit={commit}")
+
+
+class Apps(Verdict):
+    def other(self, version):
+        return {"apps/b/other.yaml": worker(f"{GOOD} # {version}", name="other")}
+
+    def pid(self):
+        def ready():
+            found = self.pi1.instances("worker").get("worker.0", {})
+            return found.get("state") == "ready" and found["pid"]
+
+        return eventually(ready, self.pi1.headline)
+
+    def test_1_a_failed_app_is_held_back_until_an_empty_commit(self):
+        good = self.good({WORKER: worker(GOOD), **self.other(1)})
+        self.flock.write({WORKER: worker("test -e $HOME/mended && exec sleep 1d; exit 7")})
+        self.assertIn("was rolled back", self.git_push())
+        pid = self.pid()
+        self.pi2.kill()
+        self.pi2.start()
+        eventually(lambda: self.pi2.commit().get("commit") == good, self.pi2.commit)
+        self.flock.write(self.other(2))
+        said = self.git_push()
+        self.assertIn(f"covey: a is held back at {good[:10]}, because worker.0 on pi1 failed", said)
+        self.assertIn("covey: ready: ", said)
+        self.assertEqual(self.pid(), pid)
+        self.assertRegex(self.pi2.headline(), "Running: .*; but a is held back")
+        (self.pi1.state / "instances/worker.0/mended").touch()
+        self.good({})
+        self.assertNotEqual(self.pid(), pid)
+        eventually(lambda: "All good" in self.pi2.headline(), self.pi2.headline)
+
+    def test_2_a_resumed_app_that_fails_goes_back_alone(self):
+        self.flock.must(self.pi2, "suspend", "a", "--reason", "a test")
+        commit = self.flock.write({WORKER: worker(CRASH), **self.other(3)})
+        self.assertIn("untried: worker gets no change while", self.git_push())
+        self.flock.must(self.pi2, "resume", "a")
+        eventually(lambda: "but a is held back" in self.pi1.headline(), self.pi1.headline)
+        self.flock.must(self.pi2, "--timeout", "100", "wait", "healthy", f"commit={commit}")
+
+    def test_3_a_listener_on_loopback_fails(self):
+        server = "exec python3 -m http.server --bind 127.0.0.1 $PORT"
+        ports = [{"name": "http", "port": 8081}]
+        self.flock.write({WORKER: worker(server, probe=None, listen="all", ports=ports)})
+        self.assertRegex(self.git_push(), r"failed: worker.0 listens on port \d+ only at loopback")
 
 
 class Missed(Verdict):

@@ -55,7 +55,7 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c scenarios_pushes.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c cluster_applier.c cluster_store.c cluster_data.c scenarios_data.c
   cluster_data_io.c cluster_copies.c cluster_operator.c
   cluster_pair.c scenarios_pair.c scenarios_applier.c scenarios_growth.c scenarios_restore.c scenarios_everything.c cluster_headline.c
-  scenarios_stale.c cluster_fence.c
+  scenarios_stale.c cluster_fence.c scenarios_apps.c cluster_apps.c
   figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
 target_link_libraries(covey-sim PRIVATE covey_data_machine covey_wire m)
@@ -113,6 +113,7 @@ covey_scenario(vip-standby 2 20)
 covey_scenario(rollout 2 20)
 covey_scenario(pushes 4 40)
 covey_scenario(builds 4 40)
+covey_scenario(apps 4 40)
 covey_scenario(canary 2 20)
 covey_scenario(reloads 3 40)
 

@@ -280,6 +280,7 @@ void cluster_destroy(struct cluster *c)
         struct machine *m = &c->machines[i];
         agent_end(m);
         card_free(m);
+        standings_free(&m->standings);
         free(m->known);
         free(m->heads);
         free(m->addrs);

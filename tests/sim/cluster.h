@@ -55,6 +55,15 @@ struct cluster_data {
 
 enum cluster_shop { CLUSTER_NO_SHOP, CLUSTER_SHOP_SINGLE, CLUSTER_SHOP_PAIR };
 
+#define CLUSTER_APPS 3 /* "a" runs anywhere, "b" on pi2, and "c" on pi1 */
+
+enum cluster_fault { APP_WORKS, APP_EXITS, APP_HANGS, APP_FITS_NOWHERE, APP_FAULTS };
+
+struct cluster_app {
+    unsigned revision; /* no two versions of any apps share one; 0: the app does not exist */
+    enum cluster_fault fault;
+};
+
 /* What a commit says; the rest is the same in all of them. */
 struct cluster_spec {
     unsigned revision;   /* part of rest-api's environment: a new one replaces its processes */
@@ -86,6 +95,7 @@ struct cluster_spec {
     enum cluster_shop shop; /* a replicated database; .fails applies to it too */
     unsigned shop_revision;
     bool dumps; /* of the shop */
+    struct cluster_app apps[CLUSTER_APPS]; /* only these are ever held back or suspended */
 };
 
 struct cluster;
@@ -145,6 +155,14 @@ unsigned cluster_sick_starts(const struct cluster *c, size_t node); /* of a comm
 /* Breaks the cluster where a node runs a commit that fails beyond its time. */
 void cluster_check_rollout(struct cluster *c, bool calm);
 void cluster_push_merge(struct cluster *c, size_t node, const struct cluster_spec *spec);
+
+/* cluster_apps.c */
+void cluster_suspend(struct cluster *c, size_t node, size_t app, bool on);
+/* The revision of @app if exactly one process of it runs, and that works; else 0. */
+unsigned cluster_app_serves(const struct cluster *c, size_t app);
+/* Breaks the cluster if a good commit has a version that has neither run nor is listed as untried.
+ */
+void cluster_check_waivers(struct cluster *c);
 
 /* Workloads. */
 void cluster_crash_process(struct cluster *c, size_t node); /* a random one ends */

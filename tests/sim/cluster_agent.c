@@ -53,6 +53,9 @@ void agent_begin(struct machine *m)
     config.saved = m->saved_valid ? &m->saved : NULL;
     config.services = m->saved_valid ? &m->services : NULL;
     config.marks = &m->marks;
+    config.standings = &m->standings;
+    config.suspended = m->suspended;
+    config.suspended_count = m->suspended_count;
     config.pool = &m->pool;
     config.crons = m->crons;
     config.cron_count = m->cron_count;
@@ -344,7 +347,11 @@ static void carry_out(struct machine *m, const struct effect *effect)
         m->marks = effect->marks->marks;
         git_marked(m);
         break;
-    case EFFECT_SUSPENDED: /* nobody suspends anything here */
+    case EFFECT_STANDINGS:
+        apps_store_standings(m, &effect->standings);
+        break;
+    case EFFECT_SUSPENDED:
+        apps_store_suspensions(m, effect->suspensions);
         break;
     case EFFECT_POOL:
         m->pool = *effect->pool;

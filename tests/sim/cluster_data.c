@@ -257,6 +257,7 @@ static void give_new_identity(struct machine *m)
     m->member = m->drained = false;
     m->voters = (struct voters_state){0};
     m->marks = (struct rollout_marks){0};
+    standings_free(&m->standings);
     m->head = -1;
     m->builds.result_count = 0;
     memset(m->repo, 0, sizeof m->repo);

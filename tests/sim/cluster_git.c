@@ -166,11 +166,16 @@ static void write_vips(const struct cluster_spec *spec, char *text, size_t size)
 
 struct desired *git_desired(struct cluster *c, int commit)
 {
-    const struct cluster_spec *spec = &c->commits[commit].spec;
+    return git_parse(c, commit, &c->commits[commit].spec);
+}
+
+struct desired *git_parse(struct cluster *c, int commit, const struct cluster_spec *spec)
+{
+    char apps[CLUSTER_APPS * APP_DOCUMENT_MAX];
     char *text = world_must(malloc(3 * DOCUMENT_MAX));
     char tree[COMMIT_TEXT];
     size_t count = spec->sources > 0 ? 4 : 3;
-    struct desired_file files[] = {
+    struct desired_file files[4 + CLUSTER_APPS] = {
         {.path = "cluster.yaml", .data = text},
         {.path = "apps/web/all.yaml", .data = text + DOCUMENT_MAX},
         {.path = "apps/web/vip.yaml", .data = text + 2 * DOCUMENT_MAX},
@@ -187,6 +192,7 @@ struct desired *git_desired(struct cluster *c, int commit)
     write_data(&spec->data, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
     write_vips(spec, text + 2 * DOCUMENT_MAX, DOCUMENT_MAX);
     snprintf(tree, sizeof tree, "%040u", spec->sources);
+    count += apps_write(spec, apps, files + count);
     for (size_t i = 0; i < count; i++)
         files[i].size = strlen(files[i].data);
     if (desired_parse(c->commits[commit].id, files, count, &desired, NULL, &err) != ERR_NONE) {
@@ -358,6 +364,8 @@ static void start(struct machine *m, enum sync_phase phase)
 
     if (phase == SYNC_ASK)
         delay = world_range(c, 30, 400);
+    if (!m->sync.busy)
+        standings_list_holds(&m->standings, &m->sync.holds);
     m->sync.busy = true;
     m->sync.phase = phase;
     world_task(m, TASK_SYNC, delay, m->life);
@@ -369,9 +377,10 @@ static void next(struct machine *m)
 
     s->busy = false;
     s->requested = s->apply >= 0;
-    if (s->requested) {
-        s->commit = s->apply;
+    if (s->requested || (s->reload_waits && s->applied >= 0)) {
+        s->commit = s->requested ? s->apply : s->applied;
         s->apply = -1;
+        s->reload_waits = false;
         s->instead = -1;
         start(m, SYNC_STORE);
     } else if (s->branch_waits) {
@@ -407,6 +416,13 @@ void git_fetch(struct machine *m, const struct effect_fetch *fetch)
 void git_apply(struct machine *m, const char *commit)
 {
     m->sync.apply = git_find(m->cluster, commit);
+    if (!m->sync.busy)
+        next(m);
+}
+
+void git_reload(struct machine *m)
+{
+    m->sync.reload_waits = true;
     if (!m->sync.busy)
         next(m);
 }
@@ -510,7 +526,7 @@ static void stored(struct machine *m)
 
     m->sync.applied = m->sync.commit;
     m->applied_at[m->sync.commit] = world_now(m->cluster) + 1;
-    event.desired.desired = git_desired(m->cluster, m->sync.commit);
+    event.desired.desired = apps_load(m, m->sync.commit, &event.desired.held);
     event.desired.subject = "a commit";
     event.desired.requested = m->sync.requested;
     event.desired.canary = m->cluster->commits[m->sync.commit].canary;

@@ -61,6 +61,7 @@ struct program {
     struct value_port ports[VALUE_PORTS_MAX];
     uint8_t port_count;
     uint16_t probe_port;
+    unsigned revision;
     char endpoint[64]; /* what it was told about rest-api */
     char result[RESULT_ID_MAX]; /* of its build; "": it has none */
     struct endpoints endpoints;
@@ -93,6 +94,8 @@ enum sync_phase { SYNC_BRANCH, SYNC_CHECK, SYNC_ASK, SYNC_STORE };
 struct sync {
     bool busy;
     bool branch_waits;
+    bool reload_waits;
+    struct holds holds; /* as they were when the work began */
     enum sync_phase phase;
     int commit;
     size_t from;
@@ -174,6 +177,9 @@ struct machine {
     struct value_head *heads;
     bool repo[COMMITS_MAX];
     struct rollout_marks marks;
+    struct standings standings;
+    struct suspension suspended[CLUSTER_APPS];
+    size_t suspended_count;
     struct node_cron crons[CRONS_MAX];
     size_t cron_count;
     struct pool pool;
@@ -279,6 +285,7 @@ struct cluster {
     struct machine *machines;
     bool *cuts; /* as simnet's, which does not tell */
     struct commit commits[COMMITS_MAX];
+    bool has_worked[COMMITS_MAX]; /* by the revision of an app */
     int commit_count;
     int tip;                 /* the newest commit of the line that everybody follows */
     int former;              /* the tip before the latest push */
@@ -430,6 +437,15 @@ void git_task(struct machine *m);
 int git_find(const struct cluster *c, const char *id);            /* -1: none */
 bool git_descends(const struct cluster *c, int commit, int from); /* or is the same */
 struct desired *git_desired(struct cluster *c, int commit);
+struct desired *git_parse(struct cluster *c, int commit, const struct cluster_spec *spec);
+void git_reload(struct machine *m);
+
+/* cluster_apps.c */
+size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_file *files);
+struct desired *apps_load(struct machine *m, int commit, struct held_apps *held);
+void apps_store_standings(struct machine *m, const struct effect_standings *effect);
+void apps_store_suspensions(struct machine *m, const struct suspensions *all);
+#define APP_DOCUMENT_MAX 512
 
 /* cluster_builds.c */
 void builds_set(struct machine *m, const struct effect_builds *needed);

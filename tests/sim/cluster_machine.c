@@ -225,6 +225,7 @@ void machine_start(struct machine *m, const struct effect_start *start)
                           .crash_ms = crash != NULL ? (unsigned)strtoul(crash, NULL, 10) : 0,
                           .fails = revision != NULL &&
                                    strncmp(revision, PROCESS_SICK, strlen(PROCESS_SICK)) == 0};
+    p->revision = revision != NULL ? (unsigned)strtoul(revision, NULL, 10) : 0;
     m->sick_starts += p->fails || p->crash_ms > 0;
     p->was_ready = start->workload->readiness.kind == DESIRED_PROBE_NONE;
     p->saves = start->args[1] != NULL && strcmp(start->args[1], "saves") == 0;

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Shows that the scenario "everything" can fail: puts fixed bugs back, one at a time.
+"""Shows that the scenarios "everything" and "apps" can fail: puts fixed bugs back, one at a time.
 
 usage: tests/sim/old_bugs.py BUILD_FOLDER [BUG...]
 
@@ -29,8 +29,8 @@ BUGS = {
     ),
     "untried-commit-is-good": (
         "agent/core/work/trial.c",
-        "is_strict(work, w) && commits_just_changed(work->commits, w)",
-        "false",
+        "is_awaited(work, w) ?",
+        "is_awaited(work, w) && false ?",
     ),
     "failed-manual-backup-is-not-retried": (
         "agent/desired/cron/backup.c",
@@ -41,6 +41,21 @@ BUGS = {
         "agent/core/commit/probation.c",
         " || commits->held.unbuilt",
         "",
+    ),
+    "failed-app-blocks-the-others": (
+        "agent/core/commit/apps.c",
+        "!list.known ||",
+        "true ||",
+    ),
+    "later-push-proves-an-untried-change": (
+        "agent/core/commit/apps.c",
+        "is_first || (is_new && why == WHY_SIGNALLED)",
+        "false",
+    ),
+    "resumed-app-gets-no-trial": (
+        "agent/core/commit/apps.c",
+        "list_resumed(commits, old);",
+        ";",
     ),
 }
 
@@ -63,8 +78,8 @@ def build(folder, work, path, fix, bug):
     return program
 
 
-def find_first_failure(program):
-    command = [program, "--scenario", "everything", "--seeds", SEEDS]
+def find_first_failure(program, scenario):
+    command = [program, "--scenario", scenario, "--seeds", SEEDS]
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as simulator:
         failure = simulator.stderr.readline().strip()
         simulator.kill()
@@ -77,7 +92,10 @@ def main():
     missed = False
     for name in sys.argv[2:] or BUGS:
         with tempfile.TemporaryDirectory() as work:
-            failure = find_first_failure(build(sys.argv[1], Path(work), *BUGS[name]))
+            scenario = "apps" if BUGS[name][0].endswith("/apps.c") else "everything"
+            failure = find_first_failure(
+                build(sys.argv[1], Path(work), *BUGS[name]), scenario
+            )
         print(f"{name}: {failure or 'NOT FOUND'}", flush=True)
         missed = missed or not failure
     sys.exit(missed)

@@ -81,6 +81,9 @@ void play_reloads(struct scenario_run *run);
 void play_mixed_pushes(struct scenario_run *run);
 void play_built_pushes(struct scenario_run *run);
 
+/* scenarios_apps.c */
+void play_apps(struct scenario_run *scenario);
+
 /* scenarios_applier.c */
 void play_applier(struct scenario_run *run);
 

@@ -536,6 +536,8 @@ const struct scenario scenarios[] = {
      true, play_mixed_pushes},
     {"builds", "the same with a program that each node builds, and sources that do not compile", 3,
      0.1, true, play_built_pushes},
+    {"apps", "a broken or untried app goes back alone, and blocks no other", 2, 0.2, false,
+     play_apps},
     {"reloads", "a bad file reaches one replica, and its rollback clears the backoff", 3, 0.1,
      false, play_reloads},
     {"canary", "some nodes try each commit first, whatever dies meanwhile", 3, 0.1, false,

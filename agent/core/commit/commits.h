@@ -3,8 +3,9 @@
 #ifndef COVEY_CORE_COMMIT_COMMITS_H
 #define COVEY_CORE_COMMIT_COMMITS_H
 
+#include "agent/core/commit/judge.h"
+#include "agent/core/commit/standing.h"
 #include "agent/core/flock/flock.h"
-#include "agent/core/machine/judge.h"
 #include "agent/core/machine/suspend.h"
 
 #define COMMITS_FOREIGN_MAX 8 /* peers' commits whose fetch state is remembered */
@@ -43,6 +44,22 @@ struct digests {     /* of the workloads of a state */
     size_t count;
 };
 
+struct app_list {
+    bool known;
+    size_t count; /* may exceed the room */
+    char names[HOLDS_MAX][NODE_NAME_MAX + 1];
+};
+
+struct apps { /* apps.h */
+    struct standings standings;
+    uint64_t number;         /* of their holds */
+    uint64_t reloaded;       /* the number for which a reload was last asked */
+    struct held_apps held;   /* in the running state */
+    struct app_list changed; /* by the running commit */
+    bool unsettled;          /* a hold may have to move to the running commit */
+    bool unsent, unshown;    /* the executor, or the status, does not know the latest yet */
+};
+
 struct commits {
     const struct core *core;
     struct outbox *outbox;
@@ -55,6 +72,8 @@ struct commits {
     struct rollout rollout;
     struct digests baseline;       /* the last good state */
     struct digests previous;       /* the state that the applied commit has replaced */
+    uint64_t unfit;                /* its workloads that fit no node, as bits of their hashes */
+    struct apps apps;
     unsigned unproven;             /* commits that were applied since the last good one */
     char undone[VALUE_REASON_MAX]; /* what the last rollback undid; "": only the failed commit */
     struct held_commit held;
@@ -101,7 +120,12 @@ bool commits_update(struct commits *commits); /* true: on probation; call commit
 void commits_add_evidence(const struct commits *commits, struct commit_view *view,
                           const struct evidence *item);
 void commits_evaluate(struct commits *commits, struct commit_view *view);
-/* Whether the applied commit changed @w, so that @w counts for the probation. */
+/* Begins a new trial of the running commit, for a workload that is untried. */
+void commits_reopen(struct commits *commits);
+/* Whether the last good state is known, and has a workload with the name of @w. */
+bool commits_had(const struct commits *commits, const struct desired_workload *w);
+/* Whether @w differs from the last good state or is untried, so that it counts for the probation.
+ */
 bool commits_changed(const struct commits *commits, const struct desired_workload *w);
 /* Whether @w differs from the commit that was applied before, good or not. */
 bool commits_just_changed(const struct commits *commits, const struct desired_workload *w);

@@ -80,6 +80,9 @@ const struct value_failure *failure_current(const struct commits *commits)
 {
     const struct value_failure *failure = &commits->rollout.marks.failure;
 
+    if (failure->number > 0 && strcmp(commits->rollout.instead, failure->commit) == 0 &&
+        (commits->rollout.state == ROLLOUT_WAITING || commits->rollout.state == ROLLOUT_UNHEALTHY))
+        return failure;
     for (size_t i = 0; failure->number > 0 && i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
         const struct value_commit *c = &peer->commit;

@@ -19,12 +19,14 @@ void failure_update(struct commits *commits);
 /* The bad commit that the record "commit" names; "": none. It is the latest, unless a peer that
  * has missed an earlier mark still runs that commit. */
 const char *failure_announced(const struct commits *commits);
-/* The latest failure, while a present node shows its commit as rolled back or unhealthy; or NULL.
- */
+/* The latest failure, while a present node shows its commit as rolled back or unhealthy, or the
+ * commit in its place is on probation here; else NULL. */
 const struct value_failure *failure_current(const struct commits *commits);
 
 /* Whether @peer runs a commit that has passed its health check (probation.c). */
 bool commits_peer_proven(const struct peer *peer);
+/* Whether the last record of any peer, present or not, says that of @commit. */
+bool commits_is_proven_by_peer(const struct commits *commits, const char *commit);
 /* Fetches the peers' commits that were not looked at yet (fetch.c). */
 void commits_fetch_all(struct commits *commits);
 /* Fetches all of them again: one that was skipped as older may be the newest that is left. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
 #include "proto/record/value_codec.h"
 
@@ -215,6 +216,7 @@ void commits_applied(struct commits *commits, const struct node_event_desired *e
              event->subject != NULL ? event->subject : "");
     commit->state = VALUE_COMMIT_APPLIED;
     commit->applied = event->applied;
+    apps_applied(commits, event, old);
     if (commits->rollout.state == ROLLOUT_BACK && old != NULL)
         commits_report_rollback(commits, old);
     commits_publish(commits);
@@ -266,6 +268,7 @@ void commits_create(struct commits *commits, const struct core *core, struct out
     failure_publish(commits);
     commits_publish(commits);
     commits_suspend_create(commits);
+    apps_create(commits);
 }
 
 void commits_free(struct commits *commits)
@@ -274,5 +277,6 @@ void commits_free(struct commits *commits)
     desired_free(commits->held.dropped);
     free(commits->baseline.pairs);
     free(commits->previous.pairs);
+    standings_free(&commits->apps.standings);
     suspend_free(&commits->suspensions);
 }

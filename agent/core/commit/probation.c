@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
 
 #define APPLY_RETRY_MS 5000
@@ -46,7 +47,13 @@ static void save_baseline(struct commits *commits)
 
 bool commits_changed(const struct commits *commits, const struct desired_workload *w)
 {
-    return !w->cron && find_digest(&commits->baseline, w->name) != w->digest;
+    return !w->cron &&
+           (find_digest(&commits->baseline, w->name) != w->digest || apps_is_untried(commits, w));
+}
+
+bool commits_had(const struct commits *commits, const struct desired_workload *w)
+{
+    return find_digest(&commits->baseline, w->name) != 0;
 }
 
 bool commits_just_changed(const struct commits *commits, const struct desired_workload *w)
@@ -62,14 +69,20 @@ bool commits_peer_proven(const struct peer *peer)
            (c->health == VALUE_HEALTH_BACK && strcmp(c->commit, c->bad) != 0);
 }
 
-static bool is_proven(const struct commits *commits, const char *commit)
+bool commits_is_proven_by_peer(const struct commits *commits, const char *commit)
 {
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
-        if (commits_peer_proven(peer) && strcmp(peer->commit.commit, commit) == 0)
+        if (!peer->self && commits_peer_proven(peer) && strcmp(peer->commit.commit, commit) == 0)
             return true;
     }
-    return strcmp(commits->rollout.marks.good[0], commit) == 0;
+    return false;
+}
+
+static bool is_proven(const struct commits *commits, const char *commit)
+{
+    return commits_is_proven_by_peer(commits, commit) ||
+           strcmp(commits->rollout.marks.good[0], commit) == 0;
 }
 
 static void view_peers(const struct commits *commits, struct rollout_view *view)
@@ -104,8 +117,8 @@ static void view_peers(const struct commits *commits, struct rollout_view *view)
         /* An agent that has just started publishes no commit until it has read its branch. */
         view->peers_trying = view->peers_trying || peer->commit.commit[0] == '\0' ||
                              (has_it && health == VALUE_HEALTH_TRYING);
-        view->peers_good = view->peers_good || (has_it && commits_peer_proven(peer));
     }
+    view->peers_good = commits_is_proven_by_peer(commits, commit);
     /* Avoid a deadlock: work here may depend on a node that waits for this canary. */
     view->ready = view->ready || (view->blocked && held);
 }
@@ -145,13 +158,27 @@ void commits_switch_to(struct commits *commits, const char *commit)
     commits->apply_retry = mono_add(commits->core->now, APPLY_RETRY_MS);
 }
 
-static void apply_verdict(struct commits *commits, enum rollout_verdict verdict,
-                          const struct commit_view *view)
+void commits_reopen(struct commits *commits)
+{
+    const struct desired *desired = commits->core->desired;
+
+    rollout_reopen(&commits->rollout, commits->core->now, desired->commit,
+                   (int64_t)desired->sync.health_timeout_s * 1000);
+    commits_publish(commits);
+}
+
+static void give_verdict(struct commits *commits, struct commit_view *view)
 {
     struct rollout *r = &commits->rollout;
+    const struct desired_workload *culprit = view->cause != NULL ? view->cause->workload : NULL;
+    bool is_late = culprit != NULL && apps_is_untried(commits, culprit);
+    char before[COMMIT_TEXT];
     const char *why = view->cause != NULL ? view->cause->text : "";
 
-    switch (verdict) {
+    memcpy(before, r->marks.good[0], sizeof before);
+    /* An untried version came with a commit that is good, so the running one is not at fault. */
+    view->rollout.peers_good = view->rollout.peers_good || (is_late && !view->rollout.ready);
+    switch (rollout_look(r, commits->core->now, &view->rollout)) {
     case ROLLOUT_NO_CHANGE:
         return;
     case ROLLOUT_BECOMES_GOOD:
@@ -160,6 +187,7 @@ static void apply_verdict(struct commits *commits, enum rollout_verdict verdict,
         outbox_event(commits->outbox, EFFECT_INFO, "commit", "commit %.10s is ready",
                      r->marks.good[0]);
         emit_marks(commits, "", "", r->marks.good[0]);
+        apps_pass(commits, view, before);
         save_baseline(commits);
         commits->unproven = 0;
         break;
@@ -171,10 +199,17 @@ static void apply_verdict(struct commits *commits, enum rollout_verdict verdict,
                      "new commit",
                      r->commit, why, r->marks.good[0]);
         failure_report(commits, view);
+        if (culprit != NULL)
+            apps_fail(commits, commits->core->desired, culprit, why);
         commits_persist(commits, r->marks.failure.cause);
         commits_switch_to(commits, commits->rollout.marks.good[0]);
         break;
     case ROLLOUT_BECOMES_UNHEALTHY:
+        if (is_late) {
+            apps_fail_late(commits, commits->core->desired, culprit, why);
+            commits_reopen(commits); /* for the version that comes back */
+            break;
+        }
         outbox_event(commits->outbox, EFFECT_ERROR, "commit",
                      "commit %.10s is not healthy: %s. It stays applied: %s", r->commit, why,
                      view->rollout.peers_good ? "it is good on other nodes"
@@ -311,8 +346,8 @@ void commits_evaluate(struct commits *commits, struct commit_view *view)
     view->cause = judge_evidence(view->items, view->count, &view->rollout);
     view_peers(commits, &view->rollout);
     failure_prepare(commits, view);
-    if (!commits->outbox->no_memory) /* evidence may be missing */
-        apply_verdict(commits, rollout_look(r, commits->core->now, &view->rollout), view);
+    if (!commits->outbox->no_memory && !apps_is_reloading(commits))
+        give_verdict(commits, view);
     free(view->items);
     /* A hold for a canary takes the place of the health in the record. One for builds does not. */
     if ((commits->held.event.desired == NULL || commits->held.unbuilt) &&

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/commit/commits.h"
+#include "agent/core/commit/apps.h"
 #include "proto/record/value_codec.h"
 
 #define KEY "suspend/"
@@ -62,11 +62,15 @@ void commits_suspend_seen(struct commits *commits, const struct record_view *rec
 
 void commits_suspend(struct commits *commits, const struct node_event_suspend *event)
 {
+    const struct suspension *known = suspend_find(&commits->suspensions, event->app);
     struct value_suspend value = {.on = event->on, .until = event->on ? event->until : 0};
 
     value.stamp = suspend_stamp(&commits->suspensions, event->app, commits->core->wall * 1000);
     snprintf(value.by, sizeof value.by, "%s", commits->core->config.head.name);
-    snprintf(value.commit, sizeof value.commit, "%s", event->on ? commits->own.commit : "");
+    if (event->on || known != NULL) /* a resumed app may have to go back there */
+        memcpy(value.commit,
+               event->on ? apps_find_source(commits, event->app) : known->value.commit,
+               sizeof value.commit);
     snprintf(value.reason, sizeof value.reason, "%s", event->on ? event->reason : "");
     if (merge_suspension(commits, event->app, &value) == ERR_FULL)
         outbox_event(

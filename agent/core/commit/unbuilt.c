@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
 #include "agent/desired/results.h"
 #include "proto/base/shorten.h"
@@ -155,10 +156,13 @@ static void handle_failure(struct commits *commits, const struct unbuilt_progres
     bool blocked = progress->state == PREREQUISITE_BLOCKED;
     char text[2 * VALUE_REASON_MAX], cause[VALUE_REASON_MAX];
 
-    if (is_made_elsewhere(commits, progress) ||
-        (blocked && flock_self(commits->flock)->facts.draining)) {
+    if (!blocked && apps_is_untried(commits, progress->workload)) {
+        apps_fail_late(commits, commits->held.event.desired, progress->workload, progress->reason);
+    } else if (is_made_elsewhere(commits, progress) ||
+               (blocked && flock_self(commits->flock)->facts.draining)) {
         publish_built(commits, commit);
     } else if (!blocked) {
+        apps_fail(commits, commits->held.event.desired, progress->workload, progress->reason);
         commits_fail(commits, commit, progress->reason);
         return;
     } else if (overdue) {

@@ -179,6 +179,15 @@ static bool leave_healthy(const struct status *status, size_t i, struct finding 
     return true;
 }
 
+/* Every node reports it, so the subject is the app. It blocks no push to another one. */
+static bool check_app_held(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_trouble *t = &status->troubles[i];
+
+    out->health = STATUS_OK;
+    return describe_finding(out, strchr(t->subject, '/') + 1, "%s", t->value.what);
+}
+
 /* ---- virtual addresses ---- */
 
 static bool check_vip_unowned(const struct status *status, size_t i, struct finding *out)
@@ -498,6 +507,10 @@ static const struct condition conditions[] = {
      CONDITION_TROUBLE, check_k3s_node, .trouble = "k3s-node/", .delay_s = 300},
     {"PackagesNotInstalled", "node", "It is retried. /var/lib/covey/packages/apt.log has the details.",
      CONDITION_TROUBLE, .trouble = "packages", .delay_s = 900},
+    {"AppHeldBack", "app", "Push a fix for the app, or an empty commit to try it again.",
+     CONDITION_TROUBLE, check_app_held, .trouble = "held/", .delay_s = 60, .is_note = true},
+    {"WorkloadFails", "node", "Run agentctl logs to see why. Push a fix or a revert.",
+     CONDITION_TROUBLE, leave_healthy, .trouble = "failing/", .delay_s = 60, .is_note = true},
     /* This row matches every subject, so it must be the last of its scope. */
     {"PiHasTrouble", "node", "Run agentctl doctor on that Pi.",
      CONDITION_TROUBLE, .trouble = "", .delay_s = 300},

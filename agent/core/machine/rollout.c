@@ -98,6 +98,28 @@ static mono_t stable_from(const struct rollout *r)
     return mono_max(mono_add(r->ready_since, ROLLOUT_STABLE_MS), r->stable_at);
 }
 
+static void begin_trial(struct rollout *r, mono_t now, int64_t timeout_ms)
+{
+    r->state = ROLLOUT_WAITING;
+    r->timeout_ms = timeout_ms;
+    r->deadline = mono_add(now, timeout_ms);
+    r->limit = mono_add(now, 2 * timeout_ms);
+    r->ready_since = MONO_NEVER;
+    r->stable_at = r->fails_at = (mono_t){0};
+    r->waits = false;
+    r->peers_timed = 0;
+    r->extensions = 0;
+    check_rules(r);
+}
+
+void rollout_reopen(struct rollout *r, mono_t now, const char *commit, int64_t timeout_ms)
+{
+    if (r->state == ROLLOUT_BACK)
+        memcpy(r->instead, r->commit, sizeof r->instead);
+    snprintf(r->commit, sizeof r->commit, "%s", commit);
+    begin_trial(r, now, timeout_ms);
+}
+
 void rollout_applied(struct rollout *r, mono_t now, const char *commit, int64_t timeout_ms,
                      bool roll_back)
 {
@@ -108,22 +130,11 @@ void rollout_applied(struct rollout *r, mono_t now, const char *commit, int64_t 
     if (r->state != ROLLOUT_NONE && same(r->commit, commit)) /* the same again */
         return;
     snprintf(r->commit, sizeof r->commit, "%s", commit);
-    r->timeout_ms = timeout_ms;
     r->roll_back = roll_back;
-    r->ready_since = MONO_NEVER;
-    r->stable_at = r->fails_at = (mono_t){0};
-    r->waits = false;
-    r->peers_timed = 0;
-    r->extensions = 0;
     r->instead[0] = '\0';
-    if (timeout_ms == 0 || same(r->marks.good[0], commit)) {
+    begin_trial(r, now, timeout_ms);
+    if (timeout_ms == 0 || same(r->marks.good[0], commit))
         become_good(r);
-        return;
-    }
-    r->state = ROLLOUT_WAITING;
-    r->deadline = mono_add(now, timeout_ms);
-    r->limit = mono_add(now, 2 * timeout_ms);
-    check_rules(r);
 }
 
 static void give_up(struct rollout *r, const char *commit)

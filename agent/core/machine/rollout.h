@@ -54,8 +54,6 @@ struct rollout_view {
                         * nobody has */
     mono_t stable_at;  /* what is ready has not run long enough before this time; 0 ms: it has */
     mono_t fails_at;   /* what is not ready has failed at this time; 0 ms: at the timeout */
-    char log[INSTANCE_MAX]; /* the process that is not ready; "": none */
-    int64_t log_since;      /* Unix seconds: its first start with this commit */
     uint64_t peers_timed;   /* one bit for each peer whose health timeout is running */
 };
 
@@ -94,6 +92,9 @@ bool rollout_was_good(const struct rollout *rollout, const char *commit);
 /* @commit runs from now on. */
 void rollout_applied(struct rollout *rollout, mono_t now, const char *commit, int64_t timeout_ms,
                      bool roll_back);
+
+/* Begins a new trial of @commit, which runs and is not bad. A good commit stays good. */
+void rollout_reopen(struct rollout *rollout, mono_t now, const char *commit, int64_t timeout_ms);
 
 /* @commit, which has passed its health check here or on a peer, runs in place of @bad. */
 void rollout_return(struct rollout *rollout, const char *commit, const char *bad);

@@ -69,7 +69,8 @@ static bool may_prune(const struct work *work)
     for (size_t i = 0; i < work->instance_count; i++)
         if (is_outdated(work->instances[i]))
             return false;
-    return good[0] == '\0' || strcmp(good, work->core->desired->commit) == 0;
+    return good[0] == '\0' || (strcmp(good, work->core->desired->commit) == 0 &&
+                               work->commits->rollout.state != ROLLOUT_WAITING);
 }
 
 /* A result that is not checked yet waits for that, which also ends the delay after a failure. */
@@ -193,7 +194,8 @@ static void follow_commits(struct builds *builds, struct work *work)
 }
 
 /* A blocked job counts when a try has ended, so that no retry is cut short. */
-static bool is_overdue(struct builds *builds, struct work *work, const struct unbuilt_progress *progress)
+static bool is_overdue(struct builds *builds, struct work *work,
+                       const struct unbuilt_progress *progress)
 {
     bool blocked = progress->state == PREREQUISITE_BLOCKED;
 
@@ -223,8 +225,9 @@ void builds_update(struct builds *builds, struct work *work)
     if (unbuilt != NULL) {
         struct unbuilt_progress progress = find_progress(work, unbuilt);
 
-        progress.runs_elsewhere = progress.workload != NULL &&
-                                  trial_runs_on_peer(work, progress.workload->name, unbuilt->commit);
+        progress.runs_elsewhere =
+            progress.workload != NULL &&
+            trial_runs_on_peer(work, progress.workload->name, unbuilt->commit);
         unbuilt_update(work->commits, &progress, is_overdue(builds, work, &progress));
         follow_commits(builds, work);
     }

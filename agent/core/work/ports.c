@@ -120,6 +120,7 @@ static void note_listening(struct work *work, struct process *process,
     for (uint8_t i = 0; i < process->port_count; i++) {
         if (process->ports[i].port != event->port)
             continue;
+        process->loopback = (process->loopback & ~(1u << i)) | (uint32_t)event->loopback << i;
         if (!event->free)
             process->listens |= 1u << i;
         else if (!is_incoming)

@@ -6,6 +6,7 @@
 
 #include "agent/core/work/exit_reason.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/serving.h"
 #include "agent/core/work/trial.h"
 #include "proto/base/shorten.h"
 
@@ -448,6 +449,7 @@ void work_exited(struct work *work, const struct node_event_instance *event)
                 (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0));
     describe_exit(process, event);
     trial_exited(work, process, &event->exit);
+    serving_exited(work, process, event);
     if (event->port_in_use)
         handover_port_in_use(work, process);
     process->note[0] = '\0';

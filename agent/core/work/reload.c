@@ -55,6 +55,14 @@ static bool changes_files(const struct work *work, const struct process *process
 
 /* ---- proving that a replica works ---- */
 
+/* An adopted process may have been signalled by the previous agentd. */
+bool reload_is_unproven(const struct work *work, const struct process *process)
+{
+    return process->rendering.contents != NO_FILES &&
+           mono_before(process->machine.started_at,
+                       mono_max(process->signalled_at, work->core->config.now));
+}
+
 void reload_begin_proof(struct work *work, struct process *process)
 {
     process->proof = (struct proof){.pending = true, .since = work->core->now};
@@ -120,6 +128,8 @@ static bool catch_up(struct work *work, struct process *process)
     process->judge_generation = w->generation;
     if (!changed)
         return true;
+    if (changes_files(work, process))
+        process->signalled_at = work->core->now;
     process_bind_probes(work, process);
     if (process == instance->process && (turn_needed(w) || w->fail_early))
         reload_begin_proof(work, process);

@@ -3,7 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/apps.h"
+#include "agent/core/commit/failure.h"
+#include "agent/core/work/builds.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/serving.h"
 #include "agent/core/work/trial.h"
 #include "agent/core/work/turns.h"
 #include "proto/record/value_codec.h"
@@ -17,6 +21,7 @@ struct survey {
     bool served;   /* a replica is ready on a peer that has applied .commit */
     bool placed;   /* a process runs or has run, and is not just leaving its node */
     bool tried;    /* the same, on a node that has applied this commit */
+    bool passed;   /* the same, and that peer has found the commit ready */
     bool starting; /* a process runs that is not ready yet */
     bool outdated; /* a process serves while its next version is not ready */
 };
@@ -39,6 +44,8 @@ static bool survey_instance(void *context, const struct record_view *record)
     survey->placed |= placed;
     survey->tried |= placed && (peer->self || strcmp(peer->commit.commit,
                                                      survey->work->commits->own.commit) == 0);
+    survey->passed |= placed && !peer->self && strcmp(peer->commit.commit, survey->commit) == 0 &&
+                      (peer->commit.health == VALUE_HEALTH_READY || commits_peer_proven(peer));
     survey->served |= !peer->self && value.state == VALUE_READY &&
                       strcmp(peer->commit.commit, survey->commit) == 0;
     survey->starting |= value.state == VALUE_STARTING || value.state == VALUE_RUNNING;
@@ -391,11 +398,19 @@ static void describe_unready(const struct work *work, const struct instance *ins
     snprintf(item->text + used, sizeof item->text - used, " (%s)",
              reason[0] != '\0' ? reason : "no reason known");
     snprintf(item->log, sizeof item->log, "%s", has_run ? process->name : "");
-    item->log_since =
-        exits != NULL ? exits->since : wall_at(work, process->machine.started_at) - 1;
+    item->log_since = exits != NULL ? exits->since : wall_at(work, process->machine.started_at) - 1;
 }
 
 /* ---- evidence ---- */
+
+/* Whether the ready @instance only stands by for a process on another node. */
+static bool is_standby(const struct work *work, const struct instance *instance)
+{
+    const struct supervise *m = &instance->process->machine;
+    const struct pair_copy *copy = pairs_find(work, instance->workload);
+
+    return copy != NULL ? !copy->machine.wants.serves : m->policy.needs_lease && !m->leased;
+}
 
 static struct evidence examine_instance(const struct work *work, const struct instance *instance)
 {
@@ -404,6 +419,12 @@ static struct evidence examine_instance(const struct work *work, const struct in
 
     if (is_ready(work, instance)) {
         item.at = find_stable_time(work, instance);
+        if (is_standby(work, instance))
+            item.why = WHY_ELSEWHERE;
+        else if (reload_is_unproven(work, instance->process))
+            item.why = WHY_SIGNALLED;
+        else
+            serving_examine_listener(work, instance, &item);
         return item;
     }
     installing = prerequisites_delay(work, instance) || is_preparing(instance);
@@ -423,24 +444,29 @@ static struct evidence examine_instance(const struct work *work, const struct in
 
 /* Only the commit that changes a workload waits for its node. If later commits waited too, one
  * rollback could undo all pushes of the days for which a node is off. */
+static bool is_awaited(const struct work *work, const struct desired_workload *w)
+{
+    return is_strict(work, w) && commits_just_changed(work->commits, w) &&
+           !apps_is_untried(work->commits, w);
+}
+
 static struct evidence examine_workload(const struct work *work, const struct desired_workload *w)
 {
-    struct evidence item = {.why = WHY_ELSEWHERE, .workload = w};
+    struct survey survey = survey_workload(work, w->name);
+    struct evidence item = {.why = survey.passed ? WHY_ELSEWHERE : WHY_UNREADY, .workload = w};
 
-    if (!survey_workload(work, w->name).tried)
-        item.why = is_strict(work, w) && commits_just_changed(work->commits, w) ? WHY_NODE_AWAITED
-                                                                                : WHY_NODE_AWAY;
+    if (!survey.tried)
+        item.why = is_awaited(work, w) ? WHY_NODE_AWAITED : WHY_NODE_AWAY;
     return item;
 }
 
-void work_view(const struct work *work, struct commit_view *view)
+static void view_workloads(const struct work *work, struct commit_view *view)
 {
     const struct desired *desired = work->core->desired;
     struct rollout_view *seen = &view->rollout;
     struct evidence item;
     bool ready = true;
 
-    *view = (struct commit_view){0};
     for (size_t i = 0; i < work->instance_count; i++) {
         const struct instance *instance = work->instances[i];
 
@@ -466,4 +492,47 @@ void work_view(const struct work *work, struct commit_view *view)
     seen->peers_trying = is_peer_trying(work);
     seen->peers_wait = seen->peers_trying;
     view_peer_timeouts(work, seen);
+}
+
+/* Whether an untried workload runs here at last. */
+static bool can_try_now(const struct work *work)
+{
+    for (size_t i = 0; i < work->instance_count; i++) {
+        const struct instance *instance = work->instances[i];
+        enum evidence_why why;
+
+        if (!placement_is_here(instance->placement) || instance->workload == NULL ||
+            !apps_is_untried(work->commits, instance->workload))
+            continue;
+        why = examine_instance(work, instance).why;
+        if (why != WHY_ELSEWHERE && why != WHY_SIGNALLED)
+            return true;
+    }
+    return false;
+}
+
+void work_judge(struct work *work)
+{
+    struct commits *commits = work->commits;
+    bool on_trial = commits_update(commits);
+    struct commit_view view = {0};
+
+    /* Workloads that a shutdown stops say nothing about the commit. */
+    if (work->core->desired != NULL && work->shutdown.phase == SHUTDOWN_NONE) {
+        if (!on_trial && strcmp(commits->own.commit, commits->rollout.marks.good[0]) == 0) {
+            serving_note_unfit(work);
+            on_trial = can_try_now(work);
+            if (on_trial)
+                commits_reopen(commits);
+        }
+        if (on_trial) {
+            serving_ask_listeners(work);
+            view_workloads(work, &view);
+            serving_view_unfit(work, &view);
+            builds_view(work, &view);
+            commits_evaluate(commits, &view);
+        }
+        serving_report_crashes(work);
+    }
+    apps_update(commits);
 }

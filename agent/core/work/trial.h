@@ -1,4 +1,4 @@
-/* The instances' part in the probation of a commit; work_view is its main entry point. The limits
+/* The instances' part in the probation of a commit; work_judge is its main entry point. The limits
  * apply to workloads with fail_early. */
 #ifndef COVEY_CORE_WORK_TRIAL_H
 #define COVEY_CORE_WORK_TRIAL_H

@@ -82,6 +82,9 @@ struct process {
     uint32_t silent;        /* bit i: it was last seen not listening there */
     uint64_t commit_number; /* of the latest desired state whose files and probes it has */
     struct proof proof;
+    mono_t signalled_at; /* when a commit last changed its files without a restart */
+    mono_t asked_at;     /* when serving.c last asked where it listens */
+    uint32_t loopback;   /* bit i: it listens on ports[i] only at a loopback address */
     bool differ;       /* its files were last reported as edited */
     uint8_t shown;     /* the enum value_instance_state last seen */
     char reason[VALUE_REASON_MAX];  /* the reason for its state; "": none */
@@ -105,6 +108,11 @@ struct update_copy {   /* of backup.beforeUpdate (update_copy.c) */
     int64_t older; /* Unix seconds: copies up to this time do not count */
 };
 
+struct crash_tally { /* the latest crashes of a version that had been ready (serving.c) */
+    uint64_t generation;
+    unsigned count;
+};
+
 /* One workload replica that runs here, is to run here, or is being moved away. */
 struct instance {
     char name[INSTANCE_MAX];
@@ -120,6 +128,7 @@ struct instance {
     mono_t wake_at;        /* see instance_reached */
     struct exit_tally exits;
     struct update_copy copy;
+    struct crash_tally crashes;
     uint64_t lease;       /* singleton: id of its lease, else 0 */
     struct cron cron;
     bool cron_valid;
@@ -171,6 +180,7 @@ struct work {
     size_t prerequisite_count;
     uint64_t prerequisites_number; /* of the desired state that they come from */
     mono_t installed_at;           /* when an installation was last under way here */
+    bool reports_crashes;          /* serving.c */
     bool place_dirty; /* members, labels or the desired state changed */
     bool dirty;       /* something that an instance waits for may have changed */
 };
@@ -197,7 +207,7 @@ mono_t work_deadline(const struct work *work);
 /* ---- at the end of a step ---- */
 void work_update(struct work *work); /* placement, desired runs and rollout slots, until stable */
 void work_show_drift(struct work *work);
-void work_view(const struct work *work, struct commit_view *view); /* of the commit on probation */
+void work_judge(struct work *work); /* the commit on probation, and what runs after its trial */
 
 /* Whether a process still points into @state, which is no longer the applied one. */
 bool work_references(const struct work *work, const struct desired *state);
@@ -385,6 +395,8 @@ void handover_found(struct work *work, struct instance *instance,
 /* Gives the rendered files and the probes to @process, in its rollout slot. */
 void reload_update(struct work *work, struct process *process);
 bool reload_changes_probes(const struct process *process); /* it runs with outdated probes */
+/* Whether @process may have refused files that it got while it ran. */
+bool reload_is_unproven(const struct work *work, const struct process *process);
 void reload_begin_proof(struct work *work, struct process *process);
 void reload_probe_passed(struct work *work, struct process *process, enum health_probe which);
 /* Call with a new desired state, before the instances are bound to it. */

@@ -89,6 +89,8 @@ static const struct example examples[] = {
      .trouble = {"offsite/backup", "pi2", .value.what = "off-site backup: no disk is mounted"}},
     {"CertificateMissing", STATUS_DEGRADED, .trouble = {"https", "pi2", .value.what = "has none"}},
     {"CertificateNotRenewed", STATUS_OK, .trouble = {"renewal", "pi2", .value.what = "fails"}},
+    {"AppHeldBack", STATUS_OK, .trouble = {"held/shop", "pi2", .value.what = "shop is held back"}},
+    {"WorkloadFails", STATUS_OK, .trouble = {"failing/crashes", "pi2", .value.what = "crashes"}},
     {"PiHasTrouble", STATUS_DEGRADED, .trouble = {"diskette", "pi2", .value.what = "is stuck"}},
 };
 

@@ -1,4 +1,4 @@
-/* What follows from the evidence about a commit (agent/core/machine/judge.c). */
+/* What follows from the evidence about a commit (agent/core/commit/judge.c). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/core/machine/judge.h"
+#include "agent/core/commit/judge.h"
 
 enum { READY = 1, BLOCKED = 2, WAITS = 4, UNTRIED = 8, FAILS = 16 };
 

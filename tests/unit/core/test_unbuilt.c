@@ -1,6 +1,7 @@
 /* A commit that waits for its builds (agent/core/commit/unbuilt.c, agent/core/work/builds.c). */
 #include <stdio.h>
 
+#include "agent/core/commit/failure.h"
 #include "agent/core/commit/unbuilt.h"
 #include "agent/core/node_parts.h"
 #include "tests/unit/desired_fixture.h"
@@ -275,6 +276,7 @@ static void a_failed_build_does_not_undo_the_push_before_it(void **state)
     push(3, 2, WEB(""));
     report(seen.key, PREREQUISITE_FAILED);
     assert_true(runs(2) && is_bad(3));
+    assert_non_null(failure_current(&node->commits)); /* the push shows its cause */
     wait_s(30);
     assert_string_equal(marks.good[0], id_of(2));
 }

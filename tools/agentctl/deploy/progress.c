@@ -13,6 +13,7 @@
 #define AWAITED_LOOKS 10 /* a commit that waits for no node is good before so many looks */
 #define LINE_SIZE 512
 #define NEXT_VERSION "its next version: "
+#define HELD "held/" /* begins the subject of the trouble of an app that is held back */
 #define LAST_RUN "last run "
 
 struct progress {
@@ -151,6 +152,37 @@ static void list_nodes(const struct progress *p, const json_t *status, bool pass
     }
 }
 
+/* Names what the commit holds but does not run, and what runs but has passed no health check. */
+static void print_exceptions(const json_t *status)
+{
+    const char *self = member_string(json_object_get(status, "self"), "name");
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "troubles"), i, item)
+    {
+        if (member_is(item, "node", self) &&
+            strncmp(member_string(item, "subject"), HELD, strlen(HELD)) == 0)
+            fprintf(stderr,
+                    VERDICT_PREFIX "%s\n" VERDICT_PREFIX
+                                   "  push a fix for it, or an empty commit to try it again\n",
+                    member_string(item, "what"));
+    }
+    json_array_foreach(json_object_get(status, "apps"), i, item)
+    {
+        const char *name = member_string(item, "name"), *pending = member_string(item, "pending");
+
+        if (json_is_object(json_object_get(item, "suspended")))
+            fprintf(stderr,
+                    VERDICT_PREFIX "untried: %s gets no change while its app is suspended\n", name);
+        else if (member_true(item, "untried"))
+            fprintf(stderr, VERDICT_PREFIX "untried: %s is judged when it next starts: %s\n", name,
+                    pending[0] != '\0'
+                        ? pending
+                        : "no process has started with this version and become ready");
+    }
+}
+
 /* A replica that no node can run does not fail the health check, but the push is not ready. */
 static void print_passed(const struct progress *p, const json_t *status)
 {
@@ -158,6 +190,7 @@ static void print_passed(const struct progress *p, const json_t *status)
     const json_t *app;
     size_t i;
 
+    print_exceptions(status);
     json_array_foreach(json_object_get(status, "apps"), i, app)
     {
         const char *name = member_string(app, "name");

@@ -1,18 +1,18 @@
-#include "agent/core/machine/judge.h"
+#include "agent/core/commit/judge.h"
 
 #include <assert.h>
 
-enum clock { /* of the health timeout; the highest among the unready items counts */
-    CLOCK_YIELDS, /* it runs, unless another item pauses it */
-    CLOCK_PAUSED, /* it stands still, unless another item runs it */
-    CLOCK_RUNS,
-    CLOCK_STOPPED,
+enum clock {               /* of the health timeout; the highest among the unready items counts */
+             CLOCK_YIELDS, /* it runs, unless another item pauses it */
+             CLOCK_PAUSED, /* it stands still, unless another item runs it */
+             CLOCK_RUNS,
+             CLOCK_STOPPED,
 };
 
 enum fault { /* likewise */
-    FAULT_UNKNOWN,
-    FAULT_ELSEWHERE, /* the item only waits, perhaps for a node that is away */
-    FAULT_OWN,
+             FAULT_UNKNOWN,
+             FAULT_ELSEWHERE, /* the item only waits, perhaps for a node that is away */
+             FAULT_OWN,
 };
 
 static const struct rule {
@@ -24,6 +24,8 @@ static const struct rule {
     [WHY_READY] = {.result = EVIDENCE_PASSED},
     [WHY_ELSEWHERE] = {.result = EVIDENCE_PASSED},
 
+    [WHY_SIGNALLED] = {.result = EVIDENCE_NOT_TRIED, .waived = true},
+    [WHY_UNREADY] = {.result = EVIDENCE_NOT_TRIED, .waived = true},
     [WHY_NODE_AWAY] = {.result = EVIDENCE_NOT_TRIED, .waived = true},
     [WHY_NODE_AWAITED] = {.result = EVIDENCE_NOT_TRIED},
 
@@ -38,6 +40,8 @@ static const struct rule {
 
     [WHY_EXITED] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
     [WHY_BUILD_FAILED] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
+    [WHY_NO_FIT] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
+    [WHY_LOOPBACK] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
 };
 
 enum evidence_result evidence_result(const struct evidence *item)
@@ -56,7 +60,8 @@ static bool explains_better(const struct evidence *item, const struct evidence *
     return item->why > cause->why;
 }
 
-const struct evidence *judge_evidence(const struct evidence *items, size_t count, struct rollout_view *view)
+const struct evidence *judge_evidence(const struct evidence *items, size_t count,
+                                      struct rollout_view *view)
 {
     const struct evidence *cause = NULL;
     enum clock clock = CLOCK_YIELDS;

@@ -1,0 +1,26 @@
+/* Faults that keep a workload from serving although no probe fails: it fits no node, it listens
+ * where no client can reach it, or it crashes again and again after its trial. */
+#ifndef COVEY_CORE_WORK_SERVING_H
+#define COVEY_CORE_WORK_SERVING_H
+
+#include "agent/core/work/work.h"
+
+#define SERVING_CRASHES 3         /* so many crashes in a row are a problem of the cluster, */
+#define SERVING_RUN_MAX_MS 300000 /* unless a run between them has lasted this long */
+#define SERVING_ASK_MS 1000       /* between checks of where a new version listens */
+
+/* Remembers the workloads of the good state that fit no node; they cannot fail a commit by that. */
+void serving_note_unfit(struct work *work);
+void serving_view_unfit(const struct work *work, struct commit_view *view);
+
+void serving_ask_listeners(struct work *work); /* of the changed workloads, during a trial */
+/* Turns @item, which is about the ready @instance, into a failure if only loopback reaches it. */
+void serving_examine_listener(const struct work *work, const struct instance *instance,
+                              struct evidence *item);
+
+/* Call it before the supervisor gets the exit. */
+void serving_exited(const struct work *work, const struct process *process,
+                    const struct node_event_instance *event);
+void serving_report_crashes(struct work *work);
+
+#endif

@@ -1,0 +1,164 @@
+/* Good and broken versions of three apps, pushed while a Pi is off or an app is suspended. A broken
+ * version stays in Git. The invariants:
+ *
+ * - A good commit has run every workload that it changed, or lists it as untried.
+ * - Once all Pis are back, every app serves, and no good change has been undone.
+ * - A version that has failed in a calm cluster fails no later push to another app. */
+#include "tests/sim/scenario.h"
+
+#define HEALTH_S 15
+#define LOOK_MS 500
+#define STEADY_MS 8000
+#define SETTLE_MS 240000
+#define REVISION_MAX 100 /* the simulator has room for as many commits */
+
+struct apps_run {
+    struct cluster *cluster;
+    struct cluster_spec spec; /* as in Git */
+    unsigned revision;
+    unsigned proven[CLUSTER_APPS]; /* the newest revision that has served in a settled cluster */
+    bool known[CLUSTER_APPS];      /* its version in Git has failed a commit in a calm cluster */
+};
+
+static bool run(struct apps_run *r, int64_t ms)
+{
+    for (; ms > 0 && cluster_run(r->cluster, LOOK_MS); ms -= LOOK_MS)
+        cluster_check_waivers(r->cluster);
+    return cluster_broken(r->cluster)[0] == '\0';
+}
+
+static size_t pick(struct apps_run *r, size_t count)
+{
+    return rng_index(cluster_rng(r->cluster), count);
+}
+
+static size_t pick_running(struct apps_run *r)
+{
+    size_t node = pick(r, cluster_count(r->cluster));
+
+    while (!cluster_running(r->cluster, node))
+        node = (node + 1) % cluster_count(r->cluster);
+    return node;
+}
+
+static void push(struct apps_run *r, size_t app, enum cluster_fault fault)
+{
+    r->spec.apps[app] = (struct cluster_app){++r->revision, fault};
+    r->known[app] = false;
+    cluster_push(r->cluster, pick_running(r), &r->spec);
+}
+
+static bool is_settled(const struct apps_run *r)
+{
+    for (size_t i = 0; i < CLUSTER_APPS; i++)
+        if (cluster_app_serves(r->cluster, i) == 0)
+            return false;
+    return cluster_common_commit(r->cluster) >= 0;
+}
+
+static bool settle(struct apps_run *r)
+{
+    struct cluster *c = r->cluster;
+    int64_t end = cluster_now(c) + SETTLE_MS, since = cluster_now(c);
+
+    while (cluster_now(c) - since < STEADY_MS && run(r, LOOK_MS)) {
+        if (!is_settled(r))
+            since = cluster_now(c);
+        if (cluster_now(c) > end)
+            cluster_break(c, "the apps serve the revisions %u, %u and %u, and commit %d runs",
+                          cluster_app_serves(c, 0), cluster_app_serves(c, 1),
+                          cluster_app_serves(c, 2), cluster_common_commit(c));
+    }
+    for (size_t i = 0; i < CLUSTER_APPS && cluster_broken(c)[0] == '\0'; i++) {
+        if (cluster_app_serves(c, i) < r->proven[i])
+            cluster_break(c, "app %zu has gone back from the good revision %u to %u", i,
+                          r->proven[i], cluster_app_serves(c, i));
+        r->proven[i] = cluster_app_serves(c, i);
+    }
+    return cluster_broken(c)[0] == '\0';
+}
+
+static bool has_unknown_fault(const struct apps_run *r)
+{
+    for (size_t i = 0; i < CLUSTER_APPS; i++)
+        if (r->spec.apps[i].fault != APP_WORKS && !r->known[i])
+            return true;
+    return false;
+}
+
+static void push_calmly(struct apps_run *r)
+{
+    size_t app = pick(r, CLUSTER_APPS);
+    enum cluster_fault fault = pick(r, 2) == 0 ? APP_WORKS : pick(r, APP_FAULTS);
+    bool is_alone;
+
+    r->spec.apps[app].fault = APP_WORKS;
+    is_alone = !has_unknown_fault(r);
+    push(r, app, fault);
+    if (!settle(r) || !is_alone)
+        return;
+    r->known[app] = fault != APP_WORKS;
+    if (fault == APP_WORKS && r->proven[app] != r->revision)
+        cluster_break(r->cluster, "a good push to app %zu does not run", app);
+}
+
+static void push_some(struct apps_run *r)
+{
+    for (size_t pushes = 1 + pick(r, 3); pushes > 0 && run(r, 1); pushes--) {
+        push(r, pick(r, CLUSTER_APPS), pick(r, APP_HANGS + 1));
+        run(r, (int64_t)pick(r, 50000));
+    }
+}
+
+static void push_while_off(struct apps_run *r)
+{
+    size_t node = pick(r, cluster_count(r->cluster));
+
+    cluster_power_cut(r->cluster, node, CLUSTER_NEVER);
+    run(r, 20000);
+    push_some(r);
+    cluster_start(r->cluster, node);
+    settle(r);
+}
+
+static void push_while_suspended(struct apps_run *r)
+{
+    size_t app = pick(r, CLUSTER_APPS);
+
+    cluster_suspend(r->cluster, pick_running(r), app, true);
+    run(r, 3000);
+    push_some(r);
+    if (!settle(r))
+        return;
+    cluster_suspend(r->cluster, pick_running(r), app, false);
+    settle(r);
+}
+
+void play_apps(struct scenario_run *scenario)
+{
+    static const char *const orders[] = {NULL, "StopFirst", "StartFirst"};
+    struct cluster *c = scenario->cluster;
+    struct apps_run r = {.cluster = c, .spec = {.hold_down_s = 5, .health_s = HEALTH_S}};
+    int64_t end = cluster_now(c) + (int64_t)(scenario->hours * HOUR_MS);
+
+    r.spec.order = orders[pick(&r, 3)];
+    for (size_t i = 0; i < CLUSTER_APPS; i++)
+        r.spec.apps[i].revision = ++r.revision;
+    cluster_run(c, 3000);
+    cluster_push(c, 0, &r.spec);
+    settle(&r);
+    while (cluster_broken(c)[0] == '\0' && cluster_now(c) < end && r.revision < REVISION_MAX) {
+        size_t action = pick(&r, 6);
+
+        if (action == 0) {
+            push_while_off(&r);
+        } else if (action == 1) {
+            push_while_suspended(&r);
+        } else if (action == 2) {
+            cluster_kill(c, pick_running(&r), 500);
+            settle(&r);
+        } else {
+            push_calmly(&r);
+        }
+    }
+}
