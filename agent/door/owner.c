@@ -9,6 +9,7 @@
 #include "agent/core/node_updates.h"
 #include "agent/k3s/install/owner.h"
 #include "agent/door/os_nat.h"
+#include "agent/door/plan/failing.h"
 #include "agent/door/plan/rules.h"
 #include "agent/sys/os_clock.h"
 
@@ -58,6 +59,19 @@ static void report_certificates(struct door *door, const struct door_certificate
     queue_submit(door->queue, &event);
 }
 
+static void report_failing(struct door *door, struct door_stats *stats)
+{
+    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = "failing/requests"};
+    char what[VALUE_REASON_MAX];
+
+    door_failing_update(&door->stats, stats, node_desired(door->self->node), what);
+    if (what[0] == '\0' && !door->failing)
+        return;
+    door->failing = what[0] != '\0';
+    event.trouble.what = door->failing ? what : NULL;
+    queue_submit(door->queue, &event);
+}
+
 /* Computes the mean rate since the last reading. After a HAProxy restart, uses HAProxy's rate. */
 static void on_stats(void *context, struct door_stats *stats)
 {
@@ -72,6 +86,7 @@ static void on_stats(void *context, struct door_stats *stats)
         if (before != NULL && stat->requests >= before->requests && ms > 0)
             stat->per_second = 1000.0 * (double)(stat->requests - before->requests) / (double)ms;
     }
+    report_failing(door, stats);
     door_stats_free(&door->stats);
     door->stats = *stats;
     *stats = (struct door_stats){0};

@@ -23,6 +23,8 @@ struct door_stat {
     uint32_t open;            /* open requests, including WebSockets */
     int32_t p95_ms;           /* time to the end of the response header, last minute; -1: none */
     uint32_t spans[DOOR_SPANS];
+    uint64_t version;       /* failing.h: the digest of its workload, */
+    unsigned failing, idle; /* and the readings in a row with mostly errors, and without requests */
 };
 
 struct door_stats {
