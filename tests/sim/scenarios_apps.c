@@ -89,7 +89,8 @@ static bool has_unknown_fault(const struct apps_run *r)
 static void push_calmly(struct apps_run *r)
 {
     size_t app = pick(r, CLUSTER_APPS);
-    enum cluster_fault fault = pick(r, 2) == 0 ? APP_WORKS : pick(r, APP_FAULTS);
+    enum cluster_fault fault =
+        pick(r, 2) == 0 ? APP_WORKS : (enum cluster_fault)pick(r, APP_FAULTS);
     bool is_alone;
 
     r->spec.apps[app].fault = APP_WORKS;
@@ -105,7 +106,7 @@ static void push_calmly(struct apps_run *r)
 static void push_some(struct apps_run *r)
 {
     for (size_t pushes = 1 + pick(r, 3); pushes > 0 && run(r, 1); pushes--) {
-        push(r, pick(r, CLUSTER_APPS), pick(r, APP_HANGS + 1));
+        push(r, pick(r, CLUSTER_APPS), (enum cluster_fault)pick(r, APP_HANGS + 1));
         run(r, (int64_t)pick(r, 50000));
     }
 }

@@ -149,18 +149,27 @@ static void list_resumed(struct commits *commits, const struct desired *old)
 
 /* ---- failures ---- */
 
+/* The last good commit may itself rest on an entry, however many failures follow. So a full list
+ * loses its newest entry, and keep_newest is called when a good commit begins to use that one. */
 static void add_failure(struct value_standing *value, const struct desired *desired,
                         const char *app, const struct desired_workload *culprit, const char *cause)
 {
     struct value_failed failed = standing_describe(desired, app, hash64_string(culprit->app));
     size_t at = 0;
 
-    while (at < VALUE_FAILED_MAX - 1 && value->failed[at].inputs != failed.inputs)
+    while (at < VALUE_FAILED_MAX && value->failed[at].inputs != 0 &&
+           value->failed[at].inputs != failed.inputs)
         at++;
+    at %= VALUE_FAILED_MAX;
     memmove(&value->failed[1], &value->failed[0], at * sizeof failed);
     value->failed[0] = failed;
     memcpy(value->failed_in, desired->commit, sizeof value->failed_in);
     utf8_shorten(value->cause, sizeof value->cause, cause);
+}
+
+static void keep_newest(struct value_standing *value)
+{
+    value->failed[VALUE_FAILED_MAX - 1] = (struct value_failed){0};
 }
 
 static void add_app(struct app_list *list, const char *app)
@@ -229,6 +238,7 @@ void apps_fail_late(struct commits *commits, const struct desired *desired,
     memset(value.untried, 0, sizeof value.untried);
     value.late = true;
     add_failure(&value, desired, culprit->app, culprit, cause);
+    keep_newest(&value);
     put(commits, culprit->app, &value);
 }
 
@@ -352,6 +362,9 @@ static void pass_app(struct commits *commits, const struct commit_view *view, co
         memset(item.value.untried, 0, sizeof item.value.untried);
     if (ends_hold(commits, &item))
         memset(item.value.failed, 0, sizeof item.value.failed);
+    else if (commits->rollout.state == ROLLOUT_GOOD &&
+             held_apps_contain(&commits->apps.held, item.app))
+        keep_newest(&item.value);
     put(commits, item.app, &item.value);
 }
 
