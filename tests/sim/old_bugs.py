@@ -54,7 +54,7 @@ BUGS = {
     ),
     "resumed-app-gets-no-trial": (
         "agent/core/commit/apps.c",
-        "list_resumed(commits, old);",
+        "list_resumed(commits, old, &was_held);",
         ";",
     ),
 }

@@ -124,8 +124,10 @@ static const char *find_proven(const struct value_standing *value, const char *l
     return value->failed[0].inputs != 0 && value->held_at[0] != '\0' ? value->held_at : latest;
 }
 
-/* The end of a suspension brings changes into a commit that has had its trial. */
-static void list_resumed(struct commits *commits, const struct desired *old)
+/* The end of a suspension or of a hold brings changes into a commit that has had its trial.
+ * @was_held: in the state @old, which is of the same commit. */
+static void list_resumed(struct commits *commits, const struct desired *old,
+                         const struct held_apps *was_held)
 {
     const struct desired *desired = commits->core->desired;
 
@@ -133,15 +135,17 @@ static void list_resumed(struct commits *commits, const struct desired *old)
         const struct desired_workload *w = &desired->workloads[i];
         const struct desired_workload *before = desired_workload(old, w->name);
         const struct suspension *ended = suspend_find(&commits->suspensions, w->app);
-        struct value_standing value;
+        struct value_standing value = get(commits, w->app);
+        const char *source = held_apps_contain(was_held, w->app) ? value.held_at
+                             : ended != NULL                     ? ended->value.commit
+                                                                 : "";
 
-        if (ended == NULL || ended->active || ended->value.commit[0] == '\0' || w->cron ||
-            (before != NULL && before->digest == w->digest) ||
+        if (source[0] == '\0' || w->cron || (before != NULL && before->digest == w->digest) ||
+            commits_suspended(commits, w->app) != NULL ||
             held_apps_contain(&commits->apps.held, w->app))
             continue;
-        value = get(commits, w->app);
         if (value.untried[0] == 0)
-            memcpy(value.proven, ended->value.commit, sizeof value.proven);
+            memcpy(value.proven, source, sizeof value.proven);
         add_untried(&value, w);
         put(commits, w->app, &value);
     }
@@ -347,6 +351,7 @@ static bool ends_hold(const struct commits *commits, const struct standing *item
     return commits->rollout.state != ROLLOUT_BACK && !held_apps_contain(&apps->held, item->app) &&
            commits_suspended(commits, item->app) == NULL &&
            strcmp(item->value.failed_in, commits->own.commit) != 0 &&
+           strcmp(item->value.held_at, commits->own.commit) != 0 && /* this node is late */
            !is_outdated(item, commits->core->desired, &apps->held, apps->number);
 }
 
@@ -388,13 +393,14 @@ void apps_applied(struct commits *commits, const struct node_event_desired *even
                   const struct desired *old)
 {
     const struct desired *desired = event->desired;
+    const struct held_apps was_held = commits->apps.held;
 
     commits->apps.held = event->held;
     commits->apps.reloaded = 0; /* this state may have been read before the last request */
     commits->apps.unshown = true;
     if (old != NULL && strcmp(old->commit, desired->commit) == 0) {
         if (may_go_back(commits, desired))
-            list_resumed(commits, old);
+            list_resumed(commits, old, &was_held);
         return;
     }
     list_changed(&commits->apps.changed, old, desired);
