@@ -28,7 +28,7 @@ BUGS = {
         ".usable = flock_usable(work->flock, peer) && !flock_settling(work->flock, peer)",
     ),
     "untried-commit-is-good": (
-        "agent/core/work/trial.c",
+        "agent/core/work/trial/trial.c",
         "is_awaited(work, w) ?",
         "is_awaited(work, w) && false ?",
     ),

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agent/core/commit/unbuilt.h"
-#include "agent/core/work/trial.h"
+#include "agent/core/work/trial/trial.h"
 #include "proto/base/unicode.h"
 
 #define SUBJECT "builds"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/work/pairs.h"
-#include "agent/core/work/trial.h"
+#include "agent/core/work/trial/trial.h"
 #include "proto/base/shorten.h"
 #include "proto/record/value_codec.h"
 

@@ -6,8 +6,8 @@
 
 #include "agent/core/work/exit_reason.h"
 #include "agent/core/work/pairs.h"
-#include "agent/core/work/serving.h"
-#include "agent/core/work/trial.h"
+#include "agent/core/work/trial/serving.h"
+#include "agent/core/work/trial/trial.h"
 #include "proto/base/shorten.h"
 
 #define PROBE "probe: " /* prefix of a reason that comes from a probe */

@@ -7,8 +7,8 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/work/builds.h"
 #include "agent/core/work/pairs.h"
-#include "agent/core/work/serving.h"
-#include "agent/core/work/trial.h"
+#include "agent/core/work/trial/serving.h"
+#include "agent/core/work/trial/trial.h"
 #include "agent/core/work/turns.h"
 #include "proto/record/value_codec.h"
 

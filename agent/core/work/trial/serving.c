@@ -1,11 +1,11 @@
-#include "agent/core/work/serving.h"
+#include "agent/core/work/trial/serving.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/core/commit/failure.h"
-#include "agent/core/work/trial.h"
+#include "agent/core/work/trial/trial.h"
 #include "proto/base/shorten.h"
 
 #define CRASHES "failing/crashes"
