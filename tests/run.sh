@@ -18,8 +18,9 @@ ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|bro
 NOT_UNDER_QEMU='unit.git'
 # These depend on Debian's HAProxy, PostgreSQL, restic, lego, Git or pip. --all also runs them on
 # Debian 13.
-ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,https,acme,stateful,offsite,offsite_fire}
-    lab.{push,remote,agent_build} postgres.{hooks,switch_on,dumps} smartbiz.api unit.git)
+ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
+    lab.{stateful,offsite,offsite_fire,push,remote,agent_build}
+    postgres.{hooks,switch_on,dumps} smartbiz.api unit.git)
 # shellcheck source-path=SCRIPTDIR source=../provisioning/lab.sh
 . "$root/provisioning/lab.sh"
 
