@@ -89,6 +89,7 @@ parse() {
         esac
         shift
     done
+    [[ $command != down || ${#arguments[@]} == 0 ]] || die 2 "options come first: demo.sh ${arguments[*]} down"
     if [[ $command == check ]]; then
         name=${name:-check}
         port=${port:-$((18000 + $$ % 1000 * 10))} # nobody has to know it
