@@ -128,6 +128,11 @@ static int read_forward(const struct object *object, struct route_item *item,
         .user_header = spec->user_header != NULL ? spec->user_header : "X-Auth-Request-User",
         .headers = spec->headers};
     item->route.forward = item->forward = forward;
+    if (spec->path == NULL && strcmp(forward->workload, item->route.workload) == 0)
+        return object_error(object, "spec.auth.forward.service.name",
+                            "%s is the program that this Route protects, and its front page would "
+                            "let everybody pass. Name the sign-in service, or set path",
+                            forward->workload);
     rc = check_forward_header(object, "spec.auth.forward.userHeader", forward->user_header);
     for (size_t i = 0; rc == 0 && spec->headers != NULL && spec->headers[i] != NULL; i++)
         rc = check_forward_header(object, "spec.auth.forward.headers", spec->headers[i]);
