@@ -3,6 +3,8 @@
 import contextlib
 import json
 import os
+import shutil
+import sqlite3
 
 import data_lab
 import flock
@@ -65,6 +67,28 @@ class File(data_lab.DataTest):
         group = (self.pi1.run / "agent.sock").stat().st_gid
         said = self.pi1.ctl("file", "list", "notes", "started.txt", user="nobody", group=group)
         self.assertIn("only root", said.stderr)
+
+    def test_2a_a_folder_that_was_set_aside(self):
+        home = self.kept("notes").state / "instances/notes.0"
+        here = self.flock.folder / "logs"
+        here.mkdir()
+        (home / "note").write_text("backed up")
+        copy = self.back_up()
+        (home / "note").write_text("set aside")
+        with contextlib.closing(sqlite3.connect(self.flock.folder / "n.db")) as db:
+            db.executescript("pragma journal_mode=wal; create table t(x); insert into t values(7)")
+            for name in ("n.db", "n.db-wal"):
+                shutil.copy(self.flock.folder / name, home)
+        self.must("data", "restore", "notes", copy)
+        aside = self.item("notes")["others"][0]["id"]
+        got = self.must("file", "get", "notes", "note", "--to", "-")
+        self.assertEqual(got.stdout, "backed up")
+        self.assertIn(f"is from {copy}", got.stderr)
+        self.refused("not set aside", "file", "get", "notes", "n.db", "--to", str(here))
+        self.refused("without n.db-wal", "file", "get", "notes", "n.db", aside, "--to", "-")
+        self.must("file", "get", "notes", "n.db", aside, "--to", f"{here}/other.db")
+        with contextlib.closing(sqlite3.connect(here / "other.db")) as db:
+            self.assertEqual(db.execute("select x from t").fetchall(), [(7,)])
 
     def test_3_a_short_history_is_reported(self):
         home = self.kept("notes").state / "instances/notes.0"

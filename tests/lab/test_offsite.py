@@ -30,6 +30,16 @@ class Offsite(offsite_lab.OffsiteTest):
         cls.mount_disk()
         cls.flock.apply({"cluster.yaml": CLUSTER, **APPS})
 
+    @contextlib.contextmanager
+    def no_retry(self):
+        """A failed backup may be retried at any time, but it waits for this lock."""
+        lock = os.open(self.pi1.state / "data/offsite", os.O_RDONLY)
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            yield
+        finally:
+            os.close(lock)
+
     def test_1_bad_settings_are_refused(self):
         good = self.settings(CLUSTER)
         for old, new, words in (
@@ -132,6 +142,55 @@ class Offsite(offsite_lab.OffsiteTest):
 
     def test_5c_damage_is_repaired(self):
         self.check_repair("plain", lambda: offsite_lab.flip_largest_pack(self.disk / "covey"))
+
+    def test_5d_damage_that_a_fetch_finds_is_repaired_by_the_next_backup(self):
+        (self.home("plain") / "film").write_bytes(os.urandom(4 << 20))
+        self.must("offsite", "backup")
+        get = ("file", "get", "plain", "film", self.snapshots()[0]["id"], "--to",
+               f"{self.flock.folder}/film")
+        offsite_lab.flip_largest_pack(self.disk / "covey")
+        self.refused("sudo agentctl offsite repair", *get)
+        self.must("offsite", "backup")
+        self.must(*get)
+
+    def test_5e_an_older_copy_does_not_hide_a_newer_one(self):
+        def back_up() -> str:
+            self.kept("cache")
+            made = self.must("data", "backup", "cache", "-o", "json")
+            return json.loads(made.stdout)["copy"]["id"]
+
+        self.flock.push({"apps/cache/app.yaml": workload(
+            "cache", ["sh", "-c", "date > $HOME/file; exec sleep 1d"], data="keep",
+            nodeSelector={"disk": "ssd"},
+            backup={"stop": True, "schedule": "0 0 29 2 *", "verify": {"suspend": True}})})
+        back_up()
+        newest = back_up()
+        self.must("offsite", "backup")
+        self.must("data", "remove", "cache", newest, "--yes")
+        self.refused("cache.0 is left out", "offsite", "backup")
+        self.assertNotIn("cache.0", self.snapshots()[0]["data"])
+        with self.no_retry():
+            self.must("data", "new", "cache")
+            folder = self.item("cache")["folder"]
+            eventually(lambda: folder in [i["folder"] for i in self.pi2.items("data")],
+                       "pi2, which takes the copy, does not know the new folder")
+            newest = back_up()
+            export = self.must("data", "export", "cache", "--to", str(self.flock.folder))
+        self.assertIn(f"Exporting {newest}", export.stderr)
+
+    def test_5f_forget_has_room_after_a_backup_to_a_full_disk(self):
+        def fill() -> None:
+            with self.no_retry():
+                run("dd", "if=/dev/zero", f"of={self.disk}/filler", "bs=4k", "oflag=append",
+                    "conv=notrunc", check=False)
+
+        run("mount", "-o", "remount,size=64m", self.stick)
+        fill()
+        self.refused("no space left", "offsite", "backup")
+        fill()
+        self.must("offsite", "forget", self.snapshots()[0]["id"])
+        (self.disk / "filler").unlink()
+        self.must("offsite", "backup")
 
     def test_6_an_empty_disk_is_reported(self):
         shutil.move(self.disk / "covey", self.disk / "damaged")

@@ -243,7 +243,7 @@ static int run_export(const struct call *call, struct err *err)
                 !member_is(call->item, "backup", "stop");
     json_t *folder = json_pack("{s:s, s:s, s:s+}", "name", call->name, "node",
                                member_string(call->item, "node"), "path", "instances/", call->name);
-    const json_t *source = folder;
+    const json_t *source = folder, *newest = listing_newest_copy(call->item, NULL);
     char text[24];
     int rc;
 
@@ -252,6 +252,9 @@ static int run_export(const struct call *call, struct err *err)
         source = data_k3s_copy(call->item, call->argument, err);
     else if (!live && call->argument == NULL && member_is(call->item, "state", "orphaned"))
         source = choose_source(call->list, NULL, call->name, err);
+    else if (!live && call->argument == NULL && newest != NULL &&
+             member_is(call->item, "state", "in use"))
+        source = newest;
     else if (!live)
         source = choose_source(call->list, call->item, call->argument, err);
     if (source != NULL && !live && !call->context->quiet)

@@ -362,6 +362,7 @@ int offsite_backup(struct offsite *offsite, bool repairs, struct err *err)
     if (rc == ERR_NONE)
         rc = back_up(&run, repairs, err);
     gather_clean(offsite, &run.gathering);
+    set_reserve(offsite, true); /* again, or what fills the disk takes the room of a forget */
     if (rc == ERR_NONE)
         rc = os_offsite_write_recovered(offsite->state_dir, "", err);
     return rc == ERR_NONE ? os_offsite_write_proven(offsite->state_dir,

@@ -28,7 +28,8 @@ struct search {
     char stored[PATH_MAX]; /* that path in a snapshot */
     json_t *list, *snapshots;
     const json_t *item; /* of .list; NULL: only snapshots have the name */
-    /* Newest first: [{"id", "place", "time", "type", "bytes", "modified", "damaged"}] */
+    /* Newest first: [{"id", "place", "time", "type", "bytes", "modified", "damaged", "setAside"}]
+     */
     json_t *versions;
 };
 
@@ -67,6 +68,7 @@ static void add_version(struct search *search, const json_t *backup, const char 
     json_object_set_new(file, "place", json_string(place));
     json_object_set_new(file, "time", json_sprintf("%.19sZ", time));
     json_object_set_new(file, "damaged", json_boolean(member_true(backup, "damaged")));
+    json_object_set_new(file, "setAside", json_boolean(member_is(backup, "kind", "aside")));
     while (strcmp(member_string(json_array_get(search->versions, at), "time"),
                   member_string(file, "time")) >= 0 &&
            at < json_array_size(search->versions))
@@ -161,7 +163,8 @@ static int find_outside(struct search *search, struct err *err)
     return rc;
 }
 
-/* The version @id, which may end in "@NODE"; with NULL the newest undamaged one. */
+/* The version @id, which may end in "@NODE"; with NULL the newest undamaged backup. The time of a
+ * folder that was set aside says nothing about the age of its data. */
 static const json_t *choose_version(const struct search *search, const char *id)
 {
     size_t i, len = id != NULL ? strcspn(id, "@") : 0;
@@ -171,7 +174,7 @@ static const json_t *choose_version(const struct search *search, const char *id)
     {
         const char *own = member_string(version, "id");
 
-        if (id == NULL ? !member_true(version, "damaged")
+        if (id == NULL ? !member_true(version, "damaged") && !member_true(version, "setAside")
                        : strncmp(own, id, len) == 0 && own[len] == '\0' &&
                              (id[len] == '\0' || member_is(version, "place", id + len + 1)))
             return version;
@@ -207,6 +210,7 @@ static bool repeats(const json_t *versions, size_t at)
         const json_t *newer = json_array_get(versions, i);
 
         is_same = member_is(newer, "type", "file") && !member_true(newer, "damaged") &&
+                  !member_true(newer, "setAside") &&
                   member_is(newer, "place", member_string(version, "place")) &&
                   member_is(newer, "modified", member_string(version, "modified")) &&
                   member_integer(newer, "bytes") == member_integer(version, "bytes");
@@ -333,12 +337,39 @@ static int choose_target(const struct search *search, char target[PATH_MAX], str
     return rc;
 }
 
+/* A SQLite database lacks its latest changes, or all its tables, without its logs. */
+static int write_logs(const struct search *search, const char *files, const char *target,
+                      struct err *err)
+{
+    char log[PATH_MAX], from[PATH_MAX], to[PATH_MAX];
+    struct stat info;
+
+    for (size_t i = 0; i < DOWNLOAD_LOGS; i++) {
+        if (os_path_format(log, err, "%s%s", search->path, download_logs[i]) != ERR_NONE ||
+            os_path_format(from, err, "%s/%s", files, log) != ERR_NONE ||
+            os_path_format(to, err, "%s%s", target, download_logs[i]) != ERR_NONE)
+            return err->code;
+        if (!os_tree_stat(files, log, &info) || !S_ISREG(info.st_mode) || info.st_size == 0)
+            continue;
+        if (strcmp(target, "-") == 0)
+            return err_set(err, ERR_CONFLICT,
+                           "%s is incomplete without %s. To get both, give --to a directory",
+                           search->path, log);
+        if (os_lstat(to, &info) == 0)
+            return err_set(err, ERR_EXISTS, "%s exists already. Choose another name with --to", to);
+        if (write_result(from, to, err) != ERR_NONE)
+            return err->code;
+        offsite_say(&search->offsite, "%s is written too. Keep it beside the database.", to);
+    }
+    return ERR_NONE;
+}
+
 static int fetch_version(const struct search *search, const json_t *version, const char *folder,
                          const char *target, struct err *err)
 {
     char files[PATH_MAX], from[PATH_MAX];
     size_t damaged = 0;
-    struct stat info;
+    struct stat info = {0};
     int rc = stage_version(search, version, folder, &damaged, err);
 
     if (rc == ERR_NONE)
@@ -350,6 +381,8 @@ static int fetch_version(const struct search *search, const json_t *version, con
             err, "the version %s cannot be read (agentctl file list -o wide shows the others)",
             member_string(version, "id"));
     rc = os_path_format(from, err, "%s/%s", files, search->path);
+    if (rc == ERR_NONE && S_ISREG(info.st_mode))
+        rc = write_logs(search, files, target, err);
     if (rc == ERR_NONE)
         rc = strcmp(target, "-") == 0 ? print_file(from, err) : write_result(from, target, err);
     if (rc == ERR_NONE && damaged > 0)
@@ -367,7 +400,7 @@ static int get_version(const struct search *search, const char *id, struct err *
 
     if (version == NULL)
         return err_set(err, ERR_NOTFOUND, "%s has no version %s: see agentctl file list",
-                       search->path, id != NULL ? id : "that is undamaged");
+                       search->path, id != NULL ? id : "that is undamaged and not set aside");
     rc = choose_target(search, target, err);
     if (rc == ERR_NONE)
         rc = os_copies_lock(search->offsite.state_dir, "fetched", NULL, NULL, folder, &lock, err);
@@ -381,13 +414,16 @@ static int get_version(const struct search *search, const char *id, struct err *
         rc = fetch_version(search, version, folder, target, err);
     (void)os_folder_remove(folder, NULL);
     close(lock);
-    if (rc != ERR_NONE || strcmp(target, "-") == 0)
+    if (rc != ERR_NONE)
         return rc;
-    if (context->json)
+    age(json_object_get(version, "time"), text, sizeof text);
+    if (strcmp(target, "-") == 0)
+        offsite_say(&search->offsite, "%s is from %s (%s old).", search->path,
+                    member_string(version, "id"), text);
+    else if (context->json)
         print_member(context, "FileGet", "file", target);
     else if (!context->quiet)
-        printf("%s is written, from %s (%s old).\n", target, member_string(version, "id"),
-               age(json_object_get(version, "time"), text, sizeof text));
+        printf("%s is written, from %s (%s old).\n", target, member_string(version, "id"), text);
     return ERR_NONE;
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/data/os_offsite.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "tools/agentctl/data/data.h"
@@ -15,6 +16,8 @@
 
 #define MUNGED "/rsyncd-munged/" /* before each link's target in a stored copy: os_copies.h */
 #define INODE_TEXT 24
+
+const char *const download_logs[DOWNLOAD_LOGS] = {"-wal", "-journal"};
 
 struct reading {
     struct download *download;
@@ -116,6 +119,11 @@ static int restore_intact(struct reading *reading, const char *folder, struct er
     if (rc != ERR_NONE)
         return rc;
     add_option(reading->options, "--include=", path);
+    for (size_t i = 0; only != NULL && i < DOWNLOAD_LOGS; i++) {
+        if (os_path_format(path, err, "%s/files/%s%s", reading->top, only, download_logs[i]) != 0)
+            return err->code;
+        add_option(reading->options, "--include=", path);
+    }
     rc = run_restore(reading, folder, err);
     if (rc != ERR_TRUNCATED)
         return rc;
@@ -125,12 +133,21 @@ static int restore_intact(struct reading *reading, const char *folder, struct er
 
 /* ---- the files that it has written ---- */
 
+/* @rest is what follows the needed path in another path. */
+static bool is_part(const char *rest)
+{
+    for (size_t i = 0; i < DOWNLOAD_LOGS; i++)
+        if (strcmp(rest, download_logs[i]) == 0)
+            return true;
+    return rest[0] == '\0' || rest[0] == '/';
+}
+
 static void note_damaged(const struct reading *reading, const char *path)
 {
     const char *only = reading->download->only;
     size_t len = only != NULL ? strlen(only) : 0;
 
-    if (only == NULL || (strncmp(path, only, len) == 0 && (path[len] == '\0' || path[len] == '/')))
+    if (only == NULL || (strncmp(path, only, len) == 0 && is_part(path + len)))
         json_object_set_new_nocheck(reading->download->damaged, path, json_true());
 }
 
@@ -250,6 +267,19 @@ static int move_up(struct reading *reading, const char *folder, struct err *err)
     return rc == ERR_NONE ? clean_files(reading, files, is_munged, err) : rc;
 }
 
+/* The state OFFSITE_LACKING stays, because the status reports it. */
+static void ask_for_repair(const struct offsite *offsite)
+{
+    bool is_noted = member_true(offsite->settings, "makesBackups") &&
+                    !option_given(offsite->context, "--from") &&
+                    os_offsite_read_damage(offsite->state_dir) != OFFSITE_LACKING &&
+                    os_offsite_write_damage(offsite->state_dir, OFFSITE_MENDING, NULL) == ERR_NONE;
+
+    fprintf(stderr, "The repository is damaged. %s: sudo agentctl offsite repair\n",
+            is_noted ? "The next backup repairs it. To do that now"
+                     : "To repair it, on the Pi that makes the backups");
+}
+
 int download_unpack(void *download, const char *folder, struct err *err)
 {
     struct reading reading = {.download = download,
@@ -272,6 +302,8 @@ int download_unpack(void *download, const char *folder, struct err *err)
     {
         fprintf(stderr, "Damaged in %s: %s\n", reading.download->name, path);
     }
+    if (rc == ERR_CORRUPT || json_object_size(reading.download->damaged) > 0)
+        ask_for_repair(reading.download->offsite);
     if (rc == ERR_NONE && reading.download->files == 0 &&
         json_object_size(reading.download->damaged) > 0)
         rc = err_set(err, ERR_CORRUPT, "every file is damaged");

@@ -9,8 +9,10 @@
 
 #include "agent/data/listing.h"
 #include "agent/k3s/storage/os_storage.h"
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/rfc3339.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/offsite/offsite.h"
@@ -18,6 +20,7 @@
 #define STAGED "%s/staged"
 #define SQLITE_HEADER "SQLite format 3"
 #define SQLITE_PAGE_MIN 512
+#define CLOCK_SLACK_S 60 /* a time further in the future comes from a wrong clock */
 
 /* A workload could replace a directory by a link while restic reads it, so the mount follows none.
  */
@@ -151,8 +154,46 @@ static bool make_copies(const struct offsite *offsite, const json_t *list,
     return made;
 }
 
-static int add_item(const struct offsite *offsite, const struct gathering *gathering,
-                    const json_t *item, struct err *err)
+/* The "time" of @object in Unix seconds, or 0. */
+static int64_t read_time(const json_t *object)
+{
+    const char *text = member_string(object, "time");
+    int64_t us = 0;
+
+    return rfc3339_parse(text, strlen(text), &us) ? us / RFC3339_SECOND : 0;
+}
+
+/* Whether the repository has newer data of @name than @copy. Restores take the newest snapshot, so
+ * @copy would hide that data. What cannot be read does not count, because a repair needs a backup.
+ */
+static bool is_superseded(const struct offsite *offsite, struct gathering *gathering,
+                          const char *name, const json_t *copy)
+{
+    char path[PATH_MAX];
+    const char *args[] = {"dump", "--no-lock", NULL, path, NULL};
+    const json_t *snapshot;
+    json_t *description;
+    struct err ignored;
+    int64_t stored;
+    FILE *output;
+
+    if (gathering->snapshots == NULL)
+        (void)restic_snapshots(offsite, &gathering->snapshots, &ignored);
+    snapshot = snapshot_find(gathering->snapshots, NULL, offsite->host, name);
+    args[2] = member_string(snapshot, "id");
+    if (snapshot == NULL || read_time(snapshot) + CLOCK_SLACK_S <= read_time(copy) ||
+        os_path_format(path, NULL, "/data/%s/" DATA_DESCRIPTION, name) != ERR_NONE ||
+        restic_open_output(offsite, args, RESTIC_READ_TIMEOUT_S, &output, &ignored) != ERR_NONE)
+        return false;
+    description = json_loadf(output, 0, NULL);
+    (void)fclose(output);
+    stored = read_time(description);
+    json_decref(description);
+    return stored > read_time(copy) && stored <= os_clock_wall_ms() / 1000 + CLOCK_SLACK_S;
+}
+
+static int add_item(const struct offsite *offsite, struct gathering *gathering, const json_t *item,
+                    struct err *err)
 {
     const char *name = member_string(item, "name");
     const json_t *copy = storage_is_name(name) && member_is(item, "folder", "")
@@ -172,6 +213,11 @@ static int add_item(const struct offsite *offsite, const struct gathering *gathe
     if (!is_live && copy == NULL)
         return err_set(err, ERR_NOTFOUND, "the data of %s is not available: see agentctl data",
                        name);
+    if (!is_live && is_superseded(offsite, gathering, name, copy))
+        return err_set(err, ERR_CONFLICT,
+                       "%s is left out, because the repository has newer data than its copy: "
+                       "agentctl data backup %s",
+                       name, name);
     if (!is_live) {
         offsite_say(offsite, "Adding %s: its %s, %s old", name,
                     member_is(copy, "kind", "dump") ? "dump" : "copy",
@@ -261,4 +307,5 @@ void gather_clean(const struct offsite *offsite, struct gathering *gathering)
     if (os_path_format(staged, NULL, STAGED, offsite->folder) == ERR_NONE)
         (void)os_folder_remove(staged, NULL); /* else the next backup does it */
     json_decref(gathering->names);
+    json_decref(gathering->snapshots);
 }

@@ -120,6 +120,10 @@ int repair_assess(const struct offsite *offsite, json_t *lacking, struct err *er
 
 /* ---- download.c ---- */
 
+/* The suffixes of the files without which a SQLite database is incomplete. They come with .only. */
+#define DOWNLOAD_LOGS 2
+extern const char *const download_logs[DOWNLOAD_LOGS];
+
 struct download {
     const struct offsite *offsite;
     const json_t *snapshot;
@@ -131,7 +135,8 @@ struct download {
     json_t *damaged;       /* the set of the other paths, which the caller frees */
 };
 
-/* A data_unpacker that takes a struct download. It prints the damaged paths to standard error.
+/* A data_unpacker that takes a struct download. It prints the damaged paths to standard error,
+ * and has the next backup repair the repository.
  * Errors: ERR_CORRUPT (no file is intact), and those of restic_run. */
 int download_unpack(void *download, const char *folder, struct err *err);
 
@@ -147,6 +152,7 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err);
 struct gathering {
     char root[PATH_MAX]; /* the tree of the snapshot */
     json_t *names;       /* of the data in it */
+    json_t *snapshots;   /* that the repository has; NULL until they are needed */
     struct err missing;  /* about the first data that could not be added; ERR_NONE: all is there */
 };
 

@@ -201,9 +201,16 @@ void rsync_exclude(struct text *excludes, const char *path, const char *suffix)
     text_append(excludes, suffix, strlen(suffix) + 1);
 }
 
-/* For a/b, the rules include /a, exclude its siblings, include /a/b and exclude its siblings. */
+/* For a/b, the rules include /a, exclude its siblings, include /a/b and exclude its siblings.
+ * A SQLite database is incomplete without its logs, so those are included too. */
 void rsync_exclude_others(struct text *excludes, const char *path)
 {
+    static const char *const logs[] = {"-wal", "-journal"};
+
+    for (size_t i = 0; path[0] != '\0' && i < sizeof logs / sizeof logs[0]; i++) {
+        text_put(excludes, "+ ");
+        rsync_exclude(excludes, path, logs[i]);
+    }
     for (size_t start = 0, end; start < strlen(path); start = end + 1) {
         end = start + strcspn(path + start, "/");
         text_put(excludes, "+ ");
