@@ -19,7 +19,7 @@ NOT_UNDER_QEMU='unit.git'
 # These depend on Debian's HAProxy, PostgreSQL, restic, lego, Git or pip. --all also runs them on
 # Debian 13.
 ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
-    lab.{stateful,offsite,offsite_fire,push,remote,agent_build}
+    lab.{passwords,stateful,offsite,offsite_fire,push,remote,agent_build}
     postgres.{hooks,switch_on,dumps} smartbiz.api unit.git)
 # shellcheck source-path=SCRIPTDIR source=../provisioning/lab.sh
 . "$root/provisioning/lab.sh"

@@ -77,8 +77,10 @@ static const char only_websockets[] =
 
 /* For all backends. Ports have no access rules, so they keep other protocols, like Tailscale's.
  * HAProxy 3.0 removes "Upgrade: h2c" itself, but leaves the other headers of that offer. */
-static const char no_h2c[] = "    acl unwanted req.hdr(upgrade) -m beg -i h2\n"
-                             "    acl unwanted req.hdr(http2-settings) -m found\n";
+static const char no_h2c[] =
+    "    http-request del-header '^(connection|http2-settings)$' -m reg if "
+    "{ req.hdr(http2-settings) -m found } !{ req.hdr(upgrade) -m found }\n"
+    "    acl unwanted req.hdr(upgrade) -m beg -i h2\n";
 
 /* The program answers in the request's own version of HTTP, as if it had declined the offer. */
 static const char drop_upgrade[] =
