@@ -119,6 +119,11 @@ static void judge(struct health *h, mono_t now, enum health_probe probe, bool su
 
     t->timeout = MONO_NEVER;
     schedule(t, mono_max(t->regular, now));
+    if (probe == HEALTH_STARTUP && h->started) { /* it ran only for its answer */
+        if (success)
+            schedule(t, MONO_NEVER);
+        return;
+    }
     if (!success && probe != HEALTH_LIVENESS && h->inherited != HEALTH_READY)
         h->adopted = false;
     if (success) {
@@ -166,6 +171,7 @@ static void run_due(struct health *h, mono_t now, struct health_out *out)
 
 void health_begin(struct health *h, mono_t now, mono_t started_at, struct health_out *out)
 {
+    struct health_track *startup = &h->probe[HEALTH_STARTUP];
     bool adopted = h->adopted;
 
     *out = (struct health_out){.dead = false};
@@ -180,12 +186,10 @@ void health_begin(struct health *h, mono_t now, mono_t started_at, struct health
         h->probe[i].failures = 0;
         h->probe[i].eager_ms = i == HEALTH_LIVENESS ? 0 : HEALTH_EAGER_MS;
     }
-    if (!has_passed_startup(h, now))
-        schedule(
-            &h->probe[HEALTH_STARTUP],
-            mono_max(now, mono_add(started_at, h->probe[HEALTH_STARTUP].policy.initial_delay_ms)));
-    else
+    if (has_passed_startup(h, now))
         begin_others(h, now, out);
+    if (!h->started || startup->policy.informs)
+        schedule(startup, mono_max(now, mono_add(started_at, startup->policy.initial_delay_ms)));
     run_due(h, now, out);
 }
 

@@ -34,6 +34,7 @@ enum health_verdict {
 
 struct health_policy {
     bool present;
+    bool informs;               /* its answer is needed, so an adopted process is asked too */
     int64_t initial_delay_ms;   /* from the start of the process */
     int64_t period_ms;          /* >= 1 */
     int64_t timeout_ms;         /* >= 1 */

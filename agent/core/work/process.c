@@ -97,6 +97,7 @@ static void set_probe(struct health_policy *policy, const struct desired_probe *
     policy->timeout_ms = (int64_t)probe->timeout_s * 1000;
     policy->success_threshold = probe->success_threshold;
     policy->failure_threshold = probe->failure_threshold;
+    policy->informs = probe->path != NULL && strcmp(probe->path, "/quicktunnel") == 0;
 }
 
 static bool is_same_probe(const struct health_policy *a, const struct health_policy *b)
@@ -418,8 +419,8 @@ static void describe_exit(struct process *process, const struct node_event_insta
                        more);
         break;
     case SUPERVISE_EXIT_FAILED:
-        shorten_format(process->reason, sizeof process->reason, "could not be started: %s",
-                       event->reason != NULL ? event->reason : strerror(event->exit.value));
+        snprintf(process->reason, sizeof process->reason, "could not be started: %.137s",
+                 event->reason != NULL ? event->reason : strerror(event->exit.value));
         break;
     case SUPERVISE_EXIT_LEASE:
         snprintf(process->reason, sizeof process->reason, "was stopped because its lease expired");
