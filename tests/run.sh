@@ -162,7 +162,7 @@ package_groups() {
 
 # A download that fails here fails again in the tests that need it, and is counted there.
 fetch_programs() {
-    tests/e2e/playwright.sh >/dev/null || true
+    (($(getconf LONG_BIT) == 32)) || tests/e2e/playwright.sh >/dev/null || true
     if $all; then
         tests/k3s/programs.sh >/dev/null || true
         tests/lab/victorialogs.sh >/dev/null || true

@@ -3,9 +3,9 @@
     summary.py [--passed NAME]... [--failed NAME]... FILE...
 
 --passed and --failed add steps that ctest did not run. A test that skips prints "SKIP: reason".
-With CI=true a skip is a failure, unless its reason begins with "not on this architecture". A missing
-file, or a run without any test, is a failure too. A FILE that is not called release.xml or long.xml
-adds its name to those of its tests."""
+With CI=true a skip is a failure, unless its reason begins with "not on this architecture". A
+missing file, or a run without any test, is a failure too. A FILE that is not called release.xml or
+long.xml adds its name to those of its tests."""
 
 import argparse
 import os
@@ -36,8 +36,9 @@ def read(path: Path, passed: list[str], failed: list[str], skipped: list[str]) -
     except (OSError, ElementTree.ParseError) as error:
         failed.append(f"ctest left no results: {error}")
         return
+    suffix = "" if path.stem in ("release", "long") else f" ({path.stem})"
     for case in cases:
-        name = case.get("name", "") + ("" if path.stem in ("release", "long") else f" ({path.stem})")
+        name = case.get("name", "") + suffix
         why = case.find("skipped")
         message = "" if why is None else why.get("message", "")
         if case.get("status") == "run":

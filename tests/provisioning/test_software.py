@@ -18,7 +18,8 @@ from own_copy import ROOT, enter, run
 BUILD = Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else ROOT / "build/release"
 HOME = Path("/root/vendor")
 MACHINE = run("dpkg", "--print-architecture").stdout.strip()
-K3S = re.search(r"^K3S_VERSION=(\S+)", (ROOT / "provisioning/others/software.sh").read_text(), re.M)[1]
+K3S = re.search(r"^K3S_VERSION=(\S+)", (ROOT / "provisioning/others/software.sh").read_text(),
+                re.M)[1]
 # Where the vendors' packaging files put the program: grafana's scripts/build-deb.sh, loki's nfpm.
 PROGRAMS = {"grafana": "usr/sbin/grafana", "loki": "usr/bin/loki"}
 
