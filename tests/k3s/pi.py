@@ -45,7 +45,8 @@ class K3sPi(flock.Pi):
     def install(self) -> None:
         """As people install it."""
         self.offer()
-        flock.run(*self.inside(flock.programs / "agentctl", "software", "install", "k3s"))
+        flock.run(*self.inside(flock.programs / "agentctl", "software", "install", "k3s",
+                               "--version", VERSION))
 
     def group(self) -> str:
         return f"{self.flock.prefix}-{self.name}"
