@@ -39,6 +39,7 @@ covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
 covey_schedule(SLOTS 1 TESTS lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)
 # They run restic some hundred times, and the S3 server comes from conda-forge.
 set_tests_properties(lab.offsite_faults lab.offsite_servers PROPERTIES LABELS "lab;long")
+set_tests_properties(lab.offsite_faults PROPERTIES TIMEOUT 1200)
 covey_schedule(SLOTS 2 TESTS lab.offsite_faults=200 lab.offsite_servers=90)
 covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 lab.faults=60
   lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=150)
