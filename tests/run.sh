@@ -197,7 +197,7 @@ trap stop_jobs EXIT
 if $all; then
     # Fewer at once: the Kubernetes tests and the background jobs keep the cores busy anyway.
     slots=$((slots * 3 / 5))
-    step "All tests. On two cores this takes over 40 minutes the first time."
+    step "All tests. On two cores this takes over an hour the first time."
 elif (($# == 0)); then
     step "On two cores this takes about 12 minutes, or 16 the first time. --all runs more tests."
 fi
