@@ -170,7 +170,11 @@ int os_port_pick(uint16_t declared, unsigned protocols, const struct addr *addre
 int os_port_listen(const struct addr *address, uint16_t port, int *fd, uint16_t *bound,
                    struct err *err)
 {
-    struct sockaddr_storage at;
+    union {
+        struct sockaddr_in6 in6; /* the largest, so that all bytes begin as zero */
+        struct sockaddr_in in4;
+        struct sockaddr any;
+    } at = {0};
     socklen_t len = sizeof at;
     int s = listen_at(address, port, SOMAXCONN);
     int rc;
@@ -178,13 +182,12 @@ int os_port_listen(const struct addr *address, uint16_t port, int *fd, uint16_t 
     if (s < 0)
         return err_errno(err, errno == EADDRINUSE ? ERR_EXISTS : ERR_IO, errno, "listen on port %u",
                          (unsigned)port);
-    if (getsockname(s, (struct sockaddr *)&at, &len) != 0) {
+    if (getsockname(s, &at.any, &len) != 0) {
         rc = err_errno(err, ERR_IO, errno, "listen on port %u", (unsigned)port);
         close(s);
         return rc;
     }
     *fd = s;
-    *bound = ntohs(at.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)&at)->sin6_port
-                                            : ((struct sockaddr_in *)&at)->sin_port);
+    *bound = ntohs(at.in6.sin6_family == AF_INET6 ? at.in6.sin6_port : at.in4.sin_port);
     return ERR_NONE;
 }

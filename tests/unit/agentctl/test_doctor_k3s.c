@@ -131,7 +131,7 @@ static void detects_ports_in_use(void **state)
 static void detects_unknown_or_unsupported_version(void **state)
 {
     static const char *const versions[] = {
-        "v1.35.7", K3S_KNOWN_VERSION ".19", "v1.100.0", "v2.0.0", "v1.34.7", "v1.20.1"};
+        "v1.35.7", (K3S_KNOWN_VERSION ".19"), "v1.100.0", "v2.0.0", "v1.34.7", "v1.20.1"};
     const struct doctor_where where = {.proc = proc, .sys = sys, .now = 1798761600}; /* 2027 */
     char text[128];
 
