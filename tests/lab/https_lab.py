@@ -132,7 +132,9 @@ class Pebble:
         file = self.folder / "pebble.json"
         file.write_text(json.dumps({"pebble": self.config | config}), encoding="utf-8")
         self.spawn("pebble", "-config", file, "-dnsserver", f"{CLIENT}:8053")
-        return eventually(lambda: self.curl(f"https://{CLIENT}:15000/roots/0"), self.log.read_text)
+        # It first makes RSA keys, which takes a 32-bit program long on a busy machine.
+        return eventually(lambda: self.curl(f"https://{CLIENT}:15000/roots/0"), self.log.read_text,
+                          180)
 
     def spawn(self, *command):
         namespace = f"--net=/run/netns/{self.flock.prefix}-client"
