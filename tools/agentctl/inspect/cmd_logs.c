@@ -7,6 +7,7 @@
 #include "agent/logs/line_json.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_terminal.h"
+#include "proto/base/calendar.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define LINES_DEFAULT 100
@@ -366,7 +367,7 @@ static long long read_moment(const char *text)
         struct tm tm = {.tm_isdst = -1};
         const char *end = strptime(text, forms[i], &tm);
         struct tm zone = {0};
-        time_t seconds;
+        int64_t utc, seconds;
         long long ms = 0;
         if (end == NULL)
             continue;
@@ -376,12 +377,17 @@ static long long read_moment(const char *text)
                 ms = ms * 10 + (d < digits ? end[d] - '0' : 0);
             end += digits;
         }
-        if (*end == '\0')
-            seconds = mktime(&tm);
+        utc = calendar_seconds((struct calendar_time){
+            {tm.tm_year + 1900, (unsigned)tm.tm_mon + 1, (unsigned)tm.tm_mday},
+            (unsigned)tm.tm_hour,
+            (unsigned)tm.tm_min,
+            (unsigned)tm.tm_sec});
+        if (*end == '\0') /* the zone of a time that time_t cannot hold is unknown */
+            seconds = utc > INT32_MAX - CALENDAR_DAY_S && sizeof(time_t) == 4 ? utc : mktime(&tm);
         else if (strcmp(end, "Z") == 0)
-            seconds = timegm(&tm);
+            seconds = utc;
         else if ((end = strptime(end, "%z", &zone)) != NULL && *end == '\0')
-            seconds = timegm(&tm) - zone.tm_gmtoff;
+            seconds = utc - zone.tm_gmtoff;
         else
             continue;
         return seconds < 0 ? -1 : (long long)seconds * 1000 + ms;
