@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "agent/desired/cron/cron.h"
+#include "proto/base/calendar.h"
 
 static const struct cron_zone utc = {0};
 
@@ -29,7 +30,11 @@ static int64_t at(const char *text)
     struct tm tm = {0};
 
     assert_non_null(strptime(text, "%Y-%m-%d %H:%M:%S", &tm));
-    return timegm(&tm);
+    return calendar_seconds(
+        (struct calendar_time){{tm.tm_year + 1900, (unsigned)tm.tm_mon + 1, (unsigned)tm.tm_mday},
+                               (unsigned)tm.tm_hour,
+                               (unsigned)tm.tm_min,
+                               (unsigned)tm.tm_sec});
 }
 
 static void check_next(const char *expression, const char *after, const char *expected)
