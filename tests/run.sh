@@ -14,8 +14,9 @@ LONG_SIMULATIONS='^sim\..*\.long$'
 CACHED_COMPILER="-DCMAKE_C_COMPILER_LAUNCHER=env;CCACHE_BASEDIR=$root;CCACHE_NOHASHDIR=1;ccache"
 # --all runs the tests with these labels on a 32-bit Debian 12 instead of this system.
 ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|browser)$'
-# These start a program of the build, which qemu cannot do. The 32-bit Debian 12 runs them too.
-NOT_UNDER_QEMU='unit.git|unit.trial'
+# qemu cannot start the programs that two of these start, and is too slow for unit.cron. The 32-bit
+# Debian 12 runs them too.
+NOT_UNDER_QEMU='unit.git|unit.trial|unit.cron'
 # These depend on Debian's HAProxy, PostgreSQL, restic, lego, Git or pip. --all also runs them on
 # Debian 13.
 ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
