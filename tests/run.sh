@@ -16,7 +16,7 @@ CACHED_COMPILER="-DCMAKE_C_COMPILER_LAUNCHER=env;CCACHE_BASEDIR=$root;CCACHE_NOH
 ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|browser)$'
 # qemu cannot start the programs that two of these start, and is too slow for unit.cron. The 32-bit
 # Debian 12 runs them too.
-NOT_UNDER_QEMU='unit.git|unit.trial|unit.cron'
+NOT_UNDER_QEMU=(unit.git unit.trial unit.cron)
 # These depend on Debian's HAProxy, PostgreSQL, restic, lego, Git or pip. --all also runs them on
 # Debian 13.
 ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
@@ -115,9 +115,10 @@ build_armhf() {
 }
 
 test_armhf() {
-    local folder
+    local folder left_out
+    left_out=$(IFS='|' && echo "${NOT_UNDER_QEMU[*]}")
     for folder in unit portable; do
-        ctest --test-dir "build/armhf-check/tests/$folder" -E "^($NOT_UNDER_QEMU)\$" -j "$cores" \
+        ctest --test-dir "build/armhf-check/tests/$folder" -E "^($left_out)\$" -j "$cores" \
             --output-on-failure --output-junit "$results/armhf-$folder.xml" || true
         reports+=("$results/armhf-$folder.xml")
     done
@@ -236,7 +237,7 @@ run_tests release --parallel "$slots" "${selection[@]}"
 
 if $all; then
     if finish build_systems; then
-        ((${#on_32_bits[@]} == 0)) || test_system 12-i386 "${on_32_bits[@]}" "$NOT_UNDER_QEMU"
+        ((${#on_32_bits[@]} == 0)) || test_system 12-i386 "${on_32_bits[@]}" "${NOT_UNDER_QEMU[@]}"
         test_system 13 "${ON_DEBIAN_13[@]}"
     else
         reports+=(--failed "the builds on Debian $systems")
