@@ -42,6 +42,8 @@ static const struct rule {
     [WHY_BUILD_FAILED] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
     [WHY_NO_FIT] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
     [WHY_LOOPBACK] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
+    [WHY_REFUSED] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
+    [WHY_REQUESTS] = {EVIDENCE_FAILED, CLOCK_RUNS, FAULT_OWN, false},
 };
 
 enum evidence_result evidence_result(const struct evidence *item)

@@ -30,8 +30,10 @@ enum evidence_why {
 
     WHY_EXITED, /* it keeps exiting, and has failed at .at */
     WHY_BUILD_FAILED,
-    WHY_NO_FIT,   /* it had a node, and now fits none */
+    WHY_NO_FIT,   /* it fits no node */
     WHY_LOOPBACK, /* no client on another machine can reach it */
+    WHY_REFUSED,  /* its check has refused files that it was to get while it runs */
+    WHY_REQUESTS, /* its requests fail clearly more often than those of the old version */
     WHY_COUNT
 };
 
