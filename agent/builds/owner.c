@@ -15,8 +15,9 @@
 #define SUBJECT "builds"
 #define NAMES "workloads" /* beside the results: for each id, a link to its workload's name */
 #define FIXED_ARGS 11
-#define VISIBLE_MAX 4
-#define ARGS_MAX (FIXED_ARGS + 8 + 2 * (VISIBLE_MAX + DESIRED_ENV_MAX) + DESIRED_ARGS_MAX)
+#define VISIBLE_MAX 5
+#define OPTIONS_MAX (8 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + DESIRED_ENV_MAX)
+#define ARGS_MAX (FIXED_ARGS + 2 * OPTIONS_MAX + DESIRED_ARGS_MAX)
 
 static void on_timer(uv_timer_t *timer);
 
@@ -147,9 +148,9 @@ static void start_job(struct builder *builder, struct plan_item *item)
                                       "--path",
                                       config->workload_path};
     size_t count = FIXED_ARGS;
-    char folders[PATH_MAX];
+    char folders[2 * PATH_MAX];
 
-    snprintf(folders, sizeof folders, "%s", config->workload_path);
+    snprintf(folders, sizeof folders, "%s:%s", builder->results, config->workload_path);
     for (char *rest = folders, *folder; (folder = strsep(&rest, ":")) != NULL;)
         if (strstr(folder, "/tmp/") != NULL && count < FIXED_ARGS + 2 * VISIBLE_MAX) {
             args[count++] = "--visible"; /* the build has a private /tmp */
@@ -241,7 +242,9 @@ static void on_timer(uv_timer_t *timer)
 void builder_open(struct builder *builder)
 {
     os_platform_read(&builder->platform);
-    builder->plan = (struct plan){.platform = &builder->platform, .node = builder->self->name};
+    (void)results_path(builder->self->config->state_dir, "results", NULL, builder->results);
+    builder->plan = (struct plan){
+        .platform = &builder->platform, .node = builder->self->name, .results = builder->results};
 }
 
 void builder_set(struct builder *builder, const struct effect_builds *needed)

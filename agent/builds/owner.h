@@ -18,6 +18,7 @@ struct builder {
     const struct git_repo *repo;
 
     struct platform platform;
+    char results[PATH_MAX]; /* for the plan */
     struct plan plan;
     struct uv_job *job; /* NULL: none */
     bool pruning;       /* the job removes results */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/placeholder.h"
 #include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
 
@@ -50,8 +51,31 @@ static void put_option(struct text *words, const char *name, const char *value)
     put_word(words, "%s", value);
 }
 
-static void put_build(struct text *words, const struct desired_result *result)
+/* Ends a word with @text, in which the downloads of @build become their paths. */
+static void put_expanded(struct text *words, const struct plan *plan,
+                         const struct desired_result *build, const char *text)
 {
+    const struct desired_workload user = {.results = build->downloads,
+                                          .result_count = build->download_count};
+    const struct placeholder_values values = {
+        .workload = &user, .results = plan->results, .platform = plan->platform};
+    char *expanded;
+
+    if (placeholder_expand(text, &values, &expanded) != ERR_NONE)
+        words->failed = true;
+    put_word(words, "%s", expanded != NULL ? expanded : text);
+    free(expanded);
+}
+
+static void put_build(struct text *words, const struct plan *plan,
+                      const struct desired_result *result)
+{
+    char id[RESULT_ID_MAX];
+
+    for (size_t i = 0; i < result->download_count; i++) {
+        result_format_id(&result->downloads[i], plan->platform, id);
+        put_option(words, "--uses", id);
+    }
     put_option(words, "--tree", result->tree);
     put_word(words, "--timeout");
     put_word(words, "%" PRIu32, result->timeout_s);
@@ -61,11 +85,12 @@ static void put_build(struct text *words, const struct desired_result *result)
     }
     for (size_t i = 0; i < result->env.count; i++) {
         put_word(words, "--env");
-        put_word(words, "%s=%s", result->env.pairs[i].name, result->env.pairs[i].value);
+        text_put(words, "%s=", result->env.pairs[i].name);
+        put_expanded(words, plan, result, result->env.pairs[i].value);
     }
     put_word(words, "--");
     for (const char *const *word = result->command; *word != NULL; word++)
-        put_word(words, "%s", *word);
+        put_expanded(words, plan, result, *word);
 }
 
 /* Copies what a job needs, because the desired state may be freed before the job starts. */
@@ -87,7 +112,7 @@ static void describe(struct plan_item *item, const struct plan *plan,
              item->is_download ? result->name : needed->workload);
     item->arguments = (struct text){0};
     if (!item->is_download) {
-        put_build(&item->arguments, result);
+        put_build(&item->arguments, plan, result);
     } else if (file != NULL) {
         put_option(&item->arguments, "--url", file->url);
         put_option(&item->arguments, "--sha256", file->sha256);
@@ -110,13 +135,14 @@ void plan_free(struct plan *plan)
     for (size_t i = 0; i < plan->count; i++)
         text_free(&plan->items[i].arguments);
     free(plan->items);
-    *plan = (struct plan){.platform = plan->platform, .node = plan->node};
+    *plan = (struct plan){.platform = plan->platform, .node = plan->node, .results = plan->results};
 }
 
 int plan_set(struct plan *plan, const struct effect_builds *needed)
 {
     struct plan next = {.platform = plan->platform,
                         .node = plan->node,
+                        .results = plan->results,
                         .items = calloc(needed->count + 1, sizeof *next.items),
                         .may_prune = needed->may_prune};
     size_t kept = 0;

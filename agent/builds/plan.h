@@ -26,9 +26,10 @@ struct plan_item {
     int64_t retry_ms;
 };
 
-struct plan { /* starts as {0}, but for the first two members */
+struct plan { /* starts as {0}, but for the first three members */
     const struct platform *platform;
     const char *node; /* its name */
+    const char *results; /* the folder that holds them */
     struct plan_item *items;
     size_t count;
     struct plan_item *running; /* NULL: no job runs, or its result is no longer needed */

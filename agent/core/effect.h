@@ -181,7 +181,7 @@ struct effect_prerequisites {
 struct effect_result {
     const struct desired_result *result; /* its key comes back in NODE_PREREQUISITE */
     const char *workload;                /* the first one that uses it */
-    bool may_start;                      /* the packages for making it are installed */
+    bool may_start;                      /* the packages and downloads for making it are there */
 };
 
 struct effect_builds {

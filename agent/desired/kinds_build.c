@@ -73,7 +73,7 @@ static const struct schema_field env_fields[] = {
      .verbatim = true,
      .format = &format_env_value,
      .offset = offsetof(struct kind_env, value),
-     .help = "value of the variable; only ${var:NAME} is expanded"},
+     .help = "value of the variable; only ${var:NAME} and ${download:NAME} are expanded"},
     {.name = NULL},
 };
 

@@ -98,7 +98,7 @@ int placeholder_expand(const char *text, const struct placeholder_values *values
         int self = found.kind == PLACEHOLDER_SELF ? placeholder_find_self(found.name) : -1;
         const struct desired_result *result = find_result(values, &found);
 
-        if (port == 0 && self < 0 && result == NULL)
+        if (port == 0 && (self < 0 || values->self[self] == NULL) && result == NULL)
             continue;
         text_append(&out, text + copied, found.begin - copied);
         if (port != 0)

@@ -30,6 +30,8 @@ struct desired_result {
     struct desired_map env;
     const char *const *packages;         /* NULL-terminated, at least one; or NULL */
     const char *const *runtime_packages; /* likewise: spec.packages of the workload that has it */
+    const struct desired_result *downloads; /* those that its command and environment name */
+    size_t download_count;
     uint32_t timeout_s;
     uint64_t memory; /* bytes; 0: the default */
 };

@@ -304,7 +304,16 @@ class BuildsTest(FlockTest):
         self.assertRegex(self.flock.must(self.pi1, "builds").stdout, f"{right}.*{wrong}")
         self.is_good(push(right))
         self.assertEqual(self.pi1.instances("tool")["tool.0"]["state"], "ready")
-        self.flock.write({"apps/tool/tool.yaml": None}, "remove it\n\nAllow-Empty: yes")
+
+        # A build waits for its toolchain, and its result may go on using it.
+        (folder / "cc").write_text('#!/bin/sh\n[ $# = 0 ] && exec sleep 1d\nln -s "$0" "$1"\n')
+        self.is_good(self.flock.push({"apps/tool/src/empty": "", "apps/tool/tool.yaml": workload(
+            "tool", ["${self:buildDir}/made"], build={"command": ["${download:cc}", "made"]},
+            downloads=[{"name": "cc", "url": URL.replace("tool", "cc"),
+                        "sha256": hashlib.sha256((folder / "cc").read_bytes()).hexdigest()}])}))
+        self.assertEqual(self.pi1.instances("tool")["tool.0"]["state"], "ready")
+        self.flock.write({"apps/tool/tool.yaml": None, "apps/tool/src/empty": None},
+                         "remove it\n\nAllow-Empty: yes")
 
 
 if __name__ == "__main__":

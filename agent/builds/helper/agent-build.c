@@ -31,7 +31,8 @@
 #define USAGE                                                                                      \
     "agent-build is started by agentd:\n"                                                          \
     "  build ID --state DIR --run DIR --repository DIR --tree TREE [--path PATH]\n"                \
-    "           [--env NAME=VALUE]... [--visible DIR]... [LIMIT]... -- COMMAND...\n"               \
+    "           [--env NAME=VALUE]... [--visible DIR]... [--uses ID]... [LIMIT]...\n"              \
+    "           -- COMMAND...\n"                                                                   \
     "  download ID --state DIR --run DIR --url URL --sha256 HEX --name FILE\n"                     \
     "           [--format file|tar|zip] [LIMIT]...\n"                                              \
     "  prune --state DIR [--max-bytes BYTES] [--keep ID[,ID]...]...\n"                             \
@@ -105,6 +106,8 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         return strchr(value, '=') != NULL && append(order->env, JOB_ENV_MAX, value);
     if (strcmp(name, "--visible") == 0)
         return append(order->visible, JOB_VISIBLE_MAX, value);
+    if (strcmp(name, "--uses") == 0)
+        return results_id_is_valid(value) && append(order->uses, JOB_USES_MAX, value);
     if (strcmp(name, "--keep") != 0)
         return false;
     text_put(&arguments->keep, ",%s", value);
@@ -229,6 +232,18 @@ static int make_result(struct job *job, struct result_info *info, struct err *er
     return rc;
 }
 
+/* The oldest results are removed first, and a download must outlast the builds that use it. */
+static void renew_downloads(const struct job_order *order, int64_t finished)
+{
+    struct result_info info;
+
+    for (const char *const *id = order->uses; *id != NULL; id++)
+        if (results_read(order->state_dir, *id, &info) && info.finished <= finished) {
+            info.finished = finished + 1;
+            (void)results_write(order->state_dir, *id, &info, NULL);
+        }
+}
+
 static int run_logged(struct job *job, struct err *err)
 {
     const struct job_order *order = job->order;
@@ -246,8 +261,10 @@ static int run_logged(struct job *job, struct err *err)
     if (rc != ERR_NONE && strcmp(err->text, job->cause.best) != 0)
         build_log_note(&job->log, "%s", err->text);
     build_log_close(&job->log);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE) {
+        renew_downloads(order, info.finished);
         return results_write(order->state_dir, order->id, &info, err);
+    }
     if (rc != ERR_BUSY)
         (void)results_write(order->state_dir, order->id, &info, NULL);
     return rc;

@@ -21,6 +21,7 @@
 #define JOB_PROCESSES_MAX 1024
 #define JOB_ENV_MAX 128
 #define JOB_VISIBLE_MAX 8
+#define JOB_USES_MAX 8
 
 /* What the command line asks for. Strings are borrowed, and lists end with NULL. */
 struct job_order {
@@ -36,6 +37,7 @@ struct job_order {
     const char *path; /* for PATH, or NULL */
     const char *env[JOB_ENV_MAX + 1];
     const char *visible[JOB_VISIBLE_MAX + 1];
+    const char *uses[JOB_USES_MAX + 1]; /* ids of downloads */
     const char *const *command;
 
     const char *url;

@@ -28,7 +28,7 @@ struct result_info {
     bool ready; /* otherwise the last job failed */
     uint64_t bytes;
     int64_t duration_ms;
-    int64_t finished; /* Unix seconds */
+    int64_t finished; /* Unix seconds; for a download, just after the last build that used it */
     char cause[ERR_TEXT_MAX];
 };
 

@@ -24,11 +24,11 @@ void builds_view(const struct work *work, struct commit_view *view);
 
 /* Whether this node needs @result, for the applied or the held commit. */
 bool prerequisites_has_result(const struct work *work, const struct desired_result *result);
-/* The state of the packages that making @result needs. */
+/* The state of the packages and downloads that making @result needs. */
 enum prerequisite_state prerequisites_check_tools(const struct work *work,
                                                   const struct desired_result *result, char *reason,
                                                   size_t size);
-/* The state of @result, or of those packages while it waits for them. */
+/* The state of @result, or of those while it waits for them. */
 enum prerequisite_state prerequisites_check_result(const struct work *work,
                                                    const struct desired_result *result,
                                                    char *reason, size_t size);

@@ -226,6 +226,8 @@ enum prerequisite_state prerequisites_check_tools(const struct work *work,
         state = read_state(work, packages_key(result->runtime_packages), reason, size);
     if (state == PREREQUISITE_MET && result->packages != NULL)
         state = read_state(work, packages_key(result->packages), reason, size);
+    for (size_t i = 0; state == PREREQUISITE_MET && i < result->download_count; i++)
+        state = read_state(work, result->downloads[i].key, reason, size);
     return state;
 }
 

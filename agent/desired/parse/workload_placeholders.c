@@ -30,7 +30,7 @@ static bool is_known(const struct kind_workload *spec, const struct placeholder 
         for (size_t i = 0; i < spec->downloads.count; i++)
             if (strcmp(downloads[i].name, found->name) == 0)
                 return true;
-        return false;
+        return spec->build_from != NULL; /* that build may bring it along */
     }
     if (placeholder_is_result(found))
         return spec->build != NULL || spec->build_from != NULL;

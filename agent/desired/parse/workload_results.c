@@ -6,6 +6,7 @@
 
 #include "agent/desired/kinds_build.h"
 #include "agent/desired/parse/build.h"
+#include "agent/desired/placeholder.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/results.h"
 #include "agent/desired/parse/sources.h"
@@ -30,6 +31,32 @@ static uint64_t mix_packages(uint64_t hash, const char *const *packages)
 
 /* ---- spec.build ---- */
 
+/* An unknown name is no error, because earlier releases accepted it as plain text. */
+static int check_downloads(const struct object *object, const struct kind_workload *spec,
+                           const char *path, const char *text)
+{
+    const struct kind_download *downloads = spec->downloads.items;
+    struct placeholder found;
+    int rc = 0;
+
+    for (size_t from = 0; rc == 0 && placeholder_next(text, from, &found); from = found.end) {
+        size_t i = 0;
+
+        if (found.kind != PLACEHOLDER_DOWNLOAD)
+            continue;
+        while (i < spec->downloads.count && strcmp(downloads[i].name, found.name) != 0)
+            i++;
+        if (i < spec->downloads.count)
+            rc = object_uses(object, path, SCHEMA_0_4);
+        else if (spec->apart_from == NULL) /* a backup job repeats its workload's texts */
+            rc = note_add(object->build, false, object->file, object->root, path,
+                          "%s: \"${download:%s}\" is not expanded: spec.downloads has no entry of "
+                          "that name",
+                          path, found.name);
+    }
+    return rc;
+}
+
 /* Fills in ${var:NAME}. Every other reference differs between nodes, or is a secret. */
 static int read_text(const struct object *object, const struct kind_workload *spec,
                      const char *path, const char *text, const char **out)
@@ -39,9 +66,10 @@ static int read_text(const struct object *object, const struct kind_workload *sp
 
     if (rc == 0 && reference_next(*out, 0, &reference, NULL) == 1)
         return object_error(object, path,
-                            "\"%.*s\" is not available to a build, which gets only ${var:NAME}",
+                            "\"%.*s\" is not available to a build, which gets only ${var:NAME} "
+                            "and ${download:NAME}",
                             (int)(reference.end - reference.begin), *out + reference.begin);
-    return rc;
+    return rc == 0 ? check_downloads(object, spec, path, *out) : rc;
 }
 
 static int read_command(const struct object *object, const struct kind_workload *spec,
@@ -123,18 +151,54 @@ static int read_source(const struct object *object, const char *written,
                         folder);
 }
 
+static bool names_download(const char *text, const char *name)
+{
+    struct placeholder found;
+
+    for (size_t from = 0; placeholder_next(text, from, &found); from = found.end)
+        if (found.kind == PLACEHOLDER_DOWNLOAD && strcmp(found.name, name) == 0)
+            return true;
+    return false;
+}
+
+/* A download that only the program uses is no input of the build. */
+static int list_downloads(const struct object *object, const struct desired_workload *w,
+                          struct desired_result *result)
+{
+    struct desired_result *used = arena_array(object->build->arena, w->result_count, sizeof *used);
+
+    if (used == NULL)
+        return report_no_memory(&object->build->report);
+    for (size_t k = 1; k < w->result_count; k++) {
+        bool named = false;
+
+        for (const char *const *word = result->command; *word != NULL; word++)
+            named |= names_download(*word, w->results[k].name);
+        for (size_t i = 0; i < result->env.count; i++)
+            named |= names_download(result->env.pairs[i].value, w->results[k].name);
+        if (named)
+            used[result->download_count++] = w->results[k];
+    }
+    result->downloads = used;
+    return 0;
+}
+
 /* The recipe is frozen, because another hash rebuilds and restarts everything on an upgrade. */
 static void hash_build(struct desired_result *result)
 {
-    uint64_t hash = mix_packages(mix_text(1, result->tree), result->packages);
+    uint64_t hash = mix_packages(mix_text(1, result->tree), result->packages), urls = 0;
 
     hash = hash64_mix(hash, result->env.count);
     for (size_t i = 0; i < result->env.count; i++)
         hash = mix_text(mix_text(hash, result->env.pairs[i].name), result->env.pairs[i].value);
     for (const char *const *word = result->command; *word != NULL; word++)
         hash = mix_text(hash, *word);
+    for (size_t i = 0; i < result->download_count; i++) {
+        hash += result->downloads[i].inputs;
+        urls += result->downloads[i].key;
+    }
     result->inputs = hash;
-    hash = mix_packages(hash, result->runtime_packages);
+    hash = mix_packages(hash + urls, result->runtime_packages);
     result->key = hash64_mix(hash64_mix(hash, result->timeout_s), result->memory);
 }
 
@@ -149,6 +213,8 @@ static int read_build(const struct object *object, const struct kind_workload *s
         rc = read_command(object, spec, result);
     if (rc == 0)
         rc = read_env(object, spec, result);
+    if (rc == 0)
+        rc = list_downloads(object, w, result);
     if (rc != 0)
         return rc;
     if (written->packages != NULL && written->packages[0] != NULL)
@@ -253,15 +319,38 @@ int workload_read_results(const struct object *object, const struct kind_workloa
     w->result_count = first + spec->downloads.count;
     item->build_from = spec->build_from;
     item->build_from_line = tree_line(object->root, BUILD_FROM);
-    if (spec->build != NULL)
-        rc = read_build(object, spec, w, &item->results[0]);
     for (size_t i = 0; i < spec->downloads.count && rc == 0; i++) {
         snprintf(path, sizeof path, "spec.downloads[%zu]", i);
         rc = result_find(w, downloads[i].name) != NULL
                  ? object_error(object, path, "the name %s is used twice", downloads[i].name)
                  : read_download(object, path, &downloads[i], &item->results[first + i]);
     }
-    return rc;
+    return rc == 0 && spec->build != NULL ? read_build(object, spec, w, &item->results[0]) : rc;
+}
+
+/* A result may need the downloads of its build to run, as a venv needs its interpreter. */
+static int share_downloads(struct build *build, struct workload_item *item)
+{
+    struct desired_workload *w = &item->workload;
+    const struct desired_result *shared = &item->results[0];
+    struct desired_result *all =
+        arena_array(build->arena, w->result_count + shared->download_count, sizeof *all);
+
+    if (all == NULL)
+        return report_no_memory(&build->report);
+    w->results = item->results = memcpy(all, w->results, w->result_count * sizeof *all);
+    for (size_t i = 0; i < shared->download_count; i++) {
+        const struct desired_result *own = result_find(w, shared->downloads[i].name);
+
+        if (own == NULL)
+            all[w->result_count++] = shared->downloads[i];
+        else if (own->key != shared->downloads[i].key)
+            return report_add(&build->report, ERR_INVALID, w->file, item->build_from_line,
+                              BUILD_FROM ": the build of %s uses another download named %s; "
+                                         "remove or rename this workload's",
+                              item->build_from, own->name);
+    }
+    return 0;
 }
 
 static int share_build(struct build *build, struct workload_item *item)
@@ -275,7 +364,7 @@ static int share_build(struct build *build, struct workload_item *item)
                           BUILD_FROM ": there is no workload %s with a spec.build",
                           item->build_from);
     item->results[0] = owner->results[0];
-    return 0;
+    return share_downloads(build, item);
 }
 
 int results_finish(struct build *build)

@@ -130,6 +130,47 @@ static void a_shared_build_restarts_those_who_share_it(void **state)
     expect_change(COMMIT_OF(SHARED, TREE_1), COMMIT_OF(SHARED, TREE_2), true, true);
 }
 
+#define TOOLS(go, theme)                                                                           \
+    "  build: {command: [make], env: [{name: GO, value: \"${download:go}/bin/go\"}]}\n"            \
+    "  downloads: [{name: go, " go "}, {name: theme, " theme "}]\n"
+
+static uint64_t inputs_of_build(const char *document)
+{
+    struct desired *desired = accepted(
+        FILES({MANIFEST, document, strlen(document)}, FILE_OF("apps/a//apps/a/src/", TREE_1)));
+    uint64_t inputs = result_find(&desired->workloads[0], NULL)->inputs;
+
+    desired_free(desired);
+    return inputs;
+}
+
+static void only_the_checksum_of_a_named_download_is_an_input_of_a_build(void **state)
+{
+    uint64_t inputs = inputs_of_build(WEB TOOLS(FROM("1.tgz", SUM_1), FROM("t", SUM_1)));
+
+    (void)state;
+    assert_true(inputs != inputs_of_build(WEB TOOLS(FROM("1.tgz", SUM_2), FROM("t", SUM_1))));
+    assert_true(inputs == inputs_of_build(WEB TOOLS(FROM("2.tgz", SUM_1), FROM("t", SUM_2))));
+}
+
+static void a_shared_build_brings_its_downloads(void **state)
+{
+#define API                                                                                        \
+    "---\n" WORKLOAD_HEAD("api") "  command: [x]\n" TOOLS(FROM("1.tgz", SUM_1), FROM("t", SUM_1))
+    struct desired *desired = accepted(COMMIT_OF(WEB "  buildFrom: api\n" API, TREE_1));
+
+    (void)state;
+    assert_non_null(result_find(desired_workload(desired, "web"), "go"));
+    assert_null(result_find(desired_workload(desired, "web"), "theme"));
+    desired_free(desired);
+    refused(
+        COMMIT_OF(WEB "  buildFrom: api\n  downloads: [{name: go, " FROM("1.tgz", SUM_2) "}]\n" API,
+                  TREE_1),
+        MANIFEST ":6: spec.buildFrom: the build of api uses another download named go; remove or "
+                 "rename this workload's",
+        NULL);
+}
+
 static void expect_path(const struct desired *desired, const struct platform *platform,
                         const char *text, const char *expected)
 {
@@ -172,7 +213,7 @@ static void mistakes_are_refused_with_their_line(void **state)
             NULL);
     refused(COMMIT_OF(MAKE(", env: [{name: A, value: \"${secret:a/b}\"}]"), TREE_1),
             MANIFEST ":6: spec.build.env[0].value: \"${secret:a/b}\" is not available to a build, "
-                     "which gets only ${var:NAME}",
+                     "which gets only ${var:NAME} and ${download:NAME}",
             NULL);
     refused(COMMIT_OF(WEB "  buildFrom: web\n", TREE_1),
             MANIFEST ":6: spec.buildFrom: there is no workload web with a spec.build", NULL);
@@ -192,6 +233,8 @@ int main(void)
         cmocka_unit_test(a_manifest_among_sources_names_no_source),
         cmocka_unit_test(only_inputs_restart_a_workload),
         cmocka_unit_test(a_shared_build_restarts_those_who_share_it),
+        cmocka_unit_test(only_the_checksum_of_a_named_download_is_an_input_of_a_build),
+        cmocka_unit_test(a_shared_build_brings_its_downloads),
         cmocka_unit_test(a_path_depends_on_the_kind_of_node),
         cmocka_unit_test(mistakes_are_refused_with_their_line),
     };
