@@ -125,6 +125,7 @@ struct effect_gateway {
     struct addr address; /* the virtual address; port 0 */
     mono_t sent;         /* READ: comes back in NODE_READ */
     bool kept;
+    bool unheld; /* TEST: it is a singleton's address, for which no node answers */
 };
 
 struct effect_start {

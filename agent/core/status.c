@@ -35,8 +35,10 @@ void status_free(struct status *status)
         return;
     free(status->nodes);
     free(status->vips);
-    for (size_t i = 0; status->apps != NULL && i < status->app_count; i++)
+    for (size_t i = 0; status->apps != NULL && i < status->app_count; i++) {
         free(status->apps[i].runs);
+        free(status->apps[i].vote_wait);
+    }
     free(status->apps);
     free(status->instances);
     free(status->objects);
@@ -203,6 +205,21 @@ static bool runs_now(const struct status *status, const struct status_app *app)
     return false;
 }
 
+static void fill_singleton(const struct work *work, const struct desired_workload *w,
+                           const struct status *status, struct status_app *app)
+{
+    char text[SINGLETON_TEXT_MAX];
+
+    app->no_failover = singleton_find_risk(work, w);
+    for (size_t i = app->first; i < app->first + app->count; i++)
+        if (status->instances[i].node_alive && status->instances[i].value.state != VALUE_WAITING)
+            return;
+    if (app->pending != NULL || app->desired == 0 || !singleton_describe_wait(work, w, text))
+        return;
+    app->pending = app->vote_wait = strdup(text);
+    app->no_failover = NULL;
+}
+
 static void fill_apps(const struct work *work, struct status *status, size_t room)
 {
     for (size_t i = 0; i < work->core->desired->workload_count; i++) {
@@ -237,6 +254,7 @@ static void fill_apps(const struct work *work, struct status *status, size_t roo
                 out->ready++;
         out->off = w->cron ? w->schedule.suspend && !runs_now(status, out)
                            : w->replicas == 0 && out->count == 0;
+        fill_singleton(work, w, status, out);
     }
 }
 

@@ -132,6 +132,8 @@ struct status_app {
     int64_t next_run;                      /* Unix seconds; 0: none */
     const struct value_suspend *suspended; /* the app is; else NULL */
     const char *pending;                   /* why some of its replicas run nowhere; else NULL */
+    char *vote_wait;         /* the same text, if it is a singleton that lacks a vote; else NULL */
+    const char *no_failover; /* why this singleton would stop with either Pi; else NULL */
     struct status_run *runs; /* newest first, as many as historyLimit says; NULL: none */
     size_t run_count;
     size_t first; /* instances[first … first + count) */

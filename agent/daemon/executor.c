@@ -69,7 +69,10 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         uv_vip_read(executor->vip, &effect->gateway);
         break;
     case EFFECT_GATEWAY_TEST:
-        uv_vip_test(executor->vip, &effect->gateway.address);
+        if (effect->gateway.unheld)
+            uv_vip_test_unheld(executor->vip, &effect->gateway);
+        else
+            uv_vip_test(executor->vip, &effect->gateway.address);
         break;
     case EFFECT_GATEWAY_KEEP:
         persist_fact(executor->persist, FACT_REGISTER, &effect->gateway.kept, 1);

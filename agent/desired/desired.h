@@ -432,6 +432,7 @@ struct desired {
     uint32_t hold_down_s;              /* a dead node's replicas move after this */
     enum desired_data default_data;    /* of cluster.yaml */
     enum desired_order default_order;  /* likewise */
+    bool singleton_failover;           /* likewise */
     const struct desired_node *nodes;
     size_t node_count;
     const struct desired_workload *workloads; /* sorted by name */

@@ -443,7 +443,8 @@ static void diff_cluster(struct text *text, const struct desired *old, const str
     differs(&f, "nodes", other_nodes(old, new));
     differs(&f, "sync", other_sync(old, new));
     differs(&f, "defaults",
-            old->default_data != new->default_data || old->default_order != new->default_order);
+            old->default_data != new->default_data || old->default_order != new->default_order ||
+                old->singleton_failover != new->singleton_failover);
     differs(&f, "trustedProxies",
             !desired_same_networks(
                 &(struct desired_route){.allow = old->proxies, .allow_count = old->proxy_count},

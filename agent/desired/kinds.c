@@ -175,6 +175,12 @@ static const struct schema_field defaults_fields[] = {
              "has data: scratch and can write nowhere else. With either value, a version that "
              "keeps exiting is rolled back "
              "before the health timeout"},
+    {.name = "singletonFailover",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_4,
+     .offset = offsetof(struct kind_defaults, singleton_failover),
+     .help = "a singleton runs while either of two Pis is off, with the router as tie-breaker. "
+             "Each singleton takes an address of the pool"},
     {.name = NULL},
 };
 

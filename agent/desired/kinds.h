@@ -53,6 +53,7 @@ struct kind_sync {
 struct kind_defaults {
     uint32_t data;  /* enum desired_data */
     uint32_t order; /* enum desired_order */
+    bool singleton_failover;
 };
 
 struct kind_cluster {

@@ -70,6 +70,8 @@ void uv_vip_read(struct uv_vip *vip, const struct effect_gateway *effect);
 /* EFFECT_GATEWAY_TEST: edge/gateway_test.h, with an address that is held; NODE_REGISTER unless it
  * is given up meanwhile. Takes up to four seconds. */
 void uv_vip_test(struct uv_vip *vip, const struct addr *address);
+/* The same with an address that is only watched. Each write is reported by NODE_WROTE. */
+void uv_vip_test_unheld(struct uv_vip *vip, const struct effect_gateway *effect);
 
 /* The addresses of the desired state: watched for foreign claims (an ARP answer or request from an
  * address of these by a MAC that is neither ours nor a member's; NODE_CONFLICT at most once a

@@ -128,7 +128,7 @@ mono_t vip_gateway_run(struct uv_vip *vip, mono_t now)
 
     if (!mono_reached(now, gateway_test_deadline(&vip->test)))
         return gateway_test_deadline(&vip->test);
-    if (a == NULL || !a->held || !gateway_ready(vip) || !echo_ready(vip)) {
+    if (a == NULL || a->held == vip->tested_unheld || !gateway_ready(vip) || !echo_ready(vip)) {
         gateway_test_cancel(&vip->test);
         return MONO_NEVER;
     }
@@ -139,20 +139,27 @@ mono_t vip_gateway_run(struct uv_vip *vip, mono_t now)
     if (result == GATEWAY_TEST_RUNS)
         return gateway_test_deadline(&vip->test);
     event.kept = result == GATEWAY_TEST_KEPT;
-    vip_announce(vip, a); /* whatever was lost, the gateway is told until it answers */
+    if (a->held)
+        vip_announce(vip, a); /* whatever was lost, the gateway is told until it answers */
     vip->post.event(vip->post.context, &event);
     return MONO_NEVER;
 }
 
-void uv_vip_test(struct uv_vip *vip, const struct addr *address)
+static void start_test(struct uv_vip *vip, const struct addr *address, bool unheld)
 {
     struct ipv4 ip;
 
     if (!ipv4_from_addr(address, &ip) || vip->test.running)
         return;
     vip->tested = ip;
+    vip->tested_unheld = unheld;
     gateway_test_start(&vip->test, os_clock_now());
     vip_arp_run(vip);
+}
+
+void uv_vip_test(struct uv_vip *vip, const struct addr *address)
+{
+    start_test(vip, address, false);
 }
 
 /* ---- hearing ---- */
@@ -258,6 +265,14 @@ static struct vip_address *address_of(struct uv_vip *vip, const struct effect_ga
     if (a != NULL)
         a->lease = effect->lease;
     return a;
+}
+
+void uv_vip_test_unheld(struct uv_vip *vip, const struct effect_gateway *effect)
+{
+    struct vip_address *a = address_of(vip, effect);
+
+    if (a != NULL && vip_guard(vip, a, NULL) == ERR_NONE)
+        start_test(vip, &effect->address, true);
 }
 
 void uv_vip_write(struct uv_vip *vip, const struct effect_gateway *effect)

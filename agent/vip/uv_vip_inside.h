@@ -124,6 +124,7 @@ struct uv_vip {
     uint16_t echo_sequence;
     struct gateway_test test;
     struct ipv4 tested;
+    bool tested_unheld;
 
     unsigned handles; /* of libuv, not closed yet */
     bool closing;

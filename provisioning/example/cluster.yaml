@@ -13,7 +13,8 @@ spec:
   # A workload with one replica stays with its folder once it has written a file there, unless its
   # spec says "data: scratch". See docs/data-and-backups.md.
   # The old version of a scratch workload serves until the new one is ready. See docs/updates.md.
-  defaults: {data: keep, updateOrder: StartFirst}
+  # A singleton runs while either of two Pis is off. See docs/failures.md.
+  defaults: {data: keep, updateOrder: StartFirst, singletonFailover: true}
   nodes:
     - name: pi1
       labels: {network: wifi, zone: shelf}

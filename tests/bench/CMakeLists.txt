@@ -12,7 +12,7 @@ add_test(NAME unit.figures
 set_tests_properties(unit.figures PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 # Each benchmark in its smallest form, which only shows that it still runs.
-foreach(name IN ITEMS agent data deploy edge gitops gossip kills kube lag logs monitoring pair pipeline supervise vip workloads)
+foreach(name IN ITEMS agent data deploy edge gitops gossip house kills kube lag logs monitoring pair pipeline supervise vip workloads)
   set(command ${CMAKE_CURRENT_SOURCE_DIR}/${name} --smoke --build ${CMAKE_BINARY_DIR})
   if(name STREQUAL kube)
     list(PREPEND command ${CMAKE_SOURCE_DIR}/tests/k3s/programs.sh)
@@ -23,7 +23,7 @@ foreach(name IN ITEMS agent data deploy edge gitops gossip kills kube lag logs m
 endforeach()
 add_test(NAME bench.json_readers COMMAND json-readers)
 set_tests_properties(bench.json_readers PROPERTIES LABELS bench TIMEOUT 120)
-covey_schedule(SLOTS 1 TESTS bench.agent=20 bench.data=20 bench.gitops=20 bench.gossip=40 bench.vip=30 bench.lag=40 bench.logs=15)
+covey_schedule(SLOTS 1 TESTS bench.agent=20 bench.data=20 bench.gitops=20 bench.gossip=40 bench.house=30 bench.vip=30 bench.lag=40 bench.logs=15)
 covey_schedule(SLOTS 2 TESTS bench.deploy=50 bench.kills=20 bench.supervise=20 bench.pipeline=30 bench.pair=70)
 covey_schedule(SLOTS 3 TESTS bench.kube=60 bench.monitoring=60)
 # Their load generators take all the processor time that there is.

@@ -55,7 +55,7 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   cluster_machine.c cluster_client.c scenarios_vip.c scenarios_rollout.c scenarios_pushes.c cluster_git.c cluster_check.c cluster_thief.c cluster_canary.c cluster_services.c cluster_applier.c cluster_store.c cluster_data.c scenarios_data.c
   cluster_data_io.c cluster_copies.c cluster_operator.c
   cluster_pair.c scenarios_pair.c scenarios_applier.c scenarios_growth.c scenarios_restore.c scenarios_everything.c cluster_headline.c
-  scenarios_stale.c cluster_fence.c scenarios_apps.c cluster_apps.c
+  scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
   figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
 target_link_libraries(covey-sim PRIVATE covey_data_machine covey_wire m)
@@ -97,6 +97,8 @@ covey_long_simulation(cron covey-sim --scenario cron --seed 1)
 covey_scenario(drain 3 60)
 covey_scenario(paused-move 4 4)
 covey_scenario(unheard 2 10)
+covey_scenario(singleton 10 300)
+covey_scenario(singleton-rules 1 10 --loss 0)
 covey_scenario(join 3 60)
 covey_scenario(join-cut 4 40)
 covey_scenario(restore 6 60)

@@ -75,6 +75,7 @@ struct cluster_spec {
     bool metrics;        /* there is a workload without probes, on nodes of zone a */
     bool probed;         /* rest-api has probes */
     bool ledger;         /* there is a singleton */
+    bool singleton_failover; /* it may rely on the gateway: use FAULT_NO_POWER_SAVE */
     bool strict_vip;     /* there is a second address, of mode strict */
     unsigned vips;       /* and so many more, of mode solo, out of the pool */
     const char *cron;    /* schedule of a job; NULL: none */

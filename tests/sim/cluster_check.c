@@ -293,7 +293,8 @@ static bool check_count(const struct cluster *c, const struct desired_workload *
         least = count[i] < least ? count[i] : least;
         most = count[i] > most ? count[i] : most;
     }
-    if (w->singleton && !majority_lives(c))
+    if (w->singleton && !majority_lives(c) &&
+        !(c->desired->singleton_failover && c->options.nodes == 2 && !c->gateway_forgets))
         return total == 0 || no(why, "%s runs without a majority", w->name);
     if (total != (nodes > 0 ? w->replicas : 0))
         return no(why, "%u processes of %s instead of %u", total, w->name, (unsigned)w->replicas);

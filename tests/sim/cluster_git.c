@@ -14,14 +14,15 @@
 static void write_cluster(const struct cluster *c, const struct cluster_spec *spec, char *text,
                           size_t size)
 {
-    char defaults[96] = "";
+    char defaults[128] = "";
     size_t n;
 
-    if (spec->order != NULL)
-        snprintf(defaults, sizeof defaults, "  defaults: {updateOrder: %s%s}\n", spec->order,
-                 spec->data.by_default ? ", data: keep" : "");
-    else if (spec->data.by_default)
-        snprintf(defaults, sizeof defaults, "  defaults: {data: keep}\n");
+    if (spec->order != NULL || spec->data.by_default || spec->singleton_failover)
+        snprintf(defaults, sizeof defaults, "  defaults:\n%s%s%s%s\n",
+                 spec->data.by_default ? "    data: keep\n" : "",
+                 spec->singleton_failover ? "    singletonFailover: true\n" : "",
+                 spec->order != NULL ? "    updateOrder: " : "",
+                 spec->order != NULL ? spec->order : "");
     n = (size_t)snprintf(text, size,
                          "apiVersion: covey.dev/v1\nkind: Cluster\nmetadata: {name: sim}\n"
                          "spec:\n  pool: 10.77.0.210-10.77.0.230\n  holdDownSeconds: %u\n"

@@ -29,6 +29,7 @@ enum measure {
     MEASURE_PUSH,   /* likewise for a push that changes no document, beyond the traffic at rest */
     MEASURE_UPDATE, /* likewise for a new version of a workload with a replica on each node */
     MEASURE_UPDATE_TIME,
+    MEASURE_SINGLETON_MOVE, /* ms from a power cut to the singleton's start on the other node */
     MEASURES
 };
 
@@ -100,6 +101,10 @@ void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damag
 
 /* scenarios_everything.c */
 void play_everything(struct scenario_run *run);
+
+/* scenarios_failover.c */
+void play_singleton_rules(struct scenario_run *run);
+void play_singleton_faults(struct scenario_run *run);
 
 /* scenarios_stale.c */
 void play_unheard(struct scenario_run *run);

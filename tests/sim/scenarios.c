@@ -34,6 +34,7 @@ const char *const measure_names[MEASURES] = {
     [MEASURE_PUSH] = "push_kib",
     [MEASURE_UPDATE] = "update_kib",
     [MEASURE_UPDATE_TIME] = "update_ms",
+    [MEASURE_SINGLETON_MOVE] = "power_cut_to_singleton_ms",
 };
 
 void scenario_sample(struct scenario_run *run, enum measure measure, int64_t value)
@@ -515,6 +516,10 @@ const struct scenario scenarios[] = {
      false, play_pair_rules},
     {"failover", "two nodes: deaths of the owner of an address, measured", 2, 0, false,
      play_failover},
+    {"singleton", "at most one singleton with the router as tie-breaker, whatever happens", 2, 0.1,
+     false, play_singleton_faults},
+    {"singleton-rules", "a singleton survives the loss of either node, or says why it waits", 2, 0,
+     false, play_singleton_rules},
     {"idle", "two nodes that have nothing to do, measured", 2, 0, false, play_idle},
     {"restart-storm", "agents are killed and started, workloads notice nothing", 2, 0.05, false,
      play_restart_storm},

@@ -15,6 +15,7 @@ struct held_vip {
     char name[POOL_NAME_MAX]; /* of a VirtualIP, or "NAMESPACE/NAME" of a Service of k3s */
     struct addr address;
     uint64_t lease;
+    uint64_t singleton; /* not 0: no virtual IP, but the tie-breaker's address for this lease */
     bool desired; /* false: no longer desired; its lease is being released */
     bool strict;
     mono_t conflict;     /* after an address conflict, not claimed until then; or MONO_NEVER */
@@ -47,12 +48,22 @@ struct singleton_news { /* for work/: a singleton's lease was gained or lost */
     mono_t until;
 };
 
+struct tie_breaker { /* a singleton that may rely on the router */
+    char name[POOL_NAME_MAX];
+    uint64_t lease;
+    struct addr address; /* family 0: none */
+};
+
 struct applier {          /* this node's right to apply commits to k3s */
     mono_t until;         /* as last sent in EFFECT_APPLIER */
     mono_t ended;         /* the latest lease end that a local agent-kube may have received */
     const char *reported; /* the problem last reported; NULL: none */
     mono_t report_at;     /* when to report the current problem; MONO_NEVER: none is pending */
 };
+
+/* Pairs and singletons pay for a break in a lease with more than a moment without an address. */
+#define LEASE_FLOOR_MS 2000
+enum lease_floor { FLOOR_PAIR = 1, FLOOR_SINGLETON = 2 };
 
 struct addresses {
     const struct core *core;
@@ -74,7 +85,9 @@ struct addresses {
 
     struct held_vip *vips;
     size_t vip_count;
-    uint32_t floor_ms; /* as last sent in LEASES_FLOOR */
+    struct tie_breaker *tie_breakers;
+    size_t tie_breaker_count;
+    unsigned floors;   /* enum lease_floor: who needs long leases */
     mono_t balance_at; /* the next rebalancing check; MONO_NEVER: no VIP is held */
 
     struct value_services services_published; /* by this node; .since 0: its list is incomplete */
@@ -166,6 +179,7 @@ void lease_gateway(struct addresses *addresses, mono_t sent);
 void lease_reading(struct addresses *addresses, const struct node_event *event);
 void lease_fence(struct addresses *addresses, const struct node_event_fence *event);
 void lease_unwant(struct addresses *addresses, uint64_t lease);
+void lease_set_floor(struct addresses *addresses, enum lease_floor who, bool on);
 void lease_want_singleton(struct addresses *addresses, uint64_t lease, uint32_t rank, bool pinned);
 /* Pops the next change of a singleton's lease; false: there are no more. */
 bool lease_next_singleton(struct addresses *addresses, struct singleton_news *news);
@@ -182,7 +196,17 @@ void pair_lease_campaign(struct addresses *addresses, struct held_vip *vip); /* 
 uint64_t pair_lease_held(const struct addresses *addresses, const char *workload, mono_t *end);
 /* Whether one node can get such a lease while the other is dead. */
 bool pair_lease_fails_over(const struct addresses *addresses);
-void pair_lease_floor(struct addresses *addresses, uint32_t floor_ms); /* see LEASES_FLOOR */
+
+/* ---- the router as tie-breaker for singletons: tie_breaker.c ---- */
+uint64_t singleton_lease(const char *workload);
+void tie_breakers_desired(struct addresses *addresses); /* lists them, without addresses */
+/* Whether they may get other addresses now: the other of two voters would learn of it. */
+bool tie_breakers_may_move(const struct addresses *addresses);
+/* The address by which the router decides about the singleton's @lease. NULL: none is usable. */
+const struct held_vip *tie_breaker_of(const struct addresses *addresses, uint64_t lease);
+enum lease_mode tie_breaker_mode(const struct addresses *addresses, uint64_t lease);
+/* Why the router cannot decide about @lease, as a clause for people. NULL: nothing is known. */
+const char *tie_breaker_find_problem(const struct addresses *addresses, uint64_t lease);
 
 /* ---- rebalancing: balance.c ---- */
 void balance_acquired(struct addresses *addresses, struct held_vip *vip, bool handed);
@@ -249,8 +273,8 @@ void applier_create(struct addresses *addresses);
 void applier_update(struct addresses *addresses); /* every step, given a desired state */
 
 /* ---- the addresses of the pool: assign.c ---- */
-/* Lists the names that need an address: the desired VirtualIPs in order, then as many Services as
- * fit. The result borrows from both. */
+/* Lists the names that need an address: the desired VirtualIPs in order, then as many Services and
+ * singletons as fit. The result borrows their names. */
 struct pool_requests addresses_pool_requests(const struct addresses *addresses,
                                              struct pool_request list[DESIRED_VIPS_MAX]);
 void assign_create(struct addresses *addresses);

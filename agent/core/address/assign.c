@@ -65,6 +65,15 @@ static bool may_assign(const struct addresses *addresses)
     return !others || mono_reached(addresses->core->now, addresses->pool_alone);
 }
 
+static uint64_t count_pool(const struct pool_requests *requests)
+{
+    uint32_t difference = 0;
+
+    for (int i = 0; i < 4; i++)
+        difference = (difference << 8) + requests->last.ip[i] - requests->first.ip[i];
+    return requests->first.family == 4 ? (uint64_t)difference + 1 : 0;
+}
+
 struct pool_requests addresses_pool_requests(const struct addresses *addresses,
                                              struct pool_request list[DESIRED_VIPS_MAX])
 {
@@ -86,6 +95,13 @@ struct pool_requests addresses_pool_requests(const struct addresses *addresses,
         request->if_free = service->value.outside || service->value.wanted[0] != 0;
         request->address.family = request->if_free ? 4 : 0;
     }
+    /* A singleton gives its address up before a virtual IP has to wait for one. */
+    for (size_t i = 0; i < addresses->tie_breaker_count && requests.count < DESIRED_VIPS_MAX &&
+                       requests.count < count_pool(&requests);
+         i++)
+        list[requests.count++] = (struct pool_request){.name = addresses->tie_breakers[i].name,
+                                                       .by_name = true,
+                                                       .stays = !tie_breakers_may_move(addresses)};
     return requests;
 }
 
@@ -160,6 +176,7 @@ static bool is_taken(const void *context, const struct addr *address)
 static bool assign_addresses(struct addresses *addresses)
 {
     size_t vips = addresses->core->desired->vip_count, waiting = 0, pending = 0;
+    size_t served = vips + addresses->services.count; /* the singletons follow */
     bool same = addresses->pool_number == addresses->core->desired_number;
     struct pool_request list[DESIRED_VIPS_MAX];
     struct pool_requests requests = addresses_pool_requests(addresses, list);
@@ -170,7 +187,7 @@ static bool assign_addresses(struct addresses *addresses)
     addresses->pool_waits = !may_assign(addresses);
     pool_assign(&addresses->pool, &requests, addresses->core->wall, !addresses->pool_waits,
                 (struct pool_others){is_taken, addresses}, now);
-    for (size_t i = 0; i < requests.count; i++) {
+    for (size_t i = 0; i < requests.count && i < served; i++) {
         struct addr *had =
             i < vips ? &addresses->vip_addresses[i] : &addresses->services.list[i - vips].address;
         same = same && addr_equal(&now[i], had);
@@ -179,6 +196,14 @@ static bool assign_addresses(struct addresses *addresses)
         if (now[i].family != 0)
             report_new_address(addresses, list[i].name, &now[i]);
         *had = now[i];
+    }
+    for (size_t i = 0; i < addresses->tie_breaker_count; i++) {
+        struct addr *had = &addresses->tie_breakers[i].address;
+        struct addr address = served + i < requests.count ? now[served + i] : (struct addr){0};
+
+        same = same && addr_equal(&address, had);
+        waiting += address.family == 0;
+        *had = address;
     }
     if (!addresses->pool_waits) {
         report_pending(addresses, pending);
@@ -191,6 +216,7 @@ static bool assign_addresses(struct addresses *addresses)
 
 void addresses_desired(struct addresses *addresses)
 {
+    tie_breakers_desired(addresses);
     (void)assign_addresses(addresses);
     addresses_rebuild_vips(addresses);
 }
@@ -243,5 +269,8 @@ size_t addresses_list(const struct addresses *addresses, struct addr *list, size
     for (size_t i = 0; i < addresses->services.count && count < max; i++)
         if (addresses->services.list[i].address.family != 0)
             list[count++] = addresses->services.list[i].address;
+    for (size_t i = 0; i < addresses->tie_breaker_count && count < max; i++)
+        if (addresses->tie_breakers[i].address.family != 0)
+            list[count++] = addresses->tie_breakers[i].address;
     return count;
 }

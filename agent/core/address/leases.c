@@ -36,6 +36,9 @@ static void run_singleton_op(struct addresses *addresses, const struct lease_op 
     news[addresses->singleton_count++] = (struct singleton_news){
         .lease = op->lease, .held = op->type == LEASE_OPEN, .until = op->until};
     /* A close is confirmed by lease_closed, once the processes have exited. */
+    if (op->type == LEASE_OPEN && mono_is_never(addresses->register_at) &&
+        addresses->tie_breaker_count > 0)
+        register_acquired(addresses);
 }
 
 /* Whether @lease ended by a hand-over or a release, rather than being lost. */
@@ -131,6 +134,8 @@ static void run_gateway_op(struct addresses *addresses, const struct lease_regis
     const struct held_vip *vip = vip_of_lease(addresses, op->lease);
     struct effect *effect;
 
+    if (vip == NULL)
+        vip = tie_breaker_of(addresses, op->lease);
     if (vip == NULL)
         return; /* treated like a lost frame */
     effect = outbox_add(addresses->outbox, op->type == LEASE_REGISTER_WRITE ? EFFECT_GATEWAY_WRITE
@@ -239,6 +244,9 @@ void lease_record_changed(struct addresses *addresses, node_id author, const cha
 
 void lease_members_changed(struct addresses *addresses)
 {
+    for (size_t i = 0; i < addresses->tie_breaker_count; i++) /* see tie_breakers_may_move */
+        if (addresses->tie_breakers[i].address.family == 0)
+            addresses->pool_dirty = true;
     for (size_t i = 0; may_stand_by(addresses) && i < addresses->flock->peer_count; i++) {
         const struct peer *peer = &addresses->flock->peers[i];
         if (!peer->self && peer->state != MEMBER_ALIVE)
@@ -296,12 +304,23 @@ void lease_unwant(struct addresses *addresses, uint64_t lease)
     lease_run(addresses, &step);
 }
 
+void lease_set_floor(struct addresses *addresses, enum lease_floor who, bool on)
+{
+    unsigned floors = on ? addresses->floors | who : addresses->floors & ~(unsigned)who;
+
+    if (floors == addresses->floors)
+        return;
+    addresses->floors = floors;
+    lease_run(addresses, &(struct leases_event){.type = LEASES_FLOOR,
+                                                .number = floors != 0 ? LEASE_FLOOR_MS : 0});
+}
+
 void lease_want_singleton(struct addresses *addresses, uint64_t lease, uint32_t rank, bool pinned)
 {
     struct leases_event step = {.type = LEASES_WANT,
                                 .lease = lease,
                                 .kind = LEASE_SINGLETON,
-                                .mode = LEASE_STRICT,
+                                .mode = (uint8_t)tie_breaker_mode(addresses, lease),
                                 .pinned = pinned,
                                 .rank = rank > UINT8_MAX ? UINT8_MAX : (uint8_t)rank};
 
@@ -334,7 +353,10 @@ void addresses_export(const struct addresses *addresses, mono_t now, struct node
     saved->address_count = 0;
     leases_export(addresses->leases, now, &saved->leases);
     for (size_t i = 0; i < addresses->vip_count && i < NODE_SAVED_ADDRESSES_MAX; i++) {
-        saved->addresses[saved->address_count].lease = addresses->vips[i].lease;
+        const struct held_vip *vip = &addresses->vips[i];
+        bool decides = vip->singleton != 0 && tie_breaker_of(addresses, vip->singleton) == vip;
+
+        saved->addresses[saved->address_count].lease = decides ? vip->singleton : vip->lease;
         saved->addresses[saved->address_count].address = addresses->vips[i].address;
         saved->address_count++;
     }
@@ -349,6 +371,8 @@ static void restore_leases(struct addresses *addresses, const struct node_saved 
         if (vip == NULL)
             return;
         vip->desired = true;
+        if (saved->addresses[i].lease != vip->lease)
+            vip->singleton = saved->addresses[i].lease;
     }
     leases_import(addresses->leases, addresses->core->now, &saved->leases, &addresses->leases_out);
     run_output(addresses);
@@ -391,4 +415,5 @@ void addresses_free(struct addresses *addresses)
     leases_destroy(addresses->leases);
     free(addresses->vips);
     free(addresses->singletons);
+    free(addresses->tie_breakers);
 }

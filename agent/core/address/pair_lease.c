@@ -63,11 +63,3 @@ uint64_t pair_lease_held(const struct addresses *addresses, const char *workload
     *end = view.end;
     return view.epoch;
 }
-
-void pair_lease_floor(struct addresses *addresses, uint32_t floor_ms)
-{
-    if (floor_ms == addresses->floor_ms)
-        return;
-    addresses->floor_ms = floor_ms;
-    lease_run(addresses, &(struct leases_event){.type = LEASES_FLOOR, .number = floor_ms});
-}

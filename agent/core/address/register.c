@@ -114,11 +114,12 @@ static const struct held_vip *find_undisputed_vip(const struct addresses *addres
     for (size_t i = 0; i < addresses->vip_count; i++) {
         const struct held_vip *vip = &addresses->vips[i];
         struct lease_view view;
-        if (!vip->value.holding ||
-            !leases_get(addresses->leases, addresses->core->now, vip->lease, &view))
+        if (!leases_get(addresses->leases, addresses->core->now,
+                        vip->singleton != 0 ? vip->singleton : vip->lease, &view) ||
+            view.state != LEASE_HELD)
             continue;
         *held = true;
-        if (view.state == LEASE_HELD && !view.solo)
+        if (!view.solo && (vip->singleton == 0 || tie_breaker_of(addresses, vip->singleton) == vip))
             return vip;
     }
     return NULL;
@@ -173,7 +174,8 @@ void register_tick(struct addresses *addresses)
     /* Retry then if no result arrives. */
     addresses->register_at = mono_add(addresses->core->now, TEST_LOST_MS);
     effect = outbox_add(addresses->outbox, EFFECT_GATEWAY_TEST);
-    effect->gateway.lease = vip->lease;
+    effect->gateway.lease = vip->singleton != 0 ? vip->singleton : vip->lease;
+    effect->gateway.unheld = vip->singleton != 0;
     effect->gateway.address = vip->address;
 }
 

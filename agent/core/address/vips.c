@@ -66,7 +66,7 @@ static void want_vip(struct addresses *addresses, struct held_vip *vip, uint32_t
 /* ---- the desired state ---- */
 
 static void mark_desired(struct addresses *addresses, const char *name, const struct addr *address,
-                         const struct desired_vip *document)
+                         const struct desired_vip *document, uint64_t singleton)
 {
     struct held_vip *vip = address->family != 0 ? find_vip(addresses, address) : NULL;
     bool fresh = vip == NULL;
@@ -78,6 +78,7 @@ static void mark_desired(struct addresses *addresses, const char *name, const st
     if (vip == NULL)
         return;
     vip->desired = true;
+    vip->singleton = singleton;
     vip->strict = document != NULL && document->strict;
     vip->pair.is_pair = document != NULL && document->pair;
     vip->pair.is_decided = vip->pair.is_decided && vip->pair.is_pair;
@@ -94,10 +95,13 @@ void addresses_rebuild_vips(struct addresses *addresses)
         addresses->vips[i].desired = false;
     for (size_t i = 0; i < desired->vip_count; i++)
         mark_desired(addresses, desired->vips[i].name, &addresses->vip_addresses[i],
-                     &desired->vips[i]);
+                     &desired->vips[i], 0);
     for (size_t i = 0; i < addresses->services.count; i++)
         mark_desired(addresses, addresses->services.list[i].name,
-                     &addresses->services.list[i].address, NULL);
+                     &addresses->services.list[i].address, NULL, 0);
+    for (size_t i = 0; i < addresses->tie_breaker_count; i++)
+        mark_desired(addresses, addresses->tie_breakers[i].name,
+                     &addresses->tie_breakers[i].address, NULL, addresses->tie_breakers[i].lease);
     for (size_t i = 0; i < addresses->vip_count; i++)
         if (!addresses->vips[i].desired)
             lease_unwant(addresses, addresses->vips[i].lease);
@@ -149,7 +153,7 @@ void addresses_rank(struct addresses *addresses)
         struct held_vip *vip = &addresses->vips[i];
         uint32_t rank =
             rank_self(addresses, vip, nodes, nodes + addresses->flock->peer_count, count, self);
-        if (vip->desired && (host_address_blocks(addresses, vip) ||
+        if (vip->desired && (host_address_blocks(addresses, vip) || vip->singleton != 0 ||
                              !services_may_hold(addresses, vip, addresses->core->config.self)))
             lease_unwant(addresses, vip->lease);
         else if (vip->desired && vip->pair.is_pair)

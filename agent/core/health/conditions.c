@@ -313,6 +313,8 @@ static bool describe_unready(const struct status *status, const struct status_ap
     if (a->object != NULL)
         return describe_finding(out, a->name, "%.40s %.60s in k3s is not ready%s%.130s", a->kind,
                                 a->name, colon, reason);
+    if (cause->vote_wait != NULL)
+        return describe_finding(out, a->name, "%s", cause->vote_wait);
     if (cause != a)
         return describe_finding(
             out, a->name, "%s has no ready replica%s%.150s. %s has %u of %u replicas ready",
@@ -330,6 +332,14 @@ static bool check_replicas(const struct status *status, size_t i, struct finding
     snprintf(out->summary, sizeof out->summary,
              "%s has fewer ready replicas than the repository asks for", a->name);
     return describe_unready(status, a, out);
+}
+
+static bool check_singleton(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_app *a = &status->apps[i];
+
+    return a->no_failover != NULL && leave_healthy(status, i, out) &&
+           describe_finding(out, a->name, "%s stops if a Pi fails: %s", a->name, a->no_failover);
 }
 
 static bool check_suspended_replicas(const struct status *status, size_t i, struct finding *out)
@@ -465,6 +475,8 @@ static const struct condition conditions[] = {
     {"SuspendedWorkloadNotReady", "workload",
      "Run agentctl apps to see why. Its app gets no new commits until you run agentctl resume.",
      CONDITION_APP, check_suspended_replicas, .delay_s = 1800, .follow_up = true},
+    {"SingletonNoFailover", "workload", "Run agentctl status to see why, or add a witness.",
+     CONDITION_APP, check_singleton, .delay_s = 600, .is_note = true},
     {"K3sObjectFailing", "workload", "Run agentctl apps to see why. Push a fix or a revert.",
      CONDITION_APP, check_object_failing, .delay_s = 300, .intermittent = true, .follow_up = true},
     {"BackupOverdue", "workload", "Run agentctl data backup WORKLOAD to see why.",

@@ -232,6 +232,20 @@ static bool find_free(const struct giving *g, uint32_t *number)
     return false;
 }
 
+/* Searches downwards from a place in the upper half, away from the names that count upwards. */
+static bool find_by_name(const struct giving *g, const char *name, uint32_t *number)
+{
+    uint64_t size = (uint64_t)g->last - g->first + 1;
+    uint64_t start = hash64_string(name) % ((size + 1) / 2);
+
+    for (uint64_t i = 0; g->requests->first.family == 4 && i < size; i++) {
+        *number = g->last - (uint32_t)((start + i) % size);
+        if (!given(g, *number) && !remembered(g, *number) && !taken(g, *number))
+            return true;
+    }
+    return false;
+}
+
 void pool_assign(struct pool *pool, const struct pool_requests *requests, int64_t stamp, bool fresh,
                  struct pool_others others, struct addr addresses[DESIRED_VIPS_MAX])
 {
@@ -262,7 +276,10 @@ void pool_assign(struct pool *pool, const struct pool_requests *requests, int64_
         uint32_t number = number_of(wish->address.ip);
         if (is_pinned(wish) && (entry == NULL || number_of(entry->value.ip) != number))
             enter(&g, i, number);
-        else if (!wish->if_free && addresses[i].family == 0 && fresh && find_free(&g, &number))
+        else if (!wish->if_free && addresses[i].family == 0 && fresh &&
+                 (entry == NULL || !wish->stays) &&
+                 ((wish->by_name && find_by_name(&g, wish->name, &number)) ||
+                  find_free(&g, &number)))
             enter(&g, i, number);
     }
 }

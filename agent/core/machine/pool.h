@@ -36,6 +36,8 @@ struct pool_request {
     const char *name;
     struct addr address; /* family 0: any address of the pool */
     bool if_free;        /* true: gets address only if it is free; false: always gets it */
+    bool by_name; /* a new address depends on the name, so that nodes apart choose the same one */
+    bool stays;   /* if it has ever had an address, it gets no other */
 };
 
 struct pool_requests {

@@ -285,13 +285,14 @@ void pairs_update(struct work *work)
 {
     bool is_paired = false;
 
+    _Static_assert(LEASE_FLOOR_MS >= PAIR_LEASE_MS, "R4 needs an unbroken lease");
     for (size_t i = 0; i < work->pair_count; i++) {
         const struct pair *m = &work->pairs[i].machine;
 
         step_copy(work, &work->pairs[i], &(struct pair_event){.type = PAIR_TICK});
         is_paired = is_paired || (m->mark.role == PAIR_ROLE_PRIMARY && m->wants.lease);
     }
-    pair_lease_floor(work->addresses, is_paired ? PAIR_LEASE_MS : 0);
+    lease_set_floor(work->addresses, FLOOR_PAIR, is_paired);
 }
 
 mono_t pairs_deadline(const struct work *work)

@@ -430,21 +430,20 @@ bool placement_is_elsewhere(const struct work *work, const char *workload, uint3
     return p->owner[p->first[w - work->core->desired->workloads] + replica] != index;
 }
 
-static void apply_singleton(struct work *work, const struct desired_workload *w, int standing,
-                            bool pinned)
+static void apply_singleton(struct work *work, const struct desired_workload *w, int standing)
 {
     uint64_t id = singleton_lease(w->name);
     char name[INSTANCE_MAX];
 
-    /* The end of its lease kills a process. One that may have data to save keeps the lease through
-     * a drain, until it has exited. */
+    /* The end of its lease kills a process. So it keeps the lease through a drain, until it has
+     * finished its requests and exited. */
     snprintf(name, sizeof name, "%s.0", w->name);
-    if (standing == PLACE_NOT_NOW && !(unsaved_applies(w) && kept_is_open(work, name)))
+    if (standing == PLACE_NOT_NOW && !kept_is_open(work, name))
         lease_unwant(work->addresses, id);
     if (standing < 0)
         return;
     if (place_here(work, w, 0))
-        lease_want_singleton(work->addresses, id, (uint32_t)standing, pinned || unsaved_applies(w));
+        lease_want_singleton(work->addresses, id, (uint32_t)standing, true);
 }
 
 /* Whether the folder that @w shares is on this node and may be used. */
@@ -470,9 +469,9 @@ static void apply_placement(struct work *work, const struct place_node *nodes)
         }
         if (is_placed_by_lease(w)) {
             if (!pinned[0])
-                apply_singleton(work, w, owner[0], false);
+                apply_singleton(work, w, owner[0]);
             else if (owner[0] >= 0 && node_id_equal(nodes[owner[0]].id, work->core->config.self))
-                apply_singleton(work, w, 0, true);
+                apply_singleton(work, w, 0);
             continue;
         }
         for (uint32_t r = 0; r < w->replicas; r++) {

@@ -102,6 +102,8 @@ static bool stop_unneeded(struct work *work)
             if (instance->next != NULL)
                 process_dismiss(work, instance->next);
         }
+        if (instance->lease != 0 && instance->process->dismissed && !is_alive(instance))
+            lease_unwant(work->addresses, instance->lease); /* another node starts it now */
         alive = alive || is_alive(instance);
     }
     free(needed);

@@ -4,14 +4,6 @@
 
 #include "agent/core/work/work.h"
 
-uint64_t singleton_lease(const char *workload)
-{
-    char name[INSTANCE_MAX + 16];
-
-    snprintf(name, sizeof name, "singleton/%s", workload);
-    return hash64_string(name);
-}
-
 void singletons_apply_changes(struct work *work)
 {
     struct singleton_news news;
@@ -71,6 +63,24 @@ void singletons_drop(struct work *work)
     }
 }
 
+/* The mode of a lease follows the setting, the voters and the router's test. */
+static void update_modes(struct work *work, const struct lease_view *views, unsigned count)
+{
+    struct addresses *addresses = work->addresses;
+    bool relies_on_router = false;
+
+    for (unsigned i = 0; i < count; i++) {
+        enum lease_mode mode = tie_breaker_mode(addresses, views[i].lease);
+
+        if (!views[i].wanted)
+            continue;
+        if (views[i].mode != mode)
+            lease_want_singleton(addresses, views[i].lease, views[i].rank, true);
+        relies_on_router = relies_on_router || (mode == LEASE_SOLO && views[i].vote_count == 2);
+    }
+    lease_set_floor(addresses, FLOOR_SINGLETON, relies_on_router);
+}
+
 void singletons_settle(struct work *work)
 {
     struct lease_view views[LEASES_MAX];
@@ -90,6 +100,8 @@ void singletons_settle(struct work *work)
         if (!alive)
             lease_closed(work->addresses, &views[i]);
     }
+    if (work->core->desired != NULL && !work->core->left)
+        update_modes(work, views, count);
     singletons_apply_changes(work);
 }
 
@@ -109,4 +121,56 @@ void singletons_found(struct work *work, struct process *process)
     process->instance->lease = view.lease;
     process_step(work, process, &gained);
     process_extend(work, process, view.end);
+}
+
+const char *singleton_find_risk(const struct work *work, const struct desired_workload *w)
+{
+    if (!w->singleton || w->cron || w->replicas == 0 || !work->core->desired->singleton_failover ||
+        work->addresses->adopted.count != 2)
+        return NULL;
+    return tie_breaker_find_problem(work->addresses, singleton_lease(w->name));
+}
+
+static void advise_two_voters(const struct work *work, const struct desired_workload *w, char *text,
+                              size_t size)
+{
+    const char *problem = singleton_find_risk(work, w);
+
+    if (!work->core->desired->singleton_failover)
+        snprintf(text, size,
+                 ". To run it on one Pi, set defaults.singletonFailover: true in "
+                 "cluster.yaml or add a witness");
+    else if (problem != NULL)
+        snprintf(text, size, ", because %s. A witness would replace the router", problem);
+    else if (work->addresses->register_used != REGISTER_KEPT)
+        snprintf(text, size,
+                 ", because the router is tested only while both Pis run. A witness "
+                 "would replace the router");
+    else
+        snprintf(text, size, " or for the router, which decides without a witness");
+}
+
+bool singleton_describe_wait(const struct work *work, const struct desired_workload *w,
+                             char text[SINGLETON_TEXT_MAX])
+{
+    const struct voter_set *set = &work->addresses->adopted;
+    char names[128] = "", advice[192] = "";
+    unsigned absent = 0;
+
+    for (int i = 0; w->singleton && !w->cron && i < set->count; i++) {
+        const struct peer *voter = flock_find(work->flock, set->voters[i]);
+        size_t used = strlen(names);
+
+        if (voter == NULL || !flock_present(voter))
+            snprintf(names + used, sizeof names - used, "%s%s", absent++ > 0 ? " and " : "",
+                     flock_name(work->flock, set->voters[i]));
+    }
+    if (absent == 0 || set->count - absent >= voter_set_majority(set))
+        return false;
+    if (set->count == 2)
+        advise_two_voters(work, w, advice, sizeof advice);
+    snprintf(text, SINGLETON_TEXT_MAX,
+             "%s %s not responding, and the singleton %.63s waits for %s%s", names,
+             absent == 1 ? "is" : "are", w->name, absent == 1 ? "its vote" : "their votes", advice);
+    return true;
 }

@@ -330,7 +330,12 @@ bool prerequisites_peer_installs(const struct work *work, const struct peer *pee
 bool prerequisites_delay(const struct work *work, const struct instance *instance);
 
 /* ---- singletons: singletons.c ---- */
-uint64_t singleton_lease(const char *workload);
+#define SINGLETON_TEXT_MAX 448
+/* Why @w, a singleton that should survive the loss of a Pi, would not; else NULL. */
+const char *singleton_find_risk(const struct work *work, const struct desired_workload *w);
+/* Says whose votes @w lacks, and what helps. False: it is no singleton, or a majority responds. */
+bool singleton_describe_wait(const struct work *work, const struct desired_workload *w,
+                             char text[SINGLETON_TEXT_MAX]);
 void singletons_apply_changes(struct work *work); /* applies the queued lease changes */
 void singletons_drop(struct work *work);   /* releases the leases that are no longer desired */
 void singletons_settle(struct work *work); /* closes the leases whose processes have exited */

@@ -129,6 +129,7 @@ int cluster_read(const struct object *object)
     if (spec->defaults != NULL) {
         build->desired->default_data = spec->defaults->data;
         build->desired->default_order = spec->defaults->order;
+        build->desired->singleton_failover = spec->defaults->singleton_failover;
     }
     if (spec->pool != NULL)
         format_read_pool(spec->pool, &build->desired->pool_first, &build->desired->pool_last);

@@ -65,6 +65,7 @@ static const struct example examples[] = {
      .app = {.kind = "Deployment", .object = &crashing, .desired = 1}},
     {"WorkloadNotReady", STATUS_DEGRADED, .app = {.desired = 2, .ready = 1}},
     {"SuspendedWorkloadNotReady", STATUS_FAILED, .app = {.desired = 1, .suspended = &suspension}},
+    {"SingletonNoFailover", STATUS_OK, .app.no_failover = "no router responds"},
     {"BackupOverdue", STATUS_OK, .app.backup_overdue = NOON},
     {"K3sBackupOverdue", STATUS_OK,
      .trouble = {"backup/k3s-overdue", "pi2", .value.what = "is overdue"}},

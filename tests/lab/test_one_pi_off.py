@@ -1,0 +1,59 @@
+"""Two Pis without a witness and without a virtual IP, of which one loses power. The router is the
+kernel of the access point. The simulator has the variations and the times."""
+
+import flock
+from data_lab import DataTest
+from flock import eventually, workload
+
+CLUSTER = flock.CLUSTER.replace("holdDownSeconds: 5", "defaults: {singletonFailover: true}")
+# The router keeps an unanswered ARP entry for 8 s. The second file appears after that.
+SCRIPT = "until [ -e $HOME/count ]; do sleep 0.1; done; sleep 10; touch $HOME/counted; exec sleep 1d"
+
+
+class OnePiOff(DataTest):
+    def home_of(self, instance):
+        def only():
+            found = [pi for pi in self.flock.pis if instance in dict(pi.processes())]
+            return len(found) == 1 and found[0]
+
+        return eventually(only, lambda: [pi.headline() for pi in self.flock.pis])
+
+    def await_votes(self):
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: pi.json("members").get("leaseWaitMs") == 0, pi.headline)
+
+    def test_1_a_singleton_survives_the_loss_of_either_pi(self):
+        self.flock.apply({"cluster.yaml": CLUSTER, "apps/a/mailer.yaml": workload(
+            "mailer", ["sh", "-c", SCRIPT], singleton=True, data="scratch")})
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: pi.has_event("the router can act as tie-breaker"), pi.events)
+        self.await_votes()
+        home = self.home_of("mailer.0")
+        other, before = self.flock.other(home), home.processes()
+        folder = home.state / "instances/mailer.0"
+
+        self.power_off(other)
+        (folder / "count").touch()
+        eventually((folder / "counted").exists, home.headline)
+        self.power_on(other)
+        self.flock.settle()
+        self.await_votes()
+        self.assertEqual(home.processes(), before)
+
+        self.flock.cut()
+        eventually(lambda: other.has_event("is not responding"), other.events)
+        eventually(lambda: "waits for its vote or for the router" in other.headline(), other.headline)
+        self.flock.heal()
+        self.flock.settle()
+        self.assertEqual((home.processes(), other.processes()), (before, []))
+
+        self.power_off(home)
+        self.assertIs(self.home_of("mailer.0"), other)
+        self.assertIn(f"{home.name} is not responding", eventually(
+            lambda: other.status().get("health") == "degraded" and other.headline(), other.headline))
+        self.power_on(home)
+        self.flock.settle()
+
+
+if __name__ == "__main__":
+    flock.main()
