@@ -401,7 +401,10 @@ struct node_event {
         struct node_event_hold hold;
         struct value_copies copies;
         struct node_event_pair pair;
-        bool drain;
+        struct {
+            bool drain;
+            bool keeps_leases; /* until a further NODE_DRAIN: requests are still open */
+        };
     };
 };
 

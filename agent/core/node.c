@@ -352,7 +352,8 @@ static void dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_DRAIN:
         flock_drain(flock, event->drain);
-        addresses_drain(addresses, event->drain);
+        if (!event->keeps_leases)
+            addresses_drain(addresses, event->drain);
         break;
     case NODE_SHUTDOWN:
         shutdown_begin(work);

@@ -17,6 +17,7 @@
 #define REPEAT_MS 50  /* repeat interval, to reach a HAProxy that has just started */
 #define POLL_MS 2     /* interval between checks of an exiting HAProxy */
 #define RESERVE_MS 60 /* reserved before the deadline for nft and for closing sessions */
+#define LOOK_MS 50    /* pause before the open requests are listed again */
 #define NFT_MS 1000
 #define FORMER_MS 1000 /* time for a replaced HAProxy to close its connections */
 #define END_ROUNDS 5   /* attempts to close sessions and check that they are gone */
@@ -28,6 +29,8 @@ struct drain {
     size_t count;
     mono_t until;
     uint32_t newest; /* highest number of a HAProxy that listed its sessions */
+    struct text *sessions;
+    bool unlisted;
 };
 
 typedef void visit(struct drain *drain, const char *folder, uint32_t number);
@@ -105,19 +108,27 @@ static void close_sessions(struct drain *drain, const char *folder, uint32_t num
             return;
 }
 
+static uint32_t find_folder(const struct drain *drain, const struct shim_record *record,
+                            char folder[FOLDER_MAX])
+{
+    const char *dot = strrchr(record->instance, '.');
+    uint32_t number = dot != NULL ? (uint32_t)strtoul(dot + 1, NULL, 10) : 0;
+
+    snprintf(folder, FOLDER_MAX, "%s/%u", drain->shims->run_dir, (unsigned)number);
+    return number;
+}
+
 /* Terminates a replaced HAProxy, which has no runtime API and serves only long streams. Its record
  * may not show yet that it is stopping. A newer process that does not answer is still starting, and
  * is left alone. */
 static void stop_replaced(void *context, enum os_shim_found how, const struct shim_record *record)
 {
     const struct drain *drain = context;
-    const char *dot = strrchr(record->instance, '.');
-    uint32_t number = dot != NULL ? (uint32_t)strtoul(dot + 1, NULL, 10) : 0;
     char folder[FOLDER_MAX];
+    uint32_t number = find_folder(drain, record, folder);
     struct os_shim_event event;
     struct os_shim *shim;
 
-    snprintf(folder, sizeof folder, "%s/%u", drain->shims->run_dir, (unsigned)number);
     if (how != OS_SHIM_FOUND_ALIVE || number >= drain->newest ||
         os_runtime_send(folder, number, "show version\n", NULL, NULL) == ERR_NONE ||
         os_shim_connect(drain->shims, record->instance, &shim, NULL) != ERR_NONE)
@@ -171,4 +182,38 @@ void os_drain_end(const struct os_shims *shims, const struct addr *vips, size_t 
     struct drain drain = {.shims = shims, .vips = vips, .count = count};
 
     for_each_haproxy(&drain, unmark_draining);
+}
+
+static void list_sessions(void *context, enum os_shim_found how, const struct shim_record *record)
+{
+    struct drain *drain = context;
+    char folder[FOLDER_MAX];
+    uint32_t number = find_folder(drain, record, folder);
+    struct text reply = {0};
+
+    if (how == OS_SHIM_FOUND_ALIVE &&
+        os_runtime_send(folder, number, "show sess\n", &reply, NULL) != ERR_NONE)
+        drain->unlisted = true;
+    text_put(drain->sessions, "%s", reply.data != NULL ? reply.data : "");
+    text_free(&reply);
+}
+
+bool os_drain_look(const struct os_shims *shims, const struct addr *vips, size_t count,
+                   enum os_drain_step step, struct text *sessions)
+{
+    struct drain drain = {.shims = shims, .vips = vips, .count = count, .sessions = sessions};
+    unsigned damaged;
+
+    if (step == OS_DRAIN_LAST) {
+        for_each_haproxy(&drain, unmark_draining);
+        return false;
+    }
+    if (step == OS_DRAIN_BLOCK)
+        block_new_connections(&drain);
+    if (step == OS_DRAIN_FIRST)
+        for_each_haproxy(&drain, mark_draining);
+    else
+        poll(NULL, 0, LOOK_MS);
+    (void)os_shim_scan(shims, list_sessions, &drain, &damaged, NULL);
+    return drain.unlisted || sessions->failed;
 }

@@ -6,6 +6,7 @@
 #include "agent/process/os_shim.h"
 #include "proto/base/mono.h"
 #include "proto/base/id.h"
+#include "proto/base/text.h"
 
 #define OS_DRAIN_CLOSE_MS 100 /* how long responses carry "Connection: close" */
 #define OS_DRAIN_FINISH_MS 90 /* how long open requests may take after that */
@@ -18,5 +19,18 @@ void os_drain(const struct os_shims *shims, const struct addr *vips, size_t coun
 
 /* Call after @vips have moved, so that they are served normally if they return. */
 void os_drain_end(const struct os_shims *shims, const struct addr *vips, size_t count);
+
+/* Before os_drain, a drain of the node waits for the open requests in these steps. */
+enum os_drain_step {
+    OS_DRAIN_FIRST, /* from now on, responses carry "Connection: close" */
+    OS_DRAIN_WAIT,  /* pauses */
+    OS_DRAIN_BLOCK, /* blocks new connections for up to a second, and pauses */
+    OS_DRAIN_LAST,  /* undoes the first step, and lists nothing */
+};
+
+/* Takes @step for @vips, then appends each HAProxy's reply to "show sess" to @sessions. Returns
+ * whether a HAProxy runs that has not answered. */
+bool os_drain_look(const struct os_shims *shims, const struct addr *vips, size_t count,
+                   enum os_drain_step step, struct text *sessions);
 
 #endif

@@ -157,6 +157,7 @@ static bool open_haproxy(struct door *door)
                                           .done = on_done,
                                           .stats_read = on_stats,
                                           .drained = on_drained,
+                                          .listed = door_requests_listed,
                                           .proxied = on_proxied,
                                           .context = door};
     struct err err = {0};

@@ -42,6 +42,9 @@ struct door {
     mono_t stats_at;                                /* when they were read */
     struct effect_fence draining[DESIRED_VIPS_MAX]; /* fences to close after the drain */
     size_t draining_count;
+    bool awaits_requests;               /* the node is drained, but keeps its virtual IPs */
+    bool is_looking;                    /* uv_door_look has not answered yet */
+    mono_t drained_at;                  /* when that drain began */
     bool serves;                        /* there is something to serve */
     char certificate[VALUE_REASON_MAX]; /* the problem last reported, or "" */
     bool failing;                       /* failing requests are reported */
@@ -62,6 +65,10 @@ int door_guard_ports(void *door, const struct desired_workload *workload,
 bool door_drain_address(struct door *door, const struct effect_fence *effect);
 /* Handles EFFECT_FENCE_OPEN: cancels the pending close of the address's fence. */
 void door_cancel_drain(struct door *door, const struct effect_fence *effect);
+
+/* Submits NODE_DRAIN. The virtual IPs move when their open requests have ended. */
+void door_drain_node(struct door *door, bool on);
+void door_requests_listed(void *door, const char *sessions, bool unlisted); /* for uv_door_config */
 
 /* Computes the current plan. The caller frees *replicas (free) and *plan (door_plan_free); both are
  * valid until the node's next step. Errors: ERR_NOMEM. */

@@ -1,10 +1,10 @@
 #include "agent/door/uv_door.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include <uv.h>
 
-#include "agent/door/os_drain.h"
 #include "agent/door/os_stalled.h"
 #include "agent/runtime/uv_worker.h"
 
@@ -19,6 +19,9 @@ struct drain {
     struct addr vips[DESIRED_VIPS_MAX];
     size_t count;
     mono_t until;
+    enum os_drain_step step; /* of a look, with its results: */
+    struct text sessions;
+    bool unlisted;
 };
 
 struct uv_door {
@@ -184,6 +187,46 @@ bool uv_door_drain(struct uv_door *door, const struct addr *vip, mono_t until)
     door->drain->vips[door->drain->count++] = *vip;
     door->drain->until = mono_min(door->drain->until, until);
     return true;
+}
+
+static void run_look(struct worker_job *job, struct store *store)
+{
+    struct drain *look = (struct drain *)job;
+
+    (void)store;
+    look->unlisted =
+        os_drain_look(look->shims, look->vips, look->count, look->step, &look->sessions);
+}
+
+static void on_look_done(struct worker_job *job)
+{
+    struct drain *look = (struct drain *)job;
+    const struct uv_door_config *config = &look->door->config;
+
+    if (!look->door->closing && look->step != OS_DRAIN_LAST)
+        config->listed(config->context, look->sessions.data != NULL ? look->sessions.data : "",
+                       look->unlisted);
+    text_free(&look->sessions);
+    free(look);
+}
+
+bool uv_door_look(struct uv_door *door, const struct addr *vips, size_t count,
+                  enum os_drain_step step)
+{
+    struct drain *look = door != NULL && !door->closing && door->runs ? malloc(sizeof *look) : NULL;
+
+    if (look == NULL)
+        return false;
+    *look = (struct drain){.job = {.run = run_look, .done = on_look_done},
+                           .door = door,
+                           .shims = os_door_shims(door->door),
+                           .count = count,
+                           .step = step};
+    memcpy(look->vips, vips, count * sizeof *vips);
+    if (worker_submit(door->drain_worker, &look->job, NULL) == ERR_NONE)
+        return true;
+    free(look);
+    return false;
 }
 
 static void run_stats(struct worker_job *job, struct store *store)

@@ -4,6 +4,7 @@
 #define COVEY_DOOR_UV_DOOR_H
 
 #include "agent/door/os_door.h"
+#include "agent/door/os_drain.h"
 #include "proto/base/mono.h"
 
 #define UV_DOOR_STATS_MS 5000
@@ -21,6 +22,8 @@ struct uv_door_config {
     void (*stats_read)(void *context, struct door_stats *stats);
     /* Called when uv_door_drain has finished. The callee releases @vips before it returns. */
     void (*drained)(void *context, const struct addr *vips, size_t count);
+    /* Called with what uv_door_look has found. */
+    void (*listed)(void *context, const char *sessions, bool unlisted);
     /* Called with the endpoints that HAProxy uses, after each target and while any drains. */
     void (*proxied)(void *context, const struct proxied *proxied);
     void *context;
@@ -44,6 +47,11 @@ void uv_door_restore_rules(struct uv_door *door);
  * config->drained. Does not wait for a target that is being applied. False: HAProxy is not
  * running. */
 bool uv_door_drain(struct uv_door *door, const struct addr *vip, mono_t until);
+
+/* Runs os_drain_look, then calls config->listed unless @step is OS_DRAIN_LAST. False: HAProxy is
+ * not running. */
+bool uv_door_look(struct uv_door *door, const struct addr *vips, size_t count,
+                  enum os_drain_step step);
 
 /* HAProxy keeps running. @closed (may be NULL) is called on the loop. @door may be NULL. */
 void uv_door_close(struct uv_door *door, void (*closed)(void *context), void *context);

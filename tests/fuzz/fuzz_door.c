@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/door/plan/open_requests.h"
 #include "agent/door/plan/stats.h"
 #include "proto/record/proxied.h"
 #include "tests/fuzz/fuzz.h"
@@ -32,6 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     door_certificates_read(&certificates, "shop", table != NULL ? table : "a.lan ", text);
     (void)door_certificates_problem(&certificates, 0, problem);
     door_sessions_end(text, &vip, 1, &commands);
+    (void)door_open_requests(text, false, &(struct desired){0}, 0);
     text_free(&commands);
     free(text);
     return 0;

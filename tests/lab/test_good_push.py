@@ -3,20 +3,22 @@ for a restart, downloads that outlast a push, and the copy from before a failed 
 
 import http.client
 import re
+import selectors
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import flock
-from flock import WAIT_S, eventually
+from flock import WAIT_S, eventually, run
 
 CLUSTER = flock.CLUSTER + "  defaults: {data: keep, updateOrder: StartFirst}\n"
 
-# Counts POSTs in memory, and saves the count when it is stopped. /upload reads a body to its end.
+# Counts POSTs in memory, and saves the count when it is stopped. /upload reads a body to its end,
+# and /socket answers each byte with the version.
 COUNTER = """
 import http.server, os, signal, socketserver, sys
 version, path = os.environ["VERSION"], os.environ["HOME"] + "/count"
-if version == "broken":
+if version == "broken" or os.path.exists(path + ".broken"):
     sys.exit(1)
 posts = [None] * (int(open(path).read()) if os.path.exists(path) else 0)
 def save(*_):
@@ -29,10 +31,20 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path == "/upload":
             self.wfile.write(b"HTTP/1.1 103 Begun\\r\\n\\r\\n")
             self.rfile.read(int(self.headers["Content-Length"]))
+        if self.path == "/socket":
+            self.wfile.write(b"HTTP/1.1 101 Yes\\r\\nConnection: Upgrade\\r\\n"
+                             b"Upgrade: websocket\\r\\n\\r\\n")
+            while self.rfile.read(1):
+                self.wfile.write(version.encode())
+            return
         body = f"{version} {len(posts)}"
         head = f"HTTP/1.1 200 OK\\r\\nContent-Length: {len(body)}\\r\\n\\r\\n"
         self.wfile.write((head + body).encode())
     def do_POST(self):
+        if self.path == "/break":
+            open(path + ".broken", "w").close()
+        if self.path in ("/crash", "/break"):
+            os._exit(1)
         posts.append(None)
         self.do_GET()
 signal.signal(signal.SIGTERM, save)
@@ -68,16 +80,17 @@ class GoodPush(flock.FlockTest):
         cls.flock.owner()
         cls.address = cls.pi1.vip()["address"].partition("/")[0]
 
-    def connect(self, port):
+    def connect(self, port, source=""):
         link = self.flock.socket("client", socket.AF_INET, socket.SOCK_STREAM)
+        link.bind((source, 0))
         self.addCleanup(link.close)
         link.settimeout(2 * WAIT_S)
         link.connect((self.address, port))
         return link
 
     @staticmethod
-    def exchange(link, method="GET"):
-        link.sendall(f"{method} / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n".encode())
+    def exchange(link, method="GET", path="/"):
+        link.sendall(f"{method} {path} HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n".encode())
         return read_answer(link)
 
     def ask(self, port, method="GET"):
@@ -168,6 +181,10 @@ class GoodPush(flock.FlockTest):
 
         self.deploy(versions(1), 8084, 8085)
         uploads = [self.begin_upload(port) for port in (8084, 8085)]
+        websocket = self.connect(8084)
+        websocket.sendall(b"GET /socket HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n"
+                          b"Upgrade: websocket\r\nSec-WebSocket-Key: a\r\n\r\n")
+        self.assertIn(b" 101 ", websocket.recv(200))
         self.flock.push(counter("first", 8084, 2, data="scratch"))
         self.await_version(8084, 2)
         self.flock.push(versions(2))
@@ -177,6 +194,47 @@ class GoodPush(flock.FlockTest):
             link.sendall(b"b")
             self.assertRegex(read_answer(link), "^200 1 ")
         self.await_version(8085, 2)
+        websocket.sendall(b"?")
+        self.assertEqual(websocket.recv(1), b"1")
+
+    def test_a_drained_pi_keeps_its_address_for_an_open_request(self):
+        self.deploy(counter("moved", 8088, 1, data="scratch"), 8088)
+        holder = self.flock.owner()
+        other = self.flock.other(holder)
+        self.addCleanup(self.flock.must, holder, "undrain")
+        upload = self.begin_upload(8088)
+        self.flock.must(holder, "drain")
+        eventually(lambda: other.member(holder.name)["draining"], other.headline)
+        self.assertRegex(self.ask(8088), "^200 1 ")
+        self.assertEqual(self.flock.owner().name, holder.name)
+        upload.sendall(b"b")
+        self.assertRegex(read_answer(upload), "^200 1 ")
+        eventually(lambda: self.flock.owner().name == other.name, other.headline)
+
+    def test_a_crash_fails_no_later_request_and_repeats_none(self):
+        self.deploy(counter("crashing", 8089, 1), 8089)
+        self.assertRegex(self.exchange(self.connect(8089), "POST", "/crash"), "^502 ")
+        self.assertEqual(self.ask(8089, "POST"), "200 1 1")
+        self.assertEqual(self.pi1.instances("crashing")["crashing.0"]["restarts"], 1)
+
+    def test_no_more_than_600_requests_wait(self):
+        sources = [f"10.77.0.{n}" for n in (211, 212, 213)]  # one client gets 256 connections
+        for source in sources:
+            run("ip", "-n", f"{self.flock.prefix}-client", "address", "add", f"{source}/24",
+                "dev", "wlan0")
+        self.deploy(counter("down", 8090, 1), 8090)
+        self.addCleanup(self.flock.push, dict.fromkeys(counter("down", 8090, 1)))
+        self.assertRegex(self.exchange(self.connect(8090), "POST", "/break"), "^502 ")
+        eventually(lambda: self.pi1.instances("down")["down.0"]["restarts"] > 1, self.pi1.events)
+        links = [self.connect(8090, sources[n % 3]) for n in range(610)]
+        for link in links:
+            link.sendall(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+        with selectors.DefaultSelector() as answers:
+            for link in links:
+                answers.register(link, selectors.EVENT_READ)
+            eventually(lambda: len(answers.select(0)) >= 10, "no request was refused")
+            self.assertEqual([read_answer(key.fileobj)[:3] for key, _ in answers.select(0)],
+                             ["503"] * 10)
 
     def test_a_failed_version_fails_no_request_and_its_copy_is_named(self):
         def notes(version):

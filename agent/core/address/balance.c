@@ -48,6 +48,8 @@ static void rebalance_vip(struct addresses *addresses, struct held_vip *vip,
         vip->steady = addresses->core->now;
         vip->handed = false;
     }
+    if (flock_self(addresses->flock)->facts.draining) /* the drain says when it moves */
+        return;
     if (vip->handed || node_id_none(best) || node_id_equal(best, addresses->core->config.self) ||
         mono_diff(addresses->core->now, vip->steady) < BALANCE_STEADY_MS ||
         voting_find_missing(addresses, vip, best) != NULL)

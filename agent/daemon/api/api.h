@@ -39,7 +39,7 @@ struct api {
     struct trust *trust;
     struct repository *repository;
     struct executor *executor;
-    const struct door *door;
+    struct door *door;
     struct log_retention *retention;
     const struct history_recorder *recorder;
     struct upgrade *upgrade;

@@ -47,16 +47,14 @@ static json_t *describe_drain(struct api *api)
 
 static json_t *set_drain(struct api *api, const json_t *arguments, struct err *err)
 {
-    struct node_event event = {.type = NODE_DRAIN};
     int drain = 0;
 
     if (json_unpack((json_t *)arguments, "{s:b}", "drain", &drain) != 0) {
         err_set(err, ERR_INVALID, "expected {\"drain\": true}");
         return NULL;
     }
-    event.drain = drain != 0;
-    queue_submit(api->queue, &event);
-    persist_fact(api->persist, FACT_DRAIN, &event.drain, 1);
+    door_drain_node(api->door, drain != 0);
+    persist_fact(api->persist, FACT_DRAIN, &(bool){drain != 0}, 1);
     return drain != 0 ? describe_drain(api)
                       : api_message("Drain", "this node is no longer drained");
 }
