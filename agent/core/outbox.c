@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/array.h"
+#include "proto/base/shorten.h"
 
 void outbox_reset(struct outbox *outbox)
 {
@@ -114,7 +115,7 @@ void outbox_event(struct outbox *outbox, enum effect_severity severity, const ch
     event->severity = severity;
     event->subject = copy;
     va_start(args, format);
-    vsnprintf(event->text, sizeof event->text, format, args);
+    shorten_vformat(event->text, sizeof event->text, format, args);
     va_end(args);
     outbox_defer_free(outbox, event);
     if (!outbox->no_memory)

@@ -10,6 +10,7 @@
 #include "agent/runtime/task.h"
 #include "agent/trust/trust.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/shorten.h"
 
 #define FIRST_POLL_MS 1000 /* of the remotes, after the start */
 #define TIDY_COMMITS 16    /* commits between runs of git_tidy */
@@ -146,7 +147,7 @@ static void remote_answered(void *context, const char *reason)
     snprintf(repository->remote_reason, sizeof repository->remote_reason, "%s",
              reason != NULL ? reason : "");
     if (reason == NULL || mono_diff(os_clock_now(), repository->remote_silent_at) >= grace_ms) {
-        snprintf(what, sizeof what, "no remote answers: %.140s", repository->remote_reason);
+        shorten_format(what, sizeof what, "no remote answers: %s", repository->remote_reason);
         event.trouble.what = reason != NULL ? what : NULL;
         queue_submit(repository->queue, &event);
     }

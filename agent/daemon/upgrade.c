@@ -13,6 +13,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/daemon/os_notify.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/shorten.h"
 
 #define PASS_MS 3000 /* a new program that runs this long after its start is healthy */
 #define REPLY_MS 50  /* lets the reply reach the client before the exec */
@@ -68,8 +69,8 @@ void upgrade_report_start(struct upgrade *u)
         u->gap_ms = os_clock_now().ms - u->trial.began_us / 1000;
         uv_timer_start(&u->timer, on_passed, PASS_MS, 0);
     } else if (u->trial.state == OS_TRIAL_ROLLED_BACK) {
-        snprintf(u->failure, sizeof u->failure, "agentd %.31s %.180s; agentd %s runs again",
-                 u->trial.from, u->trial.reason, COVEY_VERSION);
+        shorten_format(u->failure, sizeof u->failure, "agentd %.31s %s; agentd %s runs again",
+                       u->trial.from, u->trial.reason, COVEY_VERSION);
         journal_report(u->journal, EFFECT_ERROR, "node", "the upgrade failed: %s", u->failure);
     }
 }

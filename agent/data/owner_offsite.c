@@ -197,14 +197,18 @@ static void follow_schedule(struct offsite_runner *runner)
 {
     struct offsite_schedule *schedule = &runner->schedule;
     int64_t wall = os_clock_wall_ms() / 1000;
+    enum offsite_damage damage = os_offsite_read_damage(runner->self->config->state_dir);
 
     if (runner->problem[0] == '\0')
         publish_trouble(runner, TROUBLE_BACKUP,
-                        wall > backup_overdue_at(&schedule->plan, schedule->last)
+                        damage == OFFSITE_MENDING
+                            ? "the off-site repository is damaged. The next backup repairs it, or "
+                              "now: sudo agentctl offsite repair"
+                        : wall > backup_overdue_at(&schedule->plan, schedule->last)
                             ? "the off-site backup is overdue: see sudo agentctl offsite"
                             : "");
     publish_trouble(runner, TROUBLE_DAMAGE,
-                    os_offsite_read_damage(runner->self->config->state_dir) == OFFSITE_LACKING
+                    damage == OFFSITE_LACKING
                         ? "some off-site snapshots lack files that no Pi has, so none is thinned "
                           "out. To delete those: sudo agentctl offsite forget damaged"
                         : "");

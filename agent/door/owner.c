@@ -12,6 +12,7 @@
 #include "agent/door/plan/failing.h"
 #include "agent/door/plan/rules.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/shorten.h"
 
 #define COALESCE_MS 10 /* wait for further changes */
 #define GRACE_MS 5000  /* time for a restarted agent to learn the cluster's state */
@@ -113,7 +114,7 @@ static void report_state(struct door *door, const struct err *err)
         queue_submit(door->queue, &event);
     door->reported = true;
     door->last_report = event.door;
-    snprintf(what, sizeof what, "%s%.*s", shut, (int)(sizeof what - 1 - strlen(shut)), err->text);
+    shorten_format(what, sizeof what, "%s%s", shut, err->text);
     trouble.trouble.what = err->text[0] != '\0' ? what : NULL;
     queue_submit(door->queue, &trouble);
 }

@@ -56,7 +56,7 @@ static void report_write(struct folders *folders, int rc, const struct err *err)
 {
     if (rc != ERR_NONE && !folders->write_failed && !folders->self->stopping)
         journal_report(folders->journal, EFFECT_ERROR, "data",
-                       "%.150s. New kept workloads wait until this node can write", err->text);
+                       "%s. New kept workloads wait until this node can write", err->text);
     folders->write_failed = rc != ERR_NONE;
 }
 
@@ -156,7 +156,7 @@ bool folders_load_claims(struct folders *folders, struct claims *claims)
 
     if (rc != ERR_NONE && rc != ERR_NOTFOUND)
         journal_report(folders->journal, EFFECT_ERROR, "data",
-                       "%.120s. Kept workloads wait until another node reports where their data is",
+                       "%s. Kept workloads wait until another node reports where their data is",
                        err.text);
     return rc == ERR_NONE && synced;
 }

@@ -6,6 +6,7 @@
 #include "agent/folders/os_marks.h"
 #include "agent/folders/owner.h"
 #include "agent/runtime/task.h"
+#include "proto/base/shorten.h"
 
 struct mark_write {
     struct folders *folders;
@@ -52,8 +53,8 @@ static void on_written(void *value)
                      &(struct node_event){.type = NODE_FOLDER, .folder = write->folder});
     memcpy(event.pair.instance, write->effect.instance, sizeof event.pair.instance);
     if (write->rc != ERR_NONE)
-        snprintf(event.pair.text, sizeof event.pair.text, "cannot store its role: %.130s",
-                 write->err.text);
+        shorten_format(event.pair.text, sizeof event.pair.text, "cannot store its role: %s",
+                       write->err.text);
     queue_submit(write->folders->queue, &event);
 }
 

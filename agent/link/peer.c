@@ -10,6 +10,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/logs/os_pages.h"
 #include "agent/logs/os_pods.h"
+#include "proto/base/shorten.h"
 #include "proto/wire/codec.h"
 
 #define TCP_OVERHEAD (20 + 52) /* per session message: our frame, IPv4 and TCP headers */
@@ -230,8 +231,8 @@ void wire_retry_listen(struct wire *wire)
         rc = listen_for_peers(wire, &err);
     wire->problem[0] = '\0';
     if (rc != ERR_NONE)
-        snprintf(wire->problem, sizeof wire->problem,
-                 "it is cut off: %.80s; ss -lnptu shows what uses the port", err.text);
+        shorten_format(wire->problem, sizeof wire->problem,
+                       "it is cut off: %s; ss -lnptu shows what uses the port", err.text);
 }
 
 /* The TCP link of @peer listens on its gossip address. */

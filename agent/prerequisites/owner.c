@@ -8,6 +8,7 @@
 #include "agent/prerequisites/uv_mounts.h"
 #include "agent/runtime/uv_job.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/shorten.h"
 
 #define SUBJECT "packages"
 
@@ -69,7 +70,7 @@ static void fail_job(struct provider *provider, const char *how, const char *why
 {
     char line[VALUE_REASON_MAX];
 
-    snprintf(line, sizeof line, "blocked agent-packages failed: it %s%.80s", how, why);
+    shorten_format(line, sizeof line, "blocked agent-packages failed: it %s%s", how, why);
     on_line(provider, line);
 }
 

@@ -8,6 +8,7 @@
 
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/shorten.h"
 
 #define BATCH_DELAY_MS 2000 /* events are written in batches to limit flash wear */
 #define REPEAT_MS 60000     /* a repeated report is dropped within this time, */
@@ -202,7 +203,7 @@ void journal_report(struct journal *journal, enum effect_severity severity, cons
     va_list args;
 
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    shorten_vformat(text, sizeof text, format, args);
     va_end(args);
     replace_controls(text);
     if (!is_repeat(journal, subject, text))

@@ -150,8 +150,10 @@ class Offsite(offsite_lab.OffsiteTest):
                f"{self.flock.folder}/film")
         offsite_lab.flip_largest_pack(self.disk / "covey")
         self.refused("sudo agentctl offsite repair", *get)
+        self.says("the off-site repository is damaged")
         self.must("offsite", "backup")
         self.must(*get)
+        self.says("All good")
 
     def test_5e_an_older_copy_does_not_hide_a_newer_one(self):
         def back_up() -> str:

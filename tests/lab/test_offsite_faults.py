@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import subprocess
 
 import flock
 import offsite_lab
@@ -57,6 +58,18 @@ class Faults(offsite_lab.OffsiteTest):
         self.pi1.start()
         self.says("Read-only file system")
         run("mount", "-o", "remount,rw", self.stick)
+        self.says("All good")
+
+    def test_3a_a_locked_repository_recovers(self):
+        (self.pi1.state / "data/offsite/checked").unlink()  # the check needs it for itself
+        with subprocess.Popen(["restic", "--no-cache", "-r", self.repository, "backup", "--stdin"],
+                              env={**os.environ, "RESTIC_PASSWORD": PASSWORD},
+                              stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as other:
+            eventually(lambda: any(self.repository.glob("locks/" + "?" * 64)), "no lock")
+            self.refused("locked", "offsite", "backup")
+            self.says("locked")
+            other.kill()  # its lock stays
+        self.must("offsite", "backup")
         self.says("All good")
 
     def test_4_the_weekly_check_repairs_snapshots_directories_and_the_index(self):

@@ -281,8 +281,8 @@ void lease_fence(struct addresses *addresses, const struct node_event_fence *eve
 
     if (event->failed && vip != NULL && !vip->unfenced) {
         vip_key(vip, subject);
-        outbox_event(addresses->outbox, EFFECT_ERROR, subject, "cannot fence %s: %.180s",
-                     subject + 4, event->reason != NULL ? event->reason : "failed");
+        outbox_event(addresses->outbox, EFFECT_ERROR, subject, "cannot fence %s: %s", subject + 4,
+                     event->reason != NULL ? event->reason : "failed");
     }
     if (vip != NULL)
         vip->unfenced = event->failed;

@@ -183,7 +183,7 @@ static void add_pending(struct work *work, struct placement *p, const struct des
         return; /* the owner of a shared folder has the warning */
     snprintf(subject, sizeof subject, "app/%s", w->name);
     outbox_event(work->outbox, EFFECT_WARNING, subject,
-                 "%u of %u replicas of %s cannot be placed: %.140s", (unsigned)replicas,
+                 "%u of %u replicas of %s cannot be placed: %s", (unsigned)replicas,
                  (unsigned)w->replicas, w->name, grown->reason);
 }
 

@@ -13,6 +13,7 @@
 #include "agent/daemon/api/inside.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/shorten.h"
 
 #define GROUP "covey" /* may use the control socket */
 
@@ -482,9 +483,9 @@ void api_retry_page(struct api *api)
         return;
     api->page_problem[0] = '\0';
     if (listen_page(api, &err) != ERR_NONE)
-        snprintf(api->page_problem, sizeof api->page_problem,
-                 "the status page is not available: %.80s; ss -lntp shows what uses the port",
-                 err.text);
+        shorten_format(api->page_problem, sizeof api->page_problem,
+                       "the status page is not available: %s; ss -lntp shows what uses the port",
+                       err.text);
 }
 
 int api_open(struct api *api, int fd_page, struct err *err)

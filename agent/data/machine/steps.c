@@ -32,7 +32,7 @@ static void explain_failure(struct data_job *job, enum operation_step step, cons
         outcome = "No data is lost. agentctl data shows every folder; then run this again";
     else if (cause != NULL && cause->code == ERR_NOSPACE)
         outcome = "Nothing has changed. agentctl data shows what could be removed";
-    err_set(&job->err, ERR_IO, "%.*s of %s: %.220s. %s",
+    err_set(&job->err, ERR_IO, "%.*s of %s: %s. %s",
             (int)strcspn(operation_type_name(job->operation.type), "-"),
             operation_type_name(job->operation.type), job->name,
             cause != NULL ? cause->text : "it was cancelled", outcome);

@@ -31,7 +31,7 @@ static void handle_refusal(struct kube *kube, struct object *object, const char 
     parse_field_path(why, field, sizeof field);
     render_locate(&kube->render, object->source, object->kind, object->name, field, place,
                   sizeof place);
-    snprintf(object->why, sizeof object->why, "%.100s: %.140s%s", place, why, advice);
+    shorten_format(object->why, sizeof object->why, "%.100s: %s%s", place, why, advice);
     if (object->state != OBJECT_REFUSED)
         kube_report_event(kube, "error", object, "is rejected by k3s: %s", object->why);
     apply_record_refusal(object, kube->now_ms);

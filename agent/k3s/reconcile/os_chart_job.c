@@ -56,7 +56,7 @@ static bool set_error(struct kube *kube, struct object *chart, const char *error
     }
     found = text != NULL && text[0] != '\0';
     if (found) {
-        snprintf(chart->why, sizeof chart->why, PREFIX "%.240s", helm_shorten_error(text));
+        shorten_format(chart->why, sizeof chart->why, PREFIX "%s", helm_shorten_error(text));
         chart->failing = true;
         chart->chart.error_source = source;
         if (!reported)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/k3s/reconcile/os_reconcile.h"
+#include "proto/base/shorten.h"
 
 #define PATH_MAX_BYTES 2048
 #define RETRY_MS 2000 /* minimum time between two starts of a watch */
@@ -46,8 +47,8 @@ static bool list_objects(struct kube *kube, struct kube_informer *informer)
     kube->lost = kube->lost || result.status == 0;
     if (answer == NULL) {
         const char *plural = strrchr(informer->spec->path, '/') + 1;
-        snprintf(informer->fault, sizeof informer->fault, "k3s does not list %.*s: %.160s",
-                 (int)strcspn(plural, "?"), plural, result.why);
+        shorten_format(informer->fault, sizeof informer->fault, "k3s does not list %.*s: %s",
+                       (int)strcspn(plural, "?"), plural, result.why);
         return false;
     }
     json_array_foreach(json_object_get(answer, "items"), at, live)

@@ -9,6 +9,7 @@
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/shorten.h"
 
 #define FAILURES_QUIET 2 /* the status reports more failures in a row */
 
@@ -84,7 +85,7 @@ static void on_done(void *context, const struct uv_job_result *result)
     char message[K3S_JOB_TEXT];
 
     if (jobs->result[0] != '\0')
-        snprintf(message, sizeof message, "%.511s", strchr(jobs->result, ' ') + 1);
+        shorten_format(message, sizeof message, "%s", strchr(jobs->result, ' ') + 1);
     else
         snprintf(message, sizeof message, "agentctl k3s-data has failed: it %s", result->why);
     finish_job(jobs, jobs->result[0] != 'o', message);

@@ -185,7 +185,7 @@ static int await_commit(const struct context *context, const char *commit, struc
         if (found > 0)
             return ERR_NONE;
         if (found < 0 || find_refusal(context, commit, why, sizeof why))
-            return err_set(err, ERR_CONFLICT, "%.10s is not applied: %.400s", commit, why);
+            return err_set(err, ERR_CONFLICT, "%.10s is not applied: %s", commit, why);
         nanosleep(&pause, NULL);
     }
     return ERR_NONE;
@@ -263,7 +263,7 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
     if (rc == ERR_NONE && !again &&
         find_history(context, member_string(document, "to"), why, sizeof why) < 0)
         rc = err_set(&err, ERR_CONFLICT,
-                     "%.10s has failed here (%.300s), so nothing was changed. Add --again to try "
+                     "%.10s has failed here (%s), so nothing was changed. Add --again to try "
                      "it once more",
                      member_string(document, "to"), why);
     if (rc == ERR_NONE) {

@@ -15,6 +15,7 @@
 
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/shorten.h"
 #include "tools/agentctl/doctor/os_doctor_inside.h"
 #include "agent/sys/os_power.h"
 
@@ -39,7 +40,7 @@ void doctor_seen(struct doctor_finding *f, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    vsnprintf(f->evidence, sizeof f->evidence, format, args);
+    shorten_vformat(f->evidence, sizeof f->evidence, format, args);
     va_end(args);
 }
 
@@ -49,7 +50,7 @@ void doctor_wrong(struct doctor_finding *f, enum doctor_result result, const cha
 
     f->result = result;
     va_start(args, format);
-    vsnprintf(f->cause, sizeof f->cause, format, args);
+    shorten_vformat(f->cause, sizeof f->cause, format, args);
     va_end(args);
 }
 
@@ -58,7 +59,7 @@ void doctor_fix(struct doctor_finding *f, const char *format, ...)
     va_list args;
 
     va_start(args, format);
-    vsnprintf(f->fix, sizeof f->fix, format, args);
+    shorten_vformat(f->fix, sizeof f->fix, format, args);
     va_end(args);
 }
 
@@ -68,7 +69,7 @@ void doctor_skip(struct doctor_finding *f, const char *format, ...)
 
     f->result = DOCTOR_SKIPPED;
     va_start(args, format);
-    vsnprintf(f->evidence, sizeof f->evidence, format, args);
+    shorten_vformat(f->evidence, sizeof f->evidence, format, args);
     va_end(args);
 }
 

@@ -40,7 +40,7 @@ void doctor_interface(const struct doctor_where *where, struct doctor_finding *f
     struct err err;
 
     if (look_up(where, &link, addresses, &count, &err) != ERR_NONE) {
-        doctor_seen(f, "%.200s", err.text);
+        doctor_seen(f, "%s", err.text);
         doctor_wrong(f, DOCTOR_BAD, "The cluster's interface cannot be used");
         doctor_fix(f, "set interface: in /etc/covey/agent.yaml to one of those that ip link shows");
         return;
@@ -206,7 +206,7 @@ void doctor_fence(const struct doctor_where *where, struct doctor_finding *f)
         int rc = child_call(argv, "", NFT_TIMEOUT_MS, &err);
         if (rc == ERR_NONE)
             continue;
-        doctor_seen(f, "nft list table %s covey: %.160s", families[i], err.text);
+        doctor_seen(f, "nft list table %s covey: %s", families[i], err.text);
         doctor_wrong(f, DOCTOR_BAD,
                      rc == ERR_NOTFOUND ? "nft is not installed: no virtual IP can be held safely"
                                         : "The nftables rules (fence) are missing: if agentd "
@@ -233,7 +233,7 @@ void doctor_door(const struct doctor_where *where, struct doctor_finding *f)
 
     (void)where;
     if (rc != ERR_NONE) {
-        doctor_seen(f, "haproxy -v: %.160s", err.text);
+        doctor_seen(f, "haproxy -v: %s", err.text);
         doctor_wrong(f, DOCTOR_WARNING, "Virtual IPs route only to workloads on this machine");
         doctor_fix(f, "apt install haproxy");
         return;
@@ -247,7 +247,7 @@ void doctor_door(const struct doctor_where *where, struct doctor_finding *f)
         doctor_seen(f, "HAProxy is installed, and the kernel can redirect packets to it");
         return;
     }
-    doctor_seen(f, "nft -c: %.160s", err.text);
+    doctor_seen(f, "nft -c: %s", err.text);
     doctor_wrong(f, DOCTOR_WARNING, "Traffic cannot be redirected to the reverse proxy");
     doctor_fix(f, rc == ERR_NOTFOUND
                       ? "apt install nftables"

@@ -392,6 +392,24 @@ static int check_is_replaced(const json_t *snapshots, const json_t *snapshot, st
     return ERR_NONE;
 }
 
+/* The owner has not named these snapshots, so a terminal shows them first. */
+static int confirm_forgetting(const json_t *snapshots, const json_t *ids, struct err *err)
+{
+    const json_t *id;
+    size_t i;
+
+    if (json_array_size(ids) == 0 || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+        return ERR_NONE;
+    json_array_foreach(ids, i, id)
+    {
+        fprintf(stderr, "The snapshot %s of %.10s lacks files.\n", json_string_value(id),
+                member_string(snapshot_find(snapshots, json_string_value(id), NULL, NULL), "time"));
+    }
+    return confirm("Delete them, with the intact files in them?")
+               ? ERR_NONE
+               : err_set(err, ERR_CONFLICT, "nothing was deleted");
+}
+
 static int choose_forgotten(const struct offsite *offsite, const json_t *snapshots, const char *id,
                             json_t *ids, struct err *err)
 {
@@ -414,7 +432,7 @@ static int choose_forgotten(const struct offsite *offsite, const json_t *snapsho
             rc = check_is_replaced(
                 snapshots, snapshot_find(snapshots, json_string_value(value), NULL, NULL), err);
     }
-    return rc;
+    return rc == ERR_NONE ? confirm_forgetting(snapshots, ids, err) : rc;
 }
 
 int offsite_forget(struct offsite *offsite, const char *id, struct err *err)
