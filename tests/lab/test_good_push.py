@@ -33,7 +33,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.rfile.read(int(self.headers["Content-Length"]))
         if self.path == "/socket":
             self.wfile.write(b"HTTP/1.1 101 Yes\\r\\nConnection: Upgrade\\r\\n"
-                             b"Upgrade: websocket\\r\\n\\r\\n")
+                             b"Upgrade: websocket\\r\\n"
+                             b"Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\\r\\n\\r\\n")
             while self.rfile.read(1):
                 self.wfile.write(version.encode())
             return
@@ -183,7 +184,8 @@ class GoodPush(flock.FlockTest):
         uploads = [self.begin_upload(port) for port in (8084, 8085)]
         websocket = self.connect(8084)
         websocket.sendall(b"GET /socket HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n"
-                          b"Upgrade: websocket\r\nSec-WebSocket-Key: a\r\n\r\n")
+                          b"Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+                          b"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n")
         self.assertIn(b" 101 ", websocket.recv(200))
         self.flock.push(counter("first", 8084, 2, data="scratch"))
         self.await_version(8084, 2)

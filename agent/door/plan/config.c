@@ -144,6 +144,10 @@ static const char service_http[] =
     "    http-response allow unless { sc0_tracked }\n"
     "    http-response set-var(txn.took) date(0,ms),sub(txn.began)\n";
 
+/* It must come before service_http, whose "allow" skips all later rules, a backend's own too. */
+static const char held_limit[] =
+    "    %s if { be_conn gt %d } { be_name,map(" DOOR_STATE_FILE ") -m beg " DOOR_EMPTY " }\n";
+
 static const char service_tcp[] = "defaults plain from base\n"
                                   "    mode tcp\n"
                                   "    balance leastconn\n"
@@ -218,14 +222,9 @@ static const char *server_options(const struct door_service *service)
  * request could be repeated, so only one that was not sent is tried again. */
 static void put_hold(struct text *out, const struct door_service *service, bool holds)
 {
-    text_put(out,
-             "    retries %d\n%s"
-             "    %s if { be_conn ge %d } { be_name,map(" DOOR_STATE_FILE ") -m beg " DOOR_EMPTY
-             " }\n"
-             "    server hold 127.0.0.1:1 backup%s\n",
+    text_put(out, "    retries %d\n%s    server hold 127.0.0.1:1 backup%s\n",
              DOOR_HOLD_MS / CONNECT_MS, service->http ? "    retry-on conn-failure\n" : "",
-             service->http ? "http-request deny deny_status 503" : "tcp-request content reject",
-             DOOR_HELD_MAX, holds ? "" : " disabled");
+             holds ? "" : " disabled");
 }
 
 /* Without @assigned, every server is written as a free slot. */
@@ -302,10 +301,12 @@ static void put_config(struct text *out, const struct door_plan *plan,
     put_frontends(out, plan);
     door_policies_put_tables(out);
     door_sign_in_put_sections(plan, out);
-    text_put(out, "defaults service from base\n%s%s%s%s", retired, no_h2c, drop_upgrade,
-             service_http);
+    text_put(out, "defaults service from base\n%s%s%s", retired, no_h2c, drop_upgrade);
+    text_put(out, held_limit, "http-request deny deny_status 503", DOOR_HELD_MAX);
+    text_put(out, "%s", service_http);
     put_spans(out, plan->service_count);
     text_put(out, "%s", service_tcp);
+    text_put(out, held_limit, "tcp-request content reject", DOOR_HELD_MAX);
     for (size_t i = 0; i < plan->service_count; i++)
         if (!plan->services[i].udp)
             put_service(out, &plan->services[i], &slots->rows[i], assigned);
