@@ -15,8 +15,8 @@ AT = (sys.argv[2], int(sys.argv[3]))
 
 def expect(link: socket.socket, request: bytes, answer: bytes) -> None:
     link.sendall(request)
-    if link.recv(len(answer), socket.MSG_WAITALL) != answer:
-        raise ConnectionError(f"no {answer!r}")
+    if (received := link.recv(len(answer), socket.MSG_WAITALL)) != answer:
+        raise ConnectionError(f"{received!r} instead of {answer!r}")
 
 
 def read_numbers(link: socket.socket, request: bytes) -> set[int]:
@@ -86,7 +86,8 @@ def main() -> None:
             try:
                 client = client or kind()
                 client.write(number)
-            except (OSError, http.client.HTTPException):
+            except (OSError, http.client.HTTPException) as error:
+                print(f"write {number}: {error!r}", file=sys.stderr)
                 client = None
                 failed += bool(written)
                 continue

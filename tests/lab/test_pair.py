@@ -1,5 +1,6 @@
 """A pair on ordinary days: from a single workload and back, switchovers, drains and pushes."""
 
+import json
 import os
 import signal
 
@@ -13,7 +14,9 @@ class OrdinaryDays(PairTest):
         return self.flock.inside(pi.name, "curl", "-s", f"http://127.0.0.1:8800{path}").stdout
 
     def test_from_single_to_pair_and_back(self) -> None:
-        self.flock.apply({"cluster.yaml": flock.CLUSTER, **ledger(pair=False)})
+        self.flock.apply({"cluster.yaml": flock.CLUSTER, **ledger(pair=False),
+                          "apps/notes/notes.yaml": flock.workload("notes", ["sleep", "1d"],
+                                                                  data="keep")})
         first = self.kept("ledger")
         second = self.flock.other(first)
         self.write(first.address)
@@ -27,6 +30,8 @@ class OrdinaryDays(PairTest):
         self.assertIn('covey_pair_state{workload="ledger",state="paired"} 1',
                       self.fetch(second, "/metrics"))
         self.assertIn('data-key="pair-ledger"', self.fetch(second, "/data"))
+        listed = json.loads(self.must("-o", "json", "data", "list", "notes").stdout)
+        self.assertEqual([pair["name"] for pair in listed["pairs"]], ["ledger"])
 
         self.must("data", "switchover", "ledger")
         self.write()
