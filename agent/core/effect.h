@@ -84,6 +84,7 @@ enum effect_type {
     EFFECT_FETCH,         /* fetch: get a commit from a peer, then apply it */
     EFFECT_MARKS,         /* marks: make them durable, before EFFECT_APPLY */
     EFFECT_CRON,          /* cron: make it durable, then NODE_CRON */
+    EFFECT_RELEASE,       /* release: make its versions durable; delete it if it has none */
     EFFECT_APPLY,         /* apply: an earlier commit that the repository has; then NODE_DESIRED */
     EFFECT_SUSPENDED, /* suspensions: make them durable; apps that are suspended stay as they are */
     EFFECT_STANDINGS, /* standings: make them durable, and load commits by their holds */
@@ -147,6 +148,7 @@ struct effect_start {
         struct addr primary;
     } pair;
     const char *home; /* HOME, if it is not the data folder itself; else NULL */
+    bool quotes_error; /* NODE_EXITED is to quote the error from its output */
 };
 
 struct effect_files { /* of a process that runs */
@@ -297,6 +299,7 @@ struct effect {
         const struct pool *pool;
         const struct services *services;
         const struct effect_cron *cron;
+        const struct node_release *release;
         struct {
             char commit[COMMIT_TEXT];
         } apply;

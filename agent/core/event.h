@@ -23,6 +23,7 @@
 #include "proto/lease/voters.h"
 #include "proto/record/proxied.h"
 #include "proto/record/value.h"
+#include "proto/record/value_release.h"
 #include "proto/record/value_certificates.h"
 #include "proto/wire/msg.h"
 
@@ -56,6 +57,11 @@ struct node_saved {
 struct node_cron { /* as stored by EFFECT_CRON */
     char workload[INSTANCE_MAX];
     struct value_cron value;
+};
+
+struct node_release { /* as stored by EFFECT_RELEASE */
+    char workload[NODE_NAME_MAX + 1];
+    struct value_release value;
 };
 
 struct cron_zone;
@@ -93,6 +99,8 @@ struct node_config {
                                         node_create; NULL: none */
     const struct node_cron *crons;   /* as stored; borrowed for node_create */
     size_t cron_count;
+    const struct node_release *releases; /* likewise */
+    size_t release_count;
     const struct claims *claims; /* as stored; borrowed for node_create; NULL: none */
     bool claims_unsynced;        /* this card has never had the cluster's claims, or lost them */
     const char *files_dir;       /* folder of workload files, or NULL; must outlive the node */

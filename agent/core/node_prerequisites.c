@@ -6,5 +6,5 @@ enum prerequisite_state node_check_prerequisites(const struct node *node,
                                                  const struct desired_workload *workload,
                                                  char *reason, size_t size)
 {
-    return prerequisites_check(&node->work, workload, reason, size);
+    return prerequisites_check_node(&node->work, workload, reason, size);
 }

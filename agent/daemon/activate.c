@@ -41,6 +41,8 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
                                    .pool = &known->pool,
                                    .crons = known->crons,
                                    .cron_count = known->cron_count,
+                                   .releases = known->releases,
+                                   .release_count = known->release_count,
                                    .coordinator = agent->trust.coordinator,
                                    .now = os_clock_now(),
                                    .wall = os_clock_wall_ms() / 1000,

@@ -177,6 +177,9 @@ static void execute_effect(struct executor *executor, const struct effect *effec
     case EFFECT_CRON:
         persist_fact(executor->persist, FACT_CRON, effect->cron, 1);
         break;
+    case EFFECT_RELEASE:
+        persist_fact(executor->persist, FACT_RELEASE, effect->release, 1);
+        break;
     case EFFECT_APPLY:
         uv_sync_apply(executor->repository->sync, effect->apply.commit);
         break;

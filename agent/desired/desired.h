@@ -218,6 +218,12 @@ struct desired_pair_hooks { /* spec.pair: docs/postgresql-failover.md */
     struct desired_hook follow, pair, alone, keeps_up;
 };
 
+struct desired_release {      /* spec.lifecycle.preUpdate */
+    struct desired_hook hook; /* its command is NULL if the workload has no step */
+    const char *const *needs; /* NULL-terminated: the other workloads that the step may talk to */
+    const char *owner; /* the workload whose step comes before this one's versions; or NULL */
+};
+
 /* Workload and CronWorkload. */
 struct desired_workload {
     const char *app;  /* folder below apps/ */
@@ -276,6 +282,7 @@ struct desired_workload {
     struct desired_security security;
     struct desired_hook pre_start, post_stop;
     struct desired_backup backup;
+    struct desired_release release;
     /* NULL: it is no pair. A pair has one replica here: one instance, with copies on two nodes. */
     const struct desired_pair_hooks *pair;
     uint64_t log_bytes;       /* kept per instance; 0: the agent's default */

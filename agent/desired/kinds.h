@@ -159,6 +159,7 @@ struct kind_hook {
 };
 
 struct kind_lifecycle {
+    const struct kind_hook *pre_update;
     const struct kind_hook *pre_start, *post_stop;
 };
 

@@ -202,6 +202,14 @@ static const struct schema_table hook_table = {
 };
 
 static const struct schema_field lifecycle_fields[] = {
+    {.name = "preUpdate",
+     .type = SCHEMA_OBJECT,
+     .since = SCHEMA_0_4,
+     .no_restart = true,
+     .table = &hook_table,
+     .offset = offsetof(struct kind_lifecycle, pre_update),
+     .help = "the release step, such as a migration: runs once in the cluster before each new "
+             "version; if it fails, the commit fails"},
     {.name = "preStart",
      .type = SCHEMA_OBJECT,
      .table = &hook_table,

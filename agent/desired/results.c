@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/id.h"
+
 const struct result_file *result_find_file(const struct desired_result *result,
                                            const char *architecture)
 {
@@ -58,6 +60,28 @@ const struct desired_result *result_find_lacking(const struct desired *desired,
     return NULL;
 }
 
+/* The recipe is frozen, because the versions whose step has run are stored. */
+uint64_t result_release_version(const struct desired_workload *workload)
+{
+    const char *const *word = workload->release.hook.command;
+    uint64_t version = workload->generation;
+
+    if (word == NULL || workload->replicas == 0)
+        return 0;
+    for (; *word != NULL; word++)
+        version = hash64_mix(version, hash64_string(*word));
+    return version != 0 ? version : 1;
+}
+
+static bool has_new_step(const struct desired *before, const struct desired_workload *workload)
+{
+    uint64_t version = result_release_version(workload);
+    const struct desired_workload *former =
+        version != 0 && before != NULL ? desired_workload(before, workload->name) : NULL;
+
+    return version != 0 && (former == NULL || result_release_version(former) != version);
+}
+
 static bool has_key(const struct desired *desired, uint64_t key)
 {
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
@@ -69,6 +93,9 @@ static bool has_key(const struct desired *desired, uint64_t key)
 
 bool results_any_new(const struct desired *before, const struct desired *next)
 {
+    for (size_t i = 0; i < next->workload_count; i++)
+        if (has_new_step(before, &next->workloads[i]))
+            return true;
     for (size_t i = 0; i < next->workload_count; i++)
         for (size_t k = 0; k < next->workloads[i].result_count; k++)
             if (!has_key(before, next->workloads[i].results[k].key))

@@ -59,7 +59,11 @@ const struct desired_result *result_find_lacking(const struct desired *desired,
                                                  const struct desired_workload *workload,
                                                  const char *node, const char *architecture);
 
-/* Whether @next has a result that @before lacks. @before may be NULL. */
+/* Identifies the version of @workload for its release step, which runs once for each. 0: no step
+ * is due, because it has none or no replicas. */
+uint64_t result_release_version(const struct desired_workload *workload);
+
+/* Whether @next has a result or a release step that @before lacks. @before may be NULL. */
 bool results_any_new(const struct desired *before, const struct desired *next);
 
 #endif

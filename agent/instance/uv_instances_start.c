@@ -178,8 +178,8 @@ void uv_instances_start(struct uv_instances *instances, const struct effect_star
         return;
     }
     run->follows = effect->pair.standby;
-    run->shows_error =
-        effect->workload->apart_from != NULL || effect->home != NULL || effect->pair.copy != 0;
+    run->shows_error = effect->quotes_error || effect->workload->apart_from != NULL ||
+                       effect->home != NULL || effect->pair.copy != 0;
     if (start_shim(run, effect, &err) != ERR_NONE)
         uv_instances_failed(run, 0, err.text);
 }

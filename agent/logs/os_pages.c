@@ -79,8 +79,8 @@ static bool belongs(const char *entry, const char *name)
         return false;
     for (const char *c = entry + len + 1; *c != '\0'; c++)
         if (!isdigit((unsigned char)*c)) /* the second process of a hand-over: @name.N_ */
-            return c > entry + len + 1 &&
-                   (strcmp(c, "_") == 0 || strcmp(c, ".restore") == 0 || strcmp(c, ".verify") == 0);
+            return c > entry + len + 1 && (strcmp(c, "_") == 0 || strcmp(c, ".restore") == 0 ||
+                                           strcmp(c, ".verify") == 0 || strcmp(c, ".release") == 0);
     return true;
 }
 

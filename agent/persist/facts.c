@@ -94,6 +94,32 @@ static int encode_cron(const void *value, uint8_t *bytes, size_t *len)
     return value_cron_encode(&cron->value, bytes, RECORD_VALUE_MAX, len);
 }
 
+static int load_release(struct known *known, const char *workload, const struct store_meta *meta)
+{
+    struct node_release one = {0}, *all;
+
+    if (!name_valid(workload) ||
+        value_release_decode(meta->value, meta->size, &one.value) != ERR_NONE)
+        return ERR_INVALID;
+    snprintf(one.workload, sizeof one.workload, "%s", workload);
+    all = realloc(known->releases, (known->release_count + 1) * sizeof *all);
+    if (all == NULL)
+        return ERR_NOMEM;
+    all[known->release_count++] = one;
+    known->releases = all;
+    return ERR_NONE;
+}
+
+static int encode_release(const void *value, uint8_t *bytes, size_t *len)
+{
+    const struct node_release *release = value;
+
+    *len = 0;
+    if (release->value.count == 0)
+        return ERR_NONE;
+    return value_release_encode(&release->value, bytes, RECORD_VALUE_MAX, len);
+}
+
 static int load_version(struct known *known, const char *id, const struct store_meta *meta)
 {
     struct peer_version *grown =
@@ -147,6 +173,9 @@ static const struct {
     [FACT_CRON] = {"cron/", sizeof(struct effect_cron),
                    .name = offsetof(struct effect_cron, workload), .load = load_cron,
                    .encode = encode_cron},
+    [FACT_RELEASE] = {"release/", sizeof(struct node_release),
+                      .name = offsetof(struct node_release, workload), .load = load_release,
+                      .encode = encode_release},
     [FACT_VERSION] = {"version/", sizeof(struct peer_version),
                       .name = offsetof(struct peer_version, id), .load = load_version,
                       .encode = encode_version},

@@ -18,6 +18,7 @@ enum fact {                /* each with the type of its value */
             FACT_CRON,     /* struct effect_cron, one for each workload; answered by NODE_CRON */
             FACT_VERSION,  /* struct peer_version, one for each peer */
             FACT_STANDING, /* struct standing, one for each app */
+            FACT_RELEASE,  /* struct node_release, one for each workload */
             FACTS
 };
 
@@ -36,6 +37,8 @@ struct known { /* the state that was loaded at the start */
     struct pool pool;
     struct node_cron *crons; /* malloc */
     size_t cron_count;
+    struct node_release *releases; /* malloc */
+    size_t release_count;
     struct peer_version *versions; /* malloc */
     size_t version_count;
     /* The remaining members are not in the table of facts. */

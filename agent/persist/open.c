@@ -221,5 +221,6 @@ void persist_free(struct persist *persist)
     free(persist->known.peers);
     standings_free(&persist->known.standings);
     free(persist->known.crons);
+    free(persist->known.releases);
     free(persist->known.versions);
 }

@@ -8,6 +8,7 @@
 #include "proto/record/value_failure.h"
 #include "proto/record/value_standing.h"
 #include "proto/record/value_pair.h"
+#include "proto/record/value_release.h"
 #include "tests/fuzz/fuzz.h"
 
 #define OUT_MAX 4096 /* more than any value that is taken */
@@ -40,6 +41,7 @@ static union {
     struct value_data data;
     struct value_copies copies;
     struct value_pair pair;
+    struct value_release release;
     struct value_failure failure;
     struct value_standing standing;
     struct value_certificates certificates;
@@ -159,6 +161,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 35:
         TRY(standing)
+        break;
+    case 36:
+        TRY(release)
         break;
     case 40:
         TRY(certificates)

@@ -86,6 +86,8 @@ struct cluster_spec {
     bool fails;        /* rest-api of this commit never gets ready */
     unsigned crash_ms; /* rest-api of this commit exits so long after each start; 0: it does not */
     const char *order; /* the cluster's default updateOrder; NULL: none */
+    bool migrates;     /* rest-api has a release step */
+    bool bad_step;     /* which fails */
     unsigned sources;  /* revision of the sources that rest-api is built from; 0: it has no build */
     bool bad_sources;  /* they do not compile */
     unsigned conf;     /* revision of a file that rest-api reloads on a signal; 0: it has none */

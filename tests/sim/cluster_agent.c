@@ -59,6 +59,8 @@ void agent_begin(struct machine *m)
     config.pool = &m->pool;
     config.crons = m->crons;
     config.cron_count = m->cron_count;
+    config.releases = &m->builds.release;
+    config.release_count = m->builds.release.value.count > 0;
     config.facts.started = config.wall;
     config.facts.cpus = 4;
     thief_crypto(m, &config.crypto);
@@ -364,6 +366,9 @@ static void carry_out(struct machine *m, const struct effect *effect)
         break;
     case EFFECT_CRON:
         store_cron(m, effect->cron);
+        break;
+    case EFFECT_RELEASE:
+        m->builds.release = *effect->release;
         break;
     case EFFECT_APPLY:
         git_apply(m, effect->apply.commit);

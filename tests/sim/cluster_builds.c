@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/work/release/release.h"
+
 #define BLOCKED_CHANCE 0.15
 #define CHECK_MS 1
 
@@ -126,8 +128,70 @@ void builds_set(struct machine *m, const struct effect_builds *needed)
     world_task(m, TASK_BUILDS, CHECK_MS, m->life);
 }
 
-void builds_start(struct machine *m, struct program *p, const struct desired_workload *workload)
+/* ---- release steps ---- */
+
+static bool has_succeeded(const struct machine *m, uint64_t version)
 {
+    for (size_t i = 0; i < m->builds.succeeded_count; i++)
+        if (m->builds.succeeded[i] == version)
+            return true;
+    return false;
+}
+
+void builds_note_exit(struct machine *m, const struct program *p)
+{
+    if (p->is_step && p->exit.kind == SUPERVISE_EXIT_CODE && p->exit.value == 0 &&
+        !has_succeeded(m, p->generation))
+        m->builds.succeeded[m->builds.succeeded_count++] = p->generation;
+}
+
+/* Whether @m has a way to know what @other does: they are one node, or it counts it as present. */
+static bool hears(const struct machine *m, const struct machine *other)
+{
+    const struct peer *peer = flock_find(&m->node->flock, other->id);
+
+    return other->node != NULL && peer != NULL && flock_present(peer);
+}
+
+/* A step is repeated only if the nodes that knew of it are out of reach. */
+static void check_step(struct machine *m, const struct program *p)
+{
+    struct cluster *c = m->cluster;
+
+    for (size_t i = 0; i < c->options.nodes; i++) {
+        struct machine *other = &c->machines[i];
+        const struct program *rival = machine_process(other, p->name);
+
+        if (!hears(m, other))
+            continue;
+        if (release_lists(&other->builds.release.value, p->generation))
+            cluster_break(c, "pi%zu repeats a release step that pi%zu knows as done", m->index + 1,
+                          i + 1);
+        if (rival != NULL && rival != p && rival->state == PROCESS_RUNNING)
+            cluster_break(c, "pi%zu and pi%zu both run a release step", m->index + 1, i + 1);
+    }
+}
+
+static void check_released(struct machine *m, const struct program *p, uint64_t version)
+{
+    for (size_t i = 0; i < m->cluster->options.nodes; i++)
+        if (has_succeeded(&m->cluster->machines[i], version))
+            return;
+    cluster_break(m->cluster, "pi%zu starts %s before its release step", m->index + 1, p->name);
+}
+
+void builds_start(struct machine *m, struct program *p, const struct effect_start *start)
+{
+    const struct desired_workload *workload = start->workload;
+
+    p->is_step = text_ends_with(p->name, RELEASE_SUFFIX);
+    if (p->is_step) {
+        p->fails = strcmp(start->args[0], "fails") == 0;
+        p->crash_ms = 0;
+        check_step(m, p);
+    } else if (result_release_version(workload) != 0) {
+        check_released(m, p, result_release_version(workload));
+    }
     if (workload->result_count == 0)
         return;
     result_format_id(&workload->results[0], &platform, p->result);

@@ -260,6 +260,7 @@ static void give_new_identity(struct machine *m)
     standings_free(&m->standings);
     m->head = -1;
     m->builds.result_count = 0;
+    m->builds.release = (struct node_release){0};
     memset(m->repo, 0, sizeof m->repo);
     for (size_t k = 0; k < c->options.nodes; k++) {
         m->known[k] = c->machines[k].known[m->index] = false;

@@ -44,6 +44,8 @@ static size_t write_rest_api(const struct cluster_spec *spec, char *text, size_t
     char files[96] = "";
     const char *build =
         spec->bad_sources ? "  build: {command: [\"false\"]}\n" : "  build: {command: [make]}\n";
+    const char *step = spec->bad_step ? "  lifecycle: {preUpdate: {exec: {command: [fails]}}}\n"
+                                      : "  lifecycle: {preUpdate: {exec: {command: [migrate]}}}\n";
 
     if (spec->conf > 0)
         snprintf(files, sizeof files, "  files: [{path: conf, content: %s%u, onChange: Signal}]\n",
@@ -57,10 +59,11 @@ static size_t write_rest_api(const struct cluster_spec *spec, char *text, size_t
                             "  ports: [{name: http, port: 5000}]\n"
                             "  env: [{name: REVISION, value: \"%s%u\"}%s]\n"
                             "  terminationGracePeriodSeconds: 10\n"
-                            "  updateStrategy: {maxUnavailable: %u, handOver: %s}\n%s%s%s",
+                            "  updateStrategy: {maxUnavailable: %u, handOver: %s}\n%s%s%s%s",
                             spec->replicas, spec->fails ? PROCESS_SICK : "", spec->revision, crash,
                             spec->away > 0 ? spec->away : 1, spec->hand_over ? "true" : "false",
-                            spec->probed ? probes : "", files, spec->sources > 0 ? build : "");
+                            spec->probed ? probes : "", files, spec->sources > 0 ? build : "",
+                            spec->migrates ? step : "");
 }
 
 static size_t write_others(const struct cluster_spec *spec, char *text, size_t size)

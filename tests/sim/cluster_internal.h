@@ -63,6 +63,7 @@ struct program {
     uint16_t probe_port;
     unsigned revision;
     char endpoint[64]; /* what it was told about rest-api */
+    bool is_step;      /* it is a release step, which ends by itself */
     char result[RESULT_ID_MAX]; /* of its build; "": it has none */
     struct endpoints endpoints;
     struct supervise_exit exit;
@@ -156,6 +157,9 @@ struct sim_builds {
     struct plan plan; /* of the agent */
     char node[NODE_NAME_MAX + 1];
     int64_t job_ends; /* true time */
+    struct node_release release;     /* of rest-api, in the store */
+    uint64_t succeeded[COMMITS_MAX]; /* versions whose step has ended well here; never forgotten */
+    size_t succeeded_count;
 };
 
 struct machine {
@@ -449,7 +453,8 @@ void apps_store_suspensions(struct machine *m, const struct suspensions *all);
 
 /* cluster_builds.c */
 void builds_set(struct machine *m, const struct effect_builds *needed);
-void builds_start(struct machine *m, struct program *p, const struct desired_workload *workload);
+void builds_start(struct machine *m, struct program *p, const struct effect_start *start);
+void builds_note_exit(struct machine *m, const struct program *p);
 void builds_task(struct machine *m);
 
 /* cluster_services.c */

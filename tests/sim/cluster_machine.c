@@ -32,7 +32,7 @@ static struct program *by_serial(struct machine *m, uint64_t serial)
 
 bool process_healthy(const struct machine *m, const struct program *p)
 {
-    return p->state == PROCESS_RUNNING && !p->sick && !p->fails &&
+    return p->state == PROCESS_RUNNING && !p->is_step && !p->sick && !p->fails &&
            world_now(m->cluster) >= p->healthy_at;
 }
 
@@ -106,6 +106,7 @@ void machine_end_process(struct machine *m, struct program *p, struct supervise_
         card_save(m, p);
     p->state = PROCESS_ENDED;
     p->exit = exit;
+    builds_note_exit(m, p);
     post_process(m, p, NODE_EXITED);
 }
 
@@ -236,7 +237,7 @@ void machine_start(struct machine *m, const struct effect_start *start)
     snprintf(p->name, sizeof p->name, "%s", start->instance);
     snprintf(p->endpoint, sizeof p->endpoint, "%s", reference != NULL ? reference : "");
     pick_ports(m, p, start->workload);
-    builds_start(m, p, start->workload);
+    builds_start(m, p, start);
     world_trace(c, "pi%zu     %s starts %s", m->index + 1, p->name, p->endpoint);
     c->starts += !p->cron;
     delay_ms = world_range(c, 5, 80) + (shop_is_named(p->name) ? shop_prepare(m, p, start) : 0);
@@ -270,7 +271,7 @@ static void forked(struct machine *m, struct program *p)
     bool late = p->deadline != FOREVER && world_local(m).ms >= p->deadline;
     bool orphan = p->orphan;
 
-    if (late || world_chance(c, c->chances.start_fails) ||
+    if (late || (!p->is_step && world_chance(c, c->chances.start_fails)) ||
         (shop_is_named(p->name) && !shop_begin(m, p))) {
         p->state = PROCESS_NONE;
         post_failed(m, p->name, ENOEXEC, late ? "its lease has ended" : "no such program");
@@ -287,6 +288,9 @@ static void forked(struct machine *m, struct program *p)
         end_later(
             m, p, world_range(c, 300, 12000),
             (struct supervise_exit){SUPERVISE_EXIT_CODE, world_chance(c, c->chances.job_fails)});
+    if (p->is_step)
+        end_later(m, p, world_range(c, 100, 20000),
+                  (struct supervise_exit){SUPERVISE_EXIT_CODE, p->fails});
     if (p->crash_ms > 0)
         end_later(m, p, p->crash_ms, (struct supervise_exit){SUPERVISE_EXIT_CODE, 7});
     if (p->stop_wanted)
@@ -504,7 +508,7 @@ void cluster_crash_process(struct cluster *c, size_t node)
     struct machine *m = &c->machines[node];
     struct program *p = any_process(c, m);
 
-    if (p != NULL && !p->cron)
+    if (p != NULL && !p->cron && !p->is_step)
         machine_end_process(m, p, ways[rng_below(c->rng, 4)]);
 }
 

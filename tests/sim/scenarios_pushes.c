@@ -20,7 +20,7 @@ enum version { VERSION_GOOD, VERSION_REVERT, VERSION_EXITS, VERSION_HANGS, VERSI
 
 static bool is_broken(const struct cluster_spec *spec)
 {
-    return spec->fails || spec->crash_ms > 0 || spec->bad_sources;
+    return spec->fails || spec->crash_ms > 0 || spec->bad_sources || spec->bad_step;
 }
 
 static void push(struct pushes *p, size_t node, enum version version)
@@ -36,6 +36,8 @@ static void push(struct pushes *p, size_t node, enum version version)
     spec.fails = version == VERSION_HANGS;
     if (spec.fails && spec.sources > 0 && rng_below(cluster_rng(p->cluster), 2) == 0)
         spec.bad_sources = true;
+    else if (spec.fails && spec.migrates && rng_below(cluster_rng(p->cluster), 2) == 0)
+        spec.bad_step = true;
     if (version == VERSION_EXITS)
         spec.crash_ms = 20;
     if (version == VERSION_CRASHES_LATER && spec.order != NULL) { /* else it counts as good */
@@ -143,6 +145,7 @@ static void play(struct scenario_run *run, bool built)
     p.good.order = orders[rng_below(rng, 4)];
     p.good.ledger = false;
     p.good.sources = built;
+    p.good.migrates = built && rng_below(rng, 4) > 0;
     cluster_run(c, 3000);
     join(&p);
     cluster_push(c, 0, &p.good);

@@ -139,10 +139,12 @@ static void give_up(struct commits *commits, const char *commit, const char *nod
     commits_fetch_again(commits);
 }
 
-void commits_fail(struct commits *commits, const char *commit, const char *cause)
+void commits_fail(struct commits *commits, const char *commit, const char *cause, const char *log,
+                  int64_t since)
 {
-    struct value_failure failure = {0};
+    struct value_failure failure = {.since = since > 0 ? since : 0};
 
+    snprintf(failure.log, sizeof failure.log, "%s", log);
     snprintf(failure.commit, sizeof failure.commit, "%s", commit);
     snprintf(failure.cause, sizeof failure.cause, "%s", cause);
     if (!rollout_is_bad(&commits->rollout, commit))

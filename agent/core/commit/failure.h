@@ -4,8 +4,10 @@
 
 #include "agent/core/commit/commits.h"
 
-/* Gives up @commit, which runs or is held here, at once. @cause begins with the workload. */
-void commits_fail(struct commits *commits, const char *commit, const char *cause);
+/* Gives up @commit, which runs or is held here, at once. @cause begins with the workload. The log
+ * of the process @log, if that is not "", explains it from the Unix time @since on. */
+void commits_fail(struct commits *commits, const char *commit, const char *cause, const char *log,
+                  int64_t since);
 
 /* Publishes why the commit on probation has failed here, as @view describes it. */
 void failure_report(struct commits *commits, const struct commit_view *view);

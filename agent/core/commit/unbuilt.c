@@ -91,8 +91,18 @@ static bool is_proven_by_peer(const struct commits *commits, const char *commit)
     return false;
 }
 
-/* The first present peer that does not have the results yet, or NULL. A peer that has not fetched
- * the commit counts only for a while, because it may never do so. */
+/* A peer that has not fetched the commit counts only for a while, because it may never do so. */
+bool unbuilt_awaits(const struct commits *commits, const struct peer *peer)
+{
+    const char *commit = commits->held.event.desired->commit;
+    mono_t until = commits->held.fetch_until;
+
+    return lacks_results(commits, peer, commit) &&
+           (strcmp(peer->commit.next, commit) == 0 ||
+            (!mono_is_never(until) && !mono_reached(commits->core->now, until)));
+}
+
+/* The first present peer that does not have the results yet, or NULL. */
 static const struct peer *find_awaited_peer(const struct commits *commits, const char *commit)
 {
     if (is_proven_by_peer(commits, commit))
@@ -100,8 +110,7 @@ static const struct peer *find_awaited_peer(const struct commits *commits, const
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
 
-        if (lacks_results(commits, peer, commit) &&
-            (strcmp(peer->commit.next, commit) == 0 || !mono_is_never(commits->held.fetch_until)))
+        if (unbuilt_awaits(commits, peer))
             return peer;
     }
     return NULL;
@@ -163,13 +172,13 @@ static void handle_failure(struct commits *commits, const struct unbuilt_progres
         publish_built(commits, commit);
     } else if (!blocked) {
         apps_fail(commits, commits->held.event.desired, progress->workload, progress->reason);
-        commits_fail(commits, commit, progress->reason);
+        commits_fail(commits, commit, progress->reason, progress->log, progress->log_since);
         return;
     } else if (overdue) {
         snprintf(text, sizeof text, "%s gave up after %d minutes: %s",
                  commits->core->config.head.name, UNBUILT_RETRY_MINUTES, progress->reason);
         utf8_shorten(cause, sizeof cause, text);
-        commits_fail(commits, commit, cause);
+        commits_fail(commits, commit, cause, "", 0);
         return;
     }
     snprintf(text, sizeof text, "%s%s", blocked ? "retrying: " : "", progress->reason);

@@ -16,6 +16,8 @@ struct unbuilt_progress { /* of all results of a commit that this node needs */
     uint64_t key;                            /* of that result */
     bool runs_elsewhere;                     /* a peer runs that workload with this commit */
     char reason[VALUE_REASON_MAX];
+    char log[INSTANCE_MAX]; /* the process whose log explains a failure; "": none */
+    int64_t log_since;      /* Unix seconds */
 };
 
 /* Whether the commit of @event must wait for its results. */
@@ -25,6 +27,9 @@ void unbuilt_begin(struct commits *commits); /* the held commit waits for them f
 /* Tells how far this node is with the results of the held commit, and why they are not met.
  * @overdue: one of them still fails after UNBUILT_RETRY_MINUTES. It may give the commit up. */
 void unbuilt_update(struct commits *commits, const struct unbuilt_progress *progress, bool overdue);
+
+/* Whether the held commit still waits for the results of @peer. */
+bool unbuilt_awaits(const struct commits *commits, const struct peer *peer);
 
 /* Whether a present peer holds @commit because it still lacks a result. */
 bool unbuilt_peer_builds(const struct commits *commits, const char *commit);

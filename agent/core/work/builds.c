@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/core/commit/unbuilt.h"
+#include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/trial.h"
 #include "proto/base/unicode.h"
 
@@ -66,6 +67,8 @@ static bool may_prune(const struct work *work)
     const char *good = work->commits->rollout.marks.good[0];
 
     assert(work->core->desired != NULL);
+    if (releases_use_folder(work, NULL))
+        return false;
     for (size_t i = 0; i < work->instance_count; i++)
         if (is_outdated(work->instances[i]))
             return false;
@@ -130,11 +133,25 @@ static void send_results(struct builds *builds, struct work *work)
 
 /* ---- what to report ---- */
 
+/* The first result of the applied commit that is missing here, or else the first release step. */
+static struct unbuilt_progress find_lack(const struct work *work)
+{
+    struct unbuilt_progress lack = find_progress(work, work->core->desired);
+
+    for (size_t i = 0; lack.state == PREREQUISITE_MET && i < work->instance_count; i++) {
+        if (!placement_is_here(work->instances[i]->placement))
+            continue;
+        lack.workload = work->instances[i]->workload;
+        lack.state = releases_check(work, lack.workload, lack.reason, sizeof lack.reason);
+    }
+    return lack;
+}
+
 /* A node that lacks a result of a commit that is past its probation cannot take over from another
  * one. That happens on a new card and after a Debian upgrade. */
 static void report_trouble(struct builds *builds, struct work *work)
 {
-    struct unbuilt_progress progress = find_progress(work, work->core->desired);
+    struct unbuilt_progress progress = find_lack(work);
     bool troubled =
         progress.state != PREREQUISITE_MET && progress.state != PREREQUISITE_UNKNOWN &&
         (work->commits->rollout.state != ROLLOUT_WAITING || progress.state == PREREQUISITE_BLOCKED);
@@ -189,6 +206,7 @@ static void follow_commits(struct builds *builds, struct work *work)
     builds->number = number;
     builds->failing = 0;
     prerequisites_update(work);
+    releases_forget_failures(work);
     forget_failures(work, work->core->desired);
     forget_failures(work, work->commits->held.event.desired);
 }
@@ -218,16 +236,21 @@ static bool is_overdue(struct builds *builds, struct work *work,
 void builds_update(struct builds *builds, struct work *work)
 {
     const struct desired *unbuilt = unbuilt_commit(work->commits);
+    struct unbuilt_progress progress = {.state = PREREQUISITE_UNKNOWN};
 
     if (work->core->desired == NULL)
         return;
     follow_commits(builds, work);
+    if (unbuilt != NULL)
+        progress = find_progress(work, unbuilt);
+    releases_update(work, progress.state == PREREQUISITE_MET ? unbuilt : NULL,
+                    work->release_count > 0 && may_prune(work));
     if (unbuilt != NULL) {
-        struct unbuilt_progress progress = find_progress(work, unbuilt);
-
         progress.runs_elsewhere =
             progress.workload != NULL &&
             trial_runs_on_peer(work, progress.workload->name, unbuilt->commit);
+        if (progress.state == PREREQUISITE_MET)
+            releases_find_progress(work, unbuilt, &progress);
         unbuilt_update(work->commits, &progress, is_overdue(builds, work, &progress));
         follow_commits(builds, work);
     }
@@ -240,15 +263,20 @@ void builds_update(struct builds *builds, struct work *work)
 void builds_view(const struct work *work, struct commit_view *view)
 {
     struct unbuilt_progress progress = find_progress(work, work->core->desired);
-    struct evidence item = {.why = WHY_BUILDING, .workload = progress.workload};
+    struct evidence item = {.why = WHY_BUILDING};
 
     if (unbuilt_peer_builds(work->commits, work->core->desired->commit))
         view->rollout.peers_trying = view->rollout.peers_wait = true; /* it may have the replicas */
     if (progress.state == PREREQUISITE_MET)
+        releases_find_progress(work, work->core->desired, &progress);
+    if (progress.state == PREREQUISITE_MET)
         return;
+    item.workload = progress.workload;
     if (progress.state == PREREQUISITE_FAILED) {
         item.why = WHY_BUILD_FAILED;
         item.at = work->core->now;
+        item.log_since = progress.log_since;
+        memcpy(item.log, progress.log, sizeof item.log);
     }
     memcpy(item.text, progress.reason, sizeof item.text);
     commits_add_evidence(work->commits, view, &item);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/data/lineage.h"
-#include "agent/core/work/work.h"
+#include "agent/core/work/release/release.h"
 
 static bool is_running(const struct instance *instance)
 {
@@ -38,7 +38,7 @@ bool kept_is_open(const struct work *work, const char *name)
         if (runs_on(work->instances[i]->process, folder) ||
             runs_on(work->instances[i]->next, folder))
             return true;
-    return is_running(instance_find(work, name));
+    return is_running(instance_find(work, name)) || releases_use_folder(work, name);
 }
 
 bool kept_is_held(const struct work *work, const struct desired_workload *w, const char *name)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/core/work/builds.h"
+#include "agent/core/work/release/release.h"
 #include "agent/desired/offsite.h"
 
 #define INSTALLING_KEY "installing" /* this record exists while its author installs packages */
@@ -247,9 +248,9 @@ enum prerequisite_state prerequisites_check_result(const struct work *work,
     return tools != PREREQUISITE_UNKNOWN ? tools : PREREQUISITE_INSTALLING;
 }
 
-enum prerequisite_state prerequisites_check(const struct work *work,
-                                            const struct desired_workload *w, char *reason,
-                                            size_t size)
+enum prerequisite_state prerequisites_check_node(const struct work *work,
+                                                 const struct desired_workload *w, char *reason,
+                                                 size_t size)
 {
     enum prerequisite_state state = PREREQUISITE_MET;
 
@@ -260,6 +261,15 @@ enum prerequisite_state prerequisites_check(const struct work *work,
     for (size_t i = 0; state == PREREQUISITE_MET && i < w->result_count; i++)
         state = prerequisites_check_result(work, &w->results[i], reason, size);
     return state;
+}
+
+enum prerequisite_state prerequisites_check(const struct work *work,
+                                            const struct desired_workload *w, char *reason,
+                                            size_t size)
+{
+    enum prerequisite_state state = prerequisites_check_node(work, w, reason, size);
+
+    return state == PREREQUISITE_MET ? releases_check(work, w, reason, size) : state;
 }
 
 bool prerequisites_lost_mount(const struct work *work, const struct desired_workload *w)

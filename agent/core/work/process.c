@@ -6,6 +6,7 @@
 
 #include "agent/core/work/exit_reason.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/serving.h"
 #include "agent/core/work/trial/trial.h"
 #include "proto/base/shorten.h"
@@ -33,7 +34,12 @@ struct process *process_create(struct work *work, struct instance *instance, con
 void process_forget(struct work *work, struct process *process)
 {
     outbox_add(work->outbox, EFFECT_FORGET)->stop.instance = process->name;
-    /* Effects of this step may still point to this memory. */
+    process_free_later(work, process);
+}
+
+/* Effects of this step may still point to its memory. */
+void process_free_later(struct work *work, struct process *process)
+{
     outbox_defer_free(work->outbox, process->rendering.text);
     outbox_defer_free(work->outbox, process->rendering.env);
     outbox_defer_free(work->outbox, process->rendering.args);
@@ -334,12 +340,14 @@ void process_step(struct work *work, struct process *process, const struct super
 
 /* ---- what the executor reports ---- */
 
-static struct process *find_or_warn(struct work *work, const char *name, const char *what)
+static struct process *find_or_warn(struct work *work, enum node_event_type type,
+                                    const struct node_event_instance *event, const char *what)
 {
+    const char *name = event->instance;
     struct process *process = process_find(work, name);
     char subject[INSTANCE_MAX + 8];
 
-    if (process == NULL) {
+    if (process == NULL && !release_take_event(work, type, event)) {
         snprintf(subject, sizeof subject, "app/%.*s", INSTANCE_MAX - 1, name);
         outbox_event(work->outbox, EFFECT_WARNING, subject,
                      "%s %s, but this node does not know that instance; ignored", name, what);
@@ -349,7 +357,7 @@ static struct process *find_or_warn(struct work *work, const char *name, const c
 
 void work_started(struct work *work, const struct node_event_instance *event)
 {
-    struct process *process = find_or_warn(work, event->instance, "has started");
+    struct process *process = find_or_warn(work, NODE_STARTED, event, "has started");
     struct supervise_event step = {.type = SUPERVISE_STARTED, .pid = event->pid};
 
     if (process == NULL)
@@ -434,7 +442,7 @@ static void describe_exit(struct process *process, const struct node_event_insta
 
 void work_exited(struct work *work, const struct node_event_instance *event)
 {
-    struct process *process = find_or_warn(work, event->instance, "has ended");
+    struct process *process = find_or_warn(work, NODE_EXITED, event, "has ended");
     struct supervise_event step = {.type = event->exit.kind == SUPERVISE_EXIT_FAILED
                                                ? SUPERVISE_START_FAILED
                                                : SUPERVISE_EXITED,

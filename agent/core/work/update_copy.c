@@ -12,17 +12,31 @@
 #define FRESH_S 60 /* an older copy does not count, even if it becomes known only now */
 #define REASON NEXT_VERSION "waits for a backup of its data folder (backup.beforeUpdate)"
 
-static void publish(struct work *work, const struct instance *instance)
+/* @older 0 withdraws the request. */
+static void request(struct work *work, const char *instance, int64_t older)
 {
     char key[RECORD_KEY_MAX];
     uint8_t value[TIME_BYTES];
 
-    snprintf(key, sizeof key, KEY "%.100s", instance->name);
-    put_uint(value, (uint64_t)instance->copy.older, sizeof value);
-    if (instance->copy.awaited)
+    snprintf(key, sizeof key, KEY "%.100s", instance);
+    put_uint(value, (uint64_t)older, sizeof value);
+    if (older != 0)
         flock_publish(work->flock, key, value, sizeof value);
     else
         flock_unpublish(work->flock, key);
+}
+
+static void publish(struct work *work, const struct instance *instance)
+{
+    request(work, instance->name, instance->copy.awaited ? instance->copy.older : 0);
+}
+
+/* The time up to which copies do not count, if @newest is that of the newest one. */
+static int64_t find_older(const struct work *work, int64_t newest)
+{
+    int64_t stale = work->core->wall > FRESH_S ? work->core->wall - FRESH_S : 1;
+
+    return newest > stale ? newest : stale;
 }
 
 void update_copy_cancel(struct work *work, struct instance *instance)
@@ -78,10 +92,8 @@ bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64
     if (folder != 0)
         (void)data_find_copy(work->data, folder, &newest);
     if (folder != 0 && !copy->awaited && begins_update(instance)) {
-        int64_t stale = work->core->wall > FRESH_S ? work->core->wall - FRESH_S : 1;
-
         *copy = (struct update_copy){
-            .awaited = true, .since = work->core->now, .older = newest > stale ? newest : stale};
+            .awaited = true, .since = work->core->now, .older = find_older(work, newest)};
         publish(work, instance);
     }
     if (!copy->awaited)
@@ -97,6 +109,35 @@ bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64
         instance->placed_at = work->core->now;
     (void)instance_reached(work, instance, mono_add(work->core->now, CHECK_MS));
     return true;
+}
+
+/* As for an update, the repair of a version that does not serve waits for no copy. */
+int64_t update_copy_ask(struct work *work, const struct instance *first)
+{
+    uint64_t folder = process_counts(first->process) ? find_folder(work, first) : 0;
+    int64_t newest = 0;
+
+    if (folder == 0)
+        return 0;
+    (void)data_find_copy(work->data, folder, &newest);
+    request(work, first->name, find_older(work, newest));
+    return find_older(work, newest);
+}
+
+bool update_copy_is_newer(const struct work *work, const struct instance *first, int64_t older)
+{
+    uint64_t folder = find_folder(work, first);
+    int64_t newest = 0;
+
+    return folder == 0 || (data_find_copy(work->data, folder, &newest) != NULL && newest > older);
+}
+
+void update_copy_withdraw(struct work *work, const char *workload)
+{
+    char first[INSTANCE_MAX];
+
+    snprintf(first, sizeof first, "%s.0", workload);
+    request(work, first, 0);
 }
 
 struct search {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/release/release.h"
 
 #define PAIR_ROUNDS_MAX 8
 
@@ -19,6 +20,7 @@ void work_create(struct work *work, const struct core *core, struct outbox *outb
     work->addresses = addresses;
     work->data = data;
     jobs_create(work);
+    releases_create(work);
 }
 
 void work_free(struct work *work)
@@ -26,6 +28,7 @@ void work_free(struct work *work)
     for (size_t i = 0; i < work->instance_count; i++)
         instance_free(work->instances[i]);
     free(work->instances);
+    free(work->releases);
     free(work->prerequisites);
     free(work->successors);
     turns_free(work);
@@ -124,6 +127,8 @@ void work_found(struct work *work, const struct node_event_instance *event)
     struct instance *instance;
     char base[INSTANCE_MAX];
 
+    if (release_take_event(work, NODE_FOUND, event))
+        return;
     (void)effect_base(event->instance, base);
     instance = instance_find(work, base);
     if (process == NULL && instance != NULL && instance->next == NULL) {

@@ -170,6 +170,8 @@ struct work {
     struct turns *turns; /* rollout slots; NULL until first needed */
     struct pair_copy *pairs; /* pairs.h */
     size_t pair_count;
+    struct release *releases; /* release/release.h */
+    size_t release_count;
     struct placement placement;
     struct shutdown shutdown;
     struct successor *successors; /* unsaved.c */
@@ -249,6 +251,7 @@ void process_publish(struct work *work, struct process *process);
 int32_t process_exit_code(const struct supervise_exit *exit); /* as a shell reports it */
 struct process *process_create(struct work *work, struct instance *instance, const char *name);
 void process_forget(struct work *work, struct process *process);         /* after it has ended */
+void process_free_later(struct work *work, struct process *process);     /* after this step */
 void process_free(struct process *process);                              /* NULL is allowed */
 struct process *process_find(const struct work *work, const char *name); /* NULL: none */
 void process_step(struct work *work, struct process *process, const struct supervise_event *event);
@@ -323,6 +326,10 @@ void prerequisites_update(struct work *work); /* after placement */
 enum prerequisite_state prerequisites_check(const struct work *work,
                                             const struct desired_workload *w, char *reason,
                                             size_t size);
+/* The same without its release step. */
+enum prerequisite_state prerequisites_check_node(const struct work *work,
+                                                 const struct desired_workload *w, char *reason,
+                                                 size_t size);
 /* Whether a mount of @w, which may be NULL, is known to be missing. */
 bool prerequisites_lost_mount(const struct work *work, const struct desired_workload *w);
 bool prerequisites_peer_installs(const struct work *work, const struct peer *peer);
@@ -451,6 +458,12 @@ void draining_check(struct work *work, struct process *process);
  * update of the instance. */
 bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64_t generation);
 void update_copy_cancel(struct work *work, struct instance *instance);
+
+/* For a release step: asks for a copy of the folder of @first, the first replica, and returns the
+ * Unix time that it must be newer than; 0: none is needed. */
+int64_t update_copy_ask(struct work *work, const struct instance *first);
+bool update_copy_is_newer(const struct work *work, const struct instance *first, int64_t older);
+void update_copy_withdraw(struct work *work, const char *workload);
 
 /* If an update waits for a copy of the folder @name, returns the Unix time that the copy must be
  * newer than; else 0. */

@@ -30,6 +30,7 @@ struct workload_item {
     struct desired_result *results; /* those of @workload */
     const char *build_from;
     int build_from_line;
+    bool is_needed; /* by the release step that is being linked */
     struct workload_item *next;
 };
 

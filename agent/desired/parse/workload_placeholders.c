@@ -234,6 +234,7 @@ int workload_read_commands(const struct object *object, const struct kind_worklo
         const char *field;
         const char *const **command;
     } list[] = {
+        {"lifecycle.preUpdate", &w->release.hook.command},
         {"lifecycle.preStart", &w->pre_start.command},
         {"lifecycle.postStop", &w->post_stop.command},
         {"startupProbe", &w->startup.command},

@@ -238,6 +238,7 @@ void workload_read_process(const struct kind_workload *spec, struct desired_work
         format_read_signal(spec->stop_signal, &workload->stop_signal);
     read_security(spec->security, &workload->security);
     if (spec->lifecycle != NULL) {
+        workload->release.hook = read_hook(spec->lifecycle->pre_update);
         workload->pre_start = read_hook(spec->lifecycle->pre_start);
         workload->post_stop = read_hook(spec->lifecycle->post_stop);
     }

@@ -1,4 +1,5 @@
-/* Reads spec.build, spec.buildFrom and spec.downloads into the results of a workload. */
+/* Reads spec.build, spec.buildFrom and spec.downloads into the results of a workload, and links
+ * release steps to the workloads that wait for them. */
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -296,6 +297,62 @@ static int read_download(const struct object *object, const char *path,
     return 0;
 }
 
+/* ---- spec.lifecycle.preUpdate ---- */
+
+static bool names_workload(const struct workload_item *item, const char *name)
+{
+    for (const struct need *need = item->needs.first; need != NULL; need = need->next)
+        if (strcmp(need->kind, "Workload") == 0 && strcmp(need->name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Marks @owner and all that it needs, also through other workloads. */
+static void mark_needed(struct build *build, const struct workload_item *owner)
+{
+    bool grown = true;
+
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)
+        item->is_needed = item == owner;
+    while (grown) {
+        grown = false;
+        for (const struct workload_item *by = build->workload_items; by != NULL; by = by->next)
+            for (struct workload_item *item = build->workload_items; by->is_needed && item != NULL;
+                 item = item->next)
+                if (!item->is_needed && names_workload(by, item->workload.name))
+                    grown = item->is_needed = true;
+    }
+}
+
+/* The workloads of one build are one program, such as a web server and its worker. */
+static bool has_same_build(const struct desired_workload *a, const struct desired_workload *b)
+{
+    const struct desired_result *first = result_find(a, NULL), *second = result_find(b, NULL);
+
+    return first != NULL && second != NULL && first->inputs == second->inputs &&
+           strcmp(a->app, b->app) == 0;
+}
+
+static int link_release(struct build *build, struct workload_item *owner)
+{
+    struct desired_workload *w = &owner->workload;
+    const char **needs = arena_array(build->arena, owner->needs.count + 1, sizeof *needs);
+
+    if (needs == NULL)
+        return report_no_memory(&build->report);
+    w->release.needs = needs;
+    w->release.owner = w->name;
+    mark_needed(build, owner);
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
+        if (item != owner && names_workload(owner, item->workload.name))
+            *needs++ = item->workload.name;
+        if (!item->is_needed && item->workload.release.owner == NULL &&
+            item->workload.apart_from == NULL && has_same_build(w, &item->workload))
+            item->workload.release.owner = w->name;
+    }
+    return 0;
+}
+
 /* ---- interface ---- */
 
 int workload_read_results(const struct object *object, const struct kind_workload *spec,
@@ -307,6 +364,11 @@ int workload_read_results(const struct object *object, const struct kind_workloa
     char path[SCHEMA_PATH_MAX];
     int rc = 0;
 
+    if (w->release.hook.command != NULL && (w->cron || spec->pair != NULL))
+        return object_error(object, "spec.lifecycle.preUpdate",
+                            "a %s has no release step: give it to a Workload that uses this one's "
+                            "%s",
+                            w->cron ? "CronWorkload" : "pair", w->cron ? "build" : "service");
     if (first + spec->downloads.count == 0)
         return 0;
     if (spec->build != NULL && spec->build_from != NULL)
@@ -382,5 +444,8 @@ int results_finish(struct build *build)
             w->generation = hash64_mix(w->generation, sum);
         first_rc = first_rc != 0 ? first_rc : rc;
     }
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)
+        if (first_rc == 0 && item->workload.release.hook.command != NULL)
+            first_rc = link_release(build, item);
     return first_rc;
 }

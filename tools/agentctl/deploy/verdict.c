@@ -1,3 +1,4 @@
+#include "proto/base/text.h"
 #include "tools/agentctl/deploy/verdict.h"
 
 #include <stdio.h>
@@ -170,10 +171,12 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
 static void print_log(const struct context *context, const json_t *failure, const char *prefix)
 {
     const char *log = member_string(failure, "log");
+    /* No older version writes to the log of a release step after the failure. */
+    int64_t until = text_ends_with(log, ".release") ? INT64_MAX : read_time(failure, "until");
 
     if (log[0] != '\0' && strstr(member_string(failure, "cause"), "could not be started") == NULL &&
         !verdict_print_log(context, log, member_string(failure, "node"),
-                           read_time(failure, "since"), read_time(failure, "until"), prefix))
+                           read_time(failure, "since"), until, prefix))
         fprintf(stderr,
                 "%sno log lines of this version were found. If it prints any, flush standard "
                 "output after each line, or use standard error\n",

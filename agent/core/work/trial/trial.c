@@ -7,6 +7,7 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/work/builds.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/serving.h"
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/turns.h"
@@ -427,6 +428,8 @@ static struct evidence examine_instance(const struct work *work, const struct in
             serving_examine_listener(work, instance, &item);
         return item;
     }
+    if (releases_is_stalled(work, instance->workload))
+        return (struct evidence){.why = WHY_NODE_AWAY, .workload = instance->workload};
     installing = prerequisites_delay(work, instance) || is_preparing(instance);
     item.at = find_failure_time(work, instance);
     if (item.at.ms != 0)
@@ -505,7 +508,7 @@ static bool can_try_now(const struct work *work)
             !apps_is_untried(work->commits, instance->workload))
             continue;
         why = examine_instance(work, instance).why;
-        if (why != WHY_ELSEWHERE && why != WHY_SIGNALLED)
+        if (why != WHY_ELSEWHERE && why != WHY_SIGNALLED && why != WHY_NODE_AWAY)
             return true;
     }
     return false;

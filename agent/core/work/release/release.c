@@ -1,0 +1,439 @@
+/* Decides when a release step runs, on which node, and who waits for it.
+ *
+ * 1. The node that has the workload's first replica offers to run it. It starts when the peers
+ *    have the builds too, and none of them offers or runs a step of that workload.
+ * 2. A held commit waits for the step if that can run beside the applied commit. Otherwise the
+ *    commit is applied first, and only the workload and those that share its build wait.
+ * 3. A version whose step has succeeded on any present node is done, so a rollback runs none. */
+#include "agent/core/work/release/release.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/work/builds.h"
+#include "proto/base/shorten.h"
+
+#define KEY "release/"
+
+void releases_create(struct work *work)
+{
+    const struct node_config *config = &work->core->config;
+
+    for (size_t i = 0; i < config->release_count; i++) {
+        struct release *release = release_add(work, config->releases[i].workload);
+
+        if (release != NULL)
+            release->own = config->releases[i];
+    }
+}
+
+void releases_forget_failures(struct work *work)
+{
+    for (size_t i = 0; i < work->release_count; i++)
+        work->releases[i].failed = work->releases[i].backed_up = 0;
+}
+
+/* ---- what the peers say ---- */
+
+static bool is_consulted(const struct peer *peer)
+{
+    return !peer->self && flock_present(peer) && peer->head.role != VALUE_ROLE_WITNESS;
+}
+
+/* All zero if @peer has no record. */
+static struct value_release read_peer(const struct work *work, const struct peer *peer,
+                                      const char *workload)
+{
+    struct value_release value = {0};
+    char key[RECORD_KEY_MAX];
+    struct record_view record;
+
+    snprintf(key, sizeof key, KEY "%s", workload);
+    if (records_get(work->flock->records, peer->id, key, &record) == ERR_NONE)
+        (void)value_release_decode(record.value, record.value_len, &value);
+    return value;
+}
+
+static bool is_done(const struct work *work, const struct desired_workload *w)
+{
+    uint64_t version = result_release_version(w);
+    const struct release *release = version != 0 ? release_find(work, w->name) : NULL;
+    bool done = version == 0 || (release != NULL && release_lists(&release->own.value, version));
+
+    for (size_t i = 0; !done && i < work->flock->peer_count; i++) {
+        struct value_release value = read_peer(work, &work->flock->peers[i], w->name);
+
+        done = is_consulted(&work->flock->peers[i]) && release_lists(&value, version);
+    }
+    return done;
+}
+
+struct survey {
+    const struct peer *runs, *offers;
+    const struct peer *silent; /* it is about to say what it does about this version */
+    bool awaits_canary;        /* a peer holds the commit for one */
+};
+
+static struct survey survey_peers(const struct work *work, const struct desired *desired,
+                                  const struct desired_workload *w)
+{
+    struct survey survey = {0};
+
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+        struct value_release value = read_peer(work, peer, w->name);
+        bool has_commit = strcmp(peer->commit.commit, desired->commit) == 0;
+
+        if (!is_consulted(peer))
+            continue;
+        if (value.role == VALUE_RELEASE_RUNS)
+            survey.runs = peer;
+        if (value.role == VALUE_RELEASE_OFFERS)
+            survey.offers = peer;
+        /* Version 0 is that of a peer whose record is still on its way. */
+        if (value.version != result_release_version(w) &&
+            ((has_commit && value.version == 0) ||
+             (desired != work->core->desired && unbuilt_awaits(work->commits, peer))))
+            survey.silent = peer;
+        survey.awaits_canary |= canary_holds(peer, desired->commit);
+    }
+    return survey;
+}
+
+/* ---- what a step needs ---- */
+
+/* The first replica of @workload, if it is this node's to run. */
+static const struct instance *find_first(const struct work *work, const char *workload)
+{
+    char name[INSTANCE_MAX];
+    const struct instance *first;
+
+    snprintf(name, sizeof name, "%s.0", workload);
+    first = instance_find(work, name);
+    if (first == NULL || !placement_is_here(first->placement) || first->workload->cron ||
+        first->workload->pair != NULL || work->shutdown.phase != SHUTDOWN_NONE)
+        return NULL;
+    return !first->workload->singleton || first->process->machine.leased ? first : NULL;
+}
+
+/* Whether a ready replica of @w is about to be replaced, perhaps in the middle of the step. The
+ * generation in a record includes what the references led to, so it tells only without them. */
+static bool is_changing(const struct work *work, const struct desired_workload *w)
+{
+    const char *commit = work->core->desired->commit;
+    struct value_instance value;
+    char name[INSTANCE_MAX];
+
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        for (uint32_t r = 0; flock_present(peer) && r < w->replicas; r++) {
+            snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)r);
+            if (canary_holds(peer, commit) || !instance_read(work, peer->id, name, &value) ||
+                value.state != VALUE_READY)
+                continue;
+            if (strncmp(value.reason, NEXT_VERSION, strlen(NEXT_VERSION)) == 0 ||
+                (!peer->self && strcmp(peer->commit.commit, commit) != 0 &&
+                 commits_just_changed(work->commits, w)) ||
+                (!w->references && w->pair == NULL && value.generation != w->generation))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the step of @w, of @desired, has all that it needs here; if not, @reason says why. */
+static bool is_provided(const struct work *work, const struct desired *desired,
+                        const struct desired_workload *w, const struct instance *first,
+                        char reason[VALUE_REASON_MAX])
+{
+    const struct desired_workload *applied = first->workload;
+
+    /* Another user would take the folder from the version that runs. */
+    if (kept_shared_folder(w) != kept_shared_folder(applied) ||
+        strcmp(w->user != NULL ? w->user : "", applied->user != NULL ? applied->user : "") != 0 ||
+        prerequisites_check_node(work, w, reason, VALUE_REASON_MAX) != PREREQUISITE_MET ||
+        !kept_may_start(work, first, reason, VALUE_REASON_MAX))
+        return false;
+    for (const char *const *object = w->depends_objects; *object != NULL; object++)
+        if (!depends_ready(work, *object, reason, VALUE_REASON_MAX))
+            return false;
+    for (const char *const *name = w->release.needs; *name != NULL; name++) {
+        const struct desired_workload *now = desired_workload(work->core->desired, *name);
+
+        snprintf(reason, VALUE_REASON_MAX, "waits for %s to be ready", *name);
+        if (now == NULL || now->generation != desired_workload(desired, *name)->generation ||
+            !work_ready(work, *name) || is_changing(work, now))
+            return false;
+    }
+    return true;
+}
+
+/* backup.beforeUpdate must save the data as it was before the step. */
+static bool awaits_backup(struct work *work, struct release *release, const struct instance *first,
+                          uint64_t version)
+{
+    if (release->backed_up != version) {
+        release->backed_up = version;
+        release->older = update_copy_ask(work, first);
+        release->asked_at = work->core->now;
+    }
+    if (release->older == 0 || update_copy_is_newer(work, first, release->older))
+        return false;
+    if (mono_diff(work->core->now, release->asked_at) >= UPDATE_COPY_WAIT_MS)
+        release_fail(work, release, version, "no backup was made before it. See agentctl data");
+    return true;
+}
+
+/* ---- one workload ---- */
+
+/* Returns this node's role in the step of @w, which is neither done nor running here. */
+static uint8_t advance(struct work *work, struct release *release, const struct desired *desired,
+                       const struct desired_workload *w, const struct survey *peers)
+{
+    const struct instance *first = find_first(work, w->name);
+    const struct peer *rival = peers->runs != NULL ? peers->runs : peers->offers;
+    const struct peer *awaited = rival != NULL ? rival : peers->silent;
+    uint64_t version = result_release_version(w);
+    char why[VALUE_REASON_MAX] = "";
+
+    if (first == NULL)
+        return VALUE_RELEASE_WATCHES;
+    if (!is_provided(work, desired, w, first, why)) {
+        if (desired != work->core->desired)
+            return VALUE_RELEASE_WATCHES; /* rule 2 */
+        shorten_format(release->reason, sizeof release->reason, "the release step of %s %s",
+                       w->name, why);
+        return VALUE_RELEASE_OFFERS;
+    }
+    if (awaited != NULL && release->older == 0) {
+        shorten_format(release->reason, sizeof release->reason,
+                       "the release step of %s waits for %s", w->name, awaited->head.name);
+        return VALUE_RELEASE_OFFERS;
+    }
+    if (awaits_backup(work, release, first, version))
+        shorten_format(release->reason, sizeof release->reason,
+                       "the release step of %s waits for a backup (backup.beforeUpdate)", w->name);
+    else
+        release_start(work, release, desired, w, first);
+    return VALUE_RELEASE_RUNS;
+}
+
+static const struct desired_workload *find_with_step(const struct desired *desired,
+                                                     const char *name)
+{
+    const struct desired_workload *w = desired != NULL ? desired_workload(desired, name) : NULL;
+
+    return w != NULL && result_release_version(w) != 0 ? w : NULL;
+}
+
+/* Stores what a peer has done, so that it still counts when that peer is gone. */
+static void remember(struct work *work, struct release *release, const struct desired_workload *w,
+                     size_t among_first)
+{
+    struct value_release recent = release->own.value;
+
+    if (recent.count > among_first)
+        recent.count = (uint8_t)among_first;
+    if (w != NULL && !release_lists(&recent, result_release_version(w)) && is_done(work, w))
+        release_set_done(work, release, result_release_version(w));
+}
+
+static void publish(struct work *work, const struct release *release)
+{
+    uint8_t bytes[VALUE_RELEASE_SIZE_MAX];
+    char key[RECORD_KEY_MAX];
+    size_t len;
+
+    snprintf(key, sizeof key, KEY "%s", release->own.workload);
+    if (value_release_encode(&release->own.value, bytes, sizeof bytes, &len) == ERR_NONE)
+        flock_publish(work->flock, key, bytes, len);
+}
+
+static void update_release(struct work *work, struct release *release, const struct desired *built)
+{
+    const struct desired *desired = work->core->desired;
+    const struct desired_workload *w = find_with_step(desired, release->own.workload);
+    const struct desired_workload *next = find_with_step(built, release->own.workload);
+    struct value_release *value = &release->own.value;
+    struct survey peers = {0};
+    bool is_due;
+
+    remember(work, release, w, VALUE_RELEASE_DONE_MAX / 2);
+    remember(work, release, next, VALUE_RELEASE_DONE_MAX);
+    if (next != NULL &&
+        (w == NULL || is_done(work, w) || release->failed != 0 || release->running != 0)) {
+        desired = built;
+        w = next;
+    }
+    value->version = w != NULL ? result_release_version(w) : 0;
+    value->role = VALUE_RELEASE_WATCHES;
+    is_due = w != NULL && !is_done(work, w) && release->failed != value->version;
+    snprintf(release->reason, sizeof release->reason, "waits for the release step of %s",
+             release->own.workload);
+    if (is_due)
+        peers = survey_peers(work, desired, w);
+    if (is_due && release->running == 0)
+        value->role = advance(work, release, desired, w, &peers);
+    if (release->older != 0 && (value->role != VALUE_RELEASE_RUNS || release->running != 0)) {
+        update_copy_withdraw(work, release->own.workload);
+        release->older = 0;
+        release->backed_up = 0;
+    }
+    if (release->running != 0)
+        value->role = VALUE_RELEASE_RUNS;
+    if (release->running != 0 || (value->role == VALUE_RELEASE_WATCHES && peers.runs != NULL))
+        shorten_format(release->reason, sizeof release->reason,
+                       "running the release step of %s on %s", release->own.workload,
+                       release->running != 0 ? work->core->config.head.name
+                                             : peers.runs->head.name);
+    release->elsewhere = peers.runs != NULL;
+    release->stalled = is_due && value->role == VALUE_RELEASE_WATCHES && peers.runs == NULL &&
+                       peers.offers == NULL &&
+                       (peers.awaits_canary || work_pending(work, w->name) != NULL);
+    publish(work, release);
+}
+
+/* ---- all workloads ---- */
+
+static void add_all(struct work *work, const struct desired *desired)
+{
+    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
+        if (desired->workloads[i].release.hook.command != NULL)
+            (void)release_add(work, desired->workloads[i].name);
+}
+
+/* A workload that comes back may have lost its data, so its steps must run again. */
+static void forget_removed(struct work *work)
+{
+    const struct desired *held = unbuilt_commit(work->commits);
+    char key[RECORD_KEY_MAX];
+
+    for (size_t i = work->release_count; i-- > 0;) {
+        struct release *release = &work->releases[i];
+        const char *name = release->own.workload;
+
+        if (release->running != 0 || desired_workload(work->core->desired, name) != NULL ||
+            (held != NULL && desired_workload(held, name) != NULL))
+            continue;
+        snprintf(key, sizeof key, KEY "%s", name);
+        flock_unpublish(work->flock, key);
+        release->own.value.count = 0;
+        release_store(work, release);
+        *release = work->releases[--work->release_count];
+    }
+}
+
+void releases_update(struct work *work, const struct desired *built, bool is_settled)
+{
+    bool changed = false;
+
+    add_all(work, work->core->desired);
+    add_all(work, built);
+    for (size_t i = 0; i < work->release_count; i++) {
+        struct release *release = &work->releases[i];
+        uint64_t before = hash64_mix(hash64_string(release->reason), release->failed);
+        uint64_t newest = release->own.value.done[0];
+
+        update_release(work, release, built);
+        changed |= newest != release->own.value.done[0] ||
+                   before != hash64_mix(hash64_string(release->reason), release->failed);
+    }
+    if (is_settled)
+        forget_removed(work);
+    if (changed) {
+        work->dirty = true;
+        work_update(work);
+    }
+}
+
+/* ---- who waits ---- */
+
+/* The workload of the applied commit whose step @w still waits for, or NULL. */
+static const struct desired_workload *find_awaited(const struct work *work,
+                                                   const struct desired_workload *w)
+{
+    const struct desired_workload *owner =
+        w->release.owner != NULL ? desired_workload(work->core->desired, w->release.owner) : NULL;
+
+    return owner != NULL && !is_done(work, owner) ? owner : NULL;
+}
+
+enum prerequisite_state releases_check(const struct work *work, const struct desired_workload *w,
+                                       char *reason, size_t size)
+{
+    const struct desired_workload *owner = find_awaited(work, w);
+    const struct release *release = owner != NULL ? release_find(work, owner->name) : NULL;
+
+    if (owner == NULL)
+        return PREREQUISITE_MET;
+    if (release == NULL) {
+        snprintf(reason, size, "waits for the release step of %s", owner->name);
+        return PREREQUISITE_UNKNOWN;
+    }
+    snprintf(reason, size, "%s",
+             release->failed == result_release_version(owner) ? release->failure : release->reason);
+    /* The health timeout runs while the step only waits, because that may never end. */
+    return release->own.value.role == VALUE_RELEASE_RUNS || release->elsewhere
+               ? PREREQUISITE_INSTALLING
+               : PREREQUISITE_FAILED;
+}
+
+bool releases_is_stalled(const struct work *work, const struct desired_workload *w)
+{
+    const struct desired_workload *owner = find_awaited(work, w);
+    const struct release *release = owner != NULL ? release_find(work, owner->name) : NULL;
+
+    return release != NULL && release->stalled;
+}
+
+void releases_find_progress(const struct work *work, const struct desired *desired,
+                            struct unbuilt_progress *progress)
+{
+    bool is_held = desired != work->core->desired;
+
+    for (size_t i = 0; i < work->release_count && progress->state != PREREQUISITE_FAILED; i++) {
+        const struct release *release = &work->releases[i];
+        const struct desired_workload *w = find_with_step(desired, release->own.workload);
+        uint64_t version = w != NULL ? result_release_version(w) : 0;
+        bool has_failed = release->failed == version;
+        uint8_t role = release->own.value.role;
+
+        if (w == NULL || is_done(work, w))
+            continue;
+        /* Its peers hold a commit as long as the node that runs the step does. */
+        if (!has_failed &&
+            (is_held ? role == VALUE_RELEASE_WATCHES || release->own.value.version != version
+                     : role != VALUE_RELEASE_RUNS && !release->elsewhere))
+            continue;
+        *progress = (struct unbuilt_progress){.state = has_failed ? PREREQUISITE_FAILED
+                                                                  : PREREQUISITE_INSTALLING,
+                                              .workload = w,
+                                              .key = version,
+                                              .log_since = release->since};
+        memcpy(progress->reason, has_failed ? release->failure : release->reason,
+               sizeof progress->reason);
+        snprintf(progress->log, sizeof progress->log, "%s" RELEASE_SUFFIX, w->name);
+    }
+}
+
+bool releases_use_folder(const struct work *work, const char *name)
+{
+    char first[INSTANCE_MAX], folder[INSTANCE_MAX];
+
+    for (size_t i = 0; i < work->release_count; i++) {
+        const char *workload = work->releases[i].own.workload;
+        const struct desired *desired = work->core->desired;
+        const struct desired_workload *w =
+            desired != NULL ? desired_workload(desired, workload) : NULL;
+
+        if (work->releases[i].running == 0)
+            continue;
+        snprintf(first, sizeof first, "%s.0", workload);
+        if (w != NULL)
+            effect_folder_name(w, first, folder);
+        if (name == NULL || strcmp(name, w != NULL ? folder : first) == 0)
+            return true;
+    }
+    return false;
+}

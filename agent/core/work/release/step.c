@@ -1,0 +1,214 @@
+/* The process of a release step, and the memory of the steps that have succeeded. The process has a
+ * shim like a replica, so it outlives agentd, but nothing supervises or repeats it. */
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/core/work/exit_reason.h"
+#include "agent/core/work/release/release.h"
+#include "agent/desired/results.h"
+#include "proto/base/shorten.h"
+#include "proto/base/text.h"
+
+struct release *release_find(const struct work *work, const char *workload)
+{
+    for (size_t i = 0; i < work->release_count; i++)
+        if (strcmp(work->releases[i].own.workload, workload) == 0)
+            return &work->releases[i];
+    return NULL;
+}
+
+struct release *release_add(struct work *work, const char *workload)
+{
+    struct release *release = release_find(work, workload);
+
+    if (release != NULL)
+        return release;
+    release = realloc(work->releases, (work->release_count + 1) * sizeof *release);
+    if (release == NULL) {
+        work->outbox->no_memory = true;
+        return NULL;
+    }
+    work->releases = release;
+    release += work->release_count++;
+    *release = (struct release){0};
+    snprintf(release->own.workload, sizeof release->own.workload, "%s", workload);
+    return release;
+}
+
+bool release_lists(const struct value_release *value, uint64_t version)
+{
+    for (size_t i = 0; i < value->count; i++)
+        if (value->done[i] == version)
+            return true;
+    return false;
+}
+
+/* The version moves to the front, so one that stays applied is never the one to be forgotten. */
+void release_set_done(struct work *work, struct release *release, uint64_t version)
+{
+    struct value_release *value = &release->own.value;
+    size_t at = 0;
+
+    while (at < value->count && value->done[at] != version)
+        at++;
+    if (at == VALUE_RELEASE_DONE_MAX)
+        at--;
+    else if (at == value->count)
+        value->count++;
+    memmove(value->done + 1, value->done, at * sizeof *value->done);
+    value->done[0] = version;
+    release_store(work, release);
+    work->dirty = true;
+}
+
+void release_store(struct work *work, const struct release *release)
+{
+    struct node_release *copy = malloc(sizeof *copy);
+
+    if (copy == NULL) {
+        work->outbox->no_memory = true;
+        return;
+    }
+    *copy = release->own;
+    outbox_add(work->outbox, EFFECT_RELEASE)->release = copy;
+    outbox_defer_free(work->outbox, copy);
+}
+
+static void report(struct work *work, const struct release *release, enum effect_severity severity,
+                   const char *text)
+{
+    char subject[INSTANCE_MAX];
+
+    snprintf(subject, sizeof subject, "app/%s", release->own.workload);
+    outbox_event(work->outbox, severity, subject, "%s", text);
+}
+
+void release_fail(struct work *work, struct release *release, uint64_t version, const char *why)
+{
+    release->failed = version;
+    shorten_format(release->failure, sizeof release->failure,
+                   "%s failed its release step on %s: %s", release->own.workload,
+                   work->core->config.head.name, why);
+    report(work, release, EFFECT_ERROR, release->failure);
+    work->dirty = true;
+}
+
+/* ---- the start ---- */
+
+void release_start(struct work *work, struct release *release, const struct desired *desired,
+                   const struct desired_workload *w, const struct instance *first)
+{
+    const struct data_claim *claim = kept_binding(work, first->workload, 0);
+    struct desired_workload *step = malloc(sizeof *step);
+    struct instance instance = {.workload = w};
+    struct process *process;
+    char name[INSTANCE_MAX], text[VALUE_REASON_MAX];
+    uint64_t generation;
+    int rc;
+
+    assert(release->running == 0);
+    snprintf(name, sizeof name, "%s" RELEASE_SUFFIX, w->name);
+    process = step != NULL ? process_create(work, &instance, name) : NULL;
+    rc = process != NULL ? environment_render(work, process, &generation) : ERR_NOMEM;
+    release->since = work->core->wall;
+    if (rc == ERR_NONE) {
+        const struct rendering *r = &process->rendering;
+
+        *step = *w;
+        step->data_from = w->data_from != NULL ? w->data_from : w->name; /* its folder and user */
+        step->port_count = 0;
+        step->hand_over = false;
+        step->pre_start = step->post_stop = (struct desired_hook){0};
+        release->running = result_release_version(w);
+        outbox_add(work->outbox, EFFECT_START)->start = (struct effect_start){
+            .instance = process->name,
+            .desired = desired,
+            .workload = step,
+            .generation = release->running,
+            .env = {r->env, r->env_count},
+            .args = w->release.hook.command,
+            .files = r->files,
+            .file_count = r->file_count,
+            .lease_until = mono_add(work->core->now, (int64_t)w->release.hook.timeout_s * 1000),
+            .folder = claim != NULL && claim->state == DATA_KEPT ? claim->folder : 0,
+            .quotes_error = true};
+        snprintf(text, sizeof text, "%s runs its release step", w->name);
+        report(work, release, EFFECT_INFO, text);
+    } else if (rc == ERR_NOMEM) {
+        work->outbox->no_memory = true;
+    } else {
+        release_fail(work, release, result_release_version(w), process->reason);
+    }
+    if (process != NULL)
+        process_free_later(work, process);
+    if (step != NULL)
+        outbox_defer_free(work->outbox, step);
+}
+
+/* ---- the end ---- */
+
+static void describe_exit(const struct node_event_instance *event, char text[VALUE_REASON_MAX])
+{
+    const char *reason = event->reason != NULL ? event->reason : "";
+
+    if (event->exit.kind == SUPERVISE_EXIT_LEASE)
+        snprintf(text, VALUE_REASON_MAX, "it did not finish within its timeoutSeconds");
+    else if (strncmp(reason, EXIT_REASON_QUOTED, strlen(EXIT_REASON_QUOTED)) == 0)
+        snprintf(text, VALUE_REASON_MAX, "%s", reason + strlen(EXIT_REASON_QUOTED));
+    else if (event->exit.kind == SUPERVISE_EXIT_FAILED)
+        shorten_format(text, VALUE_REASON_MAX, "it could not be started: %s", reason);
+    else
+        shorten_format(text, VALUE_REASON_MAX, "it ended with status %d%s%s",
+                       (int)process_exit_code(&event->exit), reason[0] != '\0' ? " " : "", reason);
+}
+
+static void finish(struct work *work, struct release *release,
+                   const struct node_event_instance *event)
+{
+    char *name = strdup(event->instance), text[VALUE_REASON_MAX];
+    uint64_t version = release->running;
+
+    release->running = 0;
+    work->dirty = true;
+    if (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0) {
+        release_set_done(work, release, version);
+        snprintf(text, sizeof text, "%s has finished its release step", release->own.workload);
+        report(work, release, EFFECT_INFO, text);
+    } else if (work->shutdown.phase == SHUTDOWN_NONE) { /* else the shutdown has ended it */
+        describe_exit(event, text);
+        release_fail(work, release, version, text);
+    }
+    if (name == NULL) {
+        work->outbox->no_memory = true;
+        return;
+    }
+    outbox_add(work->outbox, EFFECT_FORGET)->stop.instance = name;
+    outbox_defer_free(work->outbox, name);
+}
+
+bool release_take_event(struct work *work, enum node_event_type type,
+                        const struct node_event_instance *event)
+{
+    char workload[NODE_NAME_MAX + 1];
+    struct release *release;
+
+    if (!text_ends_with(event->instance, RELEASE_SUFFIX))
+        return false;
+    snprintf(workload, sizeof workload, "%.*s", (int)strcspn(event->instance, "."),
+             event->instance);
+    release = release_add(work, workload);
+    if (release == NULL)
+        return true;
+    if (type == NODE_FOUND) {
+        release->running = event->generation;
+        release->since = work->core->wall - mono_diff(work->core->now, event->started_at) / 1000;
+    }
+    /* EEXIST: the previous agentd has begun this start, and NODE_FOUND follows. */
+    if (type == NODE_EXITED && release->running != 0 &&
+        (event->exit.kind != SUPERVISE_EXIT_FAILED || event->exit.value != EEXIST))
+        finish(work, release, event);
+    return true;
+}

@@ -1,0 +1,31 @@
+/* The record "release/WORKLOAD": what its author knows and does about that workload's release step
+ * (docs/design/builds.md). The store keeps the same value. */
+#ifndef COVEY_RECORD_VALUE_RELEASE_H
+#define COVEY_RECORD_VALUE_RELEASE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define VALUE_RELEASE_DONE_MAX 32 /* versions of one workload whose step is remembered */
+#define VALUE_RELEASE_SIZE_MAX (1 + 8 + 8 * VALUE_RELEASE_DONE_MAX)
+
+enum value_release_role {
+    VALUE_RELEASE_WATCHES, /* the author will not run the step of .version */
+    VALUE_RELEASE_OFFERS,  /* it will, unless another node does or offers to */
+    VALUE_RELEASE_RUNS,    /* it runs a step, or makes the backup before one */
+};
+
+struct value_release {
+    uint8_t role;
+    uint64_t version; /* that the author needs next, and has the builds for */
+    uint8_t count;
+    uint64_t done[VALUE_RELEASE_DONE_MAX]; /* versions whose step has succeeded, newest first */
+};
+
+/* Errors: ERR_LIMIT. */
+int value_release_encode(const struct value_release *value, uint8_t *bytes, size_t size,
+                         size_t *len);
+/* Errors: ERR_INVALID. */
+int value_release_decode(const uint8_t *bytes, size_t len, struct value_release *value);
+
+#endif
