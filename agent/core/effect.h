@@ -158,6 +158,8 @@ struct effect_files { /* of a process that runs */
     bool leave;  /* only tell */
     bool differ; /* as was told last; NODE_DRIFT comes when that has changed, and after each
                   * correction */
+    uint32_t ticket; /* not 0: only run the hook preReload on a copy of the files. The answer is a
+                      * NODE_PROBE with this ticket and HEALTH_PROBES */
     const struct desired *desired;
     const struct desired_workload *workload;
     const struct desired_content *files; /* rendered, but for secrets */

@@ -132,6 +132,7 @@ enum node_event_type {
     NODE_CLIENTS,      /* clients: the hosts that this node talks to while it holds an address */
     NODE_DOOR,         /* door: this node's front door has opened or closed */
     NODE_PROXIED,      /* proxied: the endpoints that this node's reverse proxy uses */
+    NODE_REQUESTS,     /* requests: a reading of that proxy's counts */
     NODE_OWN,          /* own: this machine's own addresses in its interface's network */
     NODE_MOVE,         /* move: hand an address that is held here to another node */
     NODE_FOUND,        /* instance: a running shim was found at start */
@@ -275,6 +276,17 @@ struct node_event_drift {
     bool left;    /* true: the change was left in place; false: it was corrected */
 };
 
+#define NODE_REQUESTS_MAX 32 /* workloads in one reading; the answers of further ones are lost */
+
+struct node_event_requests {
+    int64_t ms; /* since the last reading */
+    size_t count;
+    struct request_counts { /* of a workload that has answered in that time; see struct door_stat */
+        uint64_t workload;  /* the hash of its name */
+        uint32_t good, refused, failed;
+    } list[NODE_REQUESTS_MAX];
+};
+
 struct node_event_port {
     const char *instance;
     uint16_t port;
@@ -388,6 +400,7 @@ struct node_event {
         struct node_event_move move;
         struct node_event_door door;
         struct proxied proxied;
+        struct node_event_requests requests;
         struct node_event_instance instance;
         struct node_event_probe probe;
         struct node_event_port port;

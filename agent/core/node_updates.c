@@ -1,10 +1,16 @@
 #include "agent/core/node_updates.h"
 
 #include "agent/core/node_parts.h"
+#include "agent/core/work/trial/requests.h"
 
 int node_unready_replicas(const struct node *node, struct replica **list, size_t *count)
 {
     return work_unready_replicas(&node->work, list, count);
+}
+
+bool node_compares_requests(const struct node *node)
+{
+    return requests_are_urgent(&node->work);
 }
 
 int64_t node_wanted_copy(const struct node *node, const char *instance)

@@ -141,6 +141,8 @@ struct status_app {
     const struct status_object *object; /* of k3s; NULL: it runs here */
     int64_t backup_overdue;             /* since when its backup is; 0: it is not */
     int64_t backup_newest;              /* the last one before that; 0: none is known */
+    /* A Route to it, and a workload that this Route needs but that has no replica; or NULL. */
+    const char *blocked_route, *route_lacks;
 };
 
 /* What one node has from another. */

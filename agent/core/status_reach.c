@@ -110,8 +110,33 @@ static void check_vip(const struct desired *desired, const struct status *status
     }
 }
 
+/* The app of the workload @name, if that is to run; else NULL. */
+static struct status_app *find_wanted(const struct desired *desired, struct status *status,
+                                      const char *name)
+{
+    const struct desired_workload *w = name != NULL ? desired_workload(desired, name) : NULL;
+
+    return w != NULL && w->replicas > 0 ? &status->apps[w - desired->workloads] : NULL;
+}
+
+/* A Route is on while its own workload is, and then needs a ready replica of each workload that
+ * its requests pass. One that is to run reports its missing replicas itself. */
+static void check_route(const struct desired *desired, const struct desired_route *route,
+                        struct status *status)
+{
+    struct status_app *app = find_wanted(desired, status, route->workload);
+
+    if (app != NULL && route->forward != NULL &&
+        find_wanted(desired, status, route->forward->workload) == NULL) {
+        app->blocked_route = route->name;
+        app->route_lacks = route->forward->workload;
+    }
+}
+
 void status_fill_reach(const struct work *work, struct status *status)
 {
+    for (size_t i = 0; i < work->core->desired->route_count; i++)
+        check_route(work->core->desired, &work->core->desired->routes[i], status);
     for (size_t i = 0; i < status->vip_count; i++)
         if (status->vips[i].owner.v != 0)
             check_vip(work->core->desired, status, &status->vips[i]);

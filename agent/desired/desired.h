@@ -280,7 +280,7 @@ struct desired_workload {
     int32_t oom_score_adjust;  /* -1000..1000 */
     int32_t stop_signal;       /* 0: SIGTERM */
     struct desired_security security;
-    struct desired_hook pre_start, post_stop;
+    struct desired_hook pre_start, post_stop, pre_reload;
     struct desired_backup backup;
     struct desired_release release;
     /* NULL: it is no pair. A pair has one replica here: one instance, with copies on two nodes. */
@@ -388,6 +388,7 @@ enum desired_applier { DESIRED_APPLIER_BUILTIN, DESIRED_APPLIER_FLUX };
 struct desired_sync {
     uint32_t health_timeout_s; /* 0: nobody waits, and nothing is rolled back */
     bool rollback;             /* to the last good commit when the timeout passes */
+    bool compare_requests;     /* of a new version with those of the old one, during the trial */
     const char *canary;        /* the node that goes first; NULL: all at once */
     enum desired_drift drift;  /* of apps that say nothing else */
     enum desired_applier applier; /* of the manifests for k3s */

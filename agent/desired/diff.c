@@ -412,7 +412,7 @@ static bool other_sync(const struct desired *a, const struct desired *b)
     if (a->sync.health_timeout_s != b->sync.health_timeout_s ||
         a->sync.rollback != b->sync.rollback || other_text(a->sync.canary, b->sync.canary) ||
         a->sync.drift != b->sync.drift || a->sync.applier != b->sync.applier ||
-        a->app_count != b->app_count)
+        a->sync.compare_requests != b->sync.compare_requests || a->app_count != b->app_count)
         return true;
     for (size_t i = 0; i < a->app_count; i++)
         if (strcmp(a->apps[i].name, b->apps[i].name) != 0 || a->apps[i].drift != b->apps[i].drift)

@@ -43,7 +43,7 @@ struct kind_sync_app {
 
 struct kind_sync {
     uint32_t health_timeout_s;
-    bool rollback;
+    bool rollback, compare_requests;
     const char *canary;
     uint32_t drift;          /* enum desired_drift */
     struct schema_list apps; /* struct kind_sync_app */
@@ -160,7 +160,7 @@ struct kind_hook {
 
 struct kind_lifecycle {
     const struct kind_hook *pre_update;
-    const struct kind_hook *pre_start, *post_stop;
+    const struct kind_hook *pre_start, *post_stop, *pre_reload;
 };
 
 struct kind_verify {

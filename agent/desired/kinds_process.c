@@ -220,6 +220,14 @@ static const struct schema_field lifecycle_fields[] = {
      .table = &hook_table,
      .offset = offsetof(struct kind_lifecycle, post_stop),
      .help = "runs after each exit of the program, whatever the cause"},
+    {.name = "preReload",
+     .type = SCHEMA_OBJECT,
+     .since = SCHEMA_0_4,
+     .no_restart = true,
+     .table = &hook_table,
+     .offset = offsetof(struct kind_lifecycle, pre_reload),
+     .help = "checks changed files before the running program gets them; if it fails, the commit "
+             "fails"},
     {.name = NULL},
 };
 

@@ -499,6 +499,7 @@ int os_door_read_stats(const struct os_door *door, struct door_stats *stats, str
             err_set(err, rc, "read HAProxy's statistics: %s", err_text(rc));
     }
     stats->certificates = door->certificates;
+    stats->process = door->number;
     text_free(&stat);
     text_free(&table);
     return rc;

@@ -9,7 +9,7 @@
 #include "agent/core/node_updates.h"
 #include "agent/k3s/install/owner.h"
 #include "agent/door/os_nat.h"
-#include "agent/door/plan/failing.h"
+#include "agent/door/plan/counts.h"
 #include "agent/door/plan/rules.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
@@ -60,25 +60,13 @@ static void report_certificates(struct door *door, const struct door_certificate
     queue_submit(door->queue, &event);
 }
 
-static void report_failing(struct door *door, struct door_stats *stats)
-{
-    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = "failing/requests"};
-    char what[VALUE_REASON_MAX];
-
-    door_failing_update(&door->stats, stats, node_desired(door->self->node), what);
-    if (what[0] == '\0' && !door->failing)
-        return;
-    door->failing = what[0] != '\0';
-    event.trouble.what = door->failing ? what : NULL;
-    queue_submit(door->queue, &event);
-}
-
 /* Computes the mean rate since the last reading. After a HAProxy restart, uses HAProxy's rate. */
 static void on_stats(void *context, struct door_stats *stats)
 {
     struct door *door = context;
     mono_t now = os_clock_now();
     int64_t ms = mono_diff(now, door->stats_at);
+    struct node_event event = {.type = NODE_REQUESTS, .requests.ms = ms};
 
     for (size_t i = 0; i < stats->count; i++) {
         struct door_stat *stat = &stats->list[i];
@@ -87,11 +75,12 @@ static void on_stats(void *context, struct door_stats *stats)
         if (before != NULL && stat->requests >= before->requests && ms > 0)
             stat->per_second = 1000.0 * (double)(stat->requests - before->requests) / (double)ms;
     }
-    report_failing(door, stats);
+    door_counts_between(&door->stats, stats, &event.requests);
     door_stats_free(&door->stats);
     door->stats = *stats;
     *stats = (struct door_stats){0};
     door->stats_at = now;
+    queue_submit(door->queue, &event);
     if (door->open && policies_are_outdated(&door->policies, door->entries))
         uv_timer_start(&door->timer, on_timer, 0, 0);
     report_certificates(door, &door->stats.certificates);
@@ -411,6 +400,8 @@ void door_sync(struct door *door)
 {
     uint64_t number = door->self->node != NULL ? node_number(door->self->node) : 0;
 
+    if (door->haproxy != NULL && door->self->node != NULL)
+        uv_door_hurry_stats(door->haproxy, node_compares_requests(door->self->node));
     if (number == door->number || door->self->stopping)
         return;
     door->number = number;

@@ -47,7 +47,6 @@ struct door {
     mono_t drained_at;                  /* when that drain began */
     bool serves;                        /* there is something to serve */
     char certificate[VALUE_REASON_MAX]; /* the problem last reported, or "" */
-    bool failing;                       /* failing requests are reported */
     bool reported;                      /* a state has been reported to the node */
     struct node_event_door last_report; /* the state last reported */
     struct err err;                     /* result of the last target; ERR_NONE: applied */

@@ -30,6 +30,7 @@ struct uv_door {
     struct worker *worker;
     uv_timer_t retry;
     uv_timer_t count;
+    bool hurried; /* the statistics are read more often */
     uv_timer_t stalled_timer;
     bool check_requested; /* a target was applied since the last check */
     bool checking;        /* stalled_job is queued, or its timer runs */
@@ -245,7 +246,15 @@ static void on_stats_done(struct worker_job *job)
         door->config.stats_read(door->config.context, &door->stats);
     door_stats_free(&door->stats);
     if (!door->closing)
-        uv_timer_start(&door->count, on_stats_timer, UV_DOOR_STATS_MS, 0);
+        uv_timer_start(&door->count, on_stats_timer,
+                       door->hurried ? UV_DOOR_HURRIED_STATS_MS : UV_DOOR_STATS_MS, 0);
+}
+
+void uv_door_hurry_stats(struct uv_door *door, bool hurried)
+{
+    if (hurried != door->hurried && uv_is_active((uv_handle_t *)&door->count))
+        uv_timer_start(&door->count, on_stats_timer, 0, 0);
+    door->hurried = hurried;
 }
 
 static void on_stats_timer(uv_timer_t *timer)

@@ -8,6 +8,7 @@
 #include "proto/base/mono.h"
 
 #define UV_DOOR_STATS_MS 5000
+#define UV_DOOR_HURRIED_STATS_MS 500
 
 struct uv_loop_s;
 struct uv_door;
@@ -42,6 +43,9 @@ void uv_door_set_target(struct uv_door *door, struct door_target *target);
 /* Writes the nftables rules of the current target again. Does nothing while a target is being
  * applied or waits for its retry. */
 void uv_door_restore_rules(struct uv_door *door);
+
+/* Switches to UV_DOOR_HURRIED_STATS_MS, or back. Each switch reads the statistics at once. */
+void uv_door_hurry_stats(struct uv_door *door, bool hurried);
 
 /* Runs os_drain for @vip, together with other addresses of the same loop iteration, then calls
  * config->drained. Does not wait for a target that is being applied. False: HAProxy is not

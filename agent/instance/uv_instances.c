@@ -362,6 +362,7 @@ void uv_instances_close(struct uv_instances *instances, void (*closed)(void *con
     instances->closed = closed;
     instances->closed_context = context;
     instance_hooks_close(instances);
+    instance_checks_close(instances);
     while (instances->probes != NULL)
         uv_probe_cancel(instances->probes->probe);
     uv_close((uv_handle_t *)&instances->look, handle_closed);

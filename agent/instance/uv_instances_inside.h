@@ -63,6 +63,7 @@ struct uv_instances {
     unsigned handles;            /* of these three, not closed yet */
     struct probe_ticket *probes; /* under way */
     struct hook *hooks;          /* likewise */
+    struct check *checks;        /* likewise */
     void (*closed)(void *context);
     void *closed_context;
 };
@@ -108,6 +109,11 @@ int instance_enter(struct uv_instances *instances, const char *name, const char 
 void instance_hooks_close(struct uv_instances *instances); /* kills them, and posts nothing */
 /* If the shim's @record says that "follow" has failed, replaces it by the hook's last line. */
 void instance_explain_follow(const struct run *run, struct shim_record *record);
+
+/* uv_instances_check.c: runs the hook preReload, and posts its result. */
+void instance_check_files(struct run *run, const struct effect_files *effect,
+                          const struct os_files_owner *owner);
+void instance_checks_close(struct uv_instances *instances); /* kills them, and posts nothing */
 
 /* The run of instance @name that is not over; NULL: there is none. */
 struct run *uv_instances_run(struct uv_instances *instances, const char *name);

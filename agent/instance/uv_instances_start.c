@@ -201,6 +201,10 @@ void uv_instances_files(struct uv_instances *instances, const struct effect_file
     owner = run->user; /* the document may already name the user of its next process */
     if (!owner.set && instance_user(&instances->keeper, effect->workload, &owner, &err) != ERR_NONE)
         return;
+    if (effect->ticket != 0) {
+        instance_check_files(run, effect, &owner);
+        return;
+    }
     uv_instances_placeholders(run, effect->workload, &placeholders);
     files = placeholders_fill_files(&placeholders, effect->files, effect->count);
     rc = placeholders.failed ? ERR_NOMEM

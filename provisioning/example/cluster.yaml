@@ -15,6 +15,9 @@ spec:
   # The old version of a scratch workload serves until the new one is ready. See docs/updates.md.
   # A singleton runs while either of two Pis is off. See docs/failures.md.
   defaults: {data: keep, updateOrder: StartFirst, singletonFailover: true}
+  # A new version that answers clearly more requests with a server error than the old one did is
+  # rolled back. See docs/updates.md.
+  sync: {compareRequests: true}
   nodes:
     - name: pi1
       labels: {network: wifi, zone: shelf}

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/trial/compare.h"
 #include "agent/door/plan/open_requests.h"
 #include "agent/door/plan/stats.h"
 #include "proto/record/proxied.h"
@@ -18,6 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *table;
 
     (void)proxied_has(data, size, &vip); /* the record that lists a proxy's endpoints */
+    (void)compare_decode(data, size, 0, &(struct compare_counts){0}); /* and that with its counts */
     if (text == NULL)
         return 0;
     for (size_t i = 0; i < size; i++)

@@ -42,7 +42,7 @@ set_tests_properties(lab.offsite_faults lab.offsite_servers PROPERTIES LABELS "l
 set_tests_properties(lab.offsite_faults PROPERTIES TIMEOUT 1200)
 covey_schedule(SLOTS 2 TESTS lab.offsite_faults=200 lab.offsite_servers=90)
 covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 lab.faults=60
-  lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=150)
+  lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=150 lab.serving=45)
 set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RUN_SERIAL TRUE)
 # It needs PHP, MariaDB and more: the package group "recipes".
 set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long")

@@ -105,6 +105,7 @@ class ForwardAuth(FrontTest):
         self.flock.push(guard(replicas=0))
         self.expect(503, "web.lan", "/", ANN)
         self.assertEqual(self.ask("web.lan", "/api").status, 200)
+        flock.eventually(lambda: "refuses its requests" in self.pi1.headline(), self.pi1.headline)
 
 
 if __name__ == "__main__":

@@ -109,13 +109,17 @@ class State(flock.FlockTest):
         self.assertEqual(self.pi2.instances("reader")["reader.0"]["pid"], pid)
 
     def test_a_request_that_no_node_can_meet_is_told(self):
-        self.flock.push({"apps/web/large.yaml": workload(
-            "large", ["sleep", "1d"], resources={"requests": {"memory": "1Ti"}})})
+        cluster = (self.flock.desired / "cluster.yaml").read_text()
+        # It would be rolled back, unless a node that has yet to join may have the memory.
+        self.flock.push({
+            "cluster.yaml": cluster.replace("  nodes:\n", "  nodes:\n    - {name: pi9}\n"),
+            "apps/web/large.yaml": workload(
+                "large", ["sleep", "1d"], resources={"requests": {"memory": "1Ti"}})})
         app = eventually(lambda: (self.pi1.app("large") or {}).get("pending"), self.pi1.headline)
         self.assertRegex(app, r"^no room for its requests \(1048576 MiB.*pi1 has \d+ of \d+ MiB")
         eventually(lambda: "no room" in self.pi2.ctl("apps", "large").stdout, self.pi2.headline)
         self.assertTrue(self.pi1.has_event("warning app/large", "cannot be placed"))
-        type(self).commit = self.flock.apply({"apps/web/large.yaml": None})
+        type(self).commit = self.flock.apply({"cluster.yaml": cluster, "apps/web/large.yaml": None})
 
     def test_a_file_follows_the_endpoint_by_a_signal(self):
         before = self.pi2.instances("reader")["reader.0"]

@@ -133,7 +133,8 @@ class Push(Verdict):
         self.flock.write({"apps/new/new.yaml": worker(GOOD, name="new", **nowhere)})
         result = self.agentctl_push()
         self.assertEqual(result.returncode, 3, result.stderr)
-        self.assertIn("is applied, but new has 0 of 1 replicas ready", result.stderr)
+        self.assertIn("failed: new fits no node: ", result.stderr)
+        self.flock.write({"apps/new/new.yaml": None})
 
     def test_4_a_push_with_a_tag_names_what_it_removes(self):
         bell = worker(GOOD, name="bell")

@@ -125,8 +125,10 @@ class Commands(flock.FlockTest):
             "COVEY_SSH": str(self.script("login", LOGIN)),
             "PATH": f"{apt.parent}:{flock.programs}:{os.environ['PATH']}",
         }
-        unready = flock.workload("unready", ["true"], nodeSelector={"no": "node"})
-        self.flock.push({"apps/unready/unready.yaml": unready})
+        unready = flock.workload("unready", ["true"], nodeSelector={"covey.dev/node": "pi9"})
+        cluster = (self.flock.desired / "cluster.yaml").read_text()
+        cluster = cluster.replace("  nodes:\n", "  nodes:\n    - {name: pi9}\n")  # it never joins
+        self.flock.push({"cluster.yaml": cluster, "apps/unready/unready.yaml": unready})
         self.expect("unready", str(flock.programs / "agentctl"), "status")
         self.flock.make_primary(self.pi2)  # which is upgraded first
         result = self.pi1.ctl("upgrade", "--all", "--system", env=environment)

@@ -141,6 +141,7 @@ spec:
   sync:
     healthTimeoutSeconds: 0
     rollback: false
+    compareRequests: true
     canary: pi1
     drift: warn
     apps: [{name: web, drift: "off"}, {name: api}]

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/core/health/cause.h"
+#include "agent/core/health/routes.h"
 
 /* Sets the subject and the status line of @out. Returns true, for a check function to return. */
 __attribute__((format(printf, 3, 4))) static bool
@@ -477,6 +478,8 @@ static const struct condition conditions[] = {
      CONDITION_APP, check_suspended_replicas, .delay_s = 1800, .follow_up = true},
     {"SingletonNoFailover", "workload", "Run agentctl status to see why, or add a witness.",
      CONDITION_APP, check_singleton, .delay_s = 600, .is_note = true},
+    {"RouteCannotServe", "route", "Push the workload that it needs, with at least one replica.",
+     CONDITION_APP, routes_check, .delay_s = 60},
     {"K3sObjectFailing", "workload", "Run agentctl apps to see why. Push a fix or a revert.",
      CONDITION_APP, check_object_failing, .delay_s = 300, .intermittent = true, .follow_up = true},
     {"BackupOverdue", "workload", "Run agentctl data backup WORKLOAD to see why.",

@@ -479,6 +479,11 @@ void environment_deliver(struct work *work, struct process *process)
     files_effect(work, process);
 }
 
+void environment_try(struct work *work, struct process *process, uint32_t ticket)
+{
+    files_effect(work, process)->ticket = ticket;
+}
+
 void environment_check(struct work *work, struct process *process)
 {
     enum desired_drift drift;

@@ -121,12 +121,11 @@ static void note_listening(struct work *work, struct process *process,
         if (process->ports[i].port != event->port)
             continue;
         process->loopback = (process->loopback & ~(1u << i)) | (uint32_t)event->loopback << i;
-        if (!event->free)
-            process->listens |= 1u << i;
-        else if (!is_incoming)
-            process->silent |= 1u << i;
+        process->listens |= (uint32_t)!event->free << i;
+        process->silent = (process->silent & ~(1u << i)) | (uint32_t)(event->free && !is_incoming)
+                                                               << i;
     }
-    if (is_incoming && event->free)
+    if (is_incoming && event->free && process->machine.state == SUPERVISE_READY)
         snprintf(process->reason, sizeof process->reason,
                  "does not listen on port %u, which it was given in $PORT", (unsigned)event->port);
     else

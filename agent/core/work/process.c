@@ -516,6 +516,10 @@ void work_probe(struct work *work, const struct node_event_probe *event)
 
     if (process == NULL)
         return;
+    if (event->which == HEALTH_PROBES) {
+        reload_checked(work, process, event);
+        return;
+    }
     /* A probe can end after the process, whose exit is then the better reason. */
     if (!event->success && event->reason != NULL && supervise_alive(&process->machine))
         shorten_format(process->reason, sizeof process->reason, PROBE "%s", event->reason);

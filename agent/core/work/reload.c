@@ -3,11 +3,15 @@
  * Such a change can break a replica as a new version can, so it takes the same rollout slot. The
  * replica keeps the slot until it has proven that it still works. A file that changes without a
  * commit, because an endpoint has moved, is delivered at once. */
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/core/work/work.h"
+#include "proto/base/unicode.h"
 
 #define NO_FILES 1 /* rendering.contents without such files */
+#define REFUSAL_MS                                                                                 \
+    1000 /* a hook that died with its process has refused nothing; the exit follows */
 
 static bool is_same_text(const char *a, const char *b)
 {
@@ -51,6 +55,65 @@ static bool changes_files(const struct work *work, const struct process *process
         return process->rendering.contents != process->delivered;
     return process->rendering.contents != NO_FILES && rollout->state != ROLLOUT_GOOD &&
            strcmp(rollout->commit, work->core->desired->commit) == 0;
+}
+
+/* ---- checking files before a process gets them ---- */
+
+/* Starts the hook preReload once for each desired state. */
+static bool passes_check(struct work *work, struct process *process)
+{
+    const struct desired_workload *w = process->instance->workload;
+    uint64_t number = work->core->desired_number;
+
+    if (w->pre_reload.command == NULL || w->cron)
+        return true;
+    if (process->check.desired_number != number && process->machine.state != SUPERVISE_STARTING) {
+        process->check = (struct file_check){.desired_number = number, .state = CHECK_RUNS};
+        environment_try(work, process, (uint32_t)number);
+    }
+    return process->check.desired_number == number && process->check.state == CHECK_PASSED;
+}
+
+void reload_checked(struct work *work, struct process *process,
+                    const struct node_event_probe *event)
+{
+    struct file_check *check = &process->check;
+    char text[EFFECT_TEXT_MAX], subject[INSTANCE_MAX + 8];
+
+    if (event->ticket != (uint32_t)check->desired_number)
+        return;
+    check->state = event->success ? CHECK_PASSED : CHECK_REFUSED;
+    check->ended_at = work->core->now;
+    work->dirty = true;
+    if (event->success)
+        return;
+    snprintf(subject, sizeof subject, "app/%s", process->instance->name);
+    snprintf(text, sizeof text, "preReload of %.40s failed: %.170s", process->instance->name,
+             event->reason);
+    outbox_event(work->outbox, EFFECT_WARNING, subject, "%s", text);
+    /* A checker names the first error first. */
+    snprintf(check->reason, sizeof check->reason, "%.*s",
+             (int)utf8_prefix(text, strlen(text), sizeof check->reason - 1), text);
+}
+
+bool reload_examine_check(const struct work *work, const struct process *process,
+                          struct evidence *item)
+{
+    const struct file_check *check = &process->check;
+
+    if (check->desired_number != work->core->desired_number || check->state == CHECK_PASSED ||
+        process->commit_number == work->core->desired_number)
+        return false;
+    if (check->state == CHECK_RUNS) {
+        item->why = WHY_STARTING;
+        snprintf(item->text, sizeof item->text, "the preReload hook of %.60s has not ended",
+                 process->instance->name);
+        return true;
+    }
+    item->why = WHY_REFUSED;
+    item->at = mono_add(check->ended_at, REFUSAL_MS);
+    memcpy(item->text, check->reason, sizeof item->text);
+    return true;
 }
 
 /* ---- proving that a replica works ---- */
@@ -121,6 +184,8 @@ static bool catch_up(struct work *work, struct process *process)
     if (process->rendering.generation != process->machine.run_generation ||
         (process == instance->process && instance->placement != PLACEMENT_HERE))
         return !changed;
+    if (changes_files(work, process) && !passes_check(work, process))
+        return false;
     if (changed && serves && turn_needed(w) && !turn_come(work, instance)) {
         instance->placement = placement_state_step(instance->placement, PLACEMENT_ON_WAIT);
         return false;

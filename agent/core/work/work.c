@@ -31,6 +31,7 @@ void work_free(struct work *work)
     free(work->releases);
     free(work->prerequisites);
     free(work->successors);
+    free(work->traffic);
     turns_free(work);
     jobs_free(work);
     pairs_free(work);
@@ -115,6 +116,7 @@ void work_desired(struct work *work)
 {
     work->place_dirty = true;
     work->dirty = true;
+    work->desired_at = work->core->now;
     reload_clear_backoff(work);
     sealed_publish(work);
     pairs_desired(work);

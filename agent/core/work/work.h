@@ -14,6 +14,7 @@
 #include "agent/core/machine/supervise.h"
 #include "agent/core/status.h"
 #include "agent/core/work/shutdown.h"
+#include "agent/core/work/trial/compare.h"
 #include "agent/desired/cron/cron.h"
 
 #define WORK_HANDOVER_MS 60000      /* longest time that a replica runs on after it was moved */
@@ -46,6 +47,13 @@ struct proof {
     bool pending;
     bool asked; /* the next success of its probe is the proof */
     mono_t since;
+};
+
+struct file_check { /* the hook preReload, for the files of one desired state (reload.c) */
+    uint64_t desired_number;
+    enum { CHECK_RUNS, CHECK_PASSED, CHECK_REFUSED } state;
+    mono_t ended_at;
+    char reason[VALUE_REASON_MAX];
 };
 
 /* A past, current or future process of an instance. */
@@ -82,6 +90,7 @@ struct process {
     uint32_t silent;        /* bit i: it was last seen not listening there */
     uint64_t commit_number; /* of the latest desired state whose files and probes it has */
     struct proof proof;
+    struct file_check check;
     mono_t signalled_at; /* when a commit last changed its files without a restart */
     mono_t asked_at;     /* when serving.c last asked where it listens */
     uint32_t loopback;   /* bit i: it listens on ports[i] only at a loopback address */
@@ -113,6 +122,16 @@ struct crash_tally { /* the latest crashes of a version that had been ready (ser
     unsigned count;
 };
 
+struct request_watch { /* the answers since a new version became ready (requests.c) */
+    uint64_t desired_number;
+    mono_t since, until;
+    unsigned proxies;           /* that publish counts */
+    struct answers first, last; /* the sums of those counts at .since, and now */
+    mono_t first_at, last_at;
+    struct compare_counts seen;
+    enum compare_verdict verdict;
+};
+
 /* One workload replica that runs here, is to run here, or is being moved away. */
 struct instance {
     char name[INSTANCE_MAX];
@@ -129,6 +148,7 @@ struct instance {
     struct exit_tally exits;
     struct update_copy copy;
     struct crash_tally crashes;
+    struct request_watch watch;
     uint64_t lease;       /* singleton: id of its lease, else 0 */
     struct cron cron;
     bool cron_valid;
@@ -182,7 +202,10 @@ struct work {
     size_t prerequisite_count;
     uint64_t prerequisites_number; /* of the desired state that they come from */
     mono_t installed_at;           /* when an installation was last under way here */
-    bool reports_crashes;          /* serving.c */
+    bool reports_trouble;          /* serving.c */
+    struct traffic *traffic;       /* requests.c */
+    size_t traffic_count;
+    mono_t desired_at; /* when the desired state last changed */
     bool place_dirty; /* members, labels or the desired state changed */
     bool dirty;       /* something that an instance waits for may have changed */
 };
@@ -202,6 +225,7 @@ void work_probe(struct work *work, const struct node_event_probe *event);
 void work_drift(struct work *work, const struct node_event_drift *event);
 void work_restart(struct work *work, const char *name); /* a workload's or an instance's name */
 void work_port(struct work *work, const struct node_event_port *event);
+void work_requests(struct work *work, const struct node_event_requests *event);
 void work_prerequisite(struct work *work, const struct prerequisite *event);
 void work_tick(struct work *work);
 mono_t work_deadline(const struct work *work);
@@ -356,6 +380,8 @@ void singletons_found(struct work *work, struct process *process);
 int environment_render(struct work *work, struct process *process, uint64_t *generation);
 /* Updates the files whose change needs no restart, if those of the process are outdated. */
 void environment_deliver(struct work *work, struct process *process);
+/* Runs the hook preReload on the rendered files, which the process does not get yet. */
+void environment_try(struct work *work, struct process *process, uint32_t ticket);
 void environment_check(struct work *work, struct process *process); /* at check_at */
 int environment_render_once(struct work *work, const struct desired_workload *workload,
                             const char *name,
@@ -409,6 +435,11 @@ void reload_update(struct work *work, struct process *process);
 bool reload_changes_probes(const struct process *process); /* it runs with outdated probes */
 /* Whether @process may have refused files that it got while it ran. */
 bool reload_is_unproven(const struct work *work, const struct process *process);
+void reload_checked(struct work *work, struct process *process,
+                    const struct node_event_probe *event); /* the answer of preReload */
+/* Whether that hook keeps the applied files from @process; if so, @item says how it stands. */
+bool reload_examine_check(const struct work *work, const struct process *process,
+                          struct evidence *item);
 void reload_begin_proof(struct work *work, struct process *process);
 void reload_probe_passed(struct work *work, struct process *process, enum health_probe which);
 /* Call with a new desired state, before the instances are bound to it. */

@@ -49,6 +49,7 @@ static int read_sync(const struct object *object, const struct kind_sync *sync)
     desired->sync = (struct desired_sync){.health_timeout_s = sync->health_timeout_s,
                                           .applier = (enum desired_applier)sync->applier,
                                           .rollback = sync->rollback,
+                                          .compare_requests = sync->compare_requests,
                                           .canary = sync->canary,
                                           .drift = (enum desired_drift)sync->drift};
     for (size_t i = 0; i < count; i++) {

@@ -237,6 +237,7 @@ int workload_read_commands(const struct object *object, const struct kind_worklo
         {"lifecycle.preUpdate", &w->release.hook.command},
         {"lifecycle.preStart", &w->pre_start.command},
         {"lifecycle.postStop", &w->post_stop.command},
+        {"lifecycle.preReload", &w->pre_reload.command},
         {"startupProbe", &w->startup.command},
         {"readinessProbe", &w->readiness.command},
         {"livenessProbe", &w->liveness.command},

@@ -241,6 +241,7 @@ void workload_read_process(const struct kind_workload *spec, struct desired_work
         workload->release.hook = read_hook(spec->lifecycle->pre_update);
         workload->pre_start = read_hook(spec->lifecycle->pre_start);
         workload->post_stop = read_hook(spec->lifecycle->post_stop);
+        workload->pre_reload = read_hook(spec->lifecycle->pre_reload);
     }
     if (spec->logs != NULL) {
         if (spec->logs->max_size != NULL)

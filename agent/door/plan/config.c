@@ -141,7 +141,9 @@ static const char service_http[] =
     "    http-request allow if { rand(20) gt 0 } { be_sess_rate ge 20 }\n"
     "    http-request track-sc0 be_name table " DOOR_SPANS_TABLE "\n"
     "    http-request set-var(txn.began) date(0,ms)\n"
-    "    http-response allow unless { sc0_tracked }\n"
+    "    http-response allow unless { sc0_tracked } || { status 501 505 }\n"
+    "    http-response track-sc0 be_name table " DOOR_SPANS_TABLE " if { status 501 505 }\n"
+    "    http-response sc-inc-gpc(" DOOR_UNSUPPORTED ",0) if { status 501 505 }\n"
     "    http-response set-var(txn.took) date(0,ms),sub(txn.began)\n";
 
 /* It must come before service_http, whose "allow" skips all later rules, a backend's own too. */
@@ -182,8 +184,8 @@ static void put_spans(struct text *out, size_t services)
     }
     text_put(out,
              "backend " DOOR_SPANS_TABLE " from base\n"
-             "    stick-table type string len %d size %zu store gpc_rate(%d,%d)\n",
-             DOOR_NAME_MAX, services + 1, DOOR_SPANS, DOOR_SPANS_PERIOD_MS);
+             "    stick-table type string len %d size %zu store gpc(%d),gpc_rate(%d,%d)\n",
+             DOOR_NAME_MAX, services + 1, DOOR_SPANS + 1, DOOR_SPANS, DOOR_SPANS_PERIOD_MS);
 }
 
 static void put_slot(struct text *out, char kind, unsigned number, const struct addr *address,

@@ -8,11 +8,26 @@ const uint32_t door_span_ms[DOOR_SPANS] = {1,   2,   5,   10,   20,   50,
 
 /* ---- "show stat": CSV with a header line ---- */
 
-enum column { NAME, KIND, TOTAL, RATE, OPEN, HTTP_500, CONNECT, ANSWER, COLUMNS };
+enum column {
+    NAME,
+    KIND,
+    TOTAL,
+    RATE,
+    OPEN,
+    HTTP_200,
+    HTTP_300,
+    HTTP_400,
+    HTTP_500,
+    CONNECT,
+    ANSWER,
+    COLUMNS
+};
 
 static const char *const columns[COLUMNS] = {
-    [NAME] = "# pxname", [KIND] = "svname",       [TOTAL] = "stot",   [RATE] = "rate",
-    [OPEN] = "scur",     [HTTP_500] = "hrsp_5xx", [CONNECT] = "econ", [ANSWER] = "eresp"};
+    [NAME] = "# pxname",     [KIND] = "svname",       [TOTAL] = "stot",
+    [RATE] = "rate",         [OPEN] = "scur",         [HTTP_200] = "hrsp_2xx",
+    [HTTP_300] = "hrsp_3xx", [HTTP_400] = "hrsp_4xx", [HTTP_500] = "hrsp_5xx",
+    [CONNECT] = "econ",      [ANSWER] = "eresp"};
 
 struct cell {
     const char *text;
@@ -80,6 +95,19 @@ static uint64_t count_errors(const struct cell found[COLUMNS])
     return responses > failures ? responses : failures;
 }
 
+/* A client can provoke a reset of a TCP connection, so that does not count. */
+static void count_answers(const struct cell found[COLUMNS], struct door_stat *stat)
+{
+    if (found[HTTP_500].len == 0) {
+        stat->failed = parse_number(&found[CONNECT]);
+        stat->good = stat->requests > stat->failed ? stat->requests - stat->failed : 0;
+        return;
+    }
+    stat->good = parse_number(&found[HTTP_200]) + parse_number(&found[HTTP_300]);
+    stat->refused = parse_number(&found[HTTP_400]);
+    stat->failed = parse_number(&found[HTTP_500]);
+}
+
 static bool is_service(const struct cell *name)
 {
     return name->len < DOOR_NAME_MAX &&
@@ -113,6 +141,7 @@ static int read_stat(const char *text, struct door_stats *stats)
                                    .open = (uint32_t)parse_number(&found[OPEN]),
                                    .p95_ms = -1};
         memcpy(stat->name, found[NAME].text, found[NAME].len);
+        count_answers(found, stat);
     }
     return ERR_NONE;
 }
@@ -160,6 +189,16 @@ static void read_spans(const char *line, size_t len, struct door_stat *stat)
     stat->p95_ms = estimate_p95(stat->spans);
 }
 
+static void read_unsupported(const char *line, size_t len, struct door_stat *stat)
+{
+    static const char name[] = " gpc" DOOR_UNSUPPORTED "=";
+    const char *at = memmem(line, len, name, strlen(name));
+    uint64_t count = at != NULL ? strtoull(at + strlen(name), NULL, 10) : 0;
+
+    stat->refused += count;
+    stat->failed -= count < stat->failed ? count : stat->failed;
+}
+
 static void read_table(const char *text, struct door_stats *stats)
 {
     for (; *text != '\0'; text = next_line(text)) {
@@ -167,8 +206,10 @@ static void read_table(const char *text, struct door_stats *stats)
         const char *key = memmem(text, len, "key=", strlen("key="));
         struct door_stat *stat =
             key != NULL ? find_stat(stats, key + 4, strcspn(key + 4, " \n")) : NULL;
-        if (stat != NULL)
-            read_spans(text, len, stat);
+        if (stat == NULL)
+            continue;
+        read_spans(text, len, stat);
+        read_unsupported(text, len, stat);
     }
 }
 

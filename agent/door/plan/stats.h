@@ -13,6 +13,7 @@
 #define DOOR_SPANS 12
 #define DOOR_SPANS_TABLE "spans"
 #define DOOR_SPANS_PERIOD_MS 60000
+#define DOOR_UNSUPPORTED "12" /* the counter of that table for the answers 501 and 505 */
 
 struct door_stat {
     char name[DOOR_NAME_MAX]; /* of the service */
@@ -23,13 +24,15 @@ struct door_stat {
     uint32_t open;            /* open requests, including WebSockets */
     int32_t p95_ms;           /* time to the end of the response header, last minute; -1: none */
     uint32_t spans[DOOR_SPANS];
-    uint64_t version;       /* failing.h: the digest of its workload, */
-    unsigned failing, idle; /* and the readings in a row with mostly errors, and without requests */
+    uint64_t good;    /* answers below 400; TCP: connections that a replica has accepted */
+    uint64_t refused; /* answers that blame the client: 4xx, 501 and 505 */
+    uint64_t failed;  /* other 5xx; TCP: connections that no replica has accepted */
 };
 
 struct door_stats {
     struct door_stat *list; /* in HAProxy's order */
     size_t count;
+    uint32_t process; /* set by the caller: the number of the HAProxy process that has counted */
     struct door_certificates certificates; /* set by the caller */
 };
 

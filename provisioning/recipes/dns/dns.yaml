@@ -17,5 +17,7 @@ spec:
   files:
     - {path: dnsmasq.conf, source: dnsmasq.conf}
     - {path: hosts, source: hosts, onChange: Signal} # dnsmasq reads it again without a restart
+    - {path: check-hosts.awk, source: check-hosts.awk, template: false}
+  lifecycle: {preReload: {exec: {command: [awk, -f, "${file:check-hosts.awk}", "${file:hosts}"]}}}
   readinessProbe: {tcpSocket: {port: dns-tcp}}
   securityContext: {capabilities: {add: [NET_BIND_SERVICE]}} # for a port below 1024

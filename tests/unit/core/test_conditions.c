@@ -64,6 +64,7 @@ static const struct example examples[] = {
     {"WorkloadNotReady", STATUS_FAILED,
      .app = {.kind = "Deployment", .object = &crashing, .desired = 1}},
     {"WorkloadNotReady", STATUS_DEGRADED, .app = {.desired = 2, .ready = 1}},
+    {"RouteCannotServe", STATUS_DEGRADED, .app = {.blocked_route = "wiki", .route_lacks = "auth"}},
     {"SuspendedWorkloadNotReady", STATUS_FAILED, .app = {.desired = 1, .suspended = &suspension}},
     {"SingletonNoFailover", STATUS_OK, .app.no_failover = "no router responds"},
     {"BackupOverdue", STATUS_OK, .app.backup_overdue = NOON},
@@ -91,7 +92,7 @@ static const struct example examples[] = {
     {"CertificateMissing", STATUS_DEGRADED, .trouble = {"https", "pi2", .value.what = "has none"}},
     {"CertificateNotRenewed", STATUS_OK, .trouble = {"renewal", "pi2", .value.what = "fails"}},
     {"AppHeldBack", STATUS_OK, .trouble = {"held/shop", "pi2", .value.what = "shop is held back"}},
-    {"WorkloadFails", STATUS_OK, .trouble = {"failing/crashes", "pi2", .value.what = "crashes"}},
+    {"WorkloadFails", STATUS_OK, .trouble = {"failing/replica", "pi2", .value.what = "crashes"}},
     {"PiHasTrouble", STATUS_DEGRADED, .trouble = {"diskette", "pi2", .value.what = "is stuck"}},
 };
 

@@ -8,7 +8,7 @@
 #include "agent/core/work/trial/trial.h"
 #include "proto/base/shorten.h"
 
-#define CRASHES "failing/crashes"
+#define TROUBLE "failing/replica"
 
 /* ---- a workload that fits no node ---- */
 
@@ -29,6 +29,23 @@ static bool fits_absent_node(const struct work *work, const struct desired_workl
 
         if (peer->head.role != VALUE_ROLE_WITNESS && !flock_usable(work->flock, peer) &&
             place_eligible(w, &node) && place_fits(w, &node))
+            return true;
+    }
+    return false;
+}
+
+/* Whether cluster.yaml lists a node that has not joined yet, and whose labels suit @w. */
+static bool fits_future_node(const struct work *work, const struct desired_workload *w)
+{
+    const struct desired *desired = work->core->desired;
+
+    for (size_t i = 0; i < desired->node_count; i++) {
+        const struct desired_node *node = &desired->nodes[i];
+        bool has_joined = false;
+
+        for (size_t k = 0; k < work->flock->peer_count; k++)
+            has_joined = has_joined || strcmp(work->flock->peers[k].head.name, node->name) == 0;
+        if (!has_joined && desired_selects(w, node->name, &node->labels))
             return true;
     }
     return false;
@@ -64,7 +81,8 @@ void serving_view_unfit(const struct work *work, struct commit_view *view)
     const struct commits *commits = work->commits;
     const struct placement *p = &work->placement;
 
-    if (strcmp(commits->own.commit, commits->rollout.marks.good[0]) == 0 ||
+    if (commits->baseline.pairs == NULL || /* nothing is known to have fitted before */
+        strcmp(commits->own.commit, commits->rollout.marks.good[0]) == 0 ||
         commits_is_proven_by_peer(commits, commits->own.commit))
         return;
     for (size_t i = 0; i < p->pending_count; i++) {
@@ -72,8 +90,9 @@ void serving_view_unfit(const struct work *work, struct commit_view *view)
         struct evidence item = {.why = WHY_NO_FIT, .workload = w, .at = work->core->now};
         char text[2 * VALUE_REASON_MAX];
 
-        /* A new workload takes nothing away, and its node may be about to join. */
-        if (w == NULL || !commits_had(commits, w) || (commits->unfit & bit_of(w->name)) != 0)
+        /* A new workload takes nothing away, so it may wait for a node that is about to join. */
+        if (w == NULL || (commits->unfit & bit_of(w->name)) != 0 ||
+            (!commits_had(commits, w) && fits_future_node(work, w)))
             continue;
         snprintf(text, sizeof text, "%.63s fits no node: %s", w->name, p->pending[i].reason);
         utf8_shorten(item.text, sizeof item.text, text);
@@ -81,7 +100,7 @@ void serving_view_unfit(const struct work *work, struct commit_view *view)
     }
 }
 
-/* ---- a listener that only its own machine can reach ---- */
+/* ---- a listener that the reverse proxy cannot reach ---- */
 
 /* Whether the reverse proxy leads to a socket that the program of @w opens itself. */
 static bool must_be_reachable(const struct work *work, const struct desired_workload *w)
@@ -95,45 +114,95 @@ static bool must_be_reachable(const struct work *work, const struct desired_work
     return routed && w->listen != DESIRED_LISTEN_LOCAL && !w->hand_over && w->pair == NULL;
 }
 
+static bool has_answer(const struct process *process)
+{
+    return process->port_count > 0 && !mono_before(process->asked_at, process->machine.started_at);
+}
+
+static void ask_listeners(struct work *work, struct process *process)
+{
+    const struct desired_workload *w = process->instance->workload;
+    const struct supervise *m = &process->machine;
+    mono_t last = mono_max(process->asked_at, m->started_at);
+    bool is_new = m->state == SUPERVISE_READY && mono_before(process->asked_at, m->since);
+
+    if ((m->state != SUPERVISE_READY && m->state != SUPERVISE_RUNNING) ||
+        process->judge_generation != w->generation ||
+        (!is_new && mono_diff(work->core->now, last) < SERVING_ASK_MS))
+        return;
+    if (!has_answer(process))
+        process->loopback = 0; /* that was about an earlier run */
+    process->asked_at = work->core->now;
+    for (uint8_t k = 0; k < process->port_count; k++)
+        outbox_add(work->outbox, EFFECT_PORT)->port =
+            (struct effect_port){process->name, w, process->ports[k].port};
+}
+
 void serving_ask_listeners(struct work *work)
 {
-    if (work->commits->rollout.state != ROLLOUT_WAITING)
-        return;
     for (size_t i = 0; i < work->instance_count; i++) {
-        const struct desired_workload *w = work->instances[i]->workload;
-        struct process *process = work->instances[i]->process;
+        struct instance *instance = work->instances[i];
+        const struct desired_workload *w = instance->workload;
 
-        if (w == NULL || !must_be_reachable(work, w) || process->machine.state != SUPERVISE_READY ||
-            process->judge_generation != w->generation || !commits_changed(work->commits, w))
+        if (w == NULL || !must_be_reachable(work, w) || !commits_changed(work->commits, w))
             continue;
-        if (mono_before(process->asked_at, process->machine.started_at))
-            process->loopback = 0; /* that was about an earlier run */
-        else if (mono_diff(work->core->now, process->asked_at) < SERVING_ASK_MS)
-            continue;
-        process->asked_at = work->core->now;
-        for (uint8_t k = 0; k < process->port_count; k++)
-            outbox_add(work->outbox, EFFECT_PORT)->port =
-                (struct effect_port){process->name, w, process->ports[k].port};
+        if (!handover_under_way(instance))
+            ask_listeners(work, instance->process);
+        else if (instance->next->machine.state == SUPERVISE_RUNNING) /* else ports.c asks */
+            ask_listeners(work, instance->next);
     }
 }
 
 /* A program with several ports may keep some of them to itself. */
+static bool is_on_loopback(const struct process *process)
+{
+    uint32_t all = (uint32_t)((UINT64_C(1) << process->port_count) - 1);
+
+    return (process->loopback & all) == all;
+}
+
+/* A database may listen at loopback while it sets itself up, and so may whatever has a startup
+ * probe. Only their health timeout fails those. */
+static bool has_settled(const struct work *work, const struct process *process)
+{
+    const struct desired_workload *w = process->instance->workload;
+
+    return process->machine.state == SUPERVISE_READY ||
+           (w->readiness.kind == DESIRED_PROBE_HTTP && w->startup.kind == DESIRED_PROBE_NONE &&
+            mono_diff(work->core->now, process->machine.started_at) >= TRIAL_WATCH_MS);
+}
+
 void serving_examine_listener(const struct work *work, const struct instance *instance,
                               struct evidence *item)
 {
-    const struct process *process = instance->process;
-    uint32_t all = (uint32_t)((UINT64_C(1) << process->port_count) - 1);
+    const struct process *process = instance_newest(instance);
+    const struct desired_workload *w = instance->workload;
+    enum supervise_state state = process->machine.state;
 
-    if (!must_be_reachable(work, instance->workload) || process->port_count == 0 ||
-        (process->loopback & all) != all ||
-        mono_before(process->asked_at, process->machine.started_at))
+    if (!must_be_reachable(work, w) || !has_answer(process) ||
+        process->judge_generation != w->generation ||
+        (state != SUPERVISE_READY && state != SUPERVISE_RUNNING))
         return;
-    item->why = WHY_LOOPBACK;
-    item->at = work->core->now;
-    snprintf(item->text, sizeof item->text,
-             "%.45s listens on port %u only at loopback, which other machines cannot reach. Bind "
-             "to $HOST, or set listen: local",
-             instance->name, (unsigned)process->ports[0].port);
+    if (is_on_loopback(process)) {
+        if (has_settled(work, process)) {
+            item->why = WHY_LOOPBACK;
+            item->at = work->core->now;
+        }
+        snprintf(item->text, sizeof item->text,
+                 "%.45s listens on port %u only at loopback, which other machines cannot reach. "
+                 "Bind to $HOST, or set listen: local",
+                 instance->name, (unsigned)process->ports[0].port);
+    } else if (item->why == WHY_READY && process->listens == 0 && w->fail_early) {
+        item->why = WHY_STARTING;
+        item->since = instance->placed_at;
+        snprintf(item->text, sizeof item->text,
+                 "%.45s does not listen on port %u, so no client can reach it. Bind to $HOST and "
+                 "$PORT",
+                 instance->name, (unsigned)process->ports[0].port);
+        snprintf(item->log, sizeof item->log, "%s", process->name);
+        item->log_since =
+            work->core->wall - mono_diff(work->core->now, process->machine.started_at) / 1000 - 1;
+    }
 }
 
 /* ---- crashes ---- */
@@ -177,20 +246,33 @@ static bool keeps_crashing(const struct work *work, const struct instance *insta
            mono_diff(work->core->now, instance->process->machine.started_at) < SERVING_RUN_MAX_MS;
 }
 
-void serving_report_crashes(struct work *work)
+/* Whether @instance is ready, and yet does not run as its manifest says; @what then says why. */
+static bool describe_trouble(const struct work *work, const struct instance *instance,
+                             char what[VALUE_REASON_MAX])
 {
-    const struct instance *found = NULL;
-    char what[VALUE_REASON_MAX];
+    struct evidence item;
 
-    for (size_t i = 0; found == NULL && i < work->instance_count; i++)
-        if (keeps_crashing(work, work->instances[i]))
-            found = work->instances[i];
-    if (found == NULL && !work->reports_crashes)
+    if (reload_examine_check(work, instance->process, &item) && item.why == WHY_REFUSED) {
+        memcpy(what, item.text, VALUE_REASON_MAX);
+        return true;
+    }
+    if (!keeps_crashing(work, instance))
+        return false;
+    snprintf(what, VALUE_REASON_MAX, "%.45s keeps crashing; see agentctl logs -p %.45s",
+             instance->name, instance->name);
+    return true;
+}
+
+void serving_report_trouble(struct work *work)
+{
+    char what[VALUE_REASON_MAX];
+    bool found = false;
+
+    for (size_t i = 0; !found && i < work->instance_count; i++)
+        found = describe_trouble(work, work->instances[i], what);
+    if (!found && !work->reports_trouble)
         return;
-    work->reports_crashes = found != NULL;
-    if (found != NULL)
-        snprintf(what, sizeof what, "%.45s keeps crashing; see agentctl logs -p %.45s", found->name,
-                 found->name);
-    flock_trouble(work->flock, &(struct node_event_trouble){.subject = CRASHES,
-                                                            .what = found != NULL ? what : NULL});
+    work->reports_trouble = found;
+    flock_trouble(work->flock,
+                  &(struct node_event_trouble){.subject = TROUBLE, .what = found ? what : NULL});
 }

@@ -14,13 +14,14 @@ void serving_note_unfit(struct work *work);
 void serving_view_unfit(const struct work *work, struct commit_view *view);
 
 void serving_ask_listeners(struct work *work); /* of the changed workloads, during a trial */
-/* Turns @item, which is about the ready @instance, into a failure if only loopback reaches it. */
+/* Corrects @item if the newest process of @instance listens only at loopback, or not at all. */
 void serving_examine_listener(const struct work *work, const struct instance *instance,
                               struct evidence *item);
 
 /* Call it before the supervisor gets the exit. */
 void serving_exited(const struct work *work, const struct process *process,
                     const struct node_event_instance *event);
-void serving_report_crashes(struct work *work);
+/* Reports a replica that keeps crashing, or whose files were refused. */
+void serving_report_trouble(struct work *work);
 
 #endif

@@ -8,6 +8,7 @@
 #include "agent/core/work/builds.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/release/release.h"
+#include "agent/core/work/trial/requests.h"
 #include "agent/core/work/trial/serving.h"
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/turns.h"
@@ -418,6 +419,8 @@ static struct evidence examine_instance(const struct work *work, const struct in
     struct evidence item = {.why = WHY_READY, .workload = instance->workload};
     bool installing;
 
+    if (reload_examine_check(work, instance->process, &item))
+        return item;
     if (is_ready(work, instance)) {
         item.at = find_stable_time(work, instance);
         if (is_standby(work, instance))
@@ -442,6 +445,8 @@ static struct evidence examine_instance(const struct work *work, const struct in
     if (instance->workload->packages != NULL)
         item.since = mono_max(item.since, work->installed_at);
     describe_unready(work, instance, &item);
+    if (item.why == WHY_STARTING)
+        serving_examine_listener(work, instance, &item);
     return item;
 }
 
@@ -471,12 +476,17 @@ static void view_workloads(const struct work *work, struct commit_view *view)
     bool ready = true;
 
     for (size_t i = 0; i < work->instance_count; i++) {
-        const struct instance *instance = work->instances[i];
+        struct instance *instance = work->instances[i];
 
         if (!placement_is_here(instance->placement) || instance->workload == NULL ||
             !commits_changed(work->commits, instance->workload))
             continue;
         item = examine_instance(work, instance);
+        if (item.why == WHY_READY || item.why == WHY_SIGNALLED)
+            requests_examine(work, instance,
+                             lacks_dependency(work, instance->process) ||
+                                 is_app_starting(work, instance->workload),
+                             &item);
         ready = ready && evidence_result(&item) <= EVIDENCE_NOT_TRIED;
         commits_add_evidence(work->commits, view, &item);
     }
@@ -535,7 +545,7 @@ void work_judge(struct work *work)
             builds_view(work, &view);
             commits_evaluate(commits, &view);
         }
-        serving_report_crashes(work);
+        serving_report_trouble(work);
     }
     apps_update(commits);
 }

@@ -20,6 +20,8 @@ spec:
     - {path: prometheus.sh, source: prometheus.sh, template: false}
     - {path: prometheus.yml, source: prometheus.yml, template: false, onChange: Signal}
     - {path: alerts.yml, source: alerts.yml, template: false, onChange: Signal}
+  lifecycle: # Prometheus only logs a file that it refuses, and could not start with it later
+    preReload: {exec: {command: [sh, -c, 'promtool check config "$CONFIG_DIR/prometheus.yml" >/dev/null']}}
   env:
     - {name: GOMEMLIMIT, value: 200MiB}
   ports:

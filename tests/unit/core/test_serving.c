@@ -1,0 +1,300 @@
+/* Versions that are ready and yet cannot serve, on one node: failing requests, refused files, an
+ * unreachable listener, a workload that fits no node, and a Route without its sign-in. */
+#include <stdio.h>
+
+#include "agent/core/commit/failure.h"
+#include "agent/core/node_parts.h"
+#include "agent/core/status_parts.h"
+#include "tests/unit/desired_fixture.h"
+
+#define PORT 20000
+#define SETTINGS(spec)                                                                             \
+    "apiVersion: covey.dev/v1\nkind: Cluster\nmetadata: {name: home}\nspec: {" spec "}\n"
+#define COMPARING SETTINGS("sync: {compareRequests: true}")
+#define WEB(version, file)                                                                         \
+    WORKLOAD_HEAD("web")                                                                           \
+    "  data: scratch\n  command: [" version "]\n  listen: all\n  ports: [{name: http}]\n"          \
+    "  files: [{path: conf, content: " file ", onChange: Signal}]\n"
+#define CHECKED "  lifecycle: {preReload: {exec: {command: [check]}}}\n"
+#define FAR "---\n" WORKLOAD_HEAD("far") "  command: [far]\n  nodeSelector: {zone: attic}\n"
+#define SIGN_IN(replicas)                                                                          \
+    "---\n" WORKLOAD_HEAD(                                                                         \
+        "auth") "  command: [auth]\n  ports: [{name: http}]\n  replicas: " replicas                \
+                "\n---\napiVersion: covey.dev/v1\nkind: Route\nmetadata: {name: wiki}\n"           \
+                "spec: {hosts: [wiki.lan], service: {name: web},\n"                                \
+                "  auth: {forward: {service: {name: auth}, path: /check}}}\n"
+
+static struct node *node;
+static struct {
+    unsigned commits, deliveries;
+    uint32_t ticket; /* of the last check of files */
+    bool starts, stops, asks;
+    struct node_event_port port; /* how web.0 listens */
+} seen;
+
+static void step_once(struct node_event event, int64_t ms)
+{
+    struct node_out out;
+
+    event.wall = 1700000000 + (node->core.now.ms + ms) / 1000;
+    assert_int_equal(node_step(node, mono_add(node->core.now, ms), &event, &out), ERR_NONE);
+    for (const struct effect *e = out.effects; e < out.effects + out.count; e++) {
+        seen.starts = seen.starts || e->type == EFFECT_START;
+        seen.stops = seen.stops || e->type == EFFECT_STOP;
+        seen.asks = seen.asks || e->type == EFFECT_PORT;
+        if (e->type == EFFECT_FILES && e->files.ticket != 0)
+            seen.ticket = e->files.ticket;
+        else if (e->type == EFFECT_FILES && !e->files.check)
+            seen.deliveries++;
+    }
+}
+
+/* web.0 starts and stops as soon as it is told to. */
+static void step(struct node_event event, int64_t ms)
+{
+    step_once(event, ms);
+    while (seen.starts || seen.stops) {
+        event = (struct node_event){.type = seen.stops ? NODE_EXITED : NODE_STARTED,
+                                    .instance = {"web.0", .pid = 9, .exit = {SUPERVISE_EXIT_CODE}}};
+        event.instance.ports[event.instance.port_count++] = (struct value_port){"http", PORT};
+        seen.starts = seen.stops = false;
+        step_once(event, 0);
+    }
+    if (seen.asks) {
+        seen.asks = false;
+        step_once((struct node_event){.type = NODE_PORT, .port = seen.port}, 0);
+    }
+}
+
+/* Each reading, two a second, has so many answers. */
+static void serve(int seconds, uint32_t good, uint32_t refused, uint32_t failed)
+{
+    const struct request_counts counts = {hash64_string("web"), good, refused, failed};
+
+    for (int i = 0; i < 2 * seconds; i++) {
+        step((struct node_event){.type = NODE_TIMER}, 500);
+        step((struct node_event){.type = NODE_REQUESTS, .requests = {500, 1, {counts}}}, 0);
+    }
+}
+
+static void push(const char *cluster, const char *app)
+{
+    struct desired *desired =
+        accepted(FILES(FILE_OF("cluster.yaml", cluster), FILE_OF("apps/a/a.yaml", app)));
+
+    snprintf(desired->commit, sizeof desired->commit, "%040u", ++seen.commits);
+    step((struct node_event){.type = NODE_DESIRED, .desired.desired = desired}, 0);
+}
+
+static void answer_check(uint32_t ticket, const char *refusal)
+{
+    step((struct node_event){.type = NODE_PROBE,
+                             .probe = {"web.0", HEALTH_PROBES, ticket, refusal == NULL, refusal}},
+         0);
+}
+
+static bool says(const char *text)
+{
+    struct status *status;
+    bool found;
+
+    assert_int_equal(status_make(&node->work, node->core.now, node->core.wall, &status), ERR_NONE);
+    found = strstr(status->headline, text) != NULL;
+    status_free(status);
+    return found;
+}
+
+static bool has_failed(const char *cause)
+{
+    const struct value_failure *failure = failure_current(&node->commits);
+
+    return failure != NULL && strstr(failure->cause, cause) != NULL;
+}
+
+static int set_up(void **state)
+{
+    struct node_config config = {.self = {11},
+                                 .head = {.name = "pi1", .role = VALUE_ROLE_AGENT, .serial = 1},
+                                 .boot = 1,
+                                 .seed = 7,
+                                 .now = {100000}};
+
+    (void)state;
+    memset(&seen, 0, sizeof seen);
+    seen.port = (struct node_event_port){.instance = "web.0", .port = PORT};
+    assert_int_equal(node_create(&config, &node, NULL), ERR_NONE);
+    push(COMPARING, WEB("one", "a"));
+    serve(20, 5, 0, 0);
+    assert_true(says("All good"));
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    node_free(node);
+    return 0;
+}
+
+static void failing_requests_fail_the_commit(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("two", "a"));
+    serve(10, 3, 100, 2);
+    assert_true(has_failed("web answered 10 of 25 requests with a server error (40%"));
+}
+
+static void so_do_those_after_a_reload(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("one", "b"));
+    serve(10, 0, 0, 5);
+    assert_true(has_failed("web answered"));
+}
+
+static void failures_while_it_warms_up_do_not_count(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("two", "a"));
+    serve(1, 0, 0, 50);
+    serve(3, 5, 0, 0);
+    assert_true(says("All good"));
+}
+
+static void a_trial_waits_for_requests_only_while_they_come(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("two", "a"));
+    serve(5, 1, 0, 0);
+    assert_true(says("has not passed its health check yet"));
+    serve(10, 0, 0, 0);
+    assert_true(says("All good"));
+    push(COMPARING, WEB("three", "a"));
+    serve(3, 0, 0, 0);
+    assert_true(says("All good"));
+}
+
+static void without_the_setting_only_the_status_tells(void **state)
+{
+    (void)state;
+    push(SETTINGS(""), WEB("two", "a"));
+    serve(100, 2, 3, 5);
+    assert_true(says("All good"));
+    serve(20, 1, 0, 5);
+    assert_true(says("All good"));
+    serve(15, 1, 0, 5);
+    assert_true(says("Running: 1 node, 1 workload, 0 virtual IPs; but pi1: most requests to web"));
+    serve(20, 5, 0, 0);
+    assert_true(says("All good"));
+    serve(35, 0, 0, 1);
+    serve(50, 0, 0, 0);
+    assert_true(says("most requests to web"));
+    serve(15, 0, 0, 0);
+    assert_true(says("All good"));
+}
+
+static void files_are_delivered_when_their_check_has_passed(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("one", "b") CHECKED);
+    answer_check(seen.ticket - 1, NULL);
+    serve(10, 5, 0, 0);
+    assert_int_equal(seen.deliveries, 0);
+    assert_true(says("has not passed its health check yet"));
+    answer_check(seen.ticket, NULL);
+    assert_int_equal(seen.deliveries, 1);
+    serve(5, 5, 0, 0);
+    assert_true(says("All good"));
+}
+
+static void refused_files_fail_the_commit(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("one", "b") CHECKED);
+    answer_check(seen.ticket, "conf:1: no such key");
+    serve(2, 5, 0, 0);
+    assert_true(has_failed("preReload of web.0 failed: conf:1: no such key"));
+    assert_int_equal(seen.deliveries, 0);
+}
+
+static void refused_files_are_reported_without_a_trial(void **state)
+{
+    (void)state;
+    push(SETTINGS("sync: {healthTimeoutSeconds: 0}"), WEB("one", "b") CHECKED);
+    answer_check(seen.ticket, "conf:1: no such key");
+    assert_true(says("but pi1: preReload of web.0 failed"));
+}
+
+static void a_loopback_listener_fails_although_its_probe_finds_nothing(void **state)
+{
+    (void)state;
+    seen.port.loopback = true;
+    push(COMPARING, WEB("two", "a") "  readinessProbe: {httpGet: {path: /, port: http}}\n");
+    serve(5, 0, 0, 0);
+    assert_false(has_failed(""));
+    serve(7, 0, 0, 0);
+    assert_true(has_failed("only at loopback"));
+}
+
+static void a_program_without_a_probe_must_listen(void **state)
+{
+    (void)state;
+    seen.port.free = true;
+    push(SETTINGS("defaults: {updateOrder: StopFirst}"), WEB("two", "a"));
+    serve(60, 0, 0, 0);
+    seen.port.free = false;
+    serve(5, 0, 0, 0);
+    assert_true(says("All good"));
+    seen.port.free = true;
+    push(SETTINGS("defaults: {updateOrder: StopFirst}"), WEB("three", "a"));
+    serve(DESIRED_HEALTH_TIMEOUT_S + 2, 0, 0, 0);
+    assert_true(has_failed("web.0 does not listen on port 20000"));
+}
+
+static void a_new_workload_must_fit_a_node(void **state)
+{
+    (void)state;
+    push(SETTINGS("nodes: [{name: pi2, labels: {zone: desk}}]"), WEB("one", "a") FAR);
+    assert_true(has_failed("far fits no node"));
+}
+
+static void it_may_wait_for_a_node_that_is_listed(void **state)
+{
+    (void)state;
+    push(SETTINGS("nodes: [{name: pi2, labels: {zone: attic}}]"), WEB("one", "a") FAR);
+    serve(20, 0, 0, 0);
+    assert_true(says("far has 0 of 1 replicas ready"));
+}
+
+static void a_route_that_is_on_needs_its_sign_in(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("one", "a") SIGN_IN("0"));
+    assert_true(says("The Route wiki refuses its requests: it needs auth"));
+    push(COMPARING, WEB("one", "a") "  replicas: 0\n" SIGN_IN("0"));
+    serve(5, 0, 0, 0);
+    assert_true(says("All good"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(failing_requests_fail_the_commit),
+        TEST(so_do_those_after_a_reload),
+        TEST(failures_while_it_warms_up_do_not_count),
+        TEST(a_trial_waits_for_requests_only_while_they_come),
+        TEST(without_the_setting_only_the_status_tells),
+        TEST(files_are_delivered_when_their_check_has_passed),
+        TEST(refused_files_fail_the_commit),
+        TEST(refused_files_are_reported_without_a_trial),
+        TEST(a_loopback_listener_fails_although_its_probe_finds_nothing),
+        TEST(a_program_without_a_probe_must_listen),
+        TEST(a_new_workload_must_fit_a_node),
+        TEST(it_may_wait_for_a_node_that_is_listed),
+        TEST(a_route_that_is_on_needs_its_sign_in),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
