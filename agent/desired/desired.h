@@ -122,6 +122,7 @@ struct desired_probe {
     uint32_t timeout_s;         /* 1..600 */
     uint32_t success_threshold; /* 1..100 */
     uint32_t failure_threshold; /* 1..100 */
+    bool client_errors;         /* HTTP: 400 to 499 pass too */
 };
 
 /* What happens to the data folder of an instance (docs/design/data.md). */

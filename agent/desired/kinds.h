@@ -106,6 +106,7 @@ struct kind_port {
 
 struct kind_http {
     const char *path, *port;
+    bool client_errors;
 };
 
 struct kind_tcp {

@@ -65,6 +65,11 @@ static const struct schema_field http_fields[] = {
      .format = &format_probe_port,
      .offset = offsetof(struct kind_http, port),
      .help = "name or number of the port; default: the workload's only port"},
+    {.name = "acceptClientErrors",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct kind_http, client_errors),
+     .since = SCHEMA_0_4,
+     .help = "status 400 to 499 passes too, for a program without a page for health checks"},
     {.name = NULL},
 };
 

@@ -22,6 +22,7 @@ struct uv_probe {
     enum desired_probe_kind kind;
     uint16_t port;
     bool names; /* the answer has a name, and is read to its end */
+    bool client_errors;
     bool done;
     int handles;
     char request[REQUEST_MAX];
@@ -98,7 +99,7 @@ static void judge_status(struct uv_probe *probe)
     probe->answer[probe->used] = '\0';
     if (strncmp(probe->answer, "HTTP/1.", 7) == 0 && probe->used > 9)
         status = strtol(probe->answer + 9, NULL, 10);
-    if (status >= 200 && status <= 399) {
+    if (status >= 200 && status <= (probe->client_errors ? 499 : 399)) {
         reason[0] = '\0';
         if (probe->names)
             read_name(probe->answer, reason);
@@ -177,6 +178,7 @@ static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spe
     snprintf(probe->request, sizeof probe->request,
              "GET %.1500s HTTP/1.0\r\nHost: %s\r\nUser-Agent: covey-probe\r\n\r\n",
              spec->probe->path != NULL ? spec->probe->path : "/", text);
+    probe->client_errors = spec->probe->client_errors;
     probe->names = spec->probe->path != NULL && strcmp(spec->probe->path, TUNNEL_PATH) == 0;
     probe->port = spec->target.port;
     probe->connect.data = probe;

@@ -192,6 +192,7 @@ static int read_probe(const struct object *object, const char *field,
     }
     if (written->http != NULL) {
         probe->kind = DESIRED_PROBE_HTTP;
+        probe->client_errors = written->http->client_errors;
         probe->path = written->http->path != NULL ? written->http->path : "/";
         snprintf(path, sizeof path, "spec.%s.httpGet.port", field);
         return read_probe_port(object, path, written->http->port, workload, &probe->port);
