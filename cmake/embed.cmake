@@ -3,6 +3,7 @@
 #   bytes        const char SYMBOL[] and size_t SYMBOL_len, of one file
 #   strings      const char SYMBOL_NAME[] for each file NAME.EXTENSION
 #   migrations   struct SYMBOL SYMBOLs[] and int SYMBOL_count, of files numbered 1, 2, 3, ...
+#   table        likewise, of files with any names
 #   page_assets  page_assets[] and page_asset_count, with content types and ETags
 #   compressed   files[] and file_count, likewise, each also compressed by ${GZIP} and ${BROTLI}
 # Every array ends with a zero that its length does not count. The build runs this file as a script.
@@ -59,8 +60,8 @@ foreach(file IN LISTS FILES)
   elseif(FORMAT STREQUAL "strings")
     get_filename_component(name "${file}" NAME_WE)
     append_array("const char ${SYMBOL}_${name}" "${file}")
-  elseif(FORMAT STREQUAL "migrations")
-    if(NOT name MATCHES "^0*${count}_[a-z_]+\\.sql$")
+  elseif(FORMAT MATCHES "^(migrations|table)$")
+    if(FORMAT STREQUAL "migrations" AND NOT name MATCHES "^0*${count}_[a-z_]+\\.sql$")
       message(FATAL_ERROR "${name}: expected migration ${count}, named NNNN_name.sql")
     endif()
     append_array("static const char ${data}" "${file}")

@@ -8,7 +8,7 @@ set(data ${CMAKE_INSTALL_DATADIR}/covey)
 install(TARGETS agentctl orderctl smartbiz-move-in RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(TARGETS agentd agent-shim agent-seccomp agent-names agent-ship agent-k3s agent-kube agent-data agent-build
         agent-cert RUNTIME DESTINATION ${own})
-foreach(script IN ITEMS reach report upgrade software shutdown wifi ssh-key from-source)
+foreach(script IN ITEMS reach report upgrade software shutdown wifi ssh-key from-source shell)
   install(PROGRAMS provisioning/others/${script}.sh DESTINATION ${own} RENAME agent-${script})
 endforeach()
 install(PROGRAMS agent/prerequisites/agent-packages.sh DESTINATION ${own} RENAME agent-packages)

@@ -435,7 +435,9 @@ def write_card(options: argparse.Namespace) -> str:
     return (f"{options.name}'s card is ready ({form}, {network}, login {flock['user']}).\n"
             f"Eject it, put it into the Pi, switch it on: it {does}.\n"
             f"{compiles} compiles Covey first, which needs internet access.\n"
-            "covey.txt on the card shows the progress.")
+            "covey.txt on the card shows the progress.\n"
+            "When all Pis have joined, make the first commit: "
+            f"ssh -t {flock['user']}@{options.name}.local agentctl bootstrap")
 
 
 def give_key(options: argparse.Namespace) -> str:

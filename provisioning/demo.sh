@@ -16,6 +16,8 @@ root=$(dirname "$here")
 . "$here/demo_recipes.sh"
 # shellcheck source-path=SCRIPTDIR source=demo_k3s.sh
 . "$here/demo_k3s.sh"
+# shellcheck source-path=SCRIPTDIR source=demo_apps.sh
+. "$here/demo_apps.sh"
 
 # shellcheck source-path=SCRIPTDIR source=demo_checks.sh
 . "$here/demo_checks.sh"
@@ -24,9 +26,10 @@ PROGRAMS=(agentd agentctl agent-shim agent-seccomp agent-names agent-ship agent-
 
 usage() {
     cat <<'TEXT'
-usage: provisioning/demo.sh [--check | --monitoring | --k3s] [options]
+usage: provisioning/demo.sh [--check | --empty | --monitoring | --k3s] [options]
 
   (nothing)         builds, starts two Pis, pushes the example, waits for Ctrl-C
+  --empty           the same without a commit, as after an installation: try ctl pi1 bootstrap
   --monitoring      the same with a shop on a PostgreSQL pair, the order pipeline, Prometheus and Alertmanager
   --k3s             the same with Kubernetes on both Pis: a stand-in for k3s around its real programs
   --check           the same, unattended: tests the cluster, exit status 0 or 1
@@ -34,6 +37,7 @@ usage: provisioning/demo.sh [--check | --monitoring | --k3s] [options]
 While it runs, from another terminal:
   ctl PI COMMAND... agentctl on pi1 or pi2:             demo.sh ctl pi2 status
   push [DIR]        pushes DIR as the desired state; without DIR what was edited in the demo's copy
+  ssh covey@PI ...  stands in for ssh to the user covey; for git, set GIT_SSH_COMMAND to this
   kill PI           a power cut: kills all its processes and its link
   start PI          switches it on again
   kill-agent PI     kill -9 of agentd alone: its workloads keep running
@@ -61,6 +65,7 @@ name=
 port=
 build=
 keep=false
+empty=false
 monitoring=false
 k3s=false
 parse() {
@@ -69,6 +74,7 @@ parse() {
         -h | --help) usage && exit 0 ;;
         --check) command=check ;;
         --keep) keep=true ;;
+        --empty) empty=true ;;
         --k3s) k3s=true ;;
         --monitoring) monitoring=true && PROGRAMS+=("${MONITORING_PROGRAMS[@]}") ;;
         --name | --port | --build)
@@ -76,7 +82,7 @@ parse() {
             printf -v "${1#--}" '%s' "$2"
             shift
             ;;
-        ctl | push | kill | start | kill-agent | start-agent | shell | kubectl | dashboards | orders | down)
+        ctl | push | ssh | kill | start | kill-agent | start-agent | shell | kubectl | dashboards | orders | down)
             command=$1
             shift
             arguments=("$@")
@@ -384,6 +390,7 @@ first_push() {
 }
 
 push_again() {
+    [[ -d $dir/desired ]] || die 2 "a demo with --empty has no working copy: clone covey@pi1.local:flock.git"
     if (($# > 0)); then
         [[ -d $1 ]] || die 2 "there is no folder $1"
         [[ ! -e $1/.git ]] || die 2 "$1 is a repository: push it yourself, to $dir/pi1/state/flock.git"
@@ -392,6 +399,7 @@ push_again() {
     fi
     git_here add -A
     git_here diff --cached --quiet || git_here commit -q -m "changed at $(date +%T)"
+    git_here pull -q --no-rebase --no-edit pi1 main # what the pushes of apps have committed
     git_here push -q pi1 HEAD:main
 }
 
@@ -411,6 +419,7 @@ ${bold}It runs. What to try next:${plain}
                          $again ctl pi1 logs rest-api
   as a client            $again shell client      then: curl http://$vip:5000/ready; ping $vip
                          curl --resolve api.local:80:$vip http://api.local/ready
+$(say_apps)
 $more  change the state       edit $dir/desired/apps/web/rest-api.yaml, then: $again push
   change a program       COVEY_SOURCE=$(demo_sources) $dir/desired/switch-on.sh rest-api --source
                          edit $dir/desired/src/rest-api/main.c, then: $again push
@@ -436,13 +445,13 @@ run() {
     make_folders
     form_flock
     [[ $command != check ]] || check_before_push
-    first_push
+    $empty && [[ $command == run ]] || first_push
     if [[ $command == check ]]; then
         check_all
         return
     fi
     ! $monitoring || forward_monitoring
-    say_what_to_try
+    if $empty; then say_empty; else say_what_to_try; fi
     helper exec sleep infinity
     wait "${helpers[-1]}"
 }
@@ -503,6 +512,7 @@ ctl)
     exec "${agentctl[@]}"
     ;;
 push) read_record && push_again "$@" ;;
+ssh) read_record && serve_ssh "$@" ;;
 kill)
     need_pi "${1:-}"
     read_record

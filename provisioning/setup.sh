@@ -256,3 +256,5 @@ check_flock
 ((changed > 0)) || echo "Nothing to do: all is in order"
 [[ -z $reboot ]] || echo "Reboot this Pi to apply the changes: sudo reboot"
 [[ -n $dry ]] || echo "To check this Pi for problems: agentctl doctor"
+[[ -n $dry || $(agentctl history 2>/dev/null) =~ [0-9a-f]{10} ]] ||
+    echo "When all Pis have joined, make the cluster's first commit on one of them: agentctl bootstrap"

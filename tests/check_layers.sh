@@ -56,7 +56,7 @@ agent/daemon
 agent/main.+agent/no_tls.
 tools/agentctl/lib
 tools/agentctl/data tools/agentctl/deploy
-tools/agentctl/inspect
+tools/agentctl/apps tools/agentctl/inspect
 tools/agentctl/admin
 tools/agentctl/doctor tools/agentctl/k3s tools/agentctl/offsite
 tools/agentctl tools/schema workloads'

@@ -1,5 +1,15 @@
-covey_layer(agentctl
-  FOLDERS agentctl agentctl/admin agentctl/data agentctl/deploy agentctl/doctor agentctl/inspect
+set(provisioning ${CMAKE_SOURCE_DIR}/provisioning)
+file(GLOB language CONFIGURE_DEPENDS ${provisioning}/languages/*.yaml)
+file(GLOB toolchain CONFIGURE_DEPENDS ${provisioning}/toolchains/*.yaml)
+set(first ${provisioning}/example/cluster.yaml ${provisioning}/first-commit/README.md
+          ${provisioning}/first-commit/front.yaml ${provisioning}/first-commit/welcome.yaml)
+foreach(table IN ITEMS language toolchain first)
+  list(APPEND embedded ${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c)
+  covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c FORMAT table SYMBOL ${table}_file
+                    HEADER tools/agentctl/apps/embedded.h FILES ${${table}})
+endforeach()
+covey_layer(agentctl SOURCES ${embedded}
+  FOLDERS agentctl agentctl/admin agentctl/apps agentctl/data agentctl/deploy agentctl/doctor agentctl/inspect
           agentctl/k3s agentctl/lib agentctl/offsite
   LINKS covey_commit covey_listing covey_offsite covey_mdns covey_git covey_process covey_net covey_join covey_keys
         covey_copy covey_k3s_install covey_logs PkgConfig::JANSSON PkgConfig::YAML)

@@ -43,6 +43,7 @@ static int prepare_repo(const struct repository *repository, struct err *err)
     struct git_hooks hooks = hooks_of(repository);
     int rc = git_init_bare(&repository->repo, &hooks, err);
 
+    (void)git_init_apps_folder(&repository->repo, NULL); /* an app's push reports its absence */
     return rc == ERR_IO ? git_repair(&repository->repo, &hooks,
                                      repository->persist->known.marks.good[0], err)
                         : rc;

@@ -52,6 +52,11 @@ struct git_hooks {
  */
 int git_init_bare(const struct git_repo *repo, const struct git_hooks *hooks, struct err *err);
 
+/* The repositories that apps are pushed to are in the folder of this name, beside the cluster's.
+ * They only make the next push smaller, and may be deleted. */
+#define GIT_APPS_SUFFIX ".apps"
+int git_init_apps_folder(const struct git_repo *repo, struct err *err);
+
 /* For a repository that git finds damaged: makes good what it can; @known is a commit that the
  * branch stood at ("": none). ERR_CORRUPT: that was not enough; an empty one has taken its place,
  * and @err says where the damaged one is. Reads everything: minutes, if there is much. */
@@ -121,13 +126,24 @@ struct git_remote {
 int git_fetch_remote(const struct git_repo *repo, const struct git_remote *remote,
                      char commit[COMMIT_TEXT], struct err *err);
 
-struct git_addition {
-    const char *path; /* of a file, "apps/web/web.yaml" */
-    const char *content;
-    const char *subject; /* of the commit */
+struct git_change {      /* with neither content nor tree, it removes the path */
+    const char *path;    /* "apps/web/web.yaml" */
+    const char *content; /* of a file */
+    const char *tree;    /* the id of a folder */
 };
 
-/* The text of a commit on top of @head ("": none) that has one file more, or anew; unsigned. */
+/* Writes the @tree that @base, a commit or a tree ("": an empty one), has after @count changes.
+ * There must be at least one. */
+int git_change_tree(const struct git_repo *repo, const char *base, const struct git_change *changes,
+                    size_t count, char tree[COMMIT_TEXT], struct err *err);
+
+struct git_addition {
+    const struct git_change *changes;
+    size_t count;
+    const char *subject; /* the commit's message */
+};
+
+/* The text of a commit with @addition on top of @head ("": none); unsigned. */
 int git_add_text(const struct git_repo *repo, const struct git_addition *addition, const char *head,
                  int64_t now, char *text, size_t size, struct err *err);
 

@@ -1,4 +1,4 @@
-/* Builds a commit that adds one file, without a working tree. */
+/* Builds a commit that changes some files, without a working tree. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,9 +45,9 @@ static int list_folder(const struct git_repo *repo, const char *head, const char
 }
 
 /* Writes the tree of the folder @path with @entry, "MODE TYPE ID\tNAME", which replaces any entry
- * of that name. */
+ * of that name, or else only @removes that. */
 static int put_entry(const struct git_repo *repo, const char *head, const char *path,
-                     const char *entry, char tree[COMMIT_TEXT], struct err *err)
+                     const char *entry, bool removes, char tree[COMMIT_TEXT], struct err *err)
 {
     struct git_call call = {.args = {"mktree", "-z"}};
     struct child_result list;
@@ -73,34 +73,60 @@ static int put_entry(const struct git_repo *repo, const char *head, const char *
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     memcpy(input + used, entry, strlen(entry) + 1);
     call.input = input;
-    call.input_size = used + strlen(entry) + 1;
+    call.input_size = used + (removes ? 0 : strlen(entry) + 1);
     rc = run_for_object_id(repo, &call, tree, err, "write a folder");
     free(input);
+    return rc;
+}
+
+static int apply_change(const struct git_repo *repo, const char *base,
+                        const struct git_change *change, char id[COMMIT_TEXT], struct err *err)
+{
+    struct git_call call = {.args = {"hash-object", "-w", "--stdin"}, .input = change->content};
+    char path[DESIRED_PATH_MAX], entry[ENTRY_MAX];
+    const char *mode = change->content != NULL ? "100644 blob" : "040000 tree";
+    char *slash = path;
+    int n = snprintf(path, sizeof path, "%s", change->path);
+    int rc = n > 0 && (size_t)n < sizeof path ? ERR_NONE
+                                              : err_set(err, ERR_LIMIT, "the path is too long");
+
+    snprintf(id, COMMIT_TEXT, "%s", change->tree != NULL ? change->tree : "");
+    if (rc == ERR_NONE && change->content != NULL) {
+        call.input_size = strlen(change->content);
+        rc = run_for_object_id(repo, &call, id, err, "write the file");
+    }
+    while (rc == ERR_NONE && slash != NULL) { /* from the file's folder up to the top */
+        bool removes = id[0] == '\0';
+
+        slash = strrchr(path, '/');
+        snprintf(entry, sizeof entry, "%s %s\t%s", mode, id, slash != NULL ? slash + 1 : path);
+        *(slash != NULL ? slash : path) = '\0';
+        rc = put_entry(repo, base, path, entry, removes, id, err);
+        mode = "040000 tree";
+    }
+    return rc;
+}
+
+int git_change_tree(const struct git_repo *repo, const char *base, const struct git_change *changes,
+                    size_t count, char tree[COMMIT_TEXT], struct err *err)
+{
+    char before[COMMIT_TEXT];
+    int rc = ERR_NONE;
+
+    snprintf(tree, COMMIT_TEXT, "%s", base);
+    for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
+        memcpy(before, tree, COMMIT_TEXT);
+        rc = apply_change(repo, before, &changes[i], tree, err);
+    }
     return rc;
 }
 
 int git_add_text(const struct git_repo *repo, const struct git_addition *addition, const char *head,
                  int64_t now, char *text, size_t size, struct err *err)
 {
-    struct git_call call = {.args = {"hash-object", "-w", "--stdin"},
-                            .input = addition->content,
-                            .input_size = strlen(addition->content)};
-    char path[DESIRED_PATH_MAX], entry[ENTRY_MAX], id[COMMIT_TEXT];
-    const char *mode = "100644 blob";
-    char *slash = path;
-    int n = snprintf(path, sizeof path, "%s", addition->path);
-    int rc = n > 0 && (size_t)n < sizeof path ? ERR_NONE
-                                              : err_set(err, ERR_LIMIT, "the path is too long");
+    char id[COMMIT_TEXT];
+    int n, rc = git_change_tree(repo, head, addition->changes, addition->count, id, err);
 
-    if (rc == ERR_NONE)
-        rc = run_for_object_id(repo, &call, id, err, "write the file");
-    while (rc == ERR_NONE && slash != NULL) { /* from the file's folder up to the top */
-        slash = strrchr(path, '/');
-        snprintf(entry, sizeof entry, "%s %s\t%s", mode, id, slash != NULL ? slash + 1 : path);
-        *(slash != NULL ? slash : path) = '\0';
-        rc = put_entry(repo, head, path, entry, id, err);
-        mode = "040000 tree";
-    }
     if (rc != ERR_NONE)
         return rc;
     n = snprintf(text, size,

@@ -263,3 +263,15 @@ int git_init_bare(const struct git_repo *repo, const struct git_hooks *hooks, st
         rc = apply_hooks(repo, hooks, err);
     return rc;
 }
+
+int git_init_apps_folder(const struct git_repo *repo, struct err *err)
+{
+    char path[PATH_MAX];
+    struct git_repo folder = *repo;
+    int rc = os_path_format(path, err, "%s" GIT_APPS_SUFFIX, repo->path);
+
+    folder.path = path;
+    if (rc == ERR_NONE)
+        rc = give_to_user(&folder, err);
+    return rc == ERR_NONE ? make_folder(&folder, err) : rc;
+}

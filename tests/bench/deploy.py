@@ -16,6 +16,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import deploy_app
 import flock as flocks
 from flock import Failed, await_true
 from report import SMOKE, Report, median, parse_options, run_main
@@ -233,9 +234,13 @@ def main():
     parser.add_argument("--keep", action="store_true")
     options = parse_options(parser)
     report = Report("deploy", flocks.ROOT)
-    with flocks.Flock("bench-deploy", options.build, options.keep,
-                      config="lease_min: 4s\n" if SMOKE else "") as flock:
-        measure(report, flock, 1 if SMOKE else 2 if options.quick else 9)
+    count = 1 if SMOKE else 2 if options.quick else 9
+    config = "lease_min: 4s\n" if SMOKE else ""
+    with flocks.Flock("bench-deploy", options.build, options.keep, config=config) as flock:
+        measure(report, flock, count)
+    say("an app's own repository, on a new cluster")
+    with flocks.Flock("bench-deploy", options.build, options.keep, config=config) as flock:
+        deploy_app.measure(report, flock, count)
     return report.end("by hand", options.json)
 
 

@@ -45,6 +45,7 @@ covey_fuzz_target(kube LINKS covey_kube)
 covey_fuzz_target(sops LINKS covey_kube)
 covey_fuzz_target(service LINKS covey_core)
 covey_fuzz_target(env_file LINKS covey_agentctl)
+covey_fuzz_target(app LINKS covey_agentctl)
 
 add_test(NAME fuzz.targets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_targets.sh)
 set_tests_properties(fuzz.targets PROPERTIES LABELS fuzz TIMEOUT 60)

@@ -34,6 +34,7 @@ covey_schedule(SLOTS 1 TESTS
 covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130)
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
 covey_schedule(SLOTS 1 TESTS lab.builds=70 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
+covey_schedule(SLOTS 1 TESTS lab.apps=50)
 covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.good_push=60 lab.acme=55 lab.https=30)
 covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
 covey_schedule(SLOTS 1 TESTS lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)

@@ -1,13 +1,14 @@
-"""The README's program from its push to a power cut, as curl sees it over HTTPS."""
+"""The C recipe from its push to a power cut, as curl sees it over HTTPS."""
 
 import flock
 from flock import eventually, lab
 from front import route
 from https_lab import fetch_ca
 from test_https import Pis
-from test_source import block
 
 SOURCE = "apps/hello/src/hello.c"
+MANIFEST = (flock.ROOT / "provisioning/recipes/c/hello.yaml").read_text()
+PROGRAM = (flock.ROOT / "provisioning/recipes/c/src/hello.c").read_text()
 
 
 class MainJob(flock.FlockTest):
@@ -29,7 +30,7 @@ class MainJob(flock.FlockTest):
         for pi in self.flock.pis:
             pi.synchronize_clock()
         self.push({"cluster.yaml": flock.CLUSTER, "apps/hello/vip.yaml": flock.VIP,
-                   "apps/hello/hello.yaml": block("yaml"), SOURCE: block("c"),
+                   "apps/hello/hello.yaml": MANIFEST, SOURCE: PROGRAM,
                    "apps/hello/route.yaml": route("hello", "hello.lan", "hello",
                                                   tls={"issuer": "cluster"})})
         self.address = eventually(lambda: self.pi1.vip().get("address"), self.pi1.headline)
@@ -37,7 +38,7 @@ class MainJob(flock.FlockTest):
         self.ca.write_text(eventually(lambda: fetch_ca(self.flock, self.pi1), self.pi1.headline))
         eventually(lambda: self.curl().startswith("Hello from hello."), self.curl)
 
-        self.push({SOURCE: block("c").replace("Hello", "Good morning")})
+        self.push({SOURCE: PROGRAM.replace("Hello", "Good morning")})
         self.assertRegex(self.curl(), "^Good morning from hello")
 
         self.flock.hand_to(self.pi1)

@@ -1,19 +1,12 @@
-"""The README's first example, and a service of the example that its owner changes."""
+"""A service of the example that its owner changes."""
 
 import os
-import re
 import shutil
 
 import flock
 from flock import ROOT, eventually, run
 
 EXAMPLE = ROOT / "provisioning/example"
-README = (ROOT / "README.md").read_text()
-
-
-def block(language: str) -> str:
-    """The README's first code block in this language, without the comment that names its file."""
-    return re.search(rf"^```{language}\n.*\n((?s:.*?))^```", README, re.M)[1]
 
 
 class Source(flock.FlockTest):
@@ -29,12 +22,6 @@ class Source(flock.FlockTest):
     def deploy(self, files: dict):
         self.flock.must(self.pi1, "--timeout", "240", "wait", "healthy",
                         f"commit={self.flock.push(files)}")
-
-    def test_the_readme_shows_the_recipe(self):
-        """lab.main_job runs it."""
-        recipe = ROOT / "provisioning/recipes/c"
-        self.assertEqual(block("c"), (recipe / "src/hello.c").read_text())
-        self.assertTrue((recipe / "hello.yaml").read_text().endswith(block("yaml")))
 
     def test_rest_api_is_changed_and_changed_back(self):
         desired = self.flock.desired

@@ -86,8 +86,10 @@ def make_package(build: Path, folder: Path, version: str, *fields: str,
         # Without debugging information, which apt and dpkg would hash at each installation.
         run("install", "--strip", build / "bin/agentctl", tree / "usr/bin")
         run("install", "--strip", *(build / "bin" / program for program in
-                                    ("agentd", "agent-shim", "agent-seccomp")), programs)
-        for script in ("reach", "upgrade", "ssh-key", "from-source"):
+                                    ("agentd", "agent-shim", "agent-seccomp", "agent-build",
+                                     "agent-cert")), programs)
+        shutil.copy(build / "bin/agent-packages", programs)
+        for script in ("reach", "upgrade", "ssh-key", "from-source", "shell"):
             shutil.copy(ROOT / f"provisioning/others/{script}.sh", programs / f"agent-{script}")
         release = re.search(r'VERSION_ID="(\d+)"', Path("/etc/os-release").read_text())[1]
         machine = run("dpkg", "--print-architecture").stdout.strip()

@@ -94,6 +94,19 @@ class Readme(unittest.TestCase):
         return run(*["ssh-agent"] * agent, "bash", "-e", "-o", "pipefail", "-c", block, cwd=folder,
                    env={**os.environ, "HOME": "/root", "SSH_AUTH_SOCK": ""}).stdout
 
+    def check_a_key_for_one_app(self, app: Path) -> None:
+        self.type("ssh-keygen -q -t ed25519 -N '' -C carl -f carl; cp carl.pub bob.pub")
+        add = blocks("docs/heroku.md", "Let somebody push one app")[0]
+        self.type("ssh-add\n" + add.replace("pi@pi1.local", "pi1"), agent=True)
+        self.assertRegex(self.type("ssh pi2 agentctl ssh-key list"), "carl .* only shop")
+        self.assertIn("remove it first",
+                      self.type("! ssh pi1 agentctl ssh-key add - <carl.pub 2>&1"))
+        as_carl = f"export GIT_SSH_COMMAND='ssh -o IdentitiesOnly=yes -i {CLONE}/carl'; "
+        self.type(as_carl + "git push covey@pi2.local:shop.git main", app)
+        for command in ("push covey@pi2.local:other.git main", "fetch covey@pi2.local:flock.git"):
+            self.assertIn("may only push to shop.git",
+                          self.type(f"{as_carl} ! git {command} 2>&1", app))
+
     def test_1_on_real_pis(self) -> None:
         cards, join, push, upgrade = blocks("README.md", "Install on Raspberry Pis")
         self.assertIn("card.py", cards)  # typed by tests/systemd/cards
@@ -102,14 +115,15 @@ class Readme(unittest.TestCase):
         self.assertIn("ann@laptop", self.type("ssh pi2 agentctl ssh-key list"))
         self.type("ssh pi1 agentctl --timeout 30 wait members=2 healthy")
 
-        flock = Path("/root/flock")
-        run("cp", "-r", ROOT / "provisioning/example", flock)
+        app = Path("/root/shop")
+        app.mkdir()
+        (app / "index.html").write_text("open")
         self.type("git config --global user.name ann; git config --global user.email ann@home;"
-                  "git config --global push.pushOption no-wait;"
-                  "git init -q -b main; git add .; git commit -qm first", flock)
-        self.type(push, flock)
-        self.assertIn("first", self.type("ssh pi2 agentctl --timeout 30 wait members=2; "
-                                         "ssh pi1 agentctl history"))
+                  "git init -q -b main; git add .; git commit -qm first", app)
+        self.assertIn("shop is at https://shop.local/", self.type(f"exec 2>&1\n{push}", app))
+        self.type("git clone -q covey@pi2.local:flock.git /root/flock")
+        self.assertIn("# shop, in apps/shop/", self.type("ssh covey@pi1.local config shop"))
+        self.check_a_key_for_one_app(app)
 
         make_package(BUILD, CLONE / "build/packages", "9.0.2", started=STARTED)
         commit_source(CLONE, f"cp {CLONE}/build/packages/covey_9.0.2* build/packages")

@@ -125,7 +125,7 @@ class Install(unittest.TestCase):
 
         shutil.copytree(ROOT / "provisioning/example", HOME / "cluster")
         make_repository("cluster")
-        type_in(HOME / "cluster", readme_block("git push"))
+        type_in(HOME / "cluster", "git push covey@pi1.local:flock.git main\n")
         address = eventually(lambda: re.search(r"10\.77\.0\.2\d\d", on_pc(
             "ssh pi2 agentctl vip", check=False).stdout), describe, WAIT_S)[0]
         request = f"curl -fsS --noproxy '*' -m 10 -H 'Host: api.local' http://{address}/ready"

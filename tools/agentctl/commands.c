@@ -15,6 +15,9 @@ extern const struct command status_command, members_command, net_command, apps_c
     upgrade_command, validate_command, completion_command, version_command, hook_command,
     data_command, builds_command, file_command, offsite_command, k3s_data_command, renew_command;
 
+extern const struct command bootstrap_command, import_command, config_command, shell_command,
+    app_hook_command;
+
 #define GROUP_MAX 16
 
 /* clang-format off */
@@ -29,7 +32,7 @@ static const struct {
     {"Deploy", {
         &run_command, &validate_command, &diff_command, &push_command, &sync_command,
         &builds_command, &history_command, &rollback_command, &get_command, &explain_command,
-        &secret_command}},
+        &secret_command, &bootstrap_command, &import_command, &config_command}},
     {"Operate workloads and data", {
         &restart_command, &exec_command, &suspend_command, &resume_command, &data_command,
         &file_command, &offsite_command}},
@@ -43,7 +46,7 @@ static const struct {
     {"Troubleshoot", {
         &doctor_command, &bugreport_command, &version_command}},
     {"Shell", {
-        &completion_command, &hook_command, &k3s_data_command}},
+        &completion_command, &hook_command, &k3s_data_command, &shell_command, &app_hook_command}},
 };
 /* clang-format on */
 

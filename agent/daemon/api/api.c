@@ -338,6 +338,8 @@ static const struct {
     {"POST", "/v1/trust", api_post_trust, false},
     /* Prepares a commit that restores an earlier one, for /v1/commit. Query: rev. */
     {"GET", "/v1/rollback", api_get_rollback, true},
+    /* The repository's path and branch, and whether it needs signatures or pulls from a remote. */
+    {"GET", "/v1/repository", api_get_repository, true},
     /* Submits a commit. The body is the text of the Git commit object. */
     {"POST", "/v1/commit", api_post_commit, true},
     /* The commits that were applied or failed. Query: limit. */

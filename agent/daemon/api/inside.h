@@ -142,6 +142,7 @@ api_handler api_get_names;
 api_handler api_get_network;
 /* trust.c */
 api_handler api_get_trust, api_post_trust, api_get_rollback, api_post_commit, api_post_webhook;
+api_handler api_get_repository;
 /* {"path", "content", "subject"}: returns the text of a commit that adds the file, as rollback
  * does */
 api_handler api_post_files;

@@ -14,6 +14,7 @@
 #define SIGNERS_PATH 4200
 #define COMMIT_BYTES_MAX 16384
 #define SECRET_MAX 256
+#define CHANGES_MAX 64 /* files of one request */
 
 /* ---- allowed signers ---- */
 
@@ -84,6 +85,16 @@ void api_post_trust(struct api *api, struct http_request *request)
 
 /* ---- rollbacks and commits ---- */
 
+void api_get_repository(struct api *api, struct http_request *request)
+{
+    const struct git_repo *repo = &api->repository->repo;
+
+    api_reply_json(request, json_pack("{s:s, s:s, s:s, s:s, s:b, s:b}", "apiVersion", API_VERSION,
+                                      "kind", "Repository", "path", repo->path, "branch",
+                                      repo->branch, "mustBeSigned", (int)git_is_strict(repo),
+                                      "pulls", api->self->config->repository.remote_count > 0));
+}
+
 /* Builds the commit that reverts the branch to a revision. agentctl signs it and posts it back. */
 static json_t *run_rollback(struct api *api, void *revision, struct store *store, struct err *err)
 {
@@ -116,11 +127,40 @@ void api_get_rollback(struct api *api, struct http_request *request)
                 strlen(revision) + 1);
 }
 
-/* Builds a commit that adds one file. @value is the request body. */
+static bool may_change(const char *path)
+{
+    return (desired_wants(path) || strcmp(path, "README.md") == 0) && strstr(path, "..") == NULL;
+}
+
+/* Reads either "path" and "content", or "files", in which null removes a file. */
+static bool read_addition(json_t *body, struct git_change *changes, struct git_addition *addition)
+{
+    const char *path;
+    json_t *content;
+
+    addition->changes = changes;
+    addition->subject = json_string_value(json_object_get(body, "subject"));
+    if (json_unpack(body, "{s:s, s:s}", "path", &changes->path, "content", &changes->content) == 0)
+        addition->count = 1;
+    json_object_foreach(json_object_get(body, "files"), path, content)
+    {
+        if (addition->count == CHANGES_MAX || !(json_is_string(content) || json_is_null(content)))
+            return false;
+        changes[addition->count++] =
+            (struct git_change){.path = path, .content = json_string_value(content)};
+    }
+    for (size_t i = 0; i < addition->count; i++)
+        if (!may_change(changes[i].path))
+            return false;
+    return addition->count > 0 && addition->subject != NULL;
+}
+
+/* Builds a commit that changes some files. @value is the request body. */
 static json_t *run_addition(struct api *api, void *value, struct store *store, struct err *err)
 {
     const struct git_repo *repo = &api->repository->repo;
     json_t *body = json_loads(value, 0, NULL);
+    struct git_change changes[CHANGES_MAX] = {0};
     struct git_addition addition = {0};
     char *text = malloc(COMMIT_BYTES_MAX);
     json_t *document = NULL;
@@ -128,9 +168,7 @@ static json_t *run_addition(struct api *api, void *value, struct store *store, s
     int rc = ERR_NONE;
 
     (void)store;
-    if (json_unpack(body, "{s:s, s:s, s:s}", "path", &addition.path, "content", &addition.content,
-                    "subject", &addition.subject) != 0 ||
-        !desired_wants(addition.path) || strstr(addition.path, "..") != NULL)
+    if (!read_addition(body, changes, &addition))
         rc = err_set(err, ERR_INVALID,
                      "expected {\"path\": \"apps/web/web.yaml\", \"content\": …, \"subject\": …}");
     if (rc == ERR_NONE)

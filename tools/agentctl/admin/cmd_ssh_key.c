@@ -1,4 +1,5 @@
-/* agentctl ssh-key: manages the authorized_keys of the user covey, whose shell is git-shell. */
+/* agentctl ssh-key: manages the authorized_keys of the user covey, whose shell is agentctl shell.
+ */
 #include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -7,12 +8,14 @@
 #include <sys/stat.h>
 
 #include "tools/agentctl/admin/others.h"
-#include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/manifest.h"
 #include "tools/agentctl/deploy/secret_file.h"
 
 #define USER "covey"
 #define FILE_MAX (256 * 1024) /* bytes of authorized_keys */
-#define OPTIONS "restrict "   /* no forwarding, no terminal: sshd(8) */
+#define OPTIONS "restrict"    /* no forwarding, no terminal: sshd(8) */
+#define LIMITED OPTIONS ",command=\"" APP_PUSH_ONLY
 #define PATH_SIZE 4096
 
 /* Finds the path of authorized_keys, and creates its folder if @make. Errors: ERR_NOTFOUND (the
@@ -65,16 +68,32 @@ static const char *find_key(const char *line, size_t *len)
     return NULL;
 }
 
-static bool is_known(const char *text, const char *key, size_t len)
+/* The line of @text that has @key, or NULL. */
+static const char *find_line(const char *text, const char *key, size_t len)
 {
-    for (const char *at = text; (at = strstr(at, "AAAA")) != NULL; at++)
-        if (strncmp(at, key, len) == 0 && strchr(" \t\r\n", at[len]) != NULL)
-            return true;
-    return false;
+    for (const char *at = text; (at = strstr(at, "AAAA")) != NULL; at++) {
+        if (strncmp(at, key, len) != 0 || strchr(" \t\r\n", at[len]) == NULL)
+            continue;
+        while (at > text && at[-1] != '\n')
+            at--;
+        return at;
+    }
+    return NULL;
 }
 
-/* Writes the keys of @added that are not in @known. @added is split in place. */
-static int add_lines(FILE *out, const char *known, char *added, unsigned *count, struct err *err)
+/* Copies the name of the app that the key of @line is limited to; "": it is not. */
+static const char *read_limit(const char *line, char app[NODE_NAME_MAX + 1])
+{
+    const char *name = strncmp(line, LIMITED, strlen(LIMITED)) == 0 ? line + strlen(LIMITED) : "";
+
+    snprintf(app, NODE_NAME_MAX + 1, "%.*s", (int)strcspn(name, "\""), name);
+    return app;
+}
+
+/* Writes the keys of @added that are not in @known, limited to @app unless that is "". @added is
+ * split in place. */
+static int add_lines(FILE *out, const char *known, char *added, const char *app, unsigned *count,
+                     struct err *err)
 {
     char *rest = NULL;
     int number = 0;
@@ -82,7 +101,8 @@ static int add_lines(FILE *out, const char *known, char *added, unsigned *count,
 
     for (char *line = strtok_r(added, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
-        const char *key;
+        char limit[NODE_NAME_MAX + 1];
+        const char *key, *old;
         number++;
         line += strspn(line, " \t\r");
         if (*line == '\0' || *line == '#')
@@ -97,10 +117,18 @@ static int add_lines(FILE *out, const char *known, char *added, unsigned *count,
                            "line %d is not a valid public key; expected the format of ssh-keygen, "
                            "\"ssh-ed25519 AAAA… ann@laptop\"",
                            number);
-        if (is_known(known, key, len))
+        old = find_line(known, key, len);
+        if (old != NULL && strcmp(read_limit(old, limit), app) != 0)
+            return err_set(err, ERR_EXISTS,
+                           "the key on line %d may push to %s already: remove it first", number,
+                           limit[0] != '\0' ? limit : "every repository");
+        if (old != NULL)
             continue;
         line[strcspn(line, "\r")] = '\0';
-        fprintf(out, OPTIONS "%s\n", line);
+        if (app[0] != '\0')
+            fprintf(out, LIMITED "%s\" %s\n", app, line);
+        else
+            fprintf(out, OPTIONS " %s\n", line);
         (*count)++;
     }
     return ERR_NONE;
@@ -128,6 +156,7 @@ static unsigned copy_other_keys(FILE *out, char *known, const char *name)
 /* If @adds, adds the keys in the file @argument; otherwise removes the keys named @argument. */
 static int edit_keys(const struct context *context, bool adds, const char *argument)
 {
+    const char *app = option_value(context, "--app");
     char path[PATH_SIZE];
     char *known = NULL;
     char *added = NULL;
@@ -147,7 +176,7 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
     if (rc == ERR_NONE && adds) {
         size_t len = strlen(known);
         fprintf(out, "%s%s", known, len > 0 && known[len - 1] != '\n' ? "\n" : "");
-        rc = add_lines(out, known, added, &count, &err);
+        rc = add_lines(out, known, added, app != NULL ? app : "", &count, &err);
     } else if (rc == ERR_NONE) {
         count = copy_other_keys(out, known, argument);
         if (count == 0)
@@ -183,10 +212,12 @@ static int list_keys(void)
          line = strtok_r(NULL, "\n", &rest)) {
         size_t len = 0;
         const char *key = find_key(line, &len);
+        char app[NODE_NAME_MAX + 1];
         if (key == NULL)
             continue;
-        printf("%-30s …%.*s\n", key + len + strspn(key + len, " \t"), len > 12 ? 12 : (int)len,
-               key + (len > 12 ? len - 12 : 0));
+        read_limit(line, app);
+        printf("%-30s …%.*s%s%s\n", key + len + strspn(key + len, " \t"), len > 12 ? 12 : (int)len,
+               key + (len > 12 ? len - 12 : 0), app[0] != '\0' ? "  only " : "", app);
     }
     free(known);
     return 0;
@@ -197,7 +228,11 @@ static int cmd_ssh_key(const struct context *context, int argc, char **argv)
     bool adds = argc == 2 && strcmp(argv[0], "add") == 0;
     bool removes = argc == 2 && strcmp(argv[0], "remove") == 0;
     bool lists = argc == 1 && strcmp(argv[0], "list") == 0;
+    const char *app = option_value(context, "--app");
+    struct err err;
 
+    if (app != NULL && manifest_check_name(app, &err) != ERR_NONE)
+        return fail(&err);
     if (!adds && !removes && !lists)
         return usage("ssh-key", "needs add FILE, list, or remove NAME");
     if (option_given(context, "--all"))
@@ -206,6 +241,7 @@ static int cmd_ssh_key(const struct context *context, int argc, char **argv)
 }
 
 static const struct command_option ssh_key_options[] = {
+    {"--app", "NAME", .verb = "add", .help = "the key may only push to NAME.git"},
     {"--all", .help = "on every Pi, over ssh: log in with ssh -A, and use no sudo"},
     {0},
 };
@@ -214,8 +250,8 @@ const struct command ssh_key_command = {
     .name = "ssh-key",
     .arguments = "add FILE | add - | list | remove NAME [--all]",
     .summary = "manage the ssh keys that may push to this node",
-    .help = "These public keys allow only git push covey@THIS-PI:flock.git. Each node has its\n"
-            "own list. NAME is the comment of a key.\n",
+    .help = "These public keys may push to covey@THIS-PI:flock.git and to the repositories of\n"
+            "apps, and run config. Each node has its own list. NAME is the comment of a key.\n",
     .examples = "  sudo agentctl ssh-key add ann.pub\n"
                 "  cat ann.pub | ssh -A pi1 agentctl ssh-key add --all -\n",
     .options = ssh_key_options,

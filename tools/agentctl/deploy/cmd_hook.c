@@ -101,6 +101,30 @@ static void warn_of_folders(const struct context *context, const struct desired 
     json_decref(status);
 }
 
+/* A VirtualIP without a pool is refused by the parser. This is the case of neither. */
+static void warn_of_unreachable(const struct desired *desired)
+{
+    const char *remedy = desired->pool_first.family != 0
+                             ? "Add a VirtualIP, as in docs/networking.md"
+                             : "Add a VirtualIP and spec.pool in cluster.yaml: docs/networking.md";
+
+    for (size_t i = 0; i < desired->route_count && desired->vip_count == 0; i++)
+        fprintf(stderr,
+                "covey: warning: %s:%d: no device of your network can reach %s, because the "
+                "cluster has no virtual IP. %s\n",
+                desired->routes[i].file, desired->routes[i].line, desired->routes[i].hosts[0],
+                remedy);
+    for (size_t i = 0; i < desired->workload_count && desired->vip_count == 0; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (w->listen == DESIRED_LISTEN_ALL && w->port_count > 0 && w->replicas > 0)
+            fprintf(stderr,
+                    "covey: warning: %s:%d: %s is reachable only at the address of the Pi that "
+                    "runs it, because the cluster has no virtual IP. %s\n",
+                    w->file, w->line, w->name, remedy);
+    }
+}
+
 /* Names the features of Flux in @commit that Covey lacks, and leaves their number for the last line
  * of the push. A failure to find them does not hold up the push. */
 static void warn_of_unsupported(const struct git_repo *repo, const struct desired *desired,
@@ -159,6 +183,7 @@ static int check_commit(const struct context *context, const struct git_repo *re
     show_warnings(warnings);
     free(warnings);
     if (rc == ERR_NONE) {
+        warn_of_unreachable(desired);
         warn_of_unsupported(repo, desired, commit, unsupported);
         fprintf(stderr, "covey: %zu workload%s and %zu virtual IP%s are valid%s%s\n",
                 desired->workload_count, desired->workload_count == 1 ? "" : "s",

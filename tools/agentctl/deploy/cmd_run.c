@@ -129,22 +129,36 @@ static bool confirm_commit(const char *path)
     return confirm(question);
 }
 
+int submit_files(const struct context *context, const json_t *body, const char *parent,
+                 const char *key, json_t **done, struct err *err)
+{
+    json_t *proposal = NULL;
+    int rc = client_request(context, "POST", "/v1/files", body, &proposal, NULL, err);
+    const char *found = strstr(member_string(proposal, "text"), "\nparent ");
+
+    if (rc == ERR_NONE && parent != NULL && found != NULL &&
+        strncmp(found + strlen("\nparent "), parent, COMMIT_TEXT - 1) != 0)
+        rc = err_set(err, ERR_CONFLICT,
+                     "another commit has just arrived, so nothing was changed: try again");
+    if (rc == ERR_NONE)
+        rc = submit_commit(context, proposal, key, done, err);
+    json_decref(proposal);
+    return rc;
+}
+
 static int commit_document(const struct context *context, const struct run_spec *spec,
                            const char *path, const char *text)
 {
     json_t *body = json_pack("{s:s, s:s, s:o}", "path", path, "content", text, "subject",
                              json_sprintf("Run %s", spec->name));
-    json_t *proposal = NULL, *done = NULL;
+    json_t *done = NULL;
     struct err err;
-    int rc = client_request(context, "POST", "/v1/files", body, &proposal, NULL, &err);
+    int rc = submit_files(context, body, NULL, spec->key, &done, &err);
 
-    if (rc == ERR_NONE)
-        rc = submit_commit(context, proposal, spec->key, &done, &err);
     if (rc == ERR_NONE && !context->quiet)
         fprintf(stderr, "Committed as %.10s. Now: agentctl apps %s, agentctl logs %s -f\n",
                 member_string(done, "commit"), spec->name, spec->name);
     json_decref(body);
-    json_decref(proposal);
     json_decref(done);
     return rc == ERR_NONE ? 0 : fail(&err);
 }

@@ -278,34 +278,55 @@ static int show_secret(const struct context *context, const json_t *secret, stru
     return ERR_NONE;
 }
 
+static int seal_values(const struct context *context, struct sealing *s, json_t **secret,
+                       struct err *err)
+{
+    json_t *recipients = json_array(), *keys = NULL;
+    int rc = get_keys(context, s, &keys, err);
+
+    seal_new_key(s->key);
+    if (rc == ERR_NONE)
+        rc = add_recipients(s, keys, recipients, err);
+    if (rc == ERR_NONE)
+        rc = read_values(s, err);
+    if (rc == ERR_NONE)
+        *secret = json_pack("{s:s, s:O, s:O}", "name", s->name, "recipients", recipients,
+                            "encryptedData", s->data);
+    keys_wipe(s->key, sizeof s->key);
+    json_decref(keys);
+    json_decref(recipients);
+    return rc;
+}
+
 static int seal(const struct context *context, int argc, char **argv)
 {
     struct sealing s = {.data = json_object()};
-    json_t *recipients = json_array(), *keys = NULL, *secret = NULL;
+    json_t *secret = NULL;
     struct err err = {0};
     int status = arguments(context, &s, false, argc, argv);
-    int rc = ERR_NONE;
 
-    if (status == 0) {
-        seal_new_key(s.key);
-        rc = get_keys(context, &s, &keys, &err);
-        if (rc == ERR_NONE)
-            rc = add_recipients(&s, keys, recipients, &err);
-        if (rc == ERR_NONE)
-            rc = read_values(&s, &err);
-        if (rc == ERR_NONE) {
-            secret = json_pack("{s:s, s:O, s:O}", "name", s.name, "recipients", recipients,
-                               "encryptedData", s.data);
-            rc = show_secret(context, secret, &err);
-        }
-        keys_wipe(s.key, sizeof s.key);
-        status = rc != ERR_NONE ? fail(&err) : 0;
-    }
+    if (status == 0 && (seal_values(context, &s, &secret, &err) != ERR_NONE ||
+                        show_secret(context, secret, &err) != ERR_NONE))
+        status = fail(&err);
     json_decref(secret);
-    json_decref(keys);
-    json_decref(recipients);
     json_decref(s.data);
     return status;
+}
+
+int secret_seal_input(const struct context *context, const char *name, const char *key,
+                      char **document, struct err *err)
+{
+    struct sealing s = {.name = name, .part = key, .data = json_object()};
+    json_t *secret = NULL;
+    int rc = keys_start(err);
+
+    if (rc == ERR_NONE)
+        rc = seal_values(context, &s, &secret, err);
+    if (rc == ERR_NONE && (*document = secret_document(secret)) == NULL)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    json_decref(secret);
+    json_decref(s.data);
+    return rc;
 }
 
 /* The nodes of the file that are members still, or those that were named; NULL: all. */

@@ -13,13 +13,15 @@
 #include "tools/agentctl/deploy/verdict.h"
 
 #define LINE_SIZE 1024
-#define HOOK_LINE "remote: " VERDICT_PREFIX
+#define REMOTE "remote: "
+#define HOOK_LINE REMOTE VERDICT_PREFIX
 #define NO_OPTIONS "fatal: the receiving end does not support push options"
 
 struct reader {
     struct push_result *result;
     bool no_options; /* Git has said NO_OPTIONS: the push is repeated, so the rest is not shown */
     bool continued;  /* .line is the rest of a long line */
+    bool relay;      /* only the hook's lines and Git's errors are shown, without "remote: " */
     size_t size;
     char line[LINE_SIZE];
 };
@@ -61,6 +63,18 @@ static bool begins(const struct reader *reader, const char *text)
            memcmp(reader->line, text, strlen(text)) == 0;
 }
 
+static void relay_line(const struct reader *reader, bool whole)
+{
+    size_t start = begins(reader, REMOTE) ? strlen(REMOTE) : 0, end = reader->size;
+
+    if (begins(reader, "To ") || begins(reader, " ! [remote rejected]") ||
+        begins(reader, "error: failed to push") || begins(reader, "hint: ") || end == 0)
+        return;
+    while (whole && end > start && strchr(" \r\n", reader->line[end - 1]) != NULL)
+        end--;
+    fprintf(stderr, "%.*s%s", (int)(end - start), reader->line + start, whole ? "\n" : "");
+}
+
 /* Git's own bytes pass unfiltered, as they would without this program. */
 static void end_line(struct reader *reader, bool whole)
 {
@@ -71,7 +85,9 @@ static void end_line(struct reader *reader, bool whole)
     result->ready |= begins(reader, HOOK_LINE VERDICT_READY_TEXT);
     result->failed |= begins(reader, HOOK_LINE VERDICT_FAILED_TEXT);
     result->pending |= begins(reader, HOOK_LINE VERDICT_PENDING_TEXT);
-    if (!reader->no_options)
+    if (reader->relay)
+        relay_line(reader, whole);
+    else if (!reader->no_options)
         (void)os_write_all(STDERR_FILENO, reader->line, reader->size);
     reader->continued = !whole;
     reader->size = 0;
@@ -89,15 +105,33 @@ static void read_messages(int fd, struct reader *reader)
     end_line(reader, true);
 }
 
+static void run_push(const char *const *argv, struct reader *reader)
+{
+    struct push_result *result = reader->result;
+    int ends[2];
+    pid_t child;
+    bool started;
+
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        fprintf(stderr, "agentctl: cannot run git: %s\n", strerror(errno));
+        return;
+    }
+    started = start_git((char *const *)argv, ends[1], &child);
+    close(ends[1]);
+    read_messages(ends[0], reader);
+    close(ends[0]);
+    if (started && await_git(child) == 0)
+        result->accepted = true;
+    else if (result->accepted && !result->ready && !result->failed)
+        result->pending = true; /* the connection broke while the hook followed the commit */
+}
+
 /* False: the repository takes no push options, and nothing was pushed. */
 static bool try_push(const char *repository, const char *option, struct push_result *result)
 {
     const char *argv[] = {"git", "push", repository, "HEAD:main", NULL, NULL, NULL, NULL};
     struct reader reader = {.result = result};
     size_t count = 4;
-    int ends[2];
-    pid_t child;
-    bool started;
 
     if (isatty(STDERR_FILENO))
         argv[count++] = "--progress";
@@ -105,19 +139,18 @@ static bool try_push(const char *repository, const char *option, struct push_res
         argv[count++] = "--push-option";
         argv[count] = option;
     }
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        fprintf(stderr, "agentctl: cannot run git: %s\n", strerror(errno));
-        return true;
-    }
-    started = start_git((char *const *)argv, ends[1], &child);
-    close(ends[1]);
-    read_messages(ends[0], &reader);
-    close(ends[0]);
-    if (started && await_git(child) == 0)
-        result->accepted = true;
-    else if (result->accepted && !result->ready && !result->failed)
-        result->pending = true; /* the connection broke while the hook followed the commit */
+    run_push(argv, &reader);
     return !reader.no_options;
+}
+
+void os_push_relay(const char *repository, const char *refspec, struct push_result *result)
+{
+    const char *const argv[] = {"git",     "--git-dir", repository, "push",
+                                "--quiet", repository,  refspec,    NULL};
+    struct reader reader = {.result = result, .relay = true};
+
+    *result = (struct push_result){0};
+    run_push(argv, &reader);
 }
 
 void os_push(const char *repository, const char *option, struct push_result *result)

@@ -16,4 +16,8 @@ int os_push_git(char *const argv[]);
 /* Pushes HEAD. The push @option may be NULL; it is left out if @repository takes no options. */
 void os_push(const char *repository, const char *option, struct push_result *result);
 
+/* For a hook: pushes @refspec to the local @repository, from the objects that the environment adds
+ * to it. What its hooks print is printed as this program's own. */
+void os_push_relay(const char *repository, const char *refspec, struct push_result *result);
+
 #endif

@@ -31,6 +31,12 @@ int secret_read_document(const char *path, json_t **secret, struct err *err);
 /* The document of @secret, fit for Git. Freed by free; NULL: no memory. */
 char *secret_document(const json_t *secret);
 
+/* cmd_secret.c: the document of a secret @name for all nodes, whose value @key is read from
+ * standard input. Freed by free. */
+struct context;
+int secret_seal_input(const struct context *context, const char *name, const char *key,
+                      char **document, struct err *err);
+
 /* Replaces @path as a whole. */
 int secret_file_write(const char *path, const char *text, struct err *err);
 

@@ -89,6 +89,11 @@ void show_suspended(const json_t *apps); /* a line for each suspended app */
 int submit_commit(const struct context *context, const json_t *proposal, const char *key,
                   json_t **done, struct err *err);
 
+/* cmd_run.c: the same for the changes in @body, a request for POST /v1/files. Unless @parent is
+ * NULL, the branch must still stand at that commit, or have none. */
+int submit_files(const struct context *context, const json_t *body, const char *parent,
+                 const char *key, json_t **done, struct err *err);
+
 /* cmd_run.c: parses @document, the answer to GET /v1/files, plus a file @path with @text unless
  * @path is NULL. Free *@desired with desired_free. */
 struct desired;

@@ -1,0 +1,191 @@
+"""From a cluster without a commit to apps that are pushed from their own repositories.
+lab.readme does the same over a real ssh."""
+
+import os
+import shlex
+import subprocess
+from pathlib import Path
+
+import flock
+from flock import ROOT, eventually, run
+from https_lab import fetch_ca
+from test_secret import Flock
+
+ADDRESS = "10.77.0.239"
+# What sshd does for the user covey. FORCED is the command of a key in authorized_keys.
+SSH = """#!/bin/sh
+pi=${{1#covey@}}
+shift
+cd {folder}/$pi/state
+export SSH_ORIGINAL_COMMAND="$*"
+exec {programs}/agentctl --socket {run}/$pi/agent.sock shell -- "${{FORCED:-$*}}"
+"""
+# It has no page at /, as many APIs have not.
+SERVER = """import http.server, os
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(404 if self.path == "/" else 200)
+        self.end_headers()
+        self.wfile.write(f"{version} {{os.environ.get(self.path[1:])}}".encode())
+http.server.HTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
+"""
+
+
+def server(version: str) -> dict[str, str]:
+    return {"serve": SERVER.format(version=version)}
+
+
+class Apps(flock.FlockTest):
+    make = Flock
+
+    @classmethod
+    def prepare(cls) -> None:
+        cls.ssh = cls.flock.folder / "ssh"
+        cls.ssh.write_text(SSH.format(folder=cls.flock.folder, programs=flock.programs,
+                                      run=cls.flock.run_folder))
+        cls.ssh.chmod(0o755)
+        os.environ.update(GIT_SSH=str(cls.ssh), GIT_SSH_VARIANT="simple")
+        os.environ.pop("GIT_SSH_COMMAND", None)
+
+    def commit(self, app: str, files: dict[str, str]) -> Path:
+        folder = self.flock.folder / "own" / app
+        if not folder.exists():
+            self.flock.git("init", "-q", "-b", "main", folder, folder=self.flock.folder)
+        for path, text in files.items():
+            (folder / path).write_text(text)
+        self.flock.git("add", "-A", folder=folder)
+        self.flock.git("commit", "-q", "--allow-empty", "-m", "a change", folder=folder)
+        return folder
+
+    def push(self, app: str, files: dict[str, str] | None, *words: str, pi: str = "pi1",
+             succeeds: bool = True) -> str:
+        folder = self.flock.folder / "own" / app if files is None else self.commit(app, files)
+        done = self.flock.git("push", f"covey@{pi}:{app}.git", *(words or ["main"]), folder=folder,
+                              check=False)
+        self.assertEqual(done.returncode == 0, succeeds, done.stderr)
+        return done.stderr
+
+    def config(self, *words: str, **options: object) -> subprocess.CompletedProcess[str]:
+        return run(self.ssh, "covey@pi1", "config", *map(shlex.quote, words), **options)
+
+    def get(self, app: str, path: str = "/") -> str:
+        return self.flock.inside(
+            "client", "curl", "-s", "-m", "20", "--noproxy", "*", "--cacert",
+            self.flock.folder / "ca.crt", "--resolve", f"{app}.local:443:{ADDRESS}",
+            f"https://{app}.local{path}", check=False).stdout
+
+    def expect(self, app: str, path: str, text: str) -> None:
+        eventually(lambda: self.get(app, path) == text, lambda: f"{app}: {self.get(app, path)}")
+
+    def in_cluster(self, *words: str) -> str:
+        return self.flock.git(*words, folder=self.pi1.repository).stdout
+
+    def bootstrap(self, *words: str) -> subprocess.CompletedProcess[str]:
+        return run(*self.pi1.inside(flock.programs / "agentctl", "--socket",
+                                    self.pi1.run / "agent.sock", "bootstrap", *words),
+                   check=False, stdin=subprocess.DEVNULL)
+
+    def test_1_the_first_commit(self) -> None:
+        self.assertIn("agentctl bootstrap", self.push("site", {"index.html": "one", ".env": "hidden"},
+                                                      succeeds=False))
+        self.flock.inside("client", "ip", "address", "add", "10.77.0.240/24", "dev", "wlan0")
+        done = self.bootstrap("--yes")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, f"(?s){ADDRESS}.*DHCP")
+        self.assertIn("https://welcome.local/", done.stderr)
+        (self.flock.folder / "ca.crt").write_text(
+            eventually(lambda: fetch_ca(self.flock, self.pi1), "no CA"))
+        eventually(lambda: "cluster runs" in self.get("welcome"), "the page does not answer")
+        self.assertIn("has a commit already", self.bootstrap("--yes").stderr)
+
+        self.flock.git("pull", "-q", "covey@pi2:flock.git", "main")
+        self.assertTrue((self.flock.desired / "README.md").exists())
+        mine, example = ((top / "cluster.yaml").read_text().partition("  nodes:")
+                         for top in (self.flock.desired, ROOT / "provisioning/example"))
+        self.assertEqual(*([line for line in text[0].splitlines() if "#" not in line
+                            and "pool:" not in line] for text in (mine, example)))
+        self.assertRegex(mine[2], '(?s)"pi1".*"pi2"')
+
+    def test_2_a_static_site_on_either_pi(self) -> None:
+        self.assertIn("site is at https://site.local/", self.push("site", None))
+        self.expect("site", "/", "one")
+        self.assertNotIn("hidden", self.get("site", "/.env"))
+        self.assertEqual(len(self.pi1.instances("site")), 2)
+        head = self.in_cluster("rev-parse", "main")
+        self.flock.must(self.pi2, "--timeout", "60", "wait", "healthy", f"commit={head.strip()}")
+        self.assertIn("has these files", self.push("site", None, pi="pi2"))
+        self.assertEqual(self.in_cluster("rev-parse", "main"), head)
+        self.push("site", {"index.html": "two"}, pi="pi2")
+        self.expect("site", "/", "two")
+        # pi1's branch still stands at this commit.
+        self.assertIn("not in the pushed history", self.push("site", None, "HEAD~1:refs/heads/main"))
+        self.expect("site", "/", "one")
+        self.assertEqual(self.in_cluster("rev-list", "--count", "main"), "4\n")
+
+    def test_3_refusals_change_nothing(self) -> None:
+        head = self.in_cluster("rev-parse", "main")
+        said = self.push("notes", {"notes.txt": ""}, succeeds=False)
+        self.assertRegex(said, "(?s)go.mod.*index.html.*cannot tell what to run")
+        self.assertIn("HEAD:main", self.push("site", None, "main:other", succeeds=False))
+        self.assertIn("not a valid name", self.push("My_App", {"index.html": ""}, succeeds=False))
+        self.assertIn("Choose another name", self.push("welcome", {"index.html": ""}, succeeds=False))
+        self.assertIn("flock.git", self.push("flok", {"cluster.yaml": flock.CLUSTER}, succeeds=False))
+        limited = {**os.environ, "FORCED": "push-only site"}
+        for command in ("git-receive-pack 'flock.git'", "git-upload-pack 'site.git'", "config site",
+                        "git-receive-pack 'shop.git'", "git-receive-pack 'site/../flock.git'", ""):
+            said = run(self.ssh, "covey@pi1", command, env=limited, check=False, input="").stderr
+            self.assertIn("may only push to site.git", said)
+        self.assertEqual(self.in_cluster("rev-parse", "main"), head)
+
+    def test_4_a_procfile_and_settings(self) -> None:
+        self.push("shop", {"Procfile": "web: python3 serve\r\n", **server("v1")})
+        self.config("shop", "set", "GREETING=it's \"me\": #1")
+        self.config("shop", "seal", "TOKEN", input="sesame\n")
+        self.expect("shop", "/GREETING", "v1 it's \"me\": #1")
+        self.expect("shop", "/TOKEN", "v1 sesame")
+        self.assertNotIn("sesame", self.in_cluster("log", "-p", "main"))
+        self.assertNotEqual(self.config("shop", "set", "PORT=1", check=False).returncode, 0)
+
+        said = self.push("shop", {"Procfile": "web: exit 1\n"}, succeeds=False)
+        self.assertIn("rolled back", said)
+        self.expect("shop", "/TOKEN", "v1 sesame")
+        self.push("shop", {"Procfile": "web: MODE=new python3 serve\n", **server("v2")})
+        self.expect("shop", "/MODE", "v2 new")
+        self.expect("shop", "/TOKEN", "v2 sesame")
+
+    def test_5_an_edited_manifest_stays(self) -> None:
+        self.flock.git("pull", "-q", "covey@pi1:flock.git", "main")
+        edited = (self.flock.desired / "apps/shop/shop.yaml").read_text() + "# mine\n"
+        self.flock.apply({"apps/shop/shop.yaml": edited})
+        said = self.push("shop", {"Procfile": "web: MODE=newer python3 serve\n"})
+        self.assertRegex(said, r"(?s)stays as it is.*\+ .*MODE=newer")
+        self.assertEqual(self.in_cluster("show", "main:apps/shop/shop.yaml"), edited)
+
+    def test_6_submodules_need_an_import(self) -> None:
+        theme = self.commit("theme", {"style.css": "blue"})
+        self.flock.git("-c", "protocol.file.allow=always", "submodule", "add", theme,
+                       folder=self.flock.folder / "own/site")
+        self.assertIn("agentctl import", self.push("site", {}, succeeds=False))
+        self.flock.git("pull", "-q", "covey@pi1:flock.git", "main")
+        self.flock.git("config", "user.name", "lab")
+        self.flock.git("config", "user.email", "lab@covey.invalid")
+        run(flock.programs / "agentctl", "import", "../own/site", cwd=self.flock.desired)
+        self.assertEqual(self.flock.git("status", "--porcelain").stdout, "")
+        said = self.flock.git("push", "covey@pi1:flock.git", "main").stderr
+        self.assertIn("covey: ready: ", said)
+        self.expect("site", "/theme/style.css", "blue")
+
+    def test_7_without_a_virtual_ip(self) -> None:
+        self.flock.write({"apps/front/front.yaml": None})
+        self.assertIn("no device of your network can reach site.local", self.flock.push_head().stderr)
+
+    def test_8_a_pi_does_not_sign(self) -> None:
+        key = self.flock.folder / "key"
+        run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
+        Path(f"{self.pi1.repository}.signers").write_text(f"ann {Path(f'{key}.pub').read_text()}")
+        self.assertRegex(self.push("shop", {}, succeeds=False), "signed commits.*agentctl import")
+        self.assertIn("signed commits", self.config("shop", "set", "A=1", check=False).stderr)
+
+
+if __name__ == "__main__":
+    flock.main()

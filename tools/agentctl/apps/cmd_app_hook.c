@@ -1,0 +1,235 @@
+/* agentctl app-hook: the pre-receive hook of an app's repository. It makes a commit of the
+ * cluster's repository from the pushed one, and pushes that there, so that the same checks and the
+ * same verdict apply. The app's push succeeds unless that commit is refused or fails. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/sys/os_clock.h"
+#include "agent/sys/os_file.h"
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/os_import.h"
+#include "tools/agentctl/deploy/os_push.h"
+#include "tools/agentctl/deploy/verdict.h"
+
+#define LINE_SIZE 1024
+#define ALTERNATES "GIT_ALTERNATE_OBJECT_DIRECTORIES"
+#define TRIES_MAX 3 /* of a push during which another one moves the cluster's branch */
+
+/* Reads the lines "<old> <new> <reference>". Tags may accompany one of the two branches. */
+static int read_references(char commit[COMMIT_TEXT], struct err *err)
+{
+    char line[LINE_SIZE], id[COMMIT_TEXT], name[LINE_SIZE];
+
+    while (fgets(line, sizeof line, stdin) != NULL) {
+        if (sscanf(line, "%*40s %40s %1023s", id, name) != 2)
+            return err_set(err, ERR_INVALID,
+                           "Git gave the hook a line that it does not understand");
+        if (strncmp(name, "refs/tags/", strlen("refs/tags/")) == 0)
+            continue;
+        if (strcmp(id, GIT_ZERO_ID) == 0)
+            return err_set(err, ERR_DENIED,
+                           "to remove an app, delete its folder in the cluster's repository");
+        if (commit[0] != '\0' ||
+            (strcmp(name, "refs/heads/main") != 0 && strcmp(name, "refs/heads/master") != 0))
+            return err_set(err, ERR_DENIED,
+                           "%.100s is refused: one push deploys one branch, main or master. Push "
+                           "with \"HEAD:main\"",
+                           name);
+        memcpy(commit, id, COMMIT_TEXT);
+    }
+    return commit[0] != '\0'
+               ? ERR_NONE
+               : err_set(err, ERR_DENIED, "a tag deploys nothing: push \"TAG^{}:refs/heads/main\"");
+}
+
+/* This runs before the cluster's objects are within reach, so the push must have brought all of
+ * the files itself. */
+static int read_pushed(const struct git_repo *repo, struct import *import, struct err *err)
+{
+    char name[COMMIT_TEXT + 8];
+    const struct git_call find = {.args = {"rev-parse", "--verify", name}};
+    const struct git_call walk = {.args = {"rev-list", "--objects", "--quiet", import->tree}};
+    struct child_result modules = {0};
+    int rc = git_describe(repo, import->commit, &import->info, err);
+
+    snprintf(name, sizeof name, "%s^{tree}", import->commit);
+    if (rc == ERR_NONE)
+        rc = import_read_id(repo, &find, "find the pushed files", import->tree, err);
+    if (rc == ERR_NONE)
+        rc = git_do(repo, &walk, ERR_INVALID, err, "read the pushed files");
+    if (rc == ERR_NONE)
+        rc = import_list_submodules(repo, import->tree, &modules, err);
+    if (rc == ERR_NONE && modules.output_size > 0)
+        rc =
+            err_set(err, ERR_INVALID,
+                    "%.200s is a submodule, whose files a push does not bring. Run agentctl import "
+                    "DIR in a clone of the cluster's repository, and push that",
+                    strchr(modules.output, '\t') + 1);
+    child_result_free(&modules);
+    return rc;
+}
+
+/* From now on Git reads the objects of both repositories, and writes to the push's quarantine. The
+ * variables of push options stay, for the cluster's hook. */
+static int add_cluster_objects(const struct git_repo *cluster, const char *own, struct err *err)
+{
+    char folders[PATH_MAX];
+    int rc = os_path_format(folders, err, "%s/objects:%s/objects", own, cluster->path);
+
+    if (rc == ERR_NONE && (setenv(ALTERNATES, folders, 1) != 0 || unsetenv("GIT_QUARANTINE_PATH")))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return rc;
+}
+
+static json_t *read_platform(const struct context *context, struct recipe_platform *platform)
+{
+    json_t *architectures = json_array(), *members = NULL;
+    char release[LINE_SIZE] = "";
+    const json_t *member;
+    size_t i;
+
+    (void)os_file_read_into(AT_FDCWD, "/etc/debian_version", 0, release, sizeof release);
+    (void)client_request(context, "GET", "/v1/members", NULL, &members, NULL, NULL);
+    json_array_foreach(json_object_get(members, "items"), i, member)
+    {
+        if (member_string(member, "architecture")[0] != '\0' &&
+            !member_is(member, "role", "witness"))
+            json_array_append(architectures, json_object_get(member, "architecture"));
+    }
+    json_decref(members);
+    platform->debian = strtol(release, NULL, 10) >= 13 ? 13 : 12;
+    platform->architectures = architectures;
+    return architectures;
+}
+
+/* Git cannot refuse a push that loses what came by another Pi or by the cluster's repository. */
+static void warn_of_replaced(const struct git_repo *cluster, const char *head,
+                             const struct import *import, const char *source)
+{
+    const struct git_call call = {
+        .args = {"log", "-1", ("--format=%h %(trailers:key=" IMPORT_TRAILER ",valueonly)"), head,
+                 "--", source}};
+    struct child_result last;
+    char commit[COMMIT_TEXT] = "";
+    bool continues = false;
+
+    if (import_run_git(cluster, &call, "", &last, NULL) == ERR_NONE && last.output_size > 0) {
+        if (sscanf(last.output, "%*s %40s", commit) == 1)
+            (void)git_is_ancestor(cluster, commit, import->commit, &continues, NULL);
+        if (!continues)
+            fprintf(stderr,
+                    VERDICT_PREFIX "note: this replaces the files of the cluster's commit %.*s, "
+                                   "which are not in the pushed history\n",
+                    (int)strcspn(last.output, " "), last.output);
+    }
+    child_result_free(&last);
+}
+
+/* Sets @commit to what is to be pushed, or to @head if the app runs with these files already. */
+static int make_commit(const struct context *context, const struct git_repo *cluster,
+                       const char *head, const struct import *import, char commit[COMMIT_TEXT],
+                       bool *is_first, struct err *err)
+{
+    struct import_changes changes;
+    char text[sizeof changes.message + LINE_SIZE];
+    int rc = import_plan(cluster, head, import, &changes, err);
+    const struct git_addition addition = {changes.list, changes.count, changes.message};
+
+    *is_first = changes.is_first;
+    memcpy(commit, head, COMMIT_TEXT);
+    if (rc == ERR_NONE && !changes.is_first && !changes.is_unchanged)
+        warn_of_replaced(cluster, head, import, changes.source);
+    if (rc == ERR_NONE && !(changes.is_unchanged && apps_is_running(context, head, import->name))) {
+        rc = git_add_text(cluster, &addition, head, os_clock_wall_ms() / 1000, text, sizeof text,
+                          err);
+        if (rc == ERR_NONE)
+            rc = git_write_commit(cluster, text, strlen(text), commit, err);
+    }
+    text_free(&changes.manifest);
+    return rc;
+}
+
+/* Errors: ERR_DEGRADED (the cluster's hook has said why), and others with a message. */
+static int deploy(const struct context *context, const struct git_repo *cluster,
+                  const struct import *import, struct err *err)
+{
+    char head[COMMIT_TEXT], before[COMMIT_TEXT] = "", commit[COMMIT_TEXT];
+    char refspec[COMMIT_TEXT + GIT_BRANCH_MAX + 16];
+    struct push_result result = {0};
+    bool is_first = false;
+
+    for (int tries = 0; tries < TRIES_MAX && !result.accepted; tries++) {
+        int rc = git_head(cluster, head, err);
+
+        if (rc == ERR_NOTFOUND)
+            return err_set(err, rc,
+                           "the cluster has no commit yet, and so no virtual IP. Run agentctl "
+                           "bootstrap on a Pi, and push again");
+        if (rc == ERR_NONE && strcmp(head, before) == 0)
+            break;
+        if (rc == ERR_NONE)
+            rc = make_commit(context, cluster, head, import, commit, &is_first, err);
+        if (rc != ERR_NONE)
+            return rc;
+        memcpy(before, head, COMMIT_TEXT);
+        snprintf(refspec, sizeof refspec, "%s:refs/heads/%s", commit, cluster->branch);
+        if (strcmp(commit, head) != 0) {
+            os_push_relay(cluster->path, refspec, &result);
+        } else {
+            fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "commit %.10s has these files\n",
+                    head);
+            result.accepted = result.ready = true;
+        }
+    }
+    if (result.ready) {
+        struct desired *desired = git_load_desired(cluster, commit);
+
+        apps_print_urls(context, desired, import->name, is_first);
+        desired_free(desired);
+    }
+    return result.accepted && !result.failed ? ERR_NONE : ERR_DEGRADED;
+}
+
+static int cmd_app_hook(const struct context *context, int argc, char **argv)
+{
+    char path[PATH_MAX];
+    const struct git_repo own = {.path = path, .in_hook = true};
+    struct git_repo cluster = {.in_hook = true};
+    struct import import = {.name = getenv(APP_VARIABLE)};
+    json_t *repository = NULL, *architectures;
+    struct err err;
+    int rc;
+
+    (void)argv;
+    if (argc > 0 || import.name == NULL || getcwd(path, sizeof path) == NULL)
+        return usage("app-hook", "is run by a push over ssh, as the user covey");
+    architectures = read_platform(context, &import.platform);
+    rc = read_references(import.commit, &err);
+    if (rc == ERR_NONE)
+        rc = read_pushed(&own, &import, &err);
+    if (rc == ERR_NONE)
+        rc = apps_get_repository(context, false, "", &repository, &err);
+    cluster.path = member_string(repository, "path");
+    cluster.branch = member_string(repository, "branch");
+    if (rc == ERR_NONE)
+        rc = add_cluster_objects(&cluster, path, &err);
+    if (rc == ERR_NONE)
+        rc = deploy(context, &cluster, &import, &err);
+    if (rc != ERR_NONE && rc != ERR_DEGRADED)
+        fprintf(stderr, VERDICT_PREFIX "this push is refused, and nothing has changed:\n  %s\n",
+                err.text);
+    json_decref(repository);
+    json_decref(architectures);
+    return err_exit_status(rc);
+}
+
+const struct command app_hook_command = {
+    .name = "app-hook",
+    .arguments = "",
+    .summary = "run the Git hook of an app's repository",
+    .help = "For internal use: Git passes the pushed references on standard input.\n",
+    .hidden = true,
+    .run = cmd_app_hook,
+};

@@ -1,0 +1,189 @@
+/* agentctl config: changes the variables and secrets of an app, as a commit. */
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/desired/yaml/formats.h"
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/manifest.h"
+#include "tools/agentctl/deploy/secret_file.h"
+
+#define SECRET_KEY "value"
+#define INSTEAD "Change the app's env in a clone of the cluster's repository, and push that."
+
+struct settings {
+    const char *app;
+    json_t *before;          /* the answer to GET /v1/files */
+    struct desired *desired; /* of those files */
+    json_t *files;           /* the changes */
+};
+
+static bool is_own(const struct settings *s, const struct desired_workload *w)
+{
+    return strcmp(w->app, s->app) == 0;
+}
+
+static int read_settings(const struct context *context, struct settings *s, struct err *err)
+{
+    int rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, &s->before, NULL, err);
+
+    if (rc == ERR_NONE)
+        rc = parse_commit_files(s->before, NULL, NULL, &s->desired, err);
+    for (size_t i = 0; rc == ERR_NONE && i < s->desired->workload_count; i++)
+        if (is_own(s, &s->desired->workloads[i]))
+            return ERR_NONE;
+    if (rc != ERR_NONE && rc != ERR_NOTFOUND)
+        return rc;
+    return err_set(err, ERR_NOTFOUND,
+                   "there is no app %s. Push it first, even if it fails without its settings",
+                   s->app);
+}
+
+static void print_settings(const struct settings *s)
+{
+    for (size_t i = 0; i < s->desired->workload_count; i++) {
+        const struct desired_workload *w = &s->desired->workloads[i];
+
+        if (!is_own(s, w))
+            continue;
+        printf("# %s, in %s\n", w->name, w->file);
+        for (size_t k = 0; k < w->env.count; k++)
+            printf("%s=%s\n", w->env.pairs[k].name, w->env.pairs[k].value);
+    }
+}
+
+static int edit_file(struct settings *s, const char *path, const char *name, const char *value,
+                     struct err *err)
+{
+    const json_t *texts = json_object_get(s->before, "files");
+    const char *old = member_string(json_object_get(s->files, path) ? s->files : texts, path);
+    struct text text = {0};
+    int rc;
+
+    text_put(&text, "%s", old);
+    rc = manifest_set_variable(&text, path, name, value, err);
+    if (rc == ERR_NONE &&
+        (text.failed || (strcmp(text.data, old) != 0 &&
+                         json_object_set_new(s->files, path, json_string(text.data)) != 0)))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    text_free(&text);
+    return rc;
+}
+
+/* Each sealed variable is a secret of its own, because nothing here can open one to add a value.
+ * The hash keeps apart the names that differ only in case or after the cut. */
+static void name_secret(const char *app, const char *variable, char name[NODE_NAME_MAX + 1],
+                        char path[DESIRED_PATH_MAX])
+{
+    snprintf(name, NODE_NAME_MAX + 1, "%.20s-%.33s-%08x", app, variable,
+             (unsigned)hash64_mix(hash64_string(app), hash64_string(variable)));
+    for (char *at = name; *at != '\0'; at++)
+        *at = (char)(*at == '_' ? '-' : tolower((unsigned char)*at));
+    snprintf(path, DESIRED_PATH_MAX, "apps/%.63s/secret-%.200s.yaml", app, name);
+}
+
+/* @verb is set, unset or seal; @word is NAME, or NAME=VALUE for set, and is split in place. */
+static int change_setting(const struct context *context, struct settings *s, const char *verb,
+                          char *word, struct err *err)
+{
+    char secret[NODE_NAME_MAX + 1], path[DESIRED_PATH_MAX], reference[NODE_NAME_MAX + 32];
+    char *rest = word, *document = NULL;
+    const char *name = strsep(&rest, "="), *value = rest;
+    int rc = ERR_NONE;
+
+    if (!format_env_name.check(name))
+        return err_set(err, ERR_INVALID, "the name of a variable is not valid; expected %s",
+                       format_env_name.expected);
+    if ((value != NULL) != (strcmp(verb, "set") == 0))
+        return err_set(err, ERR_INVALID, "%s",
+                       value == NULL ? "set needs NAME=VALUE. Over ssh, quote a value with spaces "
+                                       "twice: 'GREETING=\"good morning\"'"
+                                     : "give only the name; seal reads the value from standard "
+                                       "input, where other users of the Pi cannot see it");
+    name_secret(s->app, name, secret, path);
+    if (strcmp(verb, "seal") == 0) {
+        rc = secret_seal_input(context, secret, SECRET_KEY, &document, err);
+        json_object_set_new(s->files, path, json_string(document));
+        snprintf(reference, sizeof reference, "${secret:%s/" SECRET_KEY "}", secret);
+        value = reference;
+        free(document);
+    } else if (desired_secret(s->desired, secret) != NULL) {
+        json_object_set_new(s->files, path, json_null());
+    }
+    for (size_t i = 0; i < s->desired->workload_count && rc == ERR_NONE; i++)
+        if (is_own(s, &s->desired->workloads[i]))
+            rc = edit_file(s, s->desired->workloads[i].file, name, value, err);
+    return rc;
+}
+
+static int change_settings(const struct context *context, struct settings *s, int argc, char **argv)
+{
+    json_t *repository = NULL;
+    struct text subject = {0};
+    struct err err;
+    int status = 0, rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD,
+                                             &repository, &err);
+
+    text_put(&subject, "Configure %s: %s", s->app, argv[0]);
+    for (int i = 1; i < argc && rc == ERR_NONE; i++) {
+        rc = change_setting(context, s, argv[0], argv[i], &err);
+        text_put(&subject, " %s", argv[i]); /* now only its name */
+    }
+    if (rc == ERR_NONE && subject.failed)
+        rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc != ERR_NONE)
+        status = fail(&err);
+    else if (json_object_size(s->files) == 0)
+        printf("Nothing has changed: the env of %s is like that already.\n", s->app);
+    else
+        status = apps_commit_files(context, s->before, s->files, subject.data, s->app);
+    text_free(&subject);
+    json_decref(repository);
+    return status;
+}
+
+int apps_config(const struct context *context, int argc, char **argv)
+{
+    struct settings s = {0};
+    struct err err;
+    int status = 0;
+
+    if (argc < 1 || !name_valid(argv[0]) ||
+        !(argc == 1 || (argc == 3 && strcmp(argv[1], "seal") == 0) ||
+          (argc >= 3 && (strcmp(argv[1], "set") == 0 || strcmp(argv[1], "unset") == 0))))
+        return usage("config", "needs an app, and then nothing, set NAME=VALUE..., unset NAME..., "
+                               "or seal NAME");
+    s.app = argv[0];
+    s.files = json_object();
+    if (read_settings(context, &s, &err) != ERR_NONE)
+        status = fail(&err);
+    else if (argc == 1)
+        print_settings(&s);
+    else
+        status = change_settings(context, &s, argc - 1, argv + 1);
+    desired_free(s.desired);
+    json_decref(s.before);
+    json_decref(s.files);
+    return status;
+}
+
+static const struct command_option config_options[] = {
+    {"--no-wait", .help = "do not wait for the health check"},
+    {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
+    {0},
+};
+
+const struct command config_command = {
+    .name = "config",
+    .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME]",
+    .summary = "show or change the variables and secrets of an app",
+    .help = "Each change is a commit to spec.env of all workloads in apps/APP, and is rolled\n"
+            "back if they fail with it. A value that you set is plain text in Git. seal reads\n"
+            "it from standard input and encrypts it for the nodes.\n\n"
+            "A key that may push can run this as: ssh covey@PI config APP ...\n",
+    .examples = "  agentctl config shop set LOG_LEVEL=debug\n"
+                "  openssl rand -hex 32 | agentctl config shop seal SECRET_KEY\n",
+    .options = config_options,
+    .run = apps_config,
+};

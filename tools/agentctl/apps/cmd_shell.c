@@ -1,0 +1,179 @@
+/* agentctl shell: the login shell of the user covey. It leaves the cluster's repository to
+ * git-shell, and adds the repositories of apps and the command config. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/sys/os_file.h"
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/os_import.h"
+#include "tools/agentctl/apps/words.h"
+
+#define WORDS_MAX 256
+#define HOOK "#!/bin/sh\nexec \"$COVEY_AGENTCTL\" app-hook\n"
+
+static bool is_repository(const char *name, const char *ending)
+{
+    char path[PATH_MAX];
+
+    return os_path_format(path, NULL, "%s%s/HEAD", name, ending) == ERR_NONE &&
+           access(path, F_OK) == 0;
+}
+
+/* The app that Git's @path names, such as "shop.git" or "/shop"; @path is cut. NULL: it may name
+ * the cluster's repository. */
+static const char *find_app(char *path)
+{
+    path += strncmp(path, "~/", 2) == 0 ? 2 : 0;
+    if (is_repository(path, "") || is_repository(path, ".git"))
+        return NULL;
+    path += path[0] == '/';
+    if (text_ends_with(path, "/"))
+        path[strlen(path) - 1] = '\0';
+    if (text_ends_with(path, ".git"))
+        path[strlen(path) - strlen(".git")] = '\0';
+    return strchr(path, '/') == NULL && strcmp(path, "flock") != 0 ? path : NULL;
+}
+
+static int prepare_repository(const struct git_repo *repo, struct err *err)
+{
+    char hook[PATH_MAX], folder[PATH_MAX];
+    int rc = os_path_format(hook, err, "%s/hooks/pre-receive", repo->path);
+
+    if (rc != ERR_NONE || access(hook, X_OK) == 0)
+        return rc;
+    rc = git_init_bare(repo, NULL, err);
+    if (rc == ERR_NONE)
+        rc = os_path_format(folder, err, "%s/hooks", repo->path);
+    if (rc == ERR_NONE && mkdir(folder, 0755) != 0 && errno != EEXIST)
+        rc = err_errno(err, ERR_IO, errno, "create %.300s", folder);
+    return rc == ERR_NONE
+               ? os_file_replace(AT_FDCWD, hook, HOOK, strlen(HOOK), 0755, OS_DURABLE, err)
+               : rc;
+}
+
+/* A branch whose files the cluster does not have now, after a rollback or a push to another Pi,
+ * would make Git say "Everything up-to-date". It is renamed, which keeps the next push small. */
+static int retire_branches(const struct git_repo *cluster, const struct git_repo *repo,
+                           const char *app, struct err *err)
+{
+    char source[GIT_BRANCH_MAX + IMPORT_PATH_SIZE], tree[COMMIT_TEXT] = "";
+    const struct git_call find = {.args = {"rev-parse", "--verify", source}};
+    const struct git_call list = {
+        .args = {"for-each-ref", "--format=%(tree) %(objectname) %(refname)", "refs/heads"}};
+    struct git_call update = {.args = {"update-ref", "--stdin"}};
+    struct child_result branches;
+    struct text orders = {0};
+    int rc = import_run_git(repo, &list, "list the app's branches", &branches, err);
+
+    snprintf(source, sizeof source, "%s:apps/%s/src", cluster->branch, app);
+    (void)import_read_id(cluster, &find, "", tree, NULL);
+    for (char *rest = branches.output, *line; (line = strsep(&rest, "\n")) != NULL && rest;)
+        if (strlen(line) > (size_t)2 * COMMIT_TEXT && strncmp(line, tree, COMMIT_TEXT - 1) != 0)
+            text_put(&orders, "update refs/retired%s %.40s\ndelete %s\n", strrchr(line, '/'),
+                     line + COMMIT_TEXT, line + (size_t)2 * COMMIT_TEXT);
+    update.input = orders.data;
+    update.input_size = orders.size;
+    if (rc == ERR_NONE && orders.size > 0)
+        rc = git_do(repo, &update, ERR_IO, err, "retire the app's branch");
+    text_free(&orders);
+    child_result_free(&branches);
+    return rc;
+}
+
+/* Returns only on failure. Only the newest files are checked, when the cluster takes them: old
+ * histories often have objects that Git objects to today. */
+static int receive_app(const struct context *context, const json_t *repository, const char *app,
+                       struct err *err)
+{
+    char path[PATH_MAX], self[PATH_MAX];
+    const struct git_repo cluster = {.path = member_string(repository, "path"),
+                                     .branch = member_string(repository, "branch")};
+    const struct git_repo repo = {.path = path, .branch = "main"};
+    int rc = os_path_format(path, err, "%s" GIT_APPS_SUFFIX "/%s.git", cluster.path, app);
+
+    if (rc == ERR_NONE)
+        rc = prepare_repository(&repo, err);
+    if (rc == ERR_NONE)
+        rc = retire_branches(&cluster, &repo, app, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (realpath("/proc/self/exe", self) != NULL && setenv("COVEY_AGENTCTL", self, 1) == 0 &&
+        setenv("COVEY_SOCKET", context->socket, 1) == 0 && setenv(APP_VARIABLE, app, 1) == 0)
+        execlp("git", "git", "-c", "receive.denyNonFastForwards=false", "-c",
+               "receive.fsckObjects=false", "-c", "receive.shallowUpdate=true", "receive-pack",
+               path, (char *)NULL);
+    return err_errno(err, ERR_IO, errno, "run git");
+}
+
+/* Returns only on failure. @only: the one app that this key may push, or NULL. */
+static int serve_git(const struct context *context, const char *line, int count, char **words,
+                     const char *only, struct err *err)
+{
+    bool is_push = count == 2 && strcmp(words[0], "git-receive-pack") == 0;
+    const char *app = count == 2 ? find_app(words[1]) : NULL;
+    json_t *repository = NULL;
+    int rc;
+
+    if (only != NULL && (!is_push || app == NULL || strcmp(app, only) != 0))
+        return err_set(err, ERR_DENIED, "this key may only push to %.63s.git", only);
+    if (app == NULL) {
+        execlp("git", "git", "shell", "-c", line, (char *)NULL);
+        return err_errno(err, ERR_IO, errno, "run git");
+    }
+    if (!is_push)
+        return err_set(err, ERR_NOTFOUND,
+                       "an app's repository only takes pushes. Its deployed files are in "
+                       "apps/%.63s/src of flock.git",
+                       app);
+    rc = manifest_check_name(app, err);
+    if (rc == ERR_NONE)
+        rc = apps_get_repository(context, false,
+                                 "Run agentctl import DIR in a clone of the cluster's repository, "
+                                 "and push that.",
+                                 &repository, err);
+    if (rc == ERR_NONE)
+        rc = receive_app(context, repository, app, err);
+    json_decref(repository);
+    return rc;
+}
+
+static int cmd_shell(const struct context *context, int argc, char **argv)
+{
+    const char *line = argc == 1 ? argv[0] : "", *only = NULL;
+    char *words[WORDS_MAX], *copy;
+    struct err err;
+    int count, status;
+
+    if (strncmp(line, APP_PUSH_ONLY, strlen(APP_PUSH_ONLY)) == 0) {
+        only = line + strlen(APP_PUSH_ONLY);
+        line = getenv("SSH_ORIGINAL_COMMAND");
+    }
+    copy = line != NULL ? strdup(line) : NULL;
+    count = copy != NULL ? apps_split_words(copy, words, WORDS_MAX) : 0;
+    if (only == NULL && count > 0 && strcmp(words[0], "config") == 0) {
+        status = apps_config(context, count - 1, words + 1);
+    } else {
+        if (only != NULL || (count > 0 && strncmp(words[0], "git", 3) == 0))
+            serve_git(context, line, count, words, only, &err);
+        else
+            err_set(&err, ERR_INVALID,
+                    "%sthe user covey takes only git push, git clone of flock.git, and: config APP "
+                    "[set NAME=VALUE... | unset NAME... | seal NAME]",
+                    count < 0 ? "a quote is not closed, or there are too many words; " : "");
+        status = fail(&err);
+    }
+    free(copy);
+    return status;
+}
+
+const struct command shell_command = {
+    .name = "shell",
+    .arguments = "-- COMMAND",
+    .summary = "serve an ssh login of the user covey",
+    .help = "For internal use: sshd passes the client's command.\n",
+    .hidden = true,
+    .run = cmd_shell,
+};

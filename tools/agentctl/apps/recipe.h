@@ -1,0 +1,41 @@
+/* Decides how an app is built and run, from its files and the recipes in provisioning/languages,
+ * whose README describes their form. Pure. */
+#ifndef COVEY_AGENTCTL_APPS_RECIPE_H
+#define COVEY_AGENTCTL_APPS_RECIPE_H
+
+#include <jansson.h>
+
+#include "agent/desired/yaml/tree.h"
+#include "proto/base/text.h"
+
+#define RECIPE_PROCESSES_MAX 16 /* of a Procfile */
+
+struct recipe_platform {
+    int debian;                  /* the release whose toolchains are assumed: 12 or 13 */
+    const json_t *architectures; /* names that a pinned toolchain must have a file for, or NULL */
+};
+
+struct recipe_plan {
+    const char *language;
+    const char *toolchain;              /* entries for spec.downloads; NULL: Debian's is used */
+    const char *spec;                   /* more lines for the spec of the web process, or NULL */
+    const struct tree_node *path, *env; /* lists of the recipe, or NULL */
+    bool scratch;
+    struct text script, packages, build_packages;
+    struct text web, release; /* commands; empty: there is none */
+    json_t *workers;          /* the Procfile's other processes: their commands by name */
+    struct text notes;        /* lines for the person who pushes */
+    struct arena arena;
+};
+
+/* Returns a new object whose keys are the paths that the recipes look at. NULL: out of memory. */
+json_t *recipe_list_files(void);
+
+/* @files has the content of those paths that exist, with LF line ends. Free @plan with
+ * recipe_plan_free, also after an error. Errors: ERR_INVALID (.notes says what was looked for),
+ * ERR_LIMIT, ERR_NOMEM. */
+int recipe_plan(const json_t *files, const struct recipe_platform *platform,
+                struct recipe_plan *plan, struct err *err);
+void recipe_plan_free(struct recipe_plan *plan);
+
+#endif
