@@ -9,13 +9,18 @@
 #define BALANCE_CHECK_MS 1000
 #define BALANCE_STEADY_MS 30000
 
-/* A node that has not applied our commit may not know the address. */
-static bool is_eligible(const struct addresses *addresses, const struct peer *peer)
+static bool is_eligible(const struct peer *peer)
 {
-    if (peer->facts.draining || peer->head.role == VALUE_ROLE_WITNESS)
-        return false;
-    return peer->self || (flock_present(peer) &&
-                          strcmp(peer->commit.commit, addresses->commits->own.commit) == 0);
+    return !peer->facts.draining && peer->head.role != VALUE_ROLE_WITNESS &&
+           (peer->self || flock_present(peer));
+}
+
+/* A node that has not applied our commit may not know the address. It stays the preferred one
+ * meanwhile, or every push would undo a manual move. */
+static bool has_commit(const struct addresses *addresses, node_id node)
+{
+    return strcmp(flock_find(addresses->flock, node)->commit.commit,
+                  addresses->commits->own.commit) == 0;
 }
 
 /* @nodes is scratch space for all peers. */
@@ -25,7 +30,7 @@ static node_id find_preferred(const struct addresses *addresses, const struct he
     size_t count = 0;
 
     for (size_t i = 0; i < addresses->flock->peer_count; i++)
-        if (is_eligible(addresses, &addresses->flock->peers[i]) &&
+        if (is_eligible(&addresses->flock->peers[i]) &&
             services_may_hold(addresses, vip, addresses->flock->peers[i].id))
             nodes[count++] =
                 (struct place_node){.id = addresses->flock->peers[i].id, .usable = true};
@@ -52,7 +57,7 @@ static void rebalance_vip(struct addresses *addresses, struct held_vip *vip,
         return;
     if (vip->handed || node_id_none(best) || node_id_equal(best, addresses->core->config.self) ||
         mono_diff(addresses->core->now, vip->steady) < BALANCE_STEADY_MS ||
-        voting_find_missing(addresses, vip, best) != NULL)
+        !has_commit(addresses, best) || voting_find_missing(addresses, vip, best) != NULL)
         return;
     vip->steady = addresses->core->now; /* if the hand-over fails, retry after the same delay */
     lease_run(addresses, &move);
