@@ -37,7 +37,10 @@ void os_stalled_watch(struct os_stalled *stalled, const struct door_slots *from,
     count = door_slots_removed(from, to, removed, OS_STALLED_MAX - stalled->count);
     for (size_t i = 0; i < count; i++)
         stalled->list[stalled->count++] = (struct os_stalled_endpoint){
-            .address = removed[i], .since = os_clock_now(), .connected = true};
+            .address = removed[i],
+            .since = os_clock_now(),
+            .connected = true,
+            .is_awaited = door_slots_is_awaited(from, to, &removed[i])};
 }
 
 void os_stalled_list(const struct os_stalled *stalled, struct proxied *proxied)
@@ -91,7 +94,8 @@ static void check_socket(const struct check *check, int fd)
     watched_ms = mono_diff(check->now, endpoint->since);
     if (!endpoint->probed)
         set_keepalive(fd, PROBE_IDLE_S);
-    else if (watched_ms >= ANSWER_MS && !endpoint->answers && is_stalled(fd))
+    else if ((watched_ms >= ANSWER_MS && !endpoint->answers && is_stalled(fd)) ||
+             (watched_ms >= OS_STALLED_AWAITED_MS && endpoint->is_awaited))
         (void)connect(fd, &nowhere, sizeof nowhere);
     else if (watched_ms >= WATCH_MS)
         set_keepalive(fd, DOOR_KEEPALIVE_S);

@@ -6,6 +6,9 @@
  * the kernel whether the peer still acknowledges. A replica that is only stopping keeps its
  * connections.
  *
+ * An only replica that has got its stop signal may wait for a long request, while all new ones wait
+ * for its exit. Its connections are reset too, before those give up.
+ *
  * The same look at the sockets tells when the last request to a removed replica has ended. */
 #ifndef COVEY_DOOR_OS_STALLED_H
 #define COVEY_DOOR_OS_STALLED_H
@@ -15,6 +18,7 @@
 #include "proto/base/mono.h"
 
 #define OS_STALLED_MAX 128      /* endpoints that are watched; others wait for TCP's own timeouts */
+#define OS_STALLED_AWAITED_MS 10000 /* that an only replica keeps new requests waiting */
 #define OS_STALLED_CHECK_MS 200 /* interval between calls of os_stalled_check */
 
 struct os_stalled { /* starts as {0} */
@@ -22,6 +26,7 @@ struct os_stalled { /* starts as {0} */
         struct addr address;
         mono_t since;
         bool probed;
+        bool is_awaited; /* new requests wait for its exit */
         bool answers;   /* it was not found stalled in time, and keeps its connections */
         bool connected; /* at the last check; it is watched for as long as it is */
     } list[OS_STALLED_MAX];

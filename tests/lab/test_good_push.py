@@ -16,12 +16,14 @@ CLUSTER = flock.CLUSTER + "  defaults: {data: keep, updateOrder: StartFirst}\n"
 # Counts POSTs in memory, and saves the count when it is stopped. /upload reads a body to its end,
 # and /socket answers each byte with the version.
 COUNTER = """
-import http.server, os, signal, socketserver, sys
+import http.server, os, signal, socketserver, sys, threading
 version, path = os.environ["VERSION"], os.environ["HOME"] + "/count"
 if version == "broken" or os.path.exists(path + ".broken"):
     sys.exit(1)
 posts = [None] * (int(open(path).read()) if os.path.exists(path) else 0)
+uploading = threading.Lock()
 def save(*_):
+    uploading.acquire()
     with open(path, "w") as file:
         file.write(str(len(posts)))
     os._exit(0)
@@ -30,7 +32,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         if self.path == "/upload":
             self.wfile.write(b"HTTP/1.1 103 Begun\\r\\n\\r\\n")
-            self.rfile.read(int(self.headers["Content-Length"]))
+            with uploading:
+                self.rfile.read(int(self.headers["Content-Length"]))
         if self.path == "/socket":
             self.wfile.write(b"HTTP/1.1 101 Yes\\r\\nConnection: Upgrade\\r\\n"
                              b"Upgrade: websocket\\r\\n"
@@ -45,6 +48,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path == "/break":
             open(path + ".broken", "w").close()
         if self.path in ("/crash", "/break"):
+            self.server.socket.shutdown(2)  # or the next request could reach it as it exits
             os._exit(1)
         posts.append(None)
         self.do_GET()
@@ -242,20 +246,45 @@ class GoodPush(flock.FlockTest):
         def notes(version):
             return counter("notes", 8086, version, backup={"beforeUpdate": True})
 
-        def list_copies():
-            return [copy["id"] for item in self.pi1.items("data") if item["name"] == "notes.0"
+        def diary(version):
+            return counter("diary", 8091, version, backup={"beforeUpdate": True})
+
+        def list_copies(name):
+            return [copy["id"] for item in self.pi1.items("data") if item["name"] == name
                     for copy in item["copies"]]
 
-        self.deploy(notes(1), 8086)
-        self.flock.must(self.pi1, "restart", "notes")  # it saves, so there is something to copy
-        earlier = eventually(list_copies, "no first copy", 2 * WAIT_S)
+        self.deploy({**notes(1), **diary(1)}, 8086, 8091)
+        self.flock.must(self.pi1, "restart", "diary")  # it saves, so it is copied while it runs
+        earlier = eventually(lambda: list_copies("diary.0"), "no first copy", 2 * WAIT_S)
         extra = counter("extra", 8087, 1, data="scratch")  # its rollback replaces HAProxy
-        self.addCleanup(self.flock.write, {**notes(1), **dict.fromkeys(extra)})
-        said = self.post_during((8086,), lambda: self.push({**notes("broken"), **extra}))
-        named = re.search(r"may have changed the data folder of notes.0 .* restore notes.0 (\w+)",
-                          said)
-        self.assertTrue(named, said)
-        self.assertIn(named[1], set(list_copies()) - set(earlier))
+        self.addCleanup(self.flock.write, {**notes(1), **diary(1), **dict.fromkeys(extra)})
+        said = self.post_during(
+            (8086,), lambda: self.push({**notes("broken"), **diary("broken"), **extra}))
+        for name in ("notes.0", "diary.0"):
+            named = re.search(rf"changed the data folder of {name} .* restore {name} (\w+)", said)
+            self.assertTrue(named, said)
+            self.assertIn(named[1], set(list_copies(name)) - set(earlier))
+
+    def test_a_move_ends_a_request_that_keeps_new_ones_waiting(self):
+        self.deploy(counter("patient", 8093, 1, data="keep"), 8093)
+        upload = self.begin_upload(8093)
+        other = "pi1" if self.pi1.instances("patient")["patient.0"]["node"] == "pi2" else "pi2"
+        self.post_during((8093,), lambda: self.flock.must(
+            self.pi1, "--timeout", "90", "data", "move", "patient", other))
+        self.assertRaises(ConnectionError, read_answer, upload)
+
+    def test_a_renamed_workload_fails_no_request(self):
+        def ask_until(done):
+            return {self.ask(8092)[:3] for _ in iter(lambda: done.wait(0.02), True)}
+
+        self.deploy(counter("ann", 8092, 1, data="scratch"), 8092)
+        done = threading.Event()
+        with ThreadPoolExecutor() as pool:
+            answers = pool.submit(ask_until, done)
+            said = self.push({"apps/ann/ann.yaml": None, **counter("bob", 8092, 1, data="scratch")})
+            done.set()
+        self.assertIn("covey: ready:", said)
+        self.assertEqual(answers.result(), {"200"})
 
 
 if __name__ == "__main__":

@@ -167,6 +167,15 @@ static bool has_endpoint(const struct door_row *row)
     return false;
 }
 
+/* Whether a service of @before had a replica and is not in @slots, as after a rename. */
+static bool has_lost_service(const struct door_slots *slots, const struct door_slots *before)
+{
+    for (size_t i = 0; i < before->count; i++)
+        if (has_endpoint(&before->rows[i]) && find_row(slots, before->rows[i].name, i) == NULL)
+            return true;
+    return false;
+}
+
 mono_t door_slots_hold(struct door_slots *slots, const struct door_slots *before, mono_t now)
 {
     mono_t next = MONO_NEVER;
@@ -175,8 +184,11 @@ mono_t door_slots_hold(struct door_slots *slots, const struct door_slots *before
         struct door_row *row = &slots->rows[i];
         const struct door_row *old = find_row(before, row->name, i);
 
-        if (!row->can_hold || old == NULL || has_endpoint(row))
+        if (!row->can_hold || has_endpoint(row))
             row->hold_until = MONO_ZERO;
+        else if (old == NULL)
+            row->hold_until =
+                has_lost_service(slots, before) ? mono_add(now, DOOR_HOLD_MS) : MONO_ZERO;
         else
             row->hold_until = has_endpoint(old) ? mono_add(now, DOOR_HOLD_MS) : old->hold_until;
         row->holds = mono_before(now, row->hold_until);
@@ -233,6 +245,21 @@ size_t door_slots_removed(const struct door_slots *from, const struct door_slots
         }
     }
     return count;
+}
+
+bool door_slots_is_awaited(const struct door_slots *from, const struct door_slots *to,
+                           const struct addr *endpoint)
+{
+    for (size_t i = 0; i < from->count; i++) {
+        const struct door_row *old = &from->rows[i];
+        const struct door_row *row = find_row(to, old->name, i);
+
+        if (row != NULL && row->holds &&
+            (has_slot(old->here, old->slots, endpoint) ||
+             has_slot(old->remote, old->slots, endpoint)))
+            return true;
+    }
+    return false;
 }
 
 void door_slots_put_state(const struct door_row *row, const char *space, struct text *out)

@@ -57,6 +57,9 @@ void door_slots_list(const struct door_slots *slots, struct proxied *proxied);
 void door_slots_free(struct door_slots *slots);
 int door_slots_copy(const struct door_slots *from, struct door_slots *to); /* ERR_NOMEM */
 
+/* Whether new requests wait in @to for the service that had @endpoint in @from. */
+bool door_slots_is_awaited(const struct door_slots *from, const struct door_slots *to,
+                           const struct addr *endpoint);
 /* Lists at most @max TCP endpoints that a service has in @from but no longer in @to. */
 size_t door_slots_removed(const struct door_slots *from, const struct door_slots *to,
                           struct addr *removed, size_t max);
