@@ -26,7 +26,8 @@
  *
  * An item may also have "offsite" (the cluster has off-site backups), "dumpsOf" (the instance that
  * this job backs up), "awaitedBy" (a renamed instance) and "needed" (its folders must not be
- * deleted). Its claim has "unpinned" if the manifest would let it run on another node.
+ * deleted), and "beforeUpdate" as in its manifest.
+ * Its claim has "unpinned" if the manifest would let it run on another node.
  *
  * "others" are the folders that are not in use. Both arrays are sorted newest first, and their
  * entries also have "node". A copy whose test restore has failed has "problem". */

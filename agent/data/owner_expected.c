@@ -126,6 +126,8 @@ static void add_backup(json_t *item, const struct self *self, const struct statu
     snprintf(job, sizeof job, "%.100s-backup", workload->name);
     if (!workload->backup.folder && node_cron_owner(self->node, job, &node, NULL) == ERR_NONE)
         json_object_set_new(item, "dumpNode", json_string(node));
+    if (workload->backup.before_update)
+        json_object_set_new(item, "beforeUpdate", json_true());
     for (size_t i = 0; i < status->app_count; i++)
         if (status->apps[i].backup_overdue != 0 && !workload->cron &&
             strcmp(status->apps[i].name, workload->name) == 0)

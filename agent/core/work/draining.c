@@ -77,12 +77,16 @@ static bool blocks_requests(const struct work *work, const struct process *proce
            (placement_is_here(instance->placement) || w->singleton || unsaved_applies(w));
 }
 
-/* A copy or a move of its folder waits for it, and has a time limit of its own. */
+/* A copy or a move of its folder does not wait for long requests, unless it is part of an update.
+ */
 static mono_t find_end(const struct work *work, const struct process *process)
 {
     int64_t limit_ms = (int64_t)process->judge->stop_grace_s * 1000;
+    const struct desired_workload *w = process->instance->workload;
+    bool is_updated = w != NULL && w->generation != process->judge->generation;
 
-    if (limit_ms > DRAINING_HOLD_MS && kept_is_held(work, process->judge, process->name))
+    if (limit_ms > DRAINING_HOLD_MS && !is_updated &&
+        kept_is_held(work, process->judge, process->name))
         limit_ms = DRAINING_HOLD_MS;
     return mono_add(process->machine.since, limit_ms);
 }

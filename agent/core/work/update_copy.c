@@ -62,7 +62,8 @@ static uint64_t find_folder(const struct work *work, const struct instance *inst
     if (owner == NULL || !owner->backup.before_update)
         return 0;
     claim = data_find(work->data, name);
-    return claim != NULL && claim->state == DATA_KEPT && data_folder_of(work->data, name).has_files
+    return claim != NULL && claim->state == DATA_KEPT &&
+                   (owner->backup.folder || data_folder_of(work->data, name).has_files)
                ? claim->folder
                : 0;
 }

@@ -438,7 +438,8 @@ int backups_start(struct data_machine *machine, const char *instance,
 }
 
 /* Starts the backup that an update of @instance waits for, if this node makes its backups. With no
- * other node in reach, a copy on the same card still protects the data from the new version. */
+ * other node in reach, a copy on the same card still protects the data from the new version.
+ * A program whose folder is empty may save as it stops, so it is stopped for the copy. */
 static void back_up_for_update(struct data_machine *machine, const struct desired_workload *w,
                                const char *instance)
 {
@@ -459,7 +460,8 @@ static void back_up_for_update(struct data_machine *machine, const struct desire
         return;
     if (w->backup.folder && b != NULL && find_settings(b) != NULL) {
         target = choose_target(b, &w->backup, false);
-        begin_attempt(b, node_id_none(target) ? machine->id : target, w->backup.stop);
+        begin_attempt(b, node_id_none(target) ? machine->id : target,
+                      w->backup.stop || !node_folder(machine->node, instance).has_files);
     } else if (!w->backup.folder && node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
                strcmp(node, machine->name) == 0) {
         (void)request_dump(machine, w, &nobody, NULL);

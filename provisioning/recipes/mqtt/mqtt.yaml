@@ -15,4 +15,4 @@ spec:
     - {path: mosquitto.conf, source: mosquitto.conf}
     # - {path: passwords, content: "${secret:mqtt/passwords}", mode: "0400"}
   readinessProbe: {tcpSocket: {port: mqtt}}
-  backup: {beforeUpdate: true}
+  backup: {stop: true, beforeUpdate: true} # it saves when it stops, so it is stopped for a copy

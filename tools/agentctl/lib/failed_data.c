@@ -64,6 +64,22 @@ static const json_t *find_copy(const json_t *folder, int64_t time)
     return NULL;
 }
 
+/* A time before the start of the version that was applied at @applied. With backup.beforeUpdate,
+ * that version has waited for the first copy since then. */
+static int64_t estimate_start(const json_t *folder, int64_t applied)
+{
+    int64_t start = applied - SECOND_US;
+    const json_t *copy;
+    size_t i;
+
+    json_array_foreach(json_object_get(folder, "copies"), i, copy) /* the newest is first */
+    {
+        if (member_true(folder, "beforeUpdate") && read_time(copy, "time") >= applied - SECOND_US)
+            start = read_time(copy, "time");
+    }
+    return start;
+}
+
 static void print_folder(const json_t *folder, int64_t started, const char *prefix)
 {
     const char *name = member_string(folder, "name");
@@ -74,13 +90,14 @@ static void print_folder(const json_t *folder, int64_t started, const char *pref
     if (copy != NULL)
         fprintf(stderr, "The newest copy from before is on %s: agentctl data restore %s %s\n",
                 member_string(copy, "node"), name, member_string(copy, "id"));
+    else if (member_true(folder, "beforeUpdate"))
+        fprintf(stderr, "No copy from before is known: see agentctl data list %s\n", name);
     else
         fprintf(stderr, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
                         "before each update\n");
 }
 
-/* The start of the failed version is known only for the instance that has failed. For the others,
- * a copy counts if it is older than the commit. */
+/* The start of the failed version is known only for the instance that has failed. */
 void failed_data_print(const struct context *context, const json_t *failure, const char *prefix)
 {
     const char *log = member_string(failure, "log");
@@ -106,7 +123,7 @@ void failed_data_print(const struct context *context, const json_t *failure, con
         if (member_is(folder, "name", failed))
             print_folder(folder, read_time(failure, "since") + SECOND_US, prefix);
         else if (applied != 0 && has_changed(status, folder, applied))
-            print_folder(folder, applied - SECOND_US, prefix);
+            print_folder(folder, estimate_start(folder, applied), prefix);
     }
     json_decref(history);
     json_decref(status);
