@@ -105,7 +105,7 @@ class Serving(flock.FlockTest):
         self.assertEqual(self.ask(), "three")
 
     def test_3_a_version_whose_requests_fail(self):
-        self.start_client("/", "/ready", "/unsupported")
+        self.start_client("/", "/unsupported")
         self.await_requests(50)
         self.assertRegex(
             self.push("return 500"), r"failed: web answered \d+ of \d+ requests with a server error"

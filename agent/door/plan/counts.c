@@ -3,10 +3,11 @@
 #include <string.h>
 
 /* HAProxy updates the counters of one request at different times, so a difference of two of them
- * can shrink. */
-static uint32_t count_since(uint64_t before, uint64_t now)
+ * can shrink for a moment. It is kept at its peak, so that its recovery counts nothing. */
+static uint32_t count_since(uint64_t before, uint64_t *now)
 {
-    return now > before ? (uint32_t)(now - before) : 0;
+    *now = *now > before ? *now : before;
+    return (uint32_t)(*now - before);
 }
 
 static struct request_counts *obtain_counts(struct node_event_requests *counts, uint64_t workload)
@@ -20,14 +21,14 @@ static struct request_counts *obtain_counts(struct node_event_requests *counts, 
     return &counts->list[counts->count++];
 }
 
-void door_counts_between(const struct door_stats *before, const struct door_stats *now,
+void door_counts_between(const struct door_stats *before, struct door_stats *now,
                          struct node_event_requests *counts)
 {
     static const struct door_stat zero;
 
     counts->count = 0;
     for (size_t i = 0; before->list != NULL && i < now->count; i++) {
-        const struct door_stat *stat = &now->list[i];
+        struct door_stat *stat = &now->list[i];
         const struct door_stat *last = door_stats_find(before, stat->name);
         const char *dot = strchr(stat->name, '.');
         char name[DOOR_NAME_MAX] = "";
@@ -43,8 +44,8 @@ void door_counts_between(const struct door_stats *before, const struct door_stat
         sum = obtain_counts(counts, hash64_string(name));
         if (sum == NULL)
             continue;
-        sum->good += count_since(last->good, stat->good);
-        sum->refused += count_since(last->refused, stat->refused);
-        sum->failed += count_since(last->failed, stat->failed);
+        sum->good += count_since(last->good, &stat->good);
+        sum->refused += count_since(last->refused, &stat->refused);
+        sum->failed += count_since(last->failed, &stat->failed);
     }
 }

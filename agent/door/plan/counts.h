@@ -6,8 +6,9 @@
 #include "agent/core/event.h"
 #include "agent/door/plan/stats.h"
 
-/* Fills the list of @counts. A first reading counts nothing, because its period is unknown. */
-void door_counts_between(const struct door_stats *before, const struct door_stats *now,
+/* Fills the list of @counts. A first reading counts nothing, because its period is unknown.
+ * Counters of @now that have shrunk are corrected. */
+void door_counts_between(const struct door_stats *before, struct door_stats *now,
                          struct node_event_requests *counts);
 
 #endif

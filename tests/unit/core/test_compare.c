@@ -21,6 +21,8 @@ static const struct {
     {"every third request fails", {50, 0}, {50, 0}, {33, 17}, COMPARE_WORSE},
     {"the old version failed at times", {45, 5}, {45, 5}, {20, 30}, COMPARE_WORSE},
     {"the old version answered only once", {0, 0}, {1, 0}, {0, 15}, COMPARE_WORSE},
+    {"it answered 8 times, and now most fail", {0, 0}, {8, 0}, {4, 10}, COMPARE_WORSE},
+    {"it failed once just before the push", {500, 0}, {0, 1}, {0, 50}, COMPARE_WORSE},
     {"nothing fails", {50, 0}, {50, 0}, {20, 0}, COMPARE_NO_WORSE},
     {"the new version is a fix", {10, 40}, {10, 40}, {50, 0}, COMPARE_NO_WORSE},
 

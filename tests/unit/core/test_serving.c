@@ -66,15 +66,19 @@ static void step(struct node_event event, int64_t ms)
     }
 }
 
-/* Each reading, two a second, has so many answers. */
-static void serve(int seconds, uint32_t good, uint32_t refused, uint32_t failed)
+/* Half a second with so many answers. */
+static void serve_once(uint32_t good, uint32_t refused, uint32_t failed)
 {
     const struct request_counts counts = {hash64_string("web"), good, refused, failed};
 
-    for (int i = 0; i < 2 * seconds; i++) {
-        step((struct node_event){.type = NODE_TIMER}, 500);
-        step((struct node_event){.type = NODE_REQUESTS, .requests = {500, 1, {counts}}}, 0);
-    }
+    step((struct node_event){.type = NODE_TIMER}, 500);
+    step((struct node_event){.type = NODE_REQUESTS, .requests = {500, 1, {counts}}}, 0);
+}
+
+static void serve(int seconds, uint32_t good, uint32_t refused, uint32_t failed)
+{
+    for (int i = 0; i < 2 * seconds; i++)
+        serve_once(good, refused, failed);
 }
 
 static void push(const char *cluster, const char *app)
@@ -144,7 +148,19 @@ static void failing_requests_fail_the_commit(void **state)
     assert_true(has_failed("web answered 10 of 25 requests with a server error (40%"));
 }
 
-static void so_do_those_after_a_reload(void **state)
+static void a_version_that_has_just_become_good_is_the_measure(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("one", "b"));
+    for (int i = 0; i < 100 && !says("All good"); i++)
+        serve_once(5, 0, 0);
+    serve_once(0, 0, 0); /* the end of a trial causes a reading */
+    push(COMPARING, WEB("one", "c"));
+    serve(10, 3, 0, 2);
+    assert_true(has_failed("web answered"));
+}
+
+static void failing_requests_after_a_reload_fail_it_too(void **state)
 {
     (void)state;
     push(COMPARING, WEB("one", "b"));
@@ -282,7 +298,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(failing_requests_fail_the_commit),
-        TEST(so_do_those_after_a_reload),
+        TEST(a_version_that_has_just_become_good_is_the_measure),
+        TEST(failing_requests_after_a_reload_fail_it_too),
         TEST(failures_while_it_warms_up_do_not_count),
         TEST(a_trial_waits_for_requests_only_while_they_come),
         TEST(without_the_setting_only_the_status_tells),

@@ -6,6 +6,8 @@
 
 #define MARGIN 0.10    /* "clearly more often": the share of failures has risen by so much, */
 #define Z_SQUARED 12.0 /* and by 3.5 standard errors */
+#define CHANCE 0.01    /* or the old version had a run without failures that is this unlikely */
+#define OUTAGE 3       /* failures in one reading that can show a change in the old version */
 #define RATE_MS 700.0  /* time constant of old_rate */
 
 static double count_all(struct answers a)
@@ -23,7 +25,17 @@ unsigned compare_percent(struct answers answers)
     return (unsigned)(100 * failed_share(answers) + 0.5);
 }
 
-/* The two-proportion z-test with a pooled variance. */
+/* Whether a version that fails as often as @next would hardly give @count good answers in a row. */
+static bool is_unlikely_run(uint32_t count, struct answers next)
+{
+    double chance = 1;
+
+    for (uint32_t i = 0; i < count && chance > CHANCE; i++)
+        chance *= 1 - failed_share(next);
+    return chance <= CHANCE;
+}
+
+/* The two-proportion z-test with a pooled variance, which is weak if the old answers are few. */
 static bool is_clearly_worse(struct answers old, struct answers next)
 {
     double before = count_all(old), after = count_all(next);
@@ -32,6 +44,8 @@ static bool is_clearly_worse(struct answers old, struct answers next)
 
     if (before < 1 || rise < MARGIN)
         return false;
+    if (old.failed == 0 && is_unlikely_run(old.good, next))
+        return true;
     pooled = ((double)old.failed + (double)next.failed) / (before + after);
     return rise * rise >= Z_SQUARED * pooled * (1 - pooled) * (1 / before + 1 / after);
 }
@@ -41,19 +55,29 @@ static uint32_t to_count(double value)
     return value < UINT32_MAX ? (uint32_t)(value + 0.5) : UINT32_MAX;
 }
 
+static void remember_answers(struct answers *old, struct answers more)
+{
+    double good = (double)old->good + more.good, failed = (double)old->failed + more.failed;
+    double scale = good + failed > COMPARE_BASELINE ? COMPARE_BASELINE / (good + failed) : 1;
+
+    *old = (struct answers){to_count(good * scale), to_count(failed * scale)};
+}
+
 void compare_add_old(struct compare_counts *c, struct answers reading, int64_t ms)
 {
-    double good, failed, scale;
-
     assert(ms >= 0);
-    /* If the old version has begun to fail, its better days say nothing about the new one. */
-    if (is_clearly_worse(c->old, reading))
+    /* If the old version has begun to fail, its earlier answers say nothing about the new one. */
+    if (reading.failed >= OUTAGE && is_clearly_worse(c->old, reading))
         c->old = (struct answers){0};
-    good = (double)c->old.good + reading.good;
-    failed = (double)c->old.failed + reading.failed;
-    scale = good + failed > COMPARE_BASELINE ? COMPARE_BASELINE / (good + failed) : 1;
-    c->old = (struct answers){to_count(good * scale), to_count(failed * scale)};
+    remember_answers(&c->old, reading);
     c->old_rate = to_count((c->old_rate * RATE_MS + reading.good * 1e6) / (RATE_MS + (double)ms));
+}
+
+void compare_promote(struct compare_counts *c)
+{
+    c->old = (struct answers){0};
+    remember_answers(&c->old, c->next);
+    c->next = (struct answers){0};
 }
 
 /* A client that provokes errors adds failures, but takes no good answers away. A bad version turns

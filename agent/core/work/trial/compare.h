@@ -28,6 +28,9 @@ enum compare_verdict { COMPARE_OPEN, COMPARE_NO_WORSE, COMPARE_WORSE };
 /* Adds the answers that the old version has given in the last @ms to @c. */
 void compare_add_old(struct compare_counts *c, struct answers reading, int64_t ms);
 
+/* The next version has become good: its answers so far are the old ones from now on. */
+void compare_promote(struct compare_counts *c);
+
 /* @ms is the time in which c->next was counted. */
 enum compare_verdict compare_versions(const struct compare_counts *c, int64_t ms);
 

@@ -124,7 +124,7 @@ static void note_good_version(const struct work *work, const struct desired_work
     if (strcmp(work->core->desired->commit, work->commits->rollout.marks.good[0]) != 0)
         return;
     if (w->digest != t->good_digest)
-        t->comparison = (struct compare_counts){0};
+        compare_promote(&t->comparison);
     if (w->digest != t->good_digest || (replicas == t->replicas && !t->is_published))
         t->good_replicas = replicas;
     t->good_digest = w->digest;
@@ -176,6 +176,7 @@ static struct traffic find_traffic(const struct work *work, const struct desired
     if (t.digest != w->digest) {
         t.digest = w->digest;
         t.period_all = t.period_failed = t.bad_periods = 0;
+        t.comparison.next = (struct answers){0};
     }
     return t;
 }
