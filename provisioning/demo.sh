@@ -445,7 +445,7 @@ run() {
     make_folders
     form_flock
     [[ $command != check ]] || check_before_push
-    $empty && [[ $command == run ]] || first_push
+    if ! $empty || [[ $command == check ]]; then first_push; fi
     if [[ $command == check ]]; then
         check_all
         return

@@ -41,8 +41,8 @@ class App:
                               "ssh.variant=simple", *words)
 
     def get(self):
-        return self.inside("client", "curl", "-sf", "-m", "5", "--noproxy", "*", "--cacert", self.ca,
-                           "--resolve", f"shop.local:443:{self.address}",
+        return self.inside("client", "curl", "-sf", "-m", "5", "--noproxy", "*", "--cacert",
+                           self.ca, "--resolve", f"shop.local:443:{self.address}",
                            "https://shop.local/").stdout
 
     def start(self):
@@ -101,7 +101,8 @@ def measure(report, flock, count):
         for n in range(count):
             own.append(app.change(app.own, "shop.git", f"own{n}"))
             app.git(flock.work, "pull", "-q")
-            cluster.append(app.change(Path(flock.work, "apps/shop/src"), "flock.git", f"cluster{n}"))
+            copy = Path(flock.work, "apps/shop/src")
+            cluster.append(app.change(copy, "flock.git", f"cluster{n}"))
     report.add("a push of the app (peer: of the cluster's repository)", median(own), "s",
                median(cluster) + 0.5, median(cluster), own)
     report.add(f"  failed HTTPS requests of {len(requests)}", requests.count(False), "", 0)

@@ -29,6 +29,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(f"{version} {{os.environ.get(self.path[1:])}}".encode())
 http.server.HTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
 """
+PROCFILE = """web: MODE=$(cat ~/mode) python3 serve
+release: echo new > ~/mode
+worker: test -e serve && test -e ~/mode && exec sleep 1d
+"""
 
 
 def server(version: str) -> dict[str, str]:
@@ -86,8 +90,8 @@ class Apps(flock.FlockTest):
                    check=False, stdin=subprocess.DEVNULL)
 
     def test_1_the_first_commit(self) -> None:
-        self.assertIn("agentctl bootstrap", self.push("site", {"index.html": "one", ".env": "hidden"},
-                                                      succeeds=False))
+        said = self.push("site", {"index.html": "one", ".env": "hidden"}, succeeds=False)
+        self.assertIn("agentctl bootstrap", said)
         self.flock.inside("client", "ip", "address", "add", "10.77.0.240/24", "dev", "wlan0")
         done = self.bootstrap("--yes")
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -118,7 +122,8 @@ class Apps(flock.FlockTest):
         self.push("site", {"index.html": "two"}, pi="pi2")
         self.expect("site", "/", "two")
         # pi1's branch still stands at this commit.
-        self.assertIn("not in the pushed history", self.push("site", None, "HEAD~1:refs/heads/main"))
+        said = self.push("site", None, "HEAD~1:refs/heads/main")
+        self.assertIn("not in the pushed history", said)
         self.expect("site", "/", "one")
         self.assertEqual(self.in_cluster("rev-list", "--count", "main"), "4\n")
 
@@ -127,9 +132,10 @@ class Apps(flock.FlockTest):
         said = self.push("notes", {"notes.txt": ""}, succeeds=False)
         self.assertRegex(said, "(?s)go.mod.*index.html.*cannot tell what to run")
         self.assertIn("HEAD:main", self.push("site", None, "main:other", succeeds=False))
-        self.assertIn("not a valid name", self.push("My_App", {"index.html": ""}, succeeds=False))
-        self.assertIn("Choose another name", self.push("welcome", {"index.html": ""}, succeeds=False))
-        self.assertIn("flock.git", self.push("flok", {"cluster.yaml": flock.CLUSTER}, succeeds=False))
+        for app, file, reason in (("My_App", "index.html", "not a valid name"),
+                                  ("welcome", "index.html", "Choose another name"),
+                                  ("flok", "cluster.yaml", "push it to flock.git")):
+            self.assertIn(reason, self.push(app, {file: flock.CLUSTER}, succeeds=False))
         limited = {**os.environ, "FORCED": "push-only site"}
         for command in ("git-receive-pack 'flock.git'", "git-upload-pack 'site.git'", "config site",
                         "git-receive-pack 'shop.git'", "git-receive-pack 'site/../flock.git'", ""):
@@ -149,7 +155,8 @@ class Apps(flock.FlockTest):
         said = self.push("shop", {"Procfile": "web: exit 1\n"}, succeeds=False)
         self.assertIn("rolled back", said)
         self.expect("shop", "/TOKEN", "v1 sesame")
-        self.push("shop", {"Procfile": "web: MODE=new python3 serve\n", **server("v2")})
+        self.push("shop", {"Procfile": PROCFILE, **server("v2")})
+        self.assertEqual(len(self.pi1.instances("shop-worker")), 1)
         self.expect("shop", "/MODE", "v2 new")
         self.expect("shop", "/TOKEN", "v2 sesame")
 
@@ -157,8 +164,8 @@ class Apps(flock.FlockTest):
         self.flock.git("pull", "-q", "covey@pi1:flock.git", "main")
         edited = (self.flock.desired / "apps/shop/shop.yaml").read_text() + "# mine\n"
         self.flock.apply({"apps/shop/shop.yaml": edited})
-        said = self.push("shop", {"Procfile": "web: MODE=newer python3 serve\n"})
-        self.assertRegex(said, r"(?s)stays as it is.*\+ .*MODE=newer")
+        said = self.push("shop", {"Procfile": PROCFILE.replace("cat", "head")})
+        self.assertRegex(said, r"(?s)stays as it is.*\+ .*head")
         self.assertEqual(self.in_cluster("show", "main:apps/shop/shop.yaml"), edited)
 
     def test_6_submodules_need_an_import(self) -> None:
@@ -177,7 +184,8 @@ class Apps(flock.FlockTest):
 
     def test_7_without_a_virtual_ip(self) -> None:
         self.flock.write({"apps/front/front.yaml": None})
-        self.assertIn("no device of your network can reach site.local", self.flock.push_head().stderr)
+        said = self.flock.push_head().stderr
+        self.assertIn("no device of your network can reach site.local", said)
 
     def test_8_a_pi_does_not_sign(self) -> None:
         key = self.flock.folder / "key"
