@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/builds/helper/os_results.h"
+#include "agent/instance/instance_secret.h"
 #include "agent/process/os_platform.h"
 #include "agent/sys/os_clock.h"
 
@@ -16,7 +17,7 @@
 #define NAMES "workloads" /* beside the results: for each id, a link to its workload's name */
 #define FIXED_ARGS 11
 #define VISIBLE_MAX 5
-#define OPTIONS_MAX (8 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + DESIRED_ENV_MAX)
+#define OPTIONS_MAX (8 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
 #define ARGS_MAX (FIXED_ARGS + 2 * OPTIONS_MAX + DESIRED_ARGS_MAX)
 
 static void on_timer(uv_timer_t *timer);
@@ -161,6 +162,10 @@ static void start_job(struct builder *builder, struct plan_item *item)
     write_workload(builder, item);
     plan_start(&builder->plan, item);
     run(builder, args);
+    for (size_t i = 0; builder->job != NULL && i < RESULT_SECRETS_MAX && item->secrets[i] != NULL;
+         i++)
+        if (uv_job_write(builder->job, item->secrets[i], strlen(item->secrets[i]) + 1) != ERR_NONE)
+            uv_job_kill(builder->job, SIGTERM);
 }
 
 struct keeping {
@@ -247,6 +252,20 @@ void builder_open(struct builder *builder)
         .platform = &builder->platform, .node = builder->self->name, .results = builder->results};
 }
 
+/* The desired state may be freed before the job starts. */
+static void open_secrets(struct builder *builder, struct plan_item *item,
+                         const struct effect_result *needed)
+{
+    struct err err;
+
+    for (size_t i = 0; i < needed->result->secret_count; i++)
+        if (instance_secret_text(&builder->self->identity, needed->desired,
+                                 needed->result->secrets[i], &item->secrets[i], &err) != ERR_NONE) {
+            plan_refuse(&builder->plan, item, err.text);
+            return;
+        }
+}
+
 void builder_set(struct builder *builder, const struct effect_builds *needed)
 {
     if (builder->timer == NULL && (builder->timer = malloc(sizeof *builder->timer)) != NULL) {
@@ -258,6 +277,8 @@ void builder_set(struct builder *builder, const struct effect_builds *needed)
                        "nothing can be built until the next commit: %s", err_text(ERR_NOMEM));
         return;
     }
+    for (size_t i = 0; i < needed->count; i++)
+        open_secrets(builder, &builder->plan.items[i], &needed->items[i]);
     if (builder->job != NULL && !builder->pruning && builder->plan.running == NULL)
         uv_job_kill(builder->job, SIGTERM); /* a newer commit has replaced its result */
     wake(builder, MONO_ZERO);

@@ -76,6 +76,14 @@ static void put_build(struct text *words, const struct plan *plan,
         result_format_id(&result->downloads[i], plan->platform, id);
         put_option(words, "--uses", id);
     }
+    for (size_t i = 0; i < result->secret_count; i++)
+        put_option(words, "--secret", result->secrets[i]);
+    put_option(words, "--app", result->app);
+    put_word(words, "--cache");
+    text_put(words, "%s", result->app);
+    if (result->cache_revision != NULL)
+        text_put(words, ".%016" PRIx64, hash64_string(result->cache_revision));
+    put_word(words, "%s", "");
     put_option(words, "--tree", result->tree);
     put_word(words, "--timeout");
     put_word(words, "%" PRIu32, result->timeout_s);
@@ -111,6 +119,7 @@ static void describe(struct plan_item *item, const struct plan *plan,
     snprintf(item->label, sizeof item->label, "%s",
              item->is_download ? result->name : needed->workload);
     item->arguments = (struct text){0};
+    memset((void *)item->secrets, 0, sizeof item->secrets);
     if (!item->is_download) {
         put_build(&item->arguments, plan, result);
     } else if (file != NULL) {
@@ -119,7 +128,19 @@ static void describe(struct plan_item *item, const struct plan *plan,
         put_option(&item->arguments, "--name", result->name);
         if (strcmp(result->format, RESULT_FORMAT_PROGRAM) != 0)
             put_option(&item->arguments, "--format", result->format);
+    } else {
+        snprintf(item->refusal, sizeof item->refusal,
+                 "%.30s has no download %.30s for %s, which %.20s is: add one, or a nodeSelector",
+                 item->workload, item->label, plan->platform->architecture, plan->node);
     }
+}
+
+void plan_refuse(struct plan *plan, struct plan_item *item, const char *why)
+{
+    text_free(&item->arguments);
+    item->arguments = (struct text){0};
+    shorten_format(item->refusal, sizeof item->refusal, "%s failed to build on %s: %s", item->label,
+                   plan->node, why);
 }
 
 static const struct plan_item *find_item(const struct plan *plan, uint64_t key)
@@ -130,10 +151,19 @@ static const struct plan_item *find_item(const struct plan *plan, uint64_t key)
     return NULL;
 }
 
+static void free_item(struct plan_item *item)
+{
+    text_free(&item->arguments);
+    for (size_t i = 0; i < RESULT_SECRETS_MAX && item->secrets[i] != NULL; i++) {
+        explicit_bzero(item->secrets[i], strlen(item->secrets[i]));
+        free(item->secrets[i]);
+    }
+}
+
 void plan_free(struct plan *plan)
 {
     for (size_t i = 0; i < plan->count; i++)
-        text_free(&plan->items[i].arguments);
+        free_item(&plan->items[i]);
     free(plan->items);
     *plan = (struct plan){.platform = plan->platform, .node = plan->node, .results = plan->results};
 }
@@ -178,9 +208,7 @@ void plan_checked(struct plan *plan, struct plan_item *item, bool ready)
     if (ready)
         show(item, PREREQUISITE_MET, "%s", "");
     else if (item->arguments.size == 0)
-        show(item, PREREQUISITE_FAILED,
-             "%.30s has no download %.30s for %s, which %.20s is: add one, or a nodeSelector",
-             item->workload, item->label, plan->platform->architecture, plan->node);
+        show(item, PREREQUISITE_FAILED, "%s", item->refusal);
     else if (item->shown.state == PREREQUISITE_UNKNOWN || item->shown.state == PREREQUISITE_MET)
         show(item, PREREQUISITE_INSTALLING, "the %s of %s is queued", verb_of(item), item->label);
 }

@@ -22,6 +22,8 @@ struct plan_item {
     char workload[NODE_NAME_MAX + 1];
     char label[NODE_NAME_MAX + 1]; /* the workload, or the name of the download */
     struct text arguments; /* for agent-build, each with its zero; empty: it cannot be made */
+    char *secrets[RESULT_SECRETS_MAX]; /* malloc, by the caller: the values of its --secret */
+    char refusal[VALUE_REASON_MAX];    /* why it cannot be made */
     mono_t due;
     int64_t retry_ms;
 };
@@ -41,6 +43,9 @@ struct plan { /* starts as {0}, but for the first three members */
  * which changes nothing. */
 int plan_set(struct plan *plan, const struct effect_builds *needed);
 void plan_free(struct plan *plan);
+
+/* Call for an unchecked item that cannot be made on this node. */
+void plan_refuse(struct plan *plan, struct plan_item *item, const char *why);
 
 /* Tells whether the result of an unchecked item is on the disk. */
 void plan_checked(struct plan *plan, struct plan_item *item, bool ready);

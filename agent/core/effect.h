@@ -187,6 +187,7 @@ struct effect_result {
     const struct desired_result *result; /* its key comes back in NODE_PREREQUISITE */
     const char *workload;                /* the first one that uses it */
     bool may_start;                      /* the packages and downloads for making it are there */
+    const struct desired *desired;       /* that has it, and its secrets */
 };
 
 struct effect_builds {

@@ -73,7 +73,8 @@ static const struct schema_field env_fields[] = {
      .verbatim = true,
      .format = &format_env_value,
      .offset = offsetof(struct kind_env, value),
-     .help = "value of the variable; only ${var:NAME} and ${download:NAME} are expanded"},
+     .help = "value of the variable; ${var:NAME}, ${download:NAME} and ${secret:NAME/KEY} are "
+             "expanded"},
     {.name = NULL},
 };
 
@@ -122,6 +123,18 @@ static const struct schema_field build_fields[] = {
      .format = &format_memory,
      .offset = offsetof(struct kind_build, memory),
      .help = "memory limit of the build, such as 1Gi; default: half of the node's memory"},
+    {.name = "revision",
+     .type = SCHEMA_TEXT,
+     .since = SCHEMA_0_4,
+     .format = &format_not_empty,
+     .offset = offsetof(struct kind_build, revision),
+     .help = "any text; a new one builds unchanged sources again"},
+    {.name = "cacheRevision",
+     .type = SCHEMA_TEXT,
+     .since = SCHEMA_0_4,
+     .format = &format_not_empty,
+     .offset = offsetof(struct kind_build, cache_revision),
+     .help = "likewise, and the build starts with an empty cache"},
     {.name = NULL},
 };
 

@@ -12,6 +12,7 @@ struct kind_build {
     struct schema_list env; /* struct kind_env */
     uint32_t timeout_s;
     const char *memory;
+    const char *revision, *cache_revision;
 };
 
 struct kind_download_file {

@@ -6,6 +6,7 @@
 #include "agent/desired/desired.h"
 
 #define RESULT_DOWNLOADS_MAX 8 /* of one workload */
+#define RESULT_SECRETS_MAX 16  /* of one build */
 #define RESULT_ID_MAX 96       /* bytes of an id, terminating zero included */
 #define RESULT_TIMEOUT_S 3600  /* of a build whose manifest names none */
 #define RESULT_FORMAT_PROGRAM "program" /* a file that is decompressed if its URL ends so */
@@ -24,6 +25,10 @@ struct desired_result {
     const struct result_file *files;
     size_t file_count;
 
+    const char *app, *owner;    /* of a build: the workload that has the spec.build, and its app */
+    const char *cache_revision; /* or NULL */
+    const char *const *secrets; /* the "${secret:NAME/KEY}" in its environment */
+    size_t secret_count;
     const char *source; /* the folder in the repository */
     const char *tree;   /* Git's id of that folder */
     const char *const *command;

@@ -151,8 +151,36 @@ class Builds(Case):
     def test_the_cache_survives_a_failure_but_not_a_power_cut(self):
         self.assertRegex(self.build("a", "touch ~/seen; false"), "^failed sh exited with code 1")
         self.assertEqual(self.build("b", "test -e ~/seen"), "ready")
-        (self.state / "builds/cache.in-use").write_text("the id of an earlier boot")
+        (self.state / "builds/caches/default.in-use").write_text("the id of an earlier boot")
         self.assertEqual(self.build("c", "test ! -e ~/seen"), "ready")
+
+    def test_each_app_has_a_user_and_a_cache(self):
+        def build(name, app, script):
+            self.assertEqual(self.build(name, f"id -u >user; {script}", "--app", app, "--cache", app,
+                                        "--visible", self.state / "builds/caches"), "ready")
+            return (self.results / name / "user").read_text()
+
+        shop = build("a", "shop", "touch ~/seen")
+        self.assertNotEqual(
+            build("b", "blog", "test ! -e ~/seen; if ls ~/../shop; then exit 1; fi"), shop)
+        self.assertEqual(build("c", "shop", "test -e ~/seen"), shop)
+
+    def test_a_secret_is_in_no_log_and_no_message(self):
+        secret = "tiger-1\nlion-2"
+        # The padding puts the first line of the secret across two blocks of the pipe.
+        script = ('printf "%16376s%s\\n" "" "$URL" >out; cat out; '
+                  'echo "error: $(head -n1 out | tr -d " ") tig"; false')
+        said = run(*self.build_command("a", script, "--env", "URL=user:@S@@host", "--secret", "@S@"),
+                   input=secret + "\0").stdout
+        self.assertEqual(said.splitlines()[-1], "failed error: user:[secret] tig")
+        self.assertIn(" user:[secret]\n[secret]@host\n", self.log("a"))
+        self.assertNotRegex(self.log("a"), "tiger|lion")
+
+    def test_a_download_outlasts_the_build_that_uses_it(self):
+        self.assertEqual(self.build("a", "true"), "ready")
+        self.assertEqual(self.build("b", "true", "--uses", "a"), "ready")
+        size = (self.state / "builds/records/a").read_text().split()[1]
+        self.assertEqual(self.prune("--max-bytes", size), ["a"])
 
     def test_a_long_log_keeps_its_beginning_and_its_end(self):
         self.assertEqual(self.build("a", "seq 500000; false"), "failed 500000")

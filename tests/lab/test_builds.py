@@ -124,6 +124,32 @@ class BuildsTest(FlockTest):
         self.deploy({SOURCE: saying("one")}, "one")
         self.assertEqual(self.jobs(), jobs)
 
+    def test_a_secret_is_no_input_and_a_rebuild_may_drop_the_cache(self):
+        def seal(value):
+            (self.flock.folder / "token").write_text(f"token={value}\n")
+            return self.flock.must(self.pi1, "secret", "seal", "index", "--from-env-file",
+                                   self.flock.folder / "token").stdout
+
+        def built():
+            pid = self.pids("tool")["tool.0"]
+            with open(f"/proc/{pid}/cwd/seen", encoding="utf-8") as seen:
+                return seen.read().split()
+
+        self.is_good(self.flock.push({
+            "apps/tool/secret.yaml": seal("tiger"), "apps/tool/src/empty": "",
+            "apps/tool/tool.yaml": workload(
+                "tool", ["sleep", "1d"], data="scratch", workingDir="${self:buildDir}",
+                nodeSelector={"covey.dev/node": "pi1"},
+                build={"command": ["sh", "-c", "echo $TOKEN | tee -a ~/seen; cp ~/seen ."],
+                       "env": [{"name": "TOKEN", "value": "${secret:index/token}"}]})}))
+        self.assertEqual(built(), ["tiger"])
+        self.assertIn("\n[secret]\n", self.flock.must(self.pi1, "builds", "tool").stdout)
+        pids = self.pids()
+        self.is_good(self.flock.push({"apps/tool/secret.yaml": seal("lion")}))
+        self.assertEqual(self.pids(), pids)
+        self.flock.write(dict.fromkeys(f"apps/tool/{name}" for name in (
+            "tool.yaml", "secret.yaml", "src/empty")), "remove it\n\nAllow-Empty: yes")
+
     def test_a_compiler_error_changes_nothing(self):
         pids = self.pids()
         commit = self.flock.write({

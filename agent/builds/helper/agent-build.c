@@ -6,6 +6,8 @@
  *   blocked TEXT    this node is at fault: no network, a full disk. A later try may succeed
  *   failed TEXT     the commit is at fault: a compiler error, a wrong checksum, a limit
  *
+ * Standard input has the value of each --secret, with a zero byte after it.
+ *
  * SIGTERM or the death of agentd cancels the job. os_results.h describes the folders. */
 #include <errno.h>
 #include <sched.h>
@@ -27,18 +29,19 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/id.h"
 
 #define USAGE                                                                                      \
     "agent-build is started by agentd:\n"                                                          \
     "  build ID --state DIR --run DIR --repository DIR --tree TREE [--path PATH]\n"                \
     "           [--env NAME=VALUE]... [--visible DIR]... [--uses ID]... [LIMIT]...\n"              \
-    "           -- COMMAND...\n"                                                                   \
+    "           [--app APP] [--cache NAME] [--secret TEXT]... -- COMMAND...\n"                     \
     "  download ID --state DIR --run DIR --url URL --sha256 HEX --name FILE\n"                     \
     "           [--format file|tar|zip] [LIMIT]...\n"                                              \
     "  prune --state DIR [--max-bytes BYTES] [--keep ID[,ID]...]...\n"                             \
     "LIMIT: --timeout SECONDS, --memory BYTES, --disk BYTES\n"
 
-#define USER "covey.build"    /* no workload can have this name */
+#define USER "covey.build"    /* followed by ".APP" for a build; no workload can have this name */
 #define IO_PRIORITY (3 << 13) /* ioprio_set(2): idle */
 #define EXIT_USAGE 2
 
@@ -82,6 +85,8 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         {"--state", &order->state_dir, NULL},
         {"--run", &order->run_dir, NULL},
         {"--repository", &order->repository, NULL},
+        {"--app", &order->app, NULL},
+        {"--cache", &order->cache, NULL},
         {"--tree", &order->tree, NULL},
         {"--path", &order->path, NULL},
         {"--url", &order->url, NULL},
@@ -106,6 +111,8 @@ static bool set_option(struct arguments *arguments, const char *name, const char
         return strchr(value, '=') != NULL && append(order->env, JOB_ENV_MAX, value);
     if (strcmp(name, "--visible") == 0)
         return append(order->visible, JOB_VISIBLE_MAX, value);
+    if (strcmp(name, "--secret") == 0)
+        return value[0] != '\0' && append(order->secrets, JOB_SECRETS_MAX, value);
     if (strcmp(name, "--uses") == 0)
         return results_id_is_valid(value) && append(order->uses, JOB_USES_MAX, value);
     if (strcmp(name, "--keep") != 0)
@@ -122,7 +129,8 @@ static bool is_complete(const struct arguments *arguments)
         return false;
     if (strcmp(arguments->verb, "prune") == 0)
         return true;
-    if (order->id == NULL || !results_id_is_valid(order->id) || order->run_dir == NULL)
+    if (order->id == NULL || !results_id_is_valid(order->id) || order->run_dir == NULL ||
+        !results_id_is_valid(order->cache) || (order->app != NULL && !name_valid(order->app)))
         return false;
     if (strcmp(arguments->verb, "build") == 0)
         return order->repository != NULL && order->tree != NULL && order->command != NULL;
@@ -135,7 +143,8 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
     uint64_t memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
     int i = 2;
 
-    *arguments = (struct arguments){.order = {.timeout_s = JOB_TIMEOUT_DEFAULT_S,
+    *arguments = (struct arguments){.order = {.cache = "default",
+                                              .timeout_s = JOB_TIMEOUT_DEFAULT_S,
                                               .memory = memory / 2,
                                               .disk = JOB_DISK_DEFAULT},
                                     .max_bytes = RESULTS_BYTES_DEFAULT};
@@ -152,6 +161,20 @@ static bool parse_arguments(int argc, char **argv, struct arguments *arguments)
     return i + 1 != argc && is_complete(arguments);
 }
 
+static int read_secrets(struct job_order *order, struct err *err)
+{
+    for (size_t i = 0; order->secrets[i] != NULL; i++) {
+        char *value = NULL;
+        size_t size = 0;
+        ssize_t len = getdelim(&value, &size, '\0', stdin);
+
+        order->values[i] = value;
+        if (len <= 0 || value[len - 1] != '\0')
+            return err_set(err, ERR_IO, "agentd has not sent the secrets of the build");
+    }
+    return ERR_NONE;
+}
+
 /* ---- this process, whose settings the commands inherit ---- */
 
 static void lower_priority(void)
@@ -165,7 +188,7 @@ static void lower_priority(void)
 /* Returns the descriptor that holds the lock until this process ends, or -1. */
 static int lock_folder(const char *state_dir, struct err *err)
 {
-    static const char *const parts[] = {"", "results", "records", "logs"};
+    static const char *const parts[] = {"", "results", "records", "logs", "caches"};
     char path[PATH_MAX];
     int fd;
 
@@ -272,19 +295,25 @@ static int run_logged(struct job *job, struct err *err)
 
 static int run_job(const struct job_order *order, struct err *err)
 {
-    struct job job = {.order = order, .root = geteuid() == 0, .started = os_clock_now()};
+    struct job job = {.order = order,
+                      .root = geteuid() == 0,
+                      .started = os_clock_now(),
+                      .mask.secrets = order->values};
+    char user[sizeof USER + NODE_NAME_MAX + 1] = USER;
     int rc;
 
     if (results_read(order->state_dir, order->id, NULL))
         return ERR_NONE;
     if (!results_folder(order->state_dir, order->id, job.result) ||
         !results_path(order->state_dir, "work", NULL, job.work) ||
-        !results_path(order->state_dir, "cache", NULL, job.cache))
+        !results_path(order->state_dir, "caches", order->cache, job.cache))
         return err_set(err, ERR_IO, "state_dir is too long");
     /* A 32-bit Raspberry Pi OS has a 64-bit kernel, whose name would mislead build scripts. */
     if (sizeof(void *) == 4)
         (void)personality(PER_LINUX32);
-    rc = job.root ? os_users_get(order->state_dir, USER, &job.uid, err) : ERR_NONE;
+    if (order->app != NULL)
+        snprintf(user, sizeof user, USER ".%s", order->app);
+    rc = job.root ? os_users_get(order->state_dir, user, &job.uid, err) : ERR_NONE;
     if (rc == ERR_NONE)
         rc = catch_signals(&job, err);
     if (rc == ERR_NONE)
@@ -311,7 +340,8 @@ int main(int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
     umask(022);
     lower_priority();
-    if (lock_folder(arguments.order.state_dir, &err) < 0)
+    if (read_secrets(&arguments.order, &err) != ERR_NONE ||
+        lock_folder(arguments.order.state_dir, &err) < 0)
         rc = err.code;
     else if (strcmp(arguments.verb, "prune") == 0)
         rc = results_prune(arguments.order.state_dir,
@@ -324,5 +354,7 @@ int main(int argc, char **argv)
     else
         job_report(is_failure(rc) ? "failed" : "blocked", err.text);
     text_free(&arguments.keep);
+    for (size_t i = 0; i < JOB_SECRETS_MAX; i++)
+        free((void *)arguments.order.values[i]);
     return 0;
 }

@@ -1,4 +1,5 @@
 /* A build: the owner's command runs in a copy of the source folder, which becomes the result. */
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -53,7 +54,11 @@ static int open_cache(const struct job *job, const char *mark, struct err *err)
         rc = os_folder_remove(job->cache, err);
     if (rc == ERR_NONE)
         rc = os_file_replace(AT_FDCWD, mark, boot, strlen(boot), 0644, OS_DURABLE, err);
-    return rc == ERR_NONE ? job_make_folder(job, job->cache, err) : rc;
+    if (rc == ERR_NONE)
+        rc = job_make_folder(job, job->cache, err);
+    if (rc == ERR_NONE) /* results_prune removes the one that was unused for the longest time */
+        (void)utimensat(AT_FDCWD, job->cache, NULL, AT_SYMLINK_NOFOLLOW);
+    return rc;
 }
 
 static void note_command(struct job *job)
@@ -67,12 +72,30 @@ static void note_command(struct job *job)
     text_free(&line);
 }
 
-static int run_command(struct job *job, struct err *err)
+/* Returns @variable with the values of its secrets, or NULL without memory. */
+static char *fill_secrets(const struct job_order *order, const char *variable)
 {
-    const struct job_command command = {.argv = job->order->command,
-                                        .folder = job->result,
-                                        .env = job->order->env,
-                                        .is_build = true};
+    struct text filled = {0};
+
+    for (const char *at = variable; *at != '\0';) {
+        size_t i = 0;
+
+        while (order->secrets[i] != NULL &&
+               strncmp(at, order->secrets[i], strlen(order->secrets[i])) != 0)
+            i++;
+        if (order->secrets[i] != NULL)
+            text_put(&filled, "%s", order->values[i]);
+        else
+            (void)text_append(&filled, at, 1);
+        at += order->secrets[i] != NULL ? strlen(order->secrets[i]) : 1;
+    }
+    return text_take(&filled);
+}
+
+static int run_command(struct job *job, const char *const *env, struct err *err)
+{
+    const struct job_command command = {
+        .argv = job->order->command, .folder = job->result, .env = env, .is_build = true};
     const char *program = command.argv[0];
     int status = 0;
     int rc;
@@ -98,6 +121,23 @@ static int run_command(struct job *job, struct err *err)
                    status == NOT_FOUND_STATUS ? " (is its package in build.packages?)" : "");
 }
 
+static int run_with_secrets(struct job *job, struct err *err)
+{
+    char *env[JOB_ENV_MAX + 1] = {NULL};
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; rc == ERR_NONE && job->order->env[i] != NULL; i++) {
+        env[i] = fill_secrets(job->order, job->order->env[i]);
+        if (env[i] == NULL)
+            rc = err_set(err, ERR_NOMEM, "start the build: %s", err_text(ERR_NOMEM));
+    }
+    if (rc == ERR_NONE)
+        rc = run_command(job, (const char *const *)env, err);
+    for (size_t i = 0; env[i] != NULL; i++)
+        free(env[i]);
+    return rc;
+}
+
 int job_build(struct job *job, struct err *err)
 {
     char mark[PATH_MAX];
@@ -110,7 +150,7 @@ int job_build(struct job *job, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     job_report("progress", "building");
-    rc = run_command(job, err);
+    rc = run_with_secrets(job, err);
     if (rc != ERR_BUSY && os_folder_sync(job->cache, NULL) == ERR_NONE)
         (void)unlink(mark);
     return rc;

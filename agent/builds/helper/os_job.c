@@ -277,6 +277,18 @@ static int check_disk(const struct job *job, struct watch *watch, struct err *er
     return ERR_NONE;
 }
 
+static void take_output(struct job *job, const char *bytes, size_t size, bool is_last)
+{
+    struct text shown = {0};
+
+    mask_feed(&job->mask, bytes, size, is_last, &shown);
+    if (shown.size > 0 && !shown.failed) {
+        build_log_write(&job->log, shown.data, shown.size);
+        build_cause_feed(&job->cause, shown.data, shown.size);
+    }
+    text_free(&shown);
+}
+
 /* Reads one block of output. False: there is none at the moment, or no more. */
 static bool copy_messages(struct job *job, struct watch *watch)
 {
@@ -289,8 +301,7 @@ static bool copy_messages(struct job *job, struct watch *watch)
     }
     if (n <= 0)
         return false;
-    build_log_write(&job->log, block, (size_t)n);
-    build_cause_feed(&job->cause, block, (size_t)n);
+    take_output(job, block, (size_t)n, false);
     return true;
 }
 
@@ -345,6 +356,7 @@ static int supervise(struct job *job, struct watch *watch, struct err *err)
     }
     while (copy_messages(job, watch))
         continue;
+    take_output(job, "", 0, true);
     build_cause_feed(&job->cause, "\n", 1);
     return cancelled ? err_set(err, ERR_BUSY, "it was cancelled") : rc;
 }

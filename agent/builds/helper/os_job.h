@@ -11,6 +11,7 @@
 #include <sys/types.h>
 
 #include "agent/builds/helper/cause.h"
+#include "agent/builds/helper/mask.h"
 #include "agent/builds/helper/os_log.h"
 #include "agent/process/os_cgroup.h"
 #include "proto/base/err.h"
@@ -22,6 +23,7 @@
 #define JOB_ENV_MAX 128
 #define JOB_VISIBLE_MAX 8
 #define JOB_USES_MAX 8
+#define JOB_SECRETS_MAX 16
 
 /* What the command line asks for. Strings are borrowed, and lists end with NULL. */
 struct job_order {
@@ -32,12 +34,16 @@ struct job_order {
     uint64_t memory; /* bytes */
     uint64_t disk;   /* bytes */
 
+    const char *app;   /* whose user runs the job; NULL: that of downloads */
+    const char *cache; /* its name */
     const char *repository;
     const char *tree;
     const char *path; /* for PATH, or NULL */
     const char *env[JOB_ENV_MAX + 1];
     const char *visible[JOB_VISIBLE_MAX + 1];
     const char *uses[JOB_USES_MAX + 1]; /* ids of downloads */
+    const char *secrets[JOB_SECRETS_MAX + 1]; /* texts in .env that stand for secrets */
+    const char *values[JOB_SECRETS_MAX + 1];  /* of those, from standard input */
     const char *const *command;
 
     const char *url;
@@ -57,6 +63,7 @@ struct job {
     int signals; /* a signalfd */
     mono_t started;
     uint64_t usable; /* free bytes at the start */
+    struct mask mask;
     struct build_log log;
     struct build_cause cause; /* of the last command */
 };

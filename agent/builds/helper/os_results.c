@@ -241,17 +241,44 @@ static int remove_oldest(const char *state_dir, const char *keep, uint64_t max_b
     return rc;
 }
 
+/* Sets @oldest to the cache that was unused for the longest time. False: there is none. */
+static bool find_oldest_cache(const char *state_dir, char oldest[PATH_MAX])
+{
+    DIR *caches = open_part(state_dir, "caches");
+    int64_t used = INT64_MAX;
+    struct stat info;
+    char path[PATH_MAX];
+
+    for (const char *name; (name = next_id(caches)) != NULL;)
+        if (results_path(state_dir, "caches", name, path) && os_lstat(path, &info) == 0 &&
+            S_ISDIR(info.st_mode) && info.st_mtime < used) {
+            used = info.st_mtime;
+            memcpy(oldest, path, sizeof path);
+        }
+    if (caches != NULL)
+        closedir(caches);
+    return used != INT64_MAX;
+}
+
+static int remove_caches(const char *state_dir, struct err *err)
+{
+    char all[PATH_MAX], oldest[PATH_MAX];
+    int rc = remove_part(state_dir, "cache", NULL, err); /* release 0.3 had one for all apps */
+
+    while (rc == ERR_NONE && results_path(state_dir, "caches", NULL, all) &&
+           find_oldest_cache(state_dir, oldest) &&
+           (!has_room(state_dir) || os_folder_bytes(all, SIZE_MAX) > RESULTS_CACHE_BYTES))
+        rc = os_folder_remove(oldest, err);
+    return rc;
+}
+
 int results_prune(const char *state_dir, const char *keep, uint64_t max_bytes, struct err *err)
 {
-    char cache[PATH_MAX];
     int rc = remove_unrecorded(state_dir, "results", keep, err);
 
     if (rc == ERR_NONE)
         rc = remove_unrecorded(state_dir, "logs", keep, err);
     if (rc == ERR_NONE)
         rc = remove_oldest(state_dir, keep, max_bytes, err);
-    if (rc == ERR_NONE && results_path(state_dir, "cache", NULL, cache) &&
-        (!has_room(state_dir) || os_folder_bytes(cache, SIZE_MAX) > RESULTS_CACHE_BYTES))
-        rc = os_folder_remove(cache, err);
-    return rc;
+    return rc == ERR_NONE ? remove_caches(state_dir, err) : rc;
 }

@@ -3,7 +3,7 @@
  *   results/ID/   the result, at the path that it was built at
  *   records/ID    how the last job ended: "ready|failed BYTES MILLISECONDS TIME [CAUSE]"
  *   logs/ID       the output of the last job
- *   cache/        $HOME of all builds, for compiler and module caches
+ *   caches/NAME/  $HOME of the builds of one app, for compiler and module caches
  *   work/         temporary files of the running job
  *
  * A result counts only if its record says "ready". The record is written after the result is on the
@@ -57,7 +57,7 @@ int results_write(const char *state_dir, const char *id, const struct result_inf
 int results_remove(const char *state_dir, const char *id, struct err *err);
 
 /* Removes what interrupted jobs have left. Then removes the oldest results until all fit into
- * @max_bytes and the disk has room for a build, and the cache if it is too large. The results in
+ * @max_bytes and the disk has room for a build, and likewise the caches. The results in
  * @keep, a list of ids with commas between them, stay in any case. Errors: ERR_IO, ERR_NOMEM. */
 int results_prune(const char *state_dir, const char *keep, uint64_t max_bytes, struct err *err);
 

@@ -100,7 +100,8 @@ static void list_results(const struct work *work, const struct desired *desired,
                 at++;
             if (at < *count || !prerequisites_has_result(work, result))
                 continue;
-            list[(*count)++] = (struct effect_result){result, w->name, may_start(work, result)};
+            list[(*count)++] =
+                (struct effect_result){result, w->name, may_start(work, result), desired};
         }
     }
 }

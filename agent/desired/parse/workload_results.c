@@ -58,18 +58,23 @@ static int check_downloads(const struct object *object, const struct kind_worklo
     return rc;
 }
 
-/* Fills in ${var:NAME}. Every other reference differs between nodes, or is a secret. */
+/* Fills in ${var:NAME}. A secret stays a reference; any other would differ between nodes. */
 static int read_text(const struct object *object, const struct kind_workload *spec,
-                     const char *path, const char *text, const char **out)
+                     const char *path, enum place place, const char *text, const char **out)
 {
-    struct reference reference;
+    struct reference r;
     int rc = workload_fill_variables(object, spec, path, text, DESIRED_ENV_VALUE_MAX - 1, out);
 
-    if (rc == 0 && reference_next(*out, 0, &reference, NULL) == 1)
-        return object_error(object, path,
-                            "\"%.*s\" is not available to a build, which gets only ${var:NAME} "
-                            "and ${download:NAME}",
-                            (int)(reference.end - reference.begin), *out + reference.begin);
+    for (size_t from = 0; rc == 0 && reference_next(*out, from, &r, NULL) == 1; from = r.end)
+        if (r.kind != REFERENCE_SECRET)
+            rc = object_error(object, path,
+                              "\"%.*s\" is not available to a build, which gets only ${var:NAME}, "
+                              "${download:NAME} and ${secret:NAME/KEY}",
+                              (int)(r.end - r.begin), *out + r.begin);
+        else if (place == PLACE_ARGS)
+            rc = object_error(object, path,
+                              "every user on the node can read arguments: put the secret in "
+                              "build.env");
     return rc == 0 ? check_downloads(object, spec, path, *out) : rc;
 }
 
@@ -93,29 +98,62 @@ static int read_command(const struct object *object, const struct kind_workload 
                             "entries, or use [sh, -ec, \"...\"]");
     for (size_t i = 0; i < count && rc == 0; i++) {
         snprintf(path, sizeof path, "spec.build.command[%zu]", i);
-        rc = read_text(object, spec, path, written[i], &words[i]);
+        rc = read_text(object, spec, path, PLACE_ARGS, written[i], &words[i]);
     }
     result->command = words;
     return rc;
 }
 
-static int read_env(const struct object *object, const struct kind_workload *spec,
-                    struct desired_result *result)
+/* A new value of such a secret is no input, and restarts nothing. */
+static int add_secrets(const struct object *object, const char *path, const char *text,
+                       struct workload_item *item, const char **secrets)
 {
+    struct desired_result *result = &item->results[0];
+    struct reference r;
+    int rc = 0;
+
+    for (size_t from = 0; rc == 0 && reference_next(text, from, &r, NULL) == 1; from = r.end) {
+        const char *written = arena_text(object->build->arena, text + r.begin, r.end - r.begin);
+        struct need **need = item->needs.end != NULL ? item->needs.end : &item->needs.first;
+
+        if (written == NULL)
+            return report_no_memory(&object->build->report);
+        if (result->secret_count == RESULT_SECRETS_MAX)
+            return object_error(object, path, "a build can name at most %d secrets",
+                                RESULT_SECRETS_MAX);
+        secrets[result->secret_count++] = written;
+        rc = needs_add(object, &item->needs, path, "SealedSecret", r.name, r.key, false);
+        if (rc == 0) {
+            (*need)->reload = true;
+            rc = object_uses(object, path, SCHEMA_0_4);
+        }
+    }
+    return rc;
+}
+
+static int read_env(const struct object *object, const struct kind_workload *spec,
+                    struct workload_item *item)
+{
+    struct desired_result *result = &item->results[0];
+    const char **secrets = arena_array(object->build->arena, RESULT_SECRETS_MAX, sizeof *secrets);
     const struct kind_env *env = spec->build->env.items;
     size_t count = spec->build->env.count;
     struct desired_pair *pairs = arena_array(object->build->arena, count, sizeof *pairs);
     char path[SCHEMA_PATH_MAX];
     int rc = 0;
 
-    if (pairs == NULL)
+    if (pairs == NULL || secrets == NULL)
         return report_no_memory(&object->build->report);
+    result->secrets = secrets;
     for (size_t i = 0; i < count && rc == 0; i++) {
         struct desired_pair pair = {.name = env[i].name};
         size_t at = i;
 
         snprintf(path, sizeof path, "spec.build.env[%zu].value", i);
-        rc = read_text(object, spec, path, env[i].value != NULL ? env[i].value : "", &pair.value);
+        rc = read_text(object, spec, path, PLACE_ENV, env[i].value != NULL ? env[i].value : "",
+                       &pair.value);
+        if (rc == 0)
+            rc = add_secrets(object, path, pair.value, item, secrets);
         for (; at > 0 && strcmp(pairs[at - 1].name, pair.name) > 0; at--)
             pairs[at] = pairs[at - 1];
         pairs[at] = pair;
@@ -185,7 +223,7 @@ static int list_downloads(const struct object *object, const struct desired_work
 }
 
 /* The recipe is frozen, because another hash rebuilds and restarts everything on an upgrade. */
-static void hash_build(struct desired_result *result)
+static void hash_build(struct desired_result *result, const char *revision)
 {
     uint64_t hash = mix_packages(mix_text(1, result->tree), result->packages), urls = 0;
 
@@ -198,14 +236,24 @@ static void hash_build(struct desired_result *result)
         hash += result->downloads[i].inputs;
         urls += result->downloads[i].key;
     }
+    if (revision != NULL)
+        hash = mix_text(hash64_mix(hash, 1), revision);
+    if (result->cache_revision != NULL)
+        hash = mix_text(hash64_mix(hash, 2), result->cache_revision);
+    /* Only a build that an earlier release could have made is shared between apps. */
+    if (result->download_count + result->secret_count > 0 || revision != NULL ||
+        result->cache_revision != NULL)
+        hash = mix_text(hash, result->app);
     result->inputs = hash;
     hash = mix_packages(hash + urls, result->runtime_packages);
     result->key = hash64_mix(hash64_mix(hash, result->timeout_s), result->memory);
 }
 
 static int read_build(const struct object *object, const struct kind_workload *spec,
-                      const struct desired_workload *w, struct desired_result *result)
+                      struct workload_item *item)
 {
+    const struct desired_workload *w = &item->workload;
+    struct desired_result *result = &item->results[0];
     const struct kind_build *written = spec->build;
     int rc =
         read_source(object, written->source != NULL ? written->source : SOURCES_DEFAULT, result);
@@ -213,7 +261,7 @@ static int read_build(const struct object *object, const struct kind_workload *s
     if (rc == 0)
         rc = read_command(object, spec, result);
     if (rc == 0)
-        rc = read_env(object, spec, result);
+        rc = read_env(object, spec, item);
     if (rc == 0)
         rc = list_downloads(object, w, result);
     if (rc != 0)
@@ -224,7 +272,10 @@ static int read_build(const struct object *object, const struct kind_workload *s
     result->timeout_s = written->timeout_s;
     if (written->memory != NULL)
         format_read_memory(written->memory, &result->memory);
-    hash_build(result);
+    result->app = w->app;
+    result->owner = w->name;
+    result->cache_revision = written->cache_revision;
+    hash_build(result, written->revision);
     return 0;
 }
 
@@ -387,7 +438,7 @@ int workload_read_results(const struct object *object, const struct kind_workloa
                  ? object_error(object, path, "the name %s is used twice", downloads[i].name)
                  : read_download(object, path, &downloads[i], &item->results[first + i]);
     }
-    return rc == 0 && spec->build != NULL ? read_build(object, spec, w, &item->results[0]) : rc;
+    return rc == 0 && spec->build != NULL ? read_build(object, spec, item) : rc;
 }
 
 /* A result may need the downloads of its build to run, as a venv needs its interpreter. */

@@ -8,15 +8,15 @@ static const struct platform platform = {"armhf", "bookworm"};
 static const char *const make[] = {"make", NULL};
 static const struct result_file file = {"arm64", "https://example.org/tool", "ab"};
 static const struct desired_result
-    first = {.inputs = 1, .key = 1, .tree = "a", .command = make, .timeout_s = 9},
-    second = {.inputs = 2, .key = 2, .tree = "b", .command = make, .timeout_s = 9},
+    first = {.inputs = 1, .key = 1, .app = "a", .tree = "a", .command = make, .timeout_s = 9},
+    second = {.inputs = 2, .key = 2, .app = "b", .tree = "b", .command = make, .timeout_s = 9},
     download = {.key = 3, .name = "tool", .format = "file", .files = &file, .file_count = 1};
 static struct plan plan;
 
 /* Needs these results, of which none is on the disk. @other may be NULL. */
 static void need(const struct desired_result *one, const struct desired_result *other)
 {
-    const struct effect_result items[] = {{one, "web", true}, {other, "api", true}};
+    const struct effect_result items[] = {{one, "web", true, NULL}, {other, "api", true, NULL}};
 
     assert_int_equal(plan_set(&plan, &(struct effect_builds){items, other != NULL ? 2 : 1, true}),
                      ERR_NONE);
@@ -105,7 +105,7 @@ static void a_cut_message_says_so(void **state)
 
 static void a_failed_job_that_had_to_wait_starts_at_once(void **state)
 {
-    const struct effect_result waiting = {&first, "web", false};
+    const struct effect_result waiting = {&first, "web", false, NULL};
 
     (void)state;
     need(&first, NULL);

@@ -121,6 +121,35 @@ static void only_inputs_restart_a_workload(void **state)
                   true);
 }
 
+static void a_new_release_step_holds_the_commit_and_restarts_nothing(void **state)
+{
+#define STEP(command) "  lifecycle: {preUpdate: {exec: {command: [" command "]}}}\n"
+    (void)state;
+    expect_change(COMMIT_OF(MAKE(""), TREE_1), COMMIT_OF(MAKE("") STEP("a"), TREE_1), false, true);
+    expect_change(COMMIT_OF(WEB STEP("a"), TREE_1), COMMIT_OF(WEB STEP("b"), TREE_1), false, true);
+    expect_change(COMMIT_OF(WEB STEP("a"), TREE_1),
+                  COMMIT_OF(WEB STEP("a") "  replicas: 2\n", TREE_1), false, false);
+}
+
+static void those_who_share_the_build_wait_for_a_step_unless_it_needs_them(void **state)
+{
+#define OTHER(name, more) "---\n" WORKLOAD_HEAD(name) "  command: [x]\n" more
+    /* clang-format off */
+    struct desired *desired = accepted(COMMIT_OF(MAKE("") STEP("a") "  dependsOn: [db]\n"
+        OTHER("db", "  dependsOn: [queue]\n")
+        OTHER("queue", "  buildFrom: web\n")
+        OTHER("worker", "  buildFrom: web\n"), TREE_1));
+    /* clang-format on */
+
+    (void)state;
+    assert_string_equal(desired_workload(desired, "web")->release.needs[0], "db");
+    assert_null(desired_workload(desired, "web")->release.needs[1]);
+    assert_string_equal(desired_workload(desired, "worker")->release.owner, "web");
+    assert_null(desired_workload(desired, "queue")->release.owner);
+    assert_null(desired_workload(desired, "db")->release.owner);
+    desired_free(desired);
+}
+
 static void a_shared_build_restarts_those_who_share_it(void **state)
 {
 #define SHARED                                                                                     \
@@ -211,9 +240,18 @@ static void mistakes_are_refused_with_their_line(void **state)
             MANIFEST ":6: spec.build.source: the repository has no folder apps/a/code: put the "
                      "sources there and add them to Git, or name their folder here",
             NULL);
+    refused(COMMIT_OF(MAKE(", env: [{name: A, value: \"${node:name}\"}]"), TREE_1),
+            MANIFEST ":6: spec.build.env[0].value: \"${node:name}\" is not available to a build, "
+                     "which gets only ${var:NAME}, ${download:NAME} and ${secret:NAME/KEY}",
+            NULL);
+    refused(COMMIT_OF(WEB "  build: {command: [make, \"${secret:a/b}\"]}\n", TREE_1),
+            MANIFEST
+            ":6: spec.build.command[1]: every user on the node can read arguments: put the "
+            "secret in build.env",
+            NULL);
     refused(COMMIT_OF(MAKE(", env: [{name: A, value: \"${secret:a/b}\"}]"), TREE_1),
-            MANIFEST ":6: spec.build.env[0].value: \"${secret:a/b}\" is not available to a build, "
-                     "which gets only ${var:NAME} and ${download:NAME}",
+            MANIFEST
+            ":6: spec.build.env[0].value: there is no SealedSecret \"a\" in this repository",
             NULL);
     refused(COMMIT_OF(WEB "  buildFrom: web\n", TREE_1),
             MANIFEST ":6: spec.buildFrom: there is no workload web with a spec.build", NULL);
@@ -232,6 +270,8 @@ int main(void)
         cmocka_unit_test(no_accepted_folder_leaves_the_repository_or_hides_an_app),
         cmocka_unit_test(a_manifest_among_sources_names_no_source),
         cmocka_unit_test(only_inputs_restart_a_workload),
+        cmocka_unit_test(a_new_release_step_holds_the_commit_and_restarts_nothing),
+        cmocka_unit_test(those_who_share_the_build_wait_for_a_step_unless_it_needs_them),
         cmocka_unit_test(a_shared_build_restarts_those_who_share_it),
         cmocka_unit_test(only_the_checksum_of_a_named_download_is_an_input_of_a_build),
         cmocka_unit_test(a_shared_build_brings_its_downloads),
