@@ -33,7 +33,7 @@ covey_schedule(SLOTS 1 TESTS
   lab.remotes=50 lab.replace=55 lab.smartbiz=90)
 covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130)
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
-covey_schedule(SLOTS 1 TESTS lab.builds=70 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
+covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
 covey_schedule(SLOTS 1 TESTS lab.apps=50)
 covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.good_push=60 lab.acme=55 lab.https=30)
 covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)

@@ -156,8 +156,8 @@ class Builds(Case):
 
     def test_each_app_has_a_user_and_a_cache(self):
         def build(name, app, script):
-            self.assertEqual(self.build(name, f"id -u >user; {script}", "--app", app, "--cache", app,
-                                        "--visible", self.state / "builds/caches"), "ready")
+            options = ("--app", app, "--cache", app, "--visible", self.state / "builds/caches")
+            self.assertEqual(self.build(name, f"id -u >user; {script}", *options), "ready")
             return (self.results / name / "user").read_text()
 
         shop = build("a", "shop", "touch ~/seen")
@@ -170,8 +170,8 @@ class Builds(Case):
         # The padding puts the first line of the secret across two blocks of the pipe.
         script = ('printf "%16376s%s\\n" "" "$URL" >out; cat out; '
                   'echo "error: $(head -n1 out | tr -d " ") tig"; false')
-        said = run(*self.build_command("a", script, "--env", "URL=user:@S@@host", "--secret", "@S@"),
-                   input=secret + "\0").stdout
+        command = self.build_command("a", script, "--env", "URL=user:@S@@host", "--secret", "@S@")
+        said = run(*command, input=secret + "\0").stdout
         self.assertEqual(said.splitlines()[-1], "failed error: user:[secret] tig")
         self.assertIn(" user:[secret]\n[secret]@host\n", self.log("a"))
         self.assertNotRegex(self.log("a"), "tiger|lion")

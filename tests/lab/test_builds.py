@@ -147,6 +147,15 @@ class BuildsTest(FlockTest):
         pids = self.pids()
         self.is_good(self.flock.push({"apps/tool/secret.yaml": seal("lion")}))
         self.assertEqual(self.pids(), pids)
+
+        self.flock.must(self.pi1, "rebuild", "tool")
+        self.assertEqual(built(), ["tiger", "lion"])
+        self.flock.must(self.pi1, "rebuild", "tool", "--no-cache")
+        self.assertEqual(built(), ["lion"])
+        self.flock.must(self.pi1, "rebuild", "tool")
+        self.assertEqual(built(), ["lion", "lion"])
+        self.assertIn("other has no spec.build", self.pi1.ctl("rebuild", "other").stderr)
+        self.flock.git("pull", "-q", "--ff-only", self.pi1.repository, "main")
         self.flock.write(dict.fromkeys(f"apps/tool/{name}" for name in (
             "tool.yaml", "secret.yaml", "src/empty")), "remove it\n\nAllow-Empty: yes")
 

@@ -50,7 +50,10 @@ class PreUpdateTest(FlockTest):
             "apps/shop/web.yaml": web(), VERSION: "1", MIGRATE: STEP})
         host = next(pi for pi in self.flock.pis if (pi.state / "instances/web.0/steps").exists())
         home = host.state / "instances/web.0"
-        steps = lambda: (home / "steps").read_text().splitlines()
+
+        def steps():
+            return (home / "steps").read_text().splitlines()
+
         self.assertEqual(steps(), ["1 s3"])
 
         with self.subTest("a step that fails changes nothing"):
