@@ -57,6 +57,7 @@ enum effect_type {
                            * succeeds, what rests on leases is left out (node_rests_on_leases) */
     EFFECT_VOTERS,        /* voters: make it durable, then NODE_VOTERS */
     EFFECT_GATEWAY,       /* ask the gateway by ARP; its answer comes back as NODE_GATEWAY */
+    EFFECT_ASK_HOST,      /* fence.address: ask a member's machine by ARP; NODE_HOST */
     EFFECT_GATEWAY_WRITE, /* gateway: tell the gateway alone that the address is here, then
                            * NODE_WROTE, with a clock read after the frame has left, and
                            * NODE_WRITTEN when the gateway has answered it */

@@ -123,6 +123,7 @@ enum node_event_type {
     NODE_VOTERS,       /* voters: EFFECT_VOTERS is on the disk; number 0: it failed */
     NODE_CRON,         /* cron: EFFECT_CRON is on the disk, or failed */
     NODE_GATEWAY,      /* gateway: it answered the request sent at gateway.sent */
+    NODE_HOST,         /* address: a member's machine has answered an ARP request */
     NODE_WROTE,        /* reading.lease: the frame of an EFFECT_GATEWAY_WRITE was sent */
     NODE_WRITTEN,      /* reading.lease: the gateway has answered that frame */
     NODE_READ,         /* reading: this node got the reply to an EFFECT_GATEWAY_READ */

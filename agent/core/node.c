@@ -257,6 +257,9 @@ static void dispatch(struct node *node, const struct node_event *event)
     case NODE_GATEWAY:
         lease_gateway(addresses, event->gateway.sent);
         break;
+    case NODE_HOST:
+        flock_host_answered(flock, &event->address);
+        break;
     case NODE_WROTE:
     case NODE_WRITTEN:
     case NODE_READ:
@@ -441,6 +444,11 @@ mono_t node_deadline(const struct node *node)
 bool node_needed(const struct node *node, mono_t now)
 {
     return leases_needed(node->addresses.leases, now);
+}
+
+bool node_is_handing_over(const struct node *node)
+{
+    return node->work.shutdown.phase == SHUTDOWN_HANDING_OVER;
 }
 
 bool node_has_shut_down(const struct node *node)

@@ -43,6 +43,8 @@ bool node_needed(const struct node *node, mono_t now);
 
 /* Whether all workloads have stopped, after NODE_SHUTDOWN. */
 bool node_has_shut_down(const struct node *node);
+/* After NODE_SHUTDOWN: it waits for a NODE_DRAIN, once its virtual IPs have no open requests. */
+bool node_is_handing_over(const struct node *node);
 
 /* Fills @saved for EFFECT_LEASE_PERSIST. */
 void node_export(const struct node *node, mono_t now, struct node_saved *saved);

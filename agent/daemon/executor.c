@@ -62,6 +62,9 @@ static void execute_effect(struct executor *executor, const struct effect *effec
     case EFFECT_GATEWAY:
         uv_vip_gateway(executor->vip);
         break;
+    case EFFECT_ASK_HOST:
+        uv_vip_ask_host(executor->vip, &effect->fence.address);
+        break;
     case EFFECT_GATEWAY_WRITE:
         uv_vip_write(executor->vip, &effect->gateway);
         break;

@@ -125,6 +125,8 @@ void agent_shut_down(struct agent *agent)
     if (agent->self.stopping)
         return;
     queue_submit(&agent->queue, &(struct node_event){.type = NODE_SHUTDOWN});
+    if (agent->self.node != NULL && node_is_handing_over(agent->self.node))
+        door_drain_node(&agent->door, true);
     uv_timer_start(&agent->leave, on_shutting_down, STOPPED_MS, STOPPED_MS);
 }
 

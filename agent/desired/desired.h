@@ -439,6 +439,7 @@ struct desired {
     struct addr pool_first, pool_last; /* family 0: no pool */
     const char *pool_place;            /* "file:line" where it is MetalLB's; else NULL */
     uint32_t hold_down_s;              /* a dead node's replicas move after this */
+    bool has_hold_down;                /* cluster.yaml sets it, so nothing moves sooner */
     enum desired_data default_data;    /* of cluster.yaml */
     enum desired_order default_order;  /* likewise */
     bool singleton_failover;           /* likewise */

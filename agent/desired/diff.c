@@ -439,7 +439,8 @@ static void diff_cluster(struct text *text, const struct desired *old, const str
     differs(&f, "pool",
             !addr_equal(&old->pool_first, &new->pool_first) ||
                 !addr_equal(&old->pool_last, &new->pool_last));
-    differs(&f, "holdDownSeconds", old->hold_down_s != new->hold_down_s);
+    differs(&f, "holdDownSeconds",
+            old->hold_down_s != new->hold_down_s || old->has_hold_down != new->has_hold_down);
     differs(&f, "nodes", other_nodes(old, new));
     differs(&f, "sync", other_sync(old, new));
     differs(&f, "defaults",

@@ -206,7 +206,8 @@ static const struct schema_field cluster_spec_fields[] = {
      .high = 3600,
      .normal = DESIRED_HOLD_DOWN_S,
      .offset = offsetof(struct kind_cluster, hold_down_s),
-     .help = "how long a node may be unresponsive before its replicas move"},
+     .help = "how long a node may be unresponsive before its replicas move. If it is not set, "
+             "replicas without data move as soon as the node is shown to be off"},
     {.name = "nodes",
      .type = SCHEMA_LIST,
      .high = DESIRED_NODES_MAX,

@@ -60,6 +60,9 @@ void uv_vip_promiscuous(struct uv_vip *vip, bool on);
 /* EFFECT_GATEWAY: one ARP request; NODE_GATEWAY with a time read before it left, if it answers. */
 void uv_vip_gateway(struct uv_vip *vip);
 
+/* EFFECT_ASK_HOST: one ARP request to a member's machine; NODE_HOST if it answers. */
+void uv_vip_ask_host(struct uv_vip *vip, const struct addr *address);
+
 /* EFFECT_GATEWAY_WRITE: an ARP request to the gateway alone, from the address; NODE_WROTE when it
  * has left, NODE_WRITTEN when the gateway has answered. EFFECT_GATEWAY_READ: an echo request to it
  * from the address; NODE_READ if its reply comes to this host. Both work with the fence shut. What

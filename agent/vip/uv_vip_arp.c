@@ -102,12 +102,17 @@ void vip_look_up(struct uv_vip *vip)
     find_own(vip);
 }
 
-bool vip_is_member(const struct uv_vip *vip, struct ipv4 ip)
+static struct vip_member *find_member(const struct uv_vip *vip, struct ipv4 ip)
 {
     for (size_t i = 0; i < vip->member_count; i++)
         if (ipv4_equal(vip->members[i].ip, ip))
-            return true;
-    return vip->gateway_known && ipv4_equal(vip->gateway.ip, ip);
+            return &vip->members[i];
+    return NULL;
+}
+
+bool vip_is_member(const struct uv_vip *vip, struct ipv4 ip)
+{
+    return find_member(vip, ip) != NULL || (vip->gateway_known && ipv4_equal(vip->gateway.ip, ip));
 }
 
 /* ---- sending ---- */
@@ -321,6 +326,18 @@ static void take_answer(struct uv_vip *vip, struct ipv4 ip, struct mac mac)
         vip_arp_run(vip);
 }
 
+static void report_host(struct uv_vip *vip, struct ipv4 ip)
+{
+    struct node_event event = {.type = NODE_HOST, .address.family = 4};
+    struct vip_member *member = find_member(vip, ip);
+
+    if (member == NULL || !member->asked)
+        return;
+    member->asked = false;
+    memcpy(event.address.ip, ip.byte, sizeof ip.byte);
+    vip->post.event(vip->post.context, &event);
+}
+
 static void take_frame(struct uv_vip *vip, const struct arp_frame *frame)
 {
     struct vip_member before = vip->gateway;
@@ -346,6 +363,7 @@ static void take_frame(struct uv_vip *vip, const struct arp_frame *frame)
     if (vip->gateway_known && ipv4_equal(frame->sender_ip, vip->gateway.ip))
         vip_gateway_answered(vip);
     take_answer(vip, frame->sender_ip, frame->sender_mac);
+    report_host(vip, frame->sender_ip);
 }
 
 static void readable(uv_poll_t *poll, int status, int events)
@@ -395,6 +413,19 @@ void uv_vip_check(struct uv_vip *vip, const struct addr *address)
     a->probes = 1;
     a->probe_at = os_clock_now();
     vip_arp_run(vip);
+}
+
+/* WiFi repeats a lost unicast frame, but no broadcast. */
+void uv_vip_ask_host(struct uv_vip *vip, const struct addr *address)
+{
+    struct ipv4 ip;
+    struct vip_member *member = ipv4_from_addr(address, &ip) ? find_member(vip, ip) : NULL;
+
+    if (member == NULL || vip->link.index == 0)
+        return;
+    vip_look_up(vip);
+    member->asked = true;
+    vip_ask(vip, ip, member->known ? &member->mac : NULL);
 }
 
 static void add_member(struct vip_member *members, size_t *count, const struct value_client *own)

@@ -63,6 +63,7 @@ struct vip_member {
     struct ipv4 ip;
     bool told; /* by itself; others may answer for it on another interface */
     bool known;
+    bool asked;     /* by uv_vip_ask_host, and it has not answered */
     struct mac mac; /* if known */
 };
 

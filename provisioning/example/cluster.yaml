@@ -8,8 +8,6 @@ spec:
   pool: 10.77.0.210-10.77.0.230
   # logsTo: victorialogs # with logs
   # logsTo: loki # with loki
-  # A Pi must be gone this long before its replicas start elsewhere.
-  holdDownSeconds: 5
   # A workload with one replica stays with its folder once it has written a file there, unless its
   # spec says "data: scratch". See docs/data-and-backups.md.
   # The old version of a scratch workload serves until the new one is ready. See docs/updates.md.

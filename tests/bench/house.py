@@ -20,6 +20,7 @@ from report import PATIENCE, SMOKE, Report, median, parse_options, run_main
 
 FRONT = "10.77.0.210"
 GOAL_S = 3
+BOOT_S = 10  # from the end of a shutdown to the start of agentd
 # "plain" has the cluster's default, and so might have kept data.
 WORKLOADS = {"web": {"data": "scratch"}, "plain": {}, "single": {"singleton": True}}
 # Starts a request every 20 ms until its input ends, whether or not earlier ones have finished.
@@ -168,17 +169,16 @@ def case_singleton(house: House) -> None:
 
 def case_reboot(house: House) -> None:
     """SIGPWR is what covey-shutdown.service sends. The clients ask until all has moved back."""
-    for workload in ("single",) if SMOKE else WORKLOADS:
+    for workload in WORKLOADS:
         house.await_rest()
         home = house.home(workload)
         with house.ask(workload) as requests:
             home.process.send_signal(signal.SIGPWR)
             home.process.wait(120 * PATIENCE)
             home.cut_power()
-            house.await_state(house.other(home), workload, "ready")
+            time.sleep(BOOT_S)
             home.boot()
-            if not SMOKE:
-                house.await_rest()
+            house.await_rest()
         house.report.add(f"reboot of the Pi with {workload}: failed requests", requests.failed(),
                          "", goal=0)
         house.report.add("  the slowest", max(end - began for began, end, _ in requests.all), "s")

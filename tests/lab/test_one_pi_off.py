@@ -54,6 +54,24 @@ class OnePiOff(DataTest):
         self.power_on(home)
         self.flock.settle()
 
+    def test_2_a_replica_waits_for_the_hold_down_only_in_doubt(self):
+        self.flock.apply({"apps/a/mailer.yaml": None,
+                          "apps/a/web.yaml": workload("web", ["sleep", "1d"], data="scratch")})
+        home = self.home_of("web.0")
+        other = self.flock.other(home)
+
+        def count_verdicts():
+            return len(other.has_event(f"{home.name} is off"))
+
+        before = count_verdicts()
+        home.kill()
+        eventually(lambda: "web.0" in dict(other.processes()), other.headline)
+        self.assertEqual(count_verdicts(), before)
+        home.start()
+        self.flock.settle()
+        self.power_off(home)
+        eventually(lambda: count_verdicts() > before, other.events)
+
 
 if __name__ == "__main__":
     flock.main()

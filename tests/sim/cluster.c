@@ -481,6 +481,20 @@ void cluster_drain(struct cluster *c, size_t node, bool on)
     agent_post(m, &event);
 }
 
+void cluster_shut_down(struct cluster *c, size_t node)
+{
+    struct machine *m = &c->machines[node];
+
+    agent_post(m, &(struct node_event){.type = NODE_SHUTDOWN});
+    if (m->node != NULL && node_is_handing_over(m->node) && world_chance(c, 0.5))
+        agent_post(m, &(struct node_event){.type = NODE_DRAIN, .drain = true}); /* no requests */
+    while (m->node != NULL && !node_has_shut_down(m->node) && cluster_run(c, 100))
+        continue;
+    cluster_leave(c, node);
+    cluster_run(c, 1000);
+    cluster_power_cut(c, node, CLUSTER_NEVER);
+}
+
 void cluster_leave(struct cluster *c, size_t node)
 {
     struct machine *m = &c->machines[node];

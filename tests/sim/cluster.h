@@ -80,7 +80,7 @@ struct cluster_spec {
     unsigned vips;       /* and so many more, of mode solo, out of the pool */
     const char *cron;    /* schedule of a job; NULL: none */
     const char *overlap; /* its concurrencyPolicy */
-    unsigned hold_down_s;
+    unsigned hold_down_s; /* 0: cluster.yaml sets none */
     unsigned health_s; /* what a commit changes must be ready in this time; 0: nobody waits */
     unsigned servers;  /* of k3s: so many of the first nodes; 0: there is no K3s document */
     bool fails;        /* rest-api of this commit never gets ready */
@@ -137,6 +137,7 @@ bool cluster_running(const struct cluster *c, size_t node);
 /* What people do. */
 void cluster_admit(struct cluster *c, size_t node); /* join by a token of node 0 */
 void cluster_drain(struct cluster *c, size_t node, bool on);
+void cluster_shut_down(struct cluster *c, size_t node); /* until it is off; lets time pass */
 void cluster_leave(struct cluster *c, size_t node); /* good-bye; the agent ends 500 ms later */
 void cluster_push(struct cluster *c, size_t node, const struct cluster_spec *spec);
 /* As cluster_push, but on top of what that node has alone: histories may diverge. */

@@ -281,6 +281,9 @@ static void carry_out(struct machine *m, const struct effect *effect)
     case EFFECT_GATEWAY:
         ask_gateway(m);
         break;
+    case EFFECT_ASK_HOST:
+        host_ask(m, &effect->fence.address);
+        break;
     case EFFECT_GATEWAY_WRITE:
     case EFFECT_GATEWAY_READ:
         gateway_access(m, effect);
@@ -553,7 +556,7 @@ void agent_receive(struct machine *m, size_t from, const void *data, size_t len)
     struct msg msg;
 
     agent_work(m);
-    if (m->node == NULL)
+    if (m->node == NULL || host_hears(m, from, packet))
         return;
     if (packet->kind == PACKET_GATEWAY) {
         event.type = NODE_GATEWAY;

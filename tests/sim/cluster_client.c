@@ -125,3 +125,44 @@ void gateway_replied(struct machine *m, const struct packet *packet)
     if (access.asker == m->index && packet->life == m->life)
         agent_post(m, &event);
 }
+
+/* ---- ARP between the machines ---- */
+
+static void send_arp(struct machine *m, size_t to, enum packet_kind kind)
+{
+    struct packet packet = {.kind = (uint8_t)kind};
+
+    simnet_send(m->cluster->net, m->index, to, &packet, offsetof(struct packet, body),
+                CLUSTER_ARP_BYTES);
+}
+
+/* The network delivers nothing to a machine whose agent does not run, so its kernel answers here.
+ */
+void host_ask(struct machine *m, const struct addr *address)
+{
+    struct cluster *c = m->cluster;
+
+    for (size_t i = 0; i < c->options.nodes; i++) {
+        struct addr there = world_addr(&c->machines[i]);
+
+        if (!addr_equal(address, &there) || !c->machines[i].powered)
+            continue;
+        if (c->machines[i].node != NULL && !simnet_paused(c->net, i))
+            send_arp(m, i, PACKET_ASK_HOST);
+        else if (world_linked(c, m->index, i))
+            agent_post(m, &(struct node_event){.type = NODE_HOST, .address = there});
+    }
+}
+
+bool host_hears(struct machine *m, size_t from, const struct packet *packet)
+{
+    struct addr there;
+
+    if (packet->kind == PACKET_ASK_HOST)
+        send_arp(m, from, PACKET_HOST);
+    if (packet->kind != PACKET_HOST)
+        return packet->kind == PACKET_ASK_HOST;
+    there = world_addr(&m->cluster->machines[from]);
+    agent_post(m, &(struct node_event){.type = NODE_HOST, .address = there});
+    return true;
+}

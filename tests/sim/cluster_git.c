@@ -15,8 +15,11 @@ static void write_cluster(const struct cluster *c, const struct cluster_spec *sp
                           size_t size)
 {
     char defaults[128] = "";
+    char hold_down[40] = "";
     size_t n;
 
+    if (spec->hold_down_s > 0)
+        snprintf(hold_down, sizeof hold_down, "  holdDownSeconds: %u\n", spec->hold_down_s);
     if (spec->order != NULL || spec->data.by_default || spec->singleton_failover)
         snprintf(defaults, sizeof defaults, "  defaults:\n%s%s%s%s\n",
                  spec->data.by_default ? "    data: keep\n" : "",
@@ -25,10 +28,9 @@ static void write_cluster(const struct cluster *c, const struct cluster_spec *sp
                  spec->order != NULL ? spec->order : "");
     n = (size_t)snprintf(text, size,
                          "apiVersion: covey.dev/v1\nkind: Cluster\nmetadata: {name: sim}\n"
-                         "spec:\n  pool: 10.77.0.210-10.77.0.230\n  holdDownSeconds: %u\n"
+                         "spec:\n  pool: 10.77.0.210-10.77.0.230\n%s"
                          "  sync: {healthTimeoutSeconds: %u%s}\n%s  nodes:\n",
-                         spec->hold_down_s, spec->health_s, spec->canary ? ", canary: pi1" : "",
-                         defaults);
+                         hold_down, spec->health_s, spec->canary ? ", canary: pi1" : "", defaults);
     for (size_t i = 0; i < c->options.nodes && i < DESIRED_NODES_MAX && n < size; i++)
         n += (size_t)snprintf(text + n, size - n, "    - {name: pi%zu, labels: {zone: %s}}\n",
                               i + 1, i % 2 == 0 ? "a" : "b");

@@ -23,7 +23,14 @@
 #define FOREVER INT64_MAX
 #define CLUSTER_ARP_BYTES 42
 
-enum packet_kind { PACKET_MESSAGE, PACKET_GATEWAY, PACKET_WRITE, PACKET_READ };
+enum packet_kind {
+    PACKET_MESSAGE,
+    PACKET_GATEWAY,
+    PACKET_WRITE,
+    PACKET_READ,
+    PACKET_ASK_HOST,
+    PACKET_HOST
+};
 
 struct packet {
     uint64_t life;
@@ -429,6 +436,8 @@ void client_announce(struct machine *m, size_t vip);
 void client_task(struct machine *m, size_t vip);
 bool client_hears(struct cluster *c, size_t from, const void *data, size_t len);
 void gateway_access(struct machine *m, const struct effect *effect);
+void host_ask(struct machine *m, const struct addr *address);                 /* EFFECT_ASK_HOST */
+bool host_hears(struct machine *m, size_t from, const struct packet *packet); /* false: no ARP */
 void gateway_hears(struct cluster *c, size_t from, const void *data, size_t len);
 void gateway_replied(struct machine *m, const struct packet *packet);
 

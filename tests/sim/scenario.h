@@ -30,6 +30,7 @@ enum measure {
     MEASURE_UPDATE, /* likewise for a new version of a workload with a replica on each node */
     MEASURE_UPDATE_TIME,
     MEASURE_SINGLETON_MOVE, /* ms from a power cut to the singleton's start on the other node */
+    MEASURE_REPLICA_MOVE,   /* likewise for an only replica */
     MEASURES
 };
 
@@ -103,6 +104,10 @@ void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damag
 void play_everything(struct scenario_run *run);
 
 /* scenarios_failover.c */
+void play_hold_down(struct scenario_run *run);
+void play_hold_down_lossy(struct scenario_run *run);
+void play_hold_down_data(struct scenario_run *run);
+void play_hold_down_faults(struct scenario_run *run);
 void play_singleton_rules(struct scenario_run *run);
 void play_singleton_faults(struct scenario_run *run);
 

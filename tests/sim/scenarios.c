@@ -35,6 +35,7 @@ const char *const measure_names[MEASURES] = {
     [MEASURE_UPDATE] = "update_kib",
     [MEASURE_UPDATE_TIME] = "update_ms",
     [MEASURE_SINGLETON_MOVE] = "power_cut_to_singleton_ms",
+    [MEASURE_REPLICA_MOVE] = "power_cut_to_replica_ms",
 };
 
 void scenario_sample(struct scenario_run *run, enum measure measure, int64_t value)
@@ -516,6 +517,15 @@ const struct scenario scenarios[] = {
      false, play_pair_rules},
     {"failover", "two nodes: deaths of the owner of an address, measured", 2, 0, false,
      play_failover},
+    {"hold-down",
+     "a replica leaves a node that is off at once, waits in doubt, and does not bounce", 2, 0,
+     false, play_hold_down},
+    {"hold-down-lossy", "nothing moves under 20 % loss and dropouts of a second", 2, 0, false,
+     play_hold_down_lossy},
+    {"hold-down-data", "what has files does not leave a node early", 2, 0, false,
+     play_hold_down_data},
+    {"hold-down-faults", "no holdDownSeconds, and every fault there is", 3, 0.05, false,
+     play_hold_down_faults},
     {"singleton", "at most one singleton with the router as tie-breaker, whatever happens", 2, 0.1,
      false, play_singleton_faults},
     {"singleton-rules", "a singleton survives the loss of either node, or says why it waits", 2, 0,

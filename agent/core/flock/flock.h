@@ -12,6 +12,16 @@
 #define FLOCK_PATHS_MS 5000    /* interval between checks of the network paths */
 #define FLOCK_SETTLED_MS 30000 /* a member that returns gets its replicas back after this long */
 
+struct absence {      /* of a member; see absence.c */
+    bool is_watched;  /* it was present in this run, and is not alive now */
+    bool is_asked;    /* its machine has yet to answer the last ARP request */
+    unsigned ignored; /* requests in a row, during each of which the router answered */
+    mono_t ask_at;
+    mono_t lost_at; /* when its last failure began that cost it its replicas; MONO_ZERO: never */
+    uint32_t lost_boot;
+    bool has_relapsed;
+};
+
 struct peer {
     node_id id;
     struct value_head head;
@@ -22,7 +32,8 @@ struct peer {
     bool quarantined; /* two machines use its identity, so it gets no work */
     uint8_t state;    /* enum member_state; MEMBER_ALIVE for self */
     mono_t since;     /* when state changed */
-    bool was_gone;    /* dead longer than the hold-down; cleared when settled again */
+    bool was_gone;    /* it has lost its replicas while absent; cleared when settled again */
+    struct absence absence;
     const struct desired_map *labels;
     mono_t called_dead;   /* when its last probe said that this node is dead; else MONO_ZERO */
     mono_t unheard_until; /* it has said so again, although this node had answered */
@@ -51,6 +62,7 @@ struct flock {
     mono_t load_published;
     mono_t stale_until;    /* after a pause of this process, present members may long be gone */
     mono_t settles_at;     /* when the next hold-down or settling time ends */
+    mono_t asks_at;        /* when absence.c next asks a machine by ARP */
     bool members_changed;  /* members, labels or facts changed: recompute placement */
     bool services_changed; /* "lb…" records changed */
     bool data_changed;     /* records about data folders changed */
@@ -76,6 +88,7 @@ void flock_keys(struct flock *flock, const struct value_keys *keys);
 void flock_address(struct flock *flock, const struct addr *addr);
 void flock_drain(struct flock *flock, bool on);
 void flock_gateway(struct flock *flock); /* the gateway has answered */
+void flock_host_answered(struct flock *flock, const struct addr *address); /* NODE_HOST */
 void flock_leave(struct flock *flock);
 void flock_begin_step(struct flock *flock);
 void flock_tick(struct flock *flock);
@@ -95,6 +108,8 @@ int64_t flock_seek_ms(const struct flock *flock);               /* implements no
 bool flock_usable(struct flock *flock, struct peer *peer);      /* may be given work now */
 bool flock_settling(struct flock *flock, struct peer *peer);    /* has only just returned */
 bool flock_streams(const struct flock *flock, node_id peer);    /* it is reachable only over TCP */
+/* Whether the machine of @peer is shown to be gone. It is still usable during the hold-down. */
+bool flock_is_gone(const struct flock *flock, const struct peer *peer);
 /* Whether this node hears @peer, but is not heard by it. Its records are then out of date. */
 bool flock_unheard_by(const struct peer *peer, mono_t now);
 /* The schema version of @peer (agent/desired/versions.h); of a dead peer, the last known one. */
@@ -125,5 +140,10 @@ void flock_set_head(struct flock *flock, struct peer *peer, const struct value_h
 void flock_forget(struct flock *flock, node_id id);
 void flock_queue_news(struct flock *flock, node_id author, const char *key); /* for flock_next */
 void flock_paths_tick(struct flock *flock);
+void absence_state_changed(struct flock *flock, struct peer *peer, bool was_present);
+void absence_note_loss(struct flock *flock, struct peer *peer); /* its replicas go elsewhere */
+int64_t absence_settling_ms(const struct flock *flock, const struct peer *peer);
+void absence_gateway_answered(struct flock *flock);
+void absence_tick(struct flock *flock);
 
 #endif

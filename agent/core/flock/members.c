@@ -48,6 +48,7 @@ static void apply_member(struct flock *flock, const struct membership_change *ch
         if (was != is || peer->state == MEMBER_LEFT)
             peer->since = flock->core->now;
         report_state(flock, peer, old_state);
+        absence_state_changed(flock, peer, was);
         if (peer->state == MEMBER_ALIVE && old_state != 0)
             flock_queue_news(flock, peer->id, "");
         flock->members_changed = true;
@@ -207,6 +208,7 @@ void flock_tick(struct flock *flock)
     if (mono_reached(flock->core->now, records_deadline(flock->records)))
         flock_records_step(flock, &records);
     flock_paths_tick(flock);
+    absence_tick(flock);
     if (mono_reached(flock->core->now, flock->settles_at)) {
         flock->settles_at = MONO_NEVER;
         flock->members_changed = true;
@@ -229,5 +231,6 @@ mono_t flock_deadline(const struct flock *flock)
 {
     mono_t next = mono_min(membership_deadline(flock->members), records_deadline(flock->records));
 
+    next = mono_min(next, flock->asks_at);
     return mono_min(next, mono_min(flock->paths_next, flock->settles_at));
 }

@@ -120,10 +120,11 @@ static void wake_placement(struct flock *flock, mono_t at)
 
 bool flock_settling(struct flock *flock, struct peer *peer)
 {
-    mono_t at = mono_add(peer->since, FLOCK_SETTLED_MS);
+    mono_t at;
 
     if (peer->self || !peer->was_gone || !flock_present(peer))
         return false;
+    at = mono_add(peer->since, absence_settling_ms(flock, peer));
     peer->was_gone = !mono_reached(flock->core->now, at);
     if (peer->was_gone)
         wake_placement(flock, at);
@@ -136,6 +137,8 @@ bool flock_usable(struct flock *flock, struct peer *peer)
         flock->core->desired != NULL ? flock->core->desired->hold_down_s : HOLD_DOWN_S;
     mono_t at;
 
+    if (!flock_present(peer) && (peer->facts.draining || flock_is_gone(flock, peer)))
+        absence_note_loss(flock, peer);
     if (peer->facts.draining || peer->quarantined)
         return false;
     if (peer->self || flock_present(peer))
@@ -143,7 +146,7 @@ bool flock_usable(struct flock *flock, struct peer *peer)
     at = mono_add(peer->since, (int64_t)hold_down_s * 1000);
     /* A member that left gets the hold-down too, so a clean agent restart keeps its workloads. */
     if (mono_reached(flock->core->now, at)) {
-        peer->was_gone = true;
+        absence_note_loss(flock, peer);
         return false;
     }
     wake_placement(flock, at);
@@ -202,6 +205,7 @@ void flock_gateway(struct flock *flock)
 {
     struct value_facts *facts = &flock_self(flock)->facts;
 
+    absence_gateway_answered(flock);
     if (facts->gateway)
         return;
     facts->gateway = true;
@@ -278,6 +282,7 @@ int flock_create(struct flock *flock, const struct core *core, struct outbox *ou
     flock->core = core;
     flock->outbox = outbox;
     flock->settles_at = MONO_NEVER;
+    flock->asks_at = MONO_NEVER;
     rc = membership_create(&members, config->now, &flock->members);
     if (rc == ERR_NONE)
         rc = records_create(&records, config->now, &flock->records);

@@ -58,12 +58,11 @@ static bool writes_astray(const struct work *work, const struct process *process
             (process->judge->data_from != NULL || data_binds(work->data, claim, process->judge)));
 }
 
-/* A pair has its own order of steps, and a shutdown has no time. */
+/* A pair has its own order of steps. */
 bool draining_is_needed(const struct work *work, const struct process *process)
 {
     return process->judge != NULL && process->judge->pair == NULL &&
-           work->shutdown.phase == SHUTDOWN_NONE && !writes_astray(work, process) &&
-           is_proxied(work, process);
+           !writes_astray(work, process) && is_proxied(work, process);
 }
 
 /* Whether new requests wait for @process to exit, because nothing else can serve them. */
@@ -88,6 +87,8 @@ static mono_t find_end(const struct work *work, const struct process *process)
     if (limit_ms > DRAINING_HOLD_MS && !is_updated &&
         kept_is_held(work, process->judge, process->name))
         limit_ms = DRAINING_HOLD_MS;
+    if (limit_ms > SHUTDOWN_DRAINING_MS && work->shutdown.phase != SHUTDOWN_NONE)
+        limit_ms = SHUTDOWN_DRAINING_MS;
     return mono_add(process->machine.since, limit_ms);
 }
 

@@ -118,6 +118,7 @@ static size_t place_nodes(struct work *work, struct place_node *nodes)
                                              .cpu_milli = peer->facts.cpus * 1000,
                                              .usable = flock_usable(work->flock, peer),
                                              .settling = flock_settling(work->flock, peer)};
+        nodes[count - 1].gone = nodes[count - 1].usable && flock_is_gone(work->flock, peer);
     }
     return count;
 }
@@ -295,6 +296,40 @@ static void pin_replicas(struct work *work, const struct desired_workload *w,
     }
 }
 
+static bool has_files(const struct work *work, const struct desired_workload *w, uint32_t replica)
+{
+    char name[INSTANCE_MAX];
+
+    snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)replica);
+    return w->data != DESIRED_DATA_SCRATCH && data_find(work->data, name) != NULL;
+}
+
+/* Replicas without data leave a node that is shown to be off before its hold-down is over. One that
+ * finds no other place waits as it would otherwise. */
+static void leave_gone_nodes(const struct work *work, const struct desired_workload *w,
+                             struct place_node *nodes, size_t count, uint32_t *scratch, int *owner)
+{
+    int before[DESIRED_REPLICAS_MAX];
+    bool stays[DESIRED_REPLICAS_MAX];
+    bool any = false;
+
+    for (uint32_t r = 0; r < w->replicas; r++) {
+        before[r] = owner[r];
+        stays[r] =
+            owner[r] < 0 || !nodes[owner[r]].gone || w->data_from != NULL || has_files(work, w, r);
+        any = any || !stays[r];
+    }
+    if (!any || w->cron || w->pair != NULL)
+        return;
+    for (size_t i = 0; i < count; i++)
+        nodes[i].usable = nodes[i].usable && !nodes[i].gone;
+    place_move(w, nodes, count, scratch, stays, owner);
+    for (size_t i = 0; i < count; i++)
+        nodes[i].usable = nodes[i].usable || nodes[i].gone;
+    for (uint32_t r = 0; r < w->replicas; r++)
+        owner[r] = owner[r] < 0 ? before[r] : owner[r];
+}
+
 /* A replica that is here stays here while its owner is settling. That must not change where any
  * other replica goes: a node does not know that it is settling, and starts what is its own. */
 static void keep_from_settling(const struct work *work, const struct desired_workload *w,
@@ -338,8 +373,10 @@ static void place_workloads(struct work *work, struct placement *p, struct place
                 nowhere = !place_singleton(work, w, nodes, p->node_count, owner);
             else
                 place_move(w, nodes, p->node_count, scratch, p->pinned + p->first[k], owner);
-            if (singletons == 0)
+            if (singletons == 0) {
+                leave_gone_nodes(work, w, nodes, p->node_count, scratch, owner);
                 keep_from_settling(work, w, nodes, p->node_count, p->pinned + p->first[k], owner);
+            }
             for (uint32_t r = 0; singletons == 0 && r < w->replicas; r++)
                 nowhere += owner[r] < 0;
             if (w->pair != NULL && p->pinned[p->first[k]]) /* its standby may take over */

@@ -30,11 +30,20 @@ static bool awaits_replacement(const struct work *work, const struct instance *i
            there.state != VALUE_READY;
 }
 
+/* The reverse proxy still has connections to an address whose fence is closing. */
+static bool is_answering(const struct work *work, const struct held_vip *vip)
+{
+    struct lease_view view;
+
+    return leases_get(work->addresses->leases, work->core->now, vip->lease, &view) &&
+           (view.state == LEASE_HELD || view.state == LEASE_CLOSING);
+}
+
 /* A primary without a standby keeps its pair's address, so that address is not waited for. */
 static bool is_handing_over(const struct work *work)
 {
     for (size_t i = 0; i < work->addresses->vip_count; i++)
-        if (work->addresses->vips[i].value.holding && !work->addresses->vips[i].pair.is_pair)
+        if (is_answering(work, &work->addresses->vips[i]) && !work->addresses->vips[i].pair.is_pair)
             return true;
     for (size_t i = 0; i < work->pair_count; i++)
         if (work->pairs[i].machine.mark.role == PAIR_ROLE_PRIMARY &&
@@ -124,9 +133,9 @@ void shutdown_begin(struct work *work)
         shutdown->phase = SHUTDOWN_DONE;
     } else if (can_peer_take_over(work->flock)) {
         *shutdown = (struct shutdown){SHUTDOWN_HANDING_OVER,
-                                      mono_add(work->core->now, SHUTDOWN_HANDOVER_MS)};
+                                      mono_add(work->core->now, SHUTDOWN_HANDOVER_MS),
+                                      mono_add(work->core->now, SHUTDOWN_DRAINING_MS)};
         flock_drain(work->flock, true);
-        addresses_drain(work->addresses, true);
     } else {
         shutdown->phase = SHUTDOWN_STOPPING; /* a drain would stop all singletons at once */
     }
@@ -136,6 +145,11 @@ void shutdown_update(struct work *work)
 {
     struct shutdown *shutdown = &work->shutdown;
 
+    if (shutdown->phase == SHUTDOWN_HANDING_OVER &&
+        mono_reached(work->core->now, shutdown->release_at)) {
+        shutdown->release_at = MONO_NEVER;
+        addresses_drain(work->addresses, true);
+    }
     if (shutdown->phase == SHUTDOWN_HANDING_OVER &&
         (!is_handing_over(work) || !can_peer_take_over(work->flock) ||
          mono_reached(work->core->now, shutdown->handover_end)))
@@ -147,7 +161,7 @@ void shutdown_update(struct work *work)
 mono_t shutdown_deadline(const struct work *work)
 {
     return work->shutdown.phase == SHUTDOWN_HANDING_OVER && !work->core->left
-               ? work->shutdown.handover_end
+               ? mono_min(work->shutdown.handover_end, work->shutdown.release_at)
                : MONO_NEVER;
 }
 

@@ -1,8 +1,9 @@
 /* Stops this node's workloads in order before the machine reboots or powers off. Pure.
  *
- * First the node drains, if another one can take over: virtual IPs and singletons move, pairs
- * switch over, and replicas start elsewhere while they still run here. Then each workload stops
- * after the local workloads that depend on it. The drain is not stored, so a boot ends it. */
+ * First the node drains, if another one can take over: virtual IPs move, pairs switch over, and
+ * replicas start elsewhere while they still run here. Then each workload finishes its requests and
+ * stops, after the local workloads that depend on it. What must not run twice starts elsewhere only
+ * then. The drain is not stored, so a boot ends it. */
 #ifndef COVEY_CORE_WORK_SHUTDOWN_H
 #define COVEY_CORE_WORK_SHUTDOWN_H
 
@@ -11,12 +12,14 @@
 #include "proto/base/mono.h"
 
 #define SHUTDOWN_HANDOVER_MS 20000 /* the longest wait for other nodes to take over */
+#define SHUTDOWN_DRAINING_MS 10000 /* the longest wait for the requests of a process or address */
 
 enum shutdown_phase { SHUTDOWN_NONE, SHUTDOWN_HANDING_OVER, SHUTDOWN_STOPPING, SHUTDOWN_DONE };
 
 struct shutdown {
     enum shutdown_phase phase;
     mono_t handover_end;
+    mono_t release_at; /* of the virtual IPs, unless a NODE_DRAIN says sooner that they are idle */
 };
 
 struct instance;

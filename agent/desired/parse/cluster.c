@@ -119,6 +119,7 @@ int cluster_read(const struct object *object)
     int rc;
     const struct kind_cluster *spec =
         object->document->spec != NULL ? object->document->spec : &nothing;
+    const struct tree_node *hold_down = tree_get(tree_get(object->root, "spec"), "holdDownSeconds");
     struct build *build = object->build;
 
     if (build->cluster_line != 0)
@@ -127,6 +128,7 @@ int cluster_read(const struct object *object)
     build->cluster_line = object_line(object);
     build->desired->cluster_name = object->document->metadata->name;
     build->desired->hold_down_s = spec->hold_down_s;
+    build->desired->has_hold_down = hold_down != NULL && !tree_is_null(hold_down);
     if (spec->defaults != NULL) {
         build->desired->default_data = spec->defaults->data;
         build->desired->default_order = spec->defaults->order;

@@ -1,0 +1,141 @@
+/* Tells a member whose machine is gone from one that is late: its agent restarts or stands still,
+ * or this node's own link is down. The kernel of a machine that runs answers ARP without an agent.
+ * So a member is gone if it is dead and its machine has ignored several requests, during each of
+ * which the router answered. Anything less is doubt, for which the hold-down remains. */
+#include <stdio.h>
+
+#include "agent/core/flock/flock.h"
+
+#define ASK_MS 100        /* between ARP requests */
+#define ASK_AGAIN_MS 1000 /* after an answer */
+#define IGNORED_MIN 10    /* requests in a row */
+
+#define RELAPSE_MS 600000         /* a second failure within this time is a relapse */
+#define SETTLED_RELAPSE_MS 300000 /* replaces FLOCK_SETTLED_MS after a relapse */
+
+/* A holdDownSeconds in cluster.yaml is always waited for. */
+static bool is_enabled(const struct flock *flock)
+{
+    return flock->core->desired != NULL && !flock->core->desired->has_hold_down &&
+           !flock->core->left && flock_self(flock)->head.role != VALUE_ROLE_WITNESS;
+}
+
+static uint32_t find_boot(const struct flock *flock, const struct peer *peer)
+{
+    struct member_view view;
+
+    return membership_find(flock->members, peer->id, &view) == ERR_NONE
+               ? (uint32_t)(view.incarnation >> 32)
+               : 0;
+}
+
+/* A member that this agent has not seen yet may be booting after the same power cut. */
+void absence_state_changed(struct flock *flock, struct peer *peer, bool was_present)
+{
+    struct absence *absence = &peer->absence;
+
+    if (peer->state == MEMBER_ALIVE || (!was_present && flock_present(peer))) {
+        absence->ignored = 0;
+        absence->is_asked = absence->is_watched = false;
+    }
+    if (peer->state != MEMBER_ALIVE && was_present && !absence->is_watched) {
+        absence->is_watched = true;
+        absence->ask_at = flock->core->now;
+        flock->asks_at = flock->core->now;
+    }
+}
+
+bool flock_is_gone(const struct flock *flock, const struct peer *peer)
+{
+    return !flock_present(peer) && peer->absence.ignored >= IGNORED_MIN && is_enabled(flock);
+}
+
+void absence_note_loss(struct flock *flock, struct peer *peer)
+{
+    struct absence *absence = &peer->absence;
+    char subject[NODE_NAME_MAX + 8];
+
+    peer->was_gone = true;
+    if (peer->facts.draining || absence->lost_at.ms == peer->since.ms)
+        return;
+    absence->has_relapsed =
+        !mono_is_zero(absence->lost_at) && mono_diff(peer->since, absence->lost_at) < RELAPSE_MS;
+    absence->lost_at = peer->since;
+    absence->lost_boot = find_boot(flock, peer);
+    snprintf(subject, sizeof subject, "node/%s", peer->head.name);
+    if (flock_is_gone(flock, peer))
+        outbox_event(flock->outbox, EFFECT_INFO, subject,
+                     "%s is off or cut off: the router answers and its machine does not. Its "
+                     "replicas without data move now",
+                     peer->head.name);
+}
+
+/* A member that was only cut off still runs its replicas, so nothing is gained by waiting long. */
+int64_t absence_settling_ms(const struct flock *flock, const struct peer *peer)
+{
+    return peer->absence.has_relapsed && is_enabled(flock) &&
+                   find_boot(flock, peer) != peer->absence.lost_boot
+               ? SETTLED_RELAPSE_MS
+               : FLOCK_SETTLED_MS;
+}
+
+static bool needs_asking(struct flock *flock, struct peer *peer)
+{
+    return peer->absence.is_watched && peer->head.role != VALUE_ROLE_WITNESS &&
+           peer->head.addr.family == 4 && is_enabled(flock) && !flock_is_gone(flock, peer) &&
+           flock_usable(flock, peer);
+}
+
+void absence_tick(struct flock *flock)
+{
+    mono_t now = flock->core->now;
+    bool has_asked = false;
+
+    if (!mono_reached(now, flock->asks_at))
+        return;
+    flock->asks_at = MONO_NEVER;
+    for (size_t i = 0; i < flock->peer_count; i++) {
+        struct peer *peer = &flock->peers[i];
+
+        if (!needs_asking(flock, peer))
+            continue;
+        if (mono_reached(now, peer->absence.ask_at)) {
+            outbox_add(flock->outbox, EFFECT_ASK_HOST)->fence.address = peer->head.addr;
+            peer->absence.ask_at = mono_add(now, ASK_MS);
+            peer->absence.is_asked = has_asked = true;
+        }
+        flock->asks_at = mono_min(flock->asks_at, peer->absence.ask_at);
+    }
+    if (has_asked)
+        outbox_add(flock->outbox, EFFECT_GATEWAY);
+}
+
+void absence_gateway_answered(struct flock *flock)
+{
+    for (size_t i = 0; i < flock->peer_count; i++) {
+        struct peer *peer = &flock->peers[i];
+
+        if (!peer->absence.is_asked)
+            continue;
+        peer->absence.is_asked = false;
+        if (++peer->absence.ignored == IGNORED_MIN && !flock_present(peer))
+            flock->members_changed = true;
+    }
+}
+
+/* A machine that boots answers before its agent runs. Its replicas do not go back for that. */
+void flock_host_answered(struct flock *flock, const struct addr *address)
+{
+    for (size_t i = 0; i < flock->peer_count; i++) {
+        struct peer *peer = &flock->peers[i];
+        struct addr host = peer->head.addr;
+
+        host.port = address->port;
+        if (!addr_equal(&host, address) || flock_is_gone(flock, peer))
+            continue;
+        peer->absence.ignored = 0;
+        peer->absence.is_asked = false;
+        if (!flock_present(peer))
+            peer->absence.ask_at = mono_add(flock->core->now, ASK_AGAIN_MS);
+    }
+}
