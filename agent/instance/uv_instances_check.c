@@ -118,10 +118,11 @@ static int start_hook(struct check *check, const struct desired_hook *hook, stru
     char config_dir[sizeof CONFIG_DIR + sizeof p->config_dir];
     struct os_cgroup_place place;
     struct os_enter enter = {0};
-    int rc = p->failed
-                 ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-                 : instance_enter(check->instances, check->process, command, &place, &enter, err);
+    int rc;
 
+    if (p->failed)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    rc = instance_enter(check->instances, check->process, command, &place, &enter, err);
     if (rc == ERR_NONE) {
         const struct uv_job_spec spec = {.args =
                                              check->instances->keeper.root ? enter.argv : command,

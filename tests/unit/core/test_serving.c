@@ -55,7 +55,8 @@ static void step(struct node_event event, int64_t ms)
     step_once(event, ms);
     while (seen.starts || seen.stops) {
         event = (struct node_event){.type = seen.stops ? NODE_EXITED : NODE_STARTED,
-                                    .instance = {"web.0", .pid = 9, .exit = {SUPERVISE_EXIT_CODE}}};
+                                    .instance = {"web.0", .pid = 9}};
+        event.instance.exit.kind = SUPERVISE_EXIT_CODE;
         event.instance.ports[event.instance.port_count++] = (struct value_port){"http", PORT};
         seen.starts = seen.stops = false;
         step_once(event, 0);
