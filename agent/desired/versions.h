@@ -9,6 +9,7 @@
 #include <stddef.h>
 
 #include "agent/desired/desired.h"
+#include "proto/base/text.h"
 
 /* The schema version of Covey MAJOR.MINOR is MAJOR * 100 + MINOR. A release that adds to the
  * documents adds a line here and raises the version in CMakeLists.txt. */
@@ -58,5 +59,9 @@ int versions_check_downgrade(const struct desired *desired, const char *version,
  * ERR_VERSION. */
 int versions_check_claim(const char *instance, const char *node, const char *version,
                          struct err *err);
+
+/* Appends a line to @warnings if @w stops first for want of a line in its manifest, which release
+ * 0.3 did not ask for (parse/workload_order.c). */
+void workload_report_order(const struct desired_workload *w, struct text *warnings);
 
 #endif

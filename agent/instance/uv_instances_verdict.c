@@ -4,13 +4,14 @@
 #include <unistd.h>
 
 #include "agent/instance/uv_instances_inside.h"
+#include "agent/process/os_shim.h"
 #include "agent/sys/os_file.h"
 
 #define TEXT_MAX 32
 
 static bool format_path(const struct uv_instances *instances, const char *name, char path[PATH_MAX])
 {
-    return os_path_format(path, NULL, "%s/verdict-%s", instances->config.run_dir, name) == ERR_NONE;
+    return os_path_format(path, NULL, OS_SHIM_VERDICT, instances->config.run_dir, name) == ERR_NONE;
 }
 
 /* The pid tells the process from one that an older release has started since. */

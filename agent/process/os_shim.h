@@ -13,6 +13,8 @@
 #include "proto/base/id.h"
 
 #define OS_SHIM_FOLDER "shim" /* below run_dir */
+/* Of run_dir and a process: the file with what its probes have found, as "ready PID". */
+#define OS_SHIM_VERDICT "%s/verdict-%s"
 
 /* Where shims live. Strings are borrowed. */
 struct os_shims {

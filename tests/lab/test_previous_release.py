@@ -23,6 +23,14 @@ from data_lab import shrink_shop
 PREVIOUS = "b39fcf96"
 APPS = ("smartbiz", "monitoring", "rabbitmq", "orders")  # the others need their vendors' packages
 START_S = 300
+# Release 0.3 would run this startup probe again, so the workload is removed before going back.
+ONCE = {"apps/once/once.yaml": flock.workload(
+    "once", ["sleep", "1d"], replicas=2, data="scratch", startupProbe={
+        "exec": {"command": ["mkdir", "started"]}, "timeoutSeconds": 30, "failureThreshold": 100})}
+ROUTES = {f"apps/once/{name}.yaml": json.dumps({
+    "apiVersion": "covey.dev/v1", "kind": "Route", "metadata": {"name": name},
+    "spec": {"hosts": ["t.local"], "path": f"/{name}", "service": {"name": "rest-api"}, **spec}})
+    for name, spec in (("hook", {}), ("site", {"tls": {"issuer": "cluster"}}))}
 
 
 class Visitor(threading.Thread):
@@ -83,7 +91,7 @@ class PreviousRelease(flock.FlockTest):
         shrink_shop(pis)
         for file in pis.desired.glob("apps/*/*.yaml"):  # a busy machine fails no probe
             file.write_text(re.sub(r"(timeoutSeconds:) \d\b", r"\1 30", file.read_text()))
-        commit = pis.push({})
+        commit = pis.push({**ONCE, **ROUTES})
         pis.must(cls.pi1, "--timeout", str(START_S), "wait", "healthy", f"commit={commit}")
         pis.paired()
         pis.await_votes()
@@ -126,11 +134,13 @@ class PreviousRelease(flock.FlockTest):
                     Visitor(self, lambda: self.request("api.local", "/ready"))]
         for visitor in visitors:
             visitor.goes_on()
-        said = flock.run(self.new / "agentctl", "--socket", pi.run / "agent.sock", "--timeout",
-                         "60", "upgrade", programs / "agentd").stdout
+        result = flock.run(self.new / "agentctl", "--socket", pi.run / "agent.sock", "--timeout",
+                           "60", "upgrade", programs / "agentd")
+        said = result.stdout
         self.assertEqual(Path(f"/proc/{pi.process.pid}/exe").resolve(), programs / "agentd")
         if programs == self.new:  # release 0.3 calls a process ready only after its next probe
             self.assertIn("no workload was touched", said)
+            self.assertIn("http://t.local/hook is redirected", result.stderr)
         self.assertNotIn("the virtual IP", said)
         for visitor in visitors:
             visitor.goes_on()
@@ -142,9 +152,15 @@ class PreviousRelease(flock.FlockTest):
 
     def test_there_and_back(self):
         primary, standby = self.flock.paired()
-        before, added = self.facts(), []
-        self.assertGreater(len(before["processes"]), 10)
+        added = []
         for programs in (self.new, self.old):
+            if programs == self.old:
+                commit = self.flock.push(dict.fromkeys(ONCE))
+                self.flock.must(primary, "--timeout", "120", "wait", "healthy", f"commit={commit}")
+                eventually(lambda: not {"once.0", "once.1"} & set(self.pi1.instances()),
+                           self.pi1.instances)
+            before = self.facts()
+            self.assertGreater(len(before["processes"]), 10)
             for pi in (primary, standby):  # the order that release 0.3 needs (docs/upgrading.md)
                 added += self.change(pi, programs)
                 self.assertEqual(self.facts(), before, f"{pi.name} runs {programs}")

@@ -81,6 +81,7 @@ class Report(flock.FlockTest):
             "x", SLEEP, readinessProbe={"exec": {"command": ["false"]}})})
         said = self.flock.git("push", "-q", self.pi1.repository, "HEAD:main").stderr
         self.assertIn("k3s was not rolled back", said)
+        self.assertIn("does not roll k3s back", self.pi1.ctl("rollback", good).stderr)
 
 
 if __name__ == "__main__":

@@ -332,7 +332,7 @@ void runs_settle(struct work *work, struct job *job)
     if (!lost)
         return;
     tell(work, job, EFFECT_WARNING,
-         "a run was in progress when this node went down; its result is unknown");
+         "a run was due or in progress when agentd stopped; its result is unknown");
     job_store(work, job, false);
 }
 

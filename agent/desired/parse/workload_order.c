@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
+#include "agent/desired/versions.h"
 
 /* Whether @word occurs in @text, and not as a part of a longer word or number. */
 static bool has_word(const char *text, const char *word)
@@ -105,6 +106,20 @@ void workloads_choose_order(enum desired_order by_default, struct desired_worklo
     }
 }
 
+void workload_report_order(const struct desired_workload *w, struct text *warnings)
+{
+    if (w->order != DESIRED_ORDER_UNDECLARED || w->replicas == 0)
+        return;
+    text_put(warnings, "%s:%d: %s is stopped before its new version starts, because it may ",
+             w->file, w->line, w->name);
+    if (writes_elsewhere(w))
+        text_put(warnings, "write outside its data folder. Add \"updateStrategy: {order: "
+                           "StartFirst}\" if two versions can run at once, or else StopFirst\n");
+    else
+        text_put(warnings, "have data. Add \"data: scratch\" to start the new version first "
+                           "if it has none, or else \"data: keep\"\n");
+}
+
 /* Only a push that replaces the workload, or takes its overlap away, has this warning. */
 void workloads_report_order(const struct desired *before, const struct desired *next,
                             struct text *warnings)
@@ -113,17 +128,8 @@ void workloads_report_order(const struct desired *before, const struct desired *
         const struct desired_workload *w = &next->workloads[i];
         const struct desired_workload *old = desired_workload(before, w->name);
 
-        if (w->order != DESIRED_ORDER_UNDECLARED || w->replicas == 0 || old == NULL ||
-            (old->generation == w->generation && old->order != DESIRED_ORDER_START_FIRST))
-            continue;
-        text_put(warnings, "%s:%d: %s is stopped before its new version starts, because it may ",
-                 w->file, w->line, w->name);
-        if (writes_elsewhere(w))
-            text_put(warnings,
-                     "write outside its data folder. Add \"updateStrategy: {order: "
-                     "StartFirst}\" if two versions can run at once, or else StopFirst\n");
-        else
-            text_put(warnings, "have data. Add \"data: scratch\" to start the new version first "
-                               "if it has none, or else \"data: keep\"\n");
+        if (old != NULL &&
+            (old->generation != w->generation || old->order == DESIRED_ORDER_START_FIRST))
+            workload_report_order(w, warnings);
     }
 }

@@ -235,6 +235,9 @@ static void warn_of_opening(const struct context *context, const char *to)
     if (next != NULL) {
         protection_report(before, next, &lines);
         protection_report_earlier_users(before, next, &lines);
+        if (next->sync.applier == DESIRED_APPLIER_FLUX)
+            text_put(&lines, "this does not roll k3s back: it keeps what Flux has applied until "
+                             "Flux's own repository has this commit\n");
     }
     for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL && rest != NULL;)
         fprintf(stderr, "warning: %s\n", line);

@@ -154,8 +154,8 @@ static int check_packages(const struct context *context, int argc, char **argv, 
 static void warn_of_steps(const json_t *steps)
 {
     if (json_array_size(steps) > 0)
-        fprintf(stderr, "warning: the workloads keep running, but agentctl validate of "
-                        "Covey " COVEY_VERSION " refuses this. Change it, and push:\n");
+        fprintf(stderr, "warning: the workloads keep running, but Covey " COVEY_VERSION
+                        " treats this differently. Change it, and push:\n");
     print_list(stderr, steps);
 }
 
@@ -195,6 +195,7 @@ static int upgrade_node(const struct context *context, const char *program)
         json_decref(body);
         return fail(&err);
     }
+    upgrade_pass_verdicts(context);
     before = take_snapshot(context);
     rc = client_request(context, "POST", "/v1/upgrade", body, NULL, &text, &err);
     status = rc == ERR_NONE ? follow(context, before) : fail(&err);

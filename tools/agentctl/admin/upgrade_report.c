@@ -1,10 +1,15 @@
 #include "tools/agentctl/admin/upgrade_report.h"
 
+#include <libgen.h>
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/desired/desired.h"
+#include "agent/desired/versions.h"
+#include "agent/process/os_shim.h"
 #include "agent/sys/os_child.h"
+#include "agent/sys/os_file.h"
 
 #define CHECK_MS 10000
 
@@ -21,6 +26,55 @@ static void add_step(json_t *steps, const char *text)
             return;
     }
     json_array_append_new(steps, json_string(text));
+}
+
+static bool runs_older_release(const struct context *context)
+{
+    json_t *answer = NULL;
+    bool is_older =
+        client_request(context, "GET", "/v1/upgrade", NULL, &answer, NULL, NULL) == ERR_NONE &&
+        versions_schema(member_string(answer, "version")) < SCHEMA_0_4;
+
+    json_decref(answer);
+    return is_older;
+}
+
+static bool has_https(const struct desired_route *route)
+{
+    return route->certificate != NULL || route->issuer != DESIRED_ISSUER_NONE;
+}
+
+/* A host of @route that another Route serves by HTTPS, or NULL. */
+static const char *find_https_host(const struct desired *desired, const struct desired_route *route)
+{
+    for (size_t i = 0; i < desired->route_count; i++)
+        for (const char *const *other = desired->routes[i].hosts; *other != NULL; other++)
+            for (const char *const *host = route->hosts; *host != NULL; host++)
+                if (has_https(&desired->routes[i]) && strcmp(*host, *other) == 0)
+                    return *host;
+    return NULL;
+}
+
+/* What release 0.4 does differently with a commit that it accepts. */
+static void add_changes(const struct desired *desired, json_t *steps)
+{
+    struct text lines = {0};
+
+    for (size_t i = 0; i < desired->workload_count; i++)
+        workload_report_order(&desired->workloads[i], &lines);
+    for (size_t i = 0; i < desired->route_count; i++) {
+        const struct desired_route *route = &desired->routes[i];
+        const char *host = has_https(route) ? NULL : find_https_host(desired, route);
+
+        if (host != NULL)
+            text_put(&lines,
+                     "%s:%d: http://%s%s is redirected to HTTPS, which another Route gives that "
+                     "host. If it needs plain HTTP, give it a host of its own\n",
+                     route->file, route->line, host, route->path);
+    }
+    for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL && rest != NULL;)
+        add_step(steps, line);
+    text_free(&lines);
 }
 
 int upgrade_check_commits(const struct context *context, json_t *steps, struct err *err)
@@ -45,6 +99,8 @@ int upgrade_check_commits(const struct context *context, json_t *steps, struct e
         for (size_t k = 0; desired != NULL && k < desired->note_count; k++)
             if (desired->notes[k].fault)
                 add_step(steps, desired->notes[k].text);
+        if (desired != NULL && runs_older_release(context))
+            add_changes(desired, steps);
         desired_free(desired);
     }
     return ERR_NONE;
@@ -64,6 +120,40 @@ int upgrade_check_config(const struct context *context, struct err *err)
         rc = child_call(argv, "", CHECK_MS, err);
     json_decref(answer);
     return rc;
+}
+
+static void pass_verdict(const char *run_dir, const json_t *instance)
+{
+    char path[PATH_MAX], text[32];
+
+    snprintf(text, sizeof text, "ready %lld\n", member_integer(instance, "pid"));
+    if (os_path_format(path, NULL, OS_SHIM_VERDICT, run_dir, member_string(instance, "name")) ==
+        ERR_NONE)
+        (void)os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_VOLATILE, NULL);
+}
+
+void upgrade_pass_verdicts(const struct context *context)
+{
+    char socket[PATH_MAX];
+    const char *run_dir;
+    const json_t *app, *instance;
+    json_t *status = NULL;
+    size_t i, k;
+
+    snprintf(socket, sizeof socket, "%s", context->socket);
+    run_dir = dirname(socket);
+    if (runs_older_release(context))
+        (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
+    json_array_foreach(json_object_get(status, "apps"), i, app)
+    {
+        json_array_foreach(json_object_get(app, "instances"), k, instance)
+        {
+            if (member_is(instance, "state", "ready") &&
+                member_is(instance, "node", member_string(json_object_get(status, "self"), "name")))
+                pass_verdict(run_dir, instance);
+        }
+    }
+    json_decref(status);
 }
 
 /* ---- afterwards ---- */

@@ -5,12 +5,16 @@
 #include "tools/agentctl/lib/agentctl.h"
 
 /* Checks the running agent's commits by the rules of this release. Appends to @steps a message for
- * each thing that keeps working but must be changed. Errors: those of desired_parse, if this
- * release cannot run the applied commit, and those of client_request. */
+ * each thing that must be changed, or that changes coming from release 0.3. Errors: those of
+ * desired_parse, if this release cannot run the applied commit, and those of client_request. */
 int upgrade_check_commits(const struct context *context, json_t *steps, struct err *err);
 
 /* Has this release's agentd check the running agent's agent.yaml. Errors: as child_call. */
 int upgrade_check_config(const struct context *context, struct err *err);
+
+/* Release 0.3 keeps no verdicts of probes for the next agent, which would run a startup probe
+ * again. So this writes them for it, if that release is running. */
+void upgrade_pass_verdicts(const struct context *context);
 
 /* Returns the cluster's processes and virtual IPs, from the answers to GET /v1/apps and /v1/vips:
  * {"processes": {WHAT: STATE}, "addresses": {WHAT: STATE}}. NULL: an answer is NULL. */
