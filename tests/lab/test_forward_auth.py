@@ -8,12 +8,16 @@ from front import FrontTest, joined, mirror, route, server
 
 # The cookie chooses the answer. A refusal shows the question.
 GUARD = """
-import http.server, json, os, socketserver
+import http.server, itertools, json, os, socketserver, time
+slow = itertools.cycle(("crash", "ann"))
 class Guard(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     def log_message(self, *_): pass
     def do_GET(self):
         cookie = self.headers.get("Cookie")
+        if cookie == "slow":
+            cookie = next(slow)
+            time.sleep(8)
         self.close_connection = cookie == "crash"
         if cookie == "crash":
             return
@@ -77,12 +81,34 @@ class ForwardAuth(FrontTest):
 
     def test_a_refusal_reaches_the_client(self):
         lies = ("X-Forwarded-Host: a", "X-Forwarded-Uri: /api", "X_Forwarded_Method: HEAD")
+        lies += ("X-Original-Uri: /api", "X-Forwarded-For-Real: a", "Team: te: host: a")
         answer = self.ask("web.lan", "/a?b", *lies, "X-Covey-Service: web.main")
         self.assertEqual((answer.status, answer.instance, answer.target), (302, "guard", PATH))
         self.assertEqual(
             [answer.values(f"x-forwarded-{n}") for n in ("host", "uri", "method", "proto", "for")],
             [["web.lan"], ["/a?b"], ["GET"], ["http"], [flock.ADDRESS["client"]]],
         )
+        self.assertEqual(
+            [answer.values(name) for name in ("x-original-uri", "x-forwarded-for-real", "team")],
+            [[], [], ["te: host: a"]],
+        )
+
+    def test_a_refusal_of_a_large_upload_reaches_the_client(self):
+        upload = self.flock.folder / "upload"
+        upload.write_bytes(bytes(5_000_000))
+        for version in "--http2-prior-knowledge", "--http1.1":
+            curl = ["curl", "-sS", version, "-H", "Host: web.lan", "-H", "Expect:", "-T", upload]
+            said = self.flock.inside("client", *curl, "-w", " %{http_code}", f"{self.vip}/").stdout
+            self.assertRegex(said, r'^\["guard", .*\] 302$')
+
+    def test_all_tries_share_one_deadline(self):
+        answer = self.ask("web.lan", "/", "Cookie: slow")
+        self.assertEqual(answer.status, 503)
+        self.assertIn("The sign-in service does not answer", answer.text)
+
+    def test_large_headers_pass(self):
+        padding = [f"X-Pad-{n}: {'x' * 4000}" for n in range(8)]
+        self.assertEqual(self.ask("web.lan", "/", ANN, *padding).instance, "web.0")
 
     def test_uploads_and_renewed_cookies_pass(self):
         client = http.client.HTTPConnection("web.lan")

@@ -13,7 +13,6 @@
 #define DOOR_PORT_HTTP 15002
 #define DOOR_PORT_TLS 15003
 #define DOOR_PORT_DETECT 15004
-#define DOOR_PORT_SIGN_IN 15009 /* HAProxy connects to it itself */
 
 #define DOOR_KEEPALIVE_S 5 /* idle time before a connection to a replica is probed */
 
