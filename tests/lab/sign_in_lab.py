@@ -106,12 +106,16 @@ class Provider(http.server.ThreadingHTTPServer):
         return f"{text}.{encode(bytes.fromhex(signature.split()[-1]))}"
 
     def recipe(self):
-        """The files of the recipe after its steps 1 to 4, for the domain apps.lan."""
+        """The files of the recipe after its steps 1 to 4, for the domain apps.lan. The lab has no
+        Go module proxy, so a download takes the place of the build."""
         folder = flock.ROOT / "provisioning/recipes/sign-in"
         text = (folder / "sign-in.yaml").read_text(encoding="utf-8")
-        text = re.sub(r"https://github\S+", f"{ISSUER}/release.tar", text)
+        download = {"name": "release", "url": f"{ISSUER}/release.tar"}
+        download["sha256"] = hashlib.sha256(self.release).hexdigest()
+        downloads = f"  downloads: {json.dumps([download])}\n"
+        text = re.sub(r"(  (downloads|build):\n(    .*\n)+)+", downloads, text)
         for old, new in {
-            "CHECKSUM": f'"{hashlib.sha256(self.release).hexdigest()}"',
+            "${self:buildDir}": "${download:release}",
             "https://accounts.google.com": ISSUER,
             "example.com": "apps.lan",
             "issuer: acme": "issuer: cluster",
