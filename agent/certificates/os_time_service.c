@@ -1,20 +1,29 @@
 #include "agent/certificates/os_time_service.h"
 
-#include <sys/timex.h>
+#include <stdio.h>
 #include <unistd.h>
 
-/* It exists while systemd-timesyncd runs, as it does on Raspberry Pi OS. */
-#define TIMESYNCD "/run/systemd/timesync"
+#include "agent/sys/os_clock.h"
 
-/* The kernel knows of other services too, but ProtectClock in agentd's unit forbids the question.
- */
-enum renewal_time_service os_time_service(void)
+static bool exists(const char *run, const char *name)
 {
-    struct timex state = {.modes = 0};
+    char path[256];
 
-    if (access(TIMESYNCD, F_OK) == 0)
-        return access(TIMESYNCD "/synchronized", F_OK) == 0 ? RENEWAL_TIME_SET
+    snprintf(path, sizeof path, "%.200s/%.50s", run, name);
+    return access(path, F_OK) == 0;
+}
+
+/* The kernel forgets a synchronization after nine hours without a time server, and when the clock
+ * is set by hand. systemd-timesyncd keeps a file for it; for chrony, *@was_set does. */
+enum renewal_time_service os_time_service(const char *run, bool *was_set)
+{
+    if (exists(run, "systemd/timesync"))
+        return exists(run, "systemd/timesync/synchronized") ? RENEWAL_TIME_SET
                                                             : RENEWAL_TIME_NOT_SET;
-    return adjtimex(&state) >= 0 && (state.status & STA_UNSYNC) == 0 ? RENEWAL_TIME_SET
-                                                                     : RENEWAL_NO_TIME_SERVICE;
+    if (os_clock_is_synchronized()) {
+        *was_set = true;
+        return RENEWAL_TIME_SET;
+    }
+    return exists(run, "chrony/chronyd.pid") && !*was_set ? RENEWAL_TIME_NOT_SET
+                                                          : RENEWAL_NO_TIME_SERVICE;
 }

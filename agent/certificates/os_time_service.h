@@ -4,6 +4,7 @@
 
 #include "agent/certificates/renewal.h"
 
-enum renewal_time_service os_time_service(void);
+/* @run is "/run". The caller keeps *@was_set between calls; it begins as false. */
+enum renewal_time_service os_time_service(const char *run, bool *was_set);
 
 #endif

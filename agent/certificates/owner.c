@@ -171,7 +171,8 @@ static void describe_self(struct certifier *certifier, const struct renewal_view
     record->clock = VALUE_CLOCK_WRONG;
     record->hour = 0;
     if (wanted != 0)
-        record->clock = (uint8_t)renewal_judge_clock(os_time_service(), view->now);
+        record->clock = (uint8_t)renewal_judge_clock(
+            os_time_service("/run", &certifier->clock_was_set), view->now);
     if (record->clock != VALUE_CLOCK_WRONG)
         record->hour = (uint32_t)(view->now / 3600);
     record->opens = wanted != 0 && certifier_opens_secret(certifier, view->desired);

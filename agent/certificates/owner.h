@@ -41,6 +41,7 @@ struct certifier {
     uint64_t saved;                   /* digest of the entries on the disk, or on their way */
     bool saving;
     bool fetching;
+    bool clock_was_set;                /* see os_time_service */
     uint64_t seen[CERTIFIER_SEEN_MAX]; /* digests of other members that have been merged */
     size_t seen_count;
     mono_t fetch_after, save_after, job_after; /* they follow a failure */

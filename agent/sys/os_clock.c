@@ -4,9 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/timex.h>
 #include <time.h>
 
 #include "agent/sys/os_file.h"
+
+#define UNSYNCHRONIZED_US 16000000 /* the maximum error of a clock that nothing corrects */
 
 static const char boot_id_path[] = "/proc/sys/kernel/random/boot_id";
 
@@ -29,6 +32,14 @@ mono_t os_clock_now(void)
 int64_t os_clock_wall_ms(void)
 {
     return read_ms(CLOCK_REALTIME);
+}
+
+/* The flag STA_UNSYNC would not do: chrony clears it only with its option rtcsync. */
+bool os_clock_is_synchronized(void)
+{
+    struct timex state = {.modes = 0};
+
+    return adjtimex(&state) >= 0 && state.maxerror < UNSYNCHRONIZED_US;
 }
 
 int os_clock_boot_id(char id[OS_BOOT_ID_TEXT], struct err *err)

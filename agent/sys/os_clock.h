@@ -2,6 +2,7 @@
 #ifndef COVEY_SYS_OS_CLOCK_H
 #define COVEY_SYS_OS_CLOCK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"
@@ -15,6 +16,10 @@ mono_t os_clock_now(void);
 /* Milliseconds since 1970 (UTC). It jumps when somebody sets the clock, and a Pi without a battery
  * starts in the past: for what people read, never for a decision. */
 int64_t os_clock_wall_ms(void);
+
+/* Whether a time service keeps that clock right, by the kernel's account, as timedatectl shows it.
+ */
+bool os_clock_is_synchronized(void);
 
 /* The kernel's id of this boot. Times of another boot mean nothing in this one, so whatever is kept
  * in a file with a mono_t is kept together with it. Errors: ERR_IO, ERR_INVALID. */

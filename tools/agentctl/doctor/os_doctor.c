@@ -7,12 +7,12 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/timex.h>
 #include <sys/vfs.h>
 #include <time.h>
 
 #include <linux/magic.h>
 
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/shorten.h"
@@ -90,7 +90,6 @@ bool doctor_read(const char *root, const char *path, char *text, size_t size)
 
 static void clock_right(const struct doctor_where *where, struct doctor_finding *f)
 {
-    struct timex state = {.modes = 0};
     time_t now = time(NULL);
     char text[32] = "";
     struct tm tm;
@@ -101,14 +100,15 @@ static void clock_right(const struct doctor_where *where, struct doctor_finding 
     if (now < CLOCK_EARLIEST) {
         doctor_seen(f, "the clock shows %s UTC", text);
         doctor_wrong(f, DOCTOR_BAD, "The clock is wrong: tokens, certificates and cron runs fail");
-    } else if (adjtimex(&state) == TIME_ERROR && (state.status & STA_UNSYNC) != 0) {
+    } else if (!os_clock_is_synchronized()) {
         doctor_seen(f, "%s UTC; the kernel reports that it is not synchronized", text);
         doctor_wrong(f, DOCTOR_WARNING, "The clock is not synchronized");
     } else {
         doctor_seen(f, "%s UTC, synchronized", text);
         return;
     }
-    doctor_fix(f, "timedatectl set-ntp true; then timedatectl timesync-status shows the server");
+    doctor_fix(f, "timedatectl set-ntp true; then timedatectl timesync-status, or with chrony "
+                  "chronyc tracking, shows the server");
 }
 
 static bool has_word(const char *text, const char *word)
