@@ -137,8 +137,8 @@ static int read_forward(const struct object *object, struct route_item *item,
     for (size_t i = 0; rc == 0 && spec->headers != NULL && spec->headers[i] != NULL; i++)
         rc = check_forward_header(object, "spec.auth.forward.headers", spec->headers[i]);
     return rc != 0 ? rc
-                   : needs_add(object, &item->needs, "spec.auth.forward.service.port", "Workload",
-                               forward->workload, forward->port, true);
+                   : needs_add_service(object, &item->needs, "spec.auth.forward.service",
+                                       forward->workload, forward->port);
 }
 
 static int read_auth(const struct object *object, struct route_item *item,

@@ -9,6 +9,8 @@
 struct need {
     const char *path; /* of the field that names it */
     int line;
+    const char *name_path; /* of the field with @name, if @path has only @part; else @path */
+    int name_line;
     const char *kind; /* "Workload", "SealedSecret", "VirtualIP", or any other for dependsOn */
     const char *name;
     const char *part; /* a port of the workload, or a key of the secret; NULL: all of it */
@@ -159,6 +161,9 @@ int foreign_add(struct build *build, const struct desired_foreign *foreign,
 /* Notes that @object names another one (texts are copied). */
 int needs_add(const struct object *object, struct needs *needs, const char *path, const char *kind,
               const char *name, const char *part, bool order);
+/* For the fields name and port of the object at @path. */
+int needs_add_service(const struct object *object, struct needs *needs, const char *path,
+                      const char *name, const char *port);
 
 /* Splits "name" or "Kind/name" of a dependsOn. @kind has @size bytes. */
 const char *needs_split(const char *object, char *kind, size_t size);

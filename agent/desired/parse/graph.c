@@ -80,11 +80,12 @@ static int unknown_object(const struct graph *g, const struct vertex *from, cons
     const char *kind = strcmp(need->kind, "Workload") == 0 ? "workload" : need->kind;
 
     if (close != NULL)
-        return report_add(&g->build->report, ERR_INVALID, from->file, need->line,
-                          "%s: there is no %s \"%s\"; did you mean \"%s\"?", need->path, kind,
+        return report_add(&g->build->report, ERR_INVALID, from->file, need->name_line,
+                          "%s: there is no %s \"%s\"; did you mean \"%s\"?", need->name_path, kind,
                           need->name, close);
-    return report_add(&g->build->report, ERR_INVALID, from->file, need->line,
-                      "%s: there is no %s \"%s\" in this repository", need->path, kind, need->name);
+    return report_add(&g->build->report, ERR_INVALID, from->file, need->name_line,
+                      "%s: there is no %s \"%s\" in this repository", need->name_path, kind,
+                      need->name);
 }
 
 /* "it has http, metrics" */

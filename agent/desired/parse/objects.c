@@ -34,8 +34,7 @@ int route_read(const struct object *object)
                 snprintf(path, sizeof path, "spec.hosts[%zu]", i);
                 return object_error(object, path, "%s is listed twice", spec->hosts[i]);
             }
-    rc = needs_add(object, &item->needs, "spec.service.port", "Workload", spec->service->name, port,
-                   true);
+    rc = needs_add_service(object, &item->needs, "spec.service", spec->service->name, port);
     if (rc == 0 && spec->vip != NULL)
         rc = needs_add(object, &item->needs, "spec.virtualIP", "VirtualIP", spec->vip, NULL, true);
     if (rc == 0)

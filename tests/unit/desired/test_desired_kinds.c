@@ -111,7 +111,7 @@ static void routes_are_checked(void **state)
     refused(
         FILES(FILE_OF("apps/web/r.yaml", WEB "---\n" DOC("Route", "r") "  hosts: [a.local]\n"
                                                                        "  service: {name: wep}\n")),
-        "apps/web/r.yaml:13: spec.service.port: there is no workload \"wep\"; did you mean "
+        "apps/web/r.yaml:13: spec.service.name: there is no workload \"wep\"; did you mean "
         "\"web\"?",
         NULL);
     refused(FILES(FILE_OF("apps/web/r.yaml",

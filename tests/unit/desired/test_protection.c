@@ -67,7 +67,8 @@ static void a_sign_in_is_checked(void **state)
     } cases[] = {
         {BASE ROUTE("a", ", auth: {exemptPaths: [/a]}"), "expected either secret"},
         {BASE ROUTE("a", ", auth: {secret: users, forward: {service: {name: blog}}}"), "either"},
-        {BASE ROUTE("a", ", auth: {forward: {service: {name: none}}}"), "no workload"},
+        {BASE ROUTE("a", ", auth: {forward: {service: {name: none}}}"),
+         "service.name: there is no"},
         {BASE ROUTE("a", ", auth: {forward: {service: {name: web}}}"), "let everybody pass"},
         {BASE ROUTE("a", ", auth: {forward: {service: {name: blog}, headers: [host]}}"), "needs"},
         {BASE ROUTE("a", ", auth: {forward: {service: {name: blog}, userHeader: a'b}}"), "header"},
