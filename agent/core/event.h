@@ -210,6 +210,7 @@ struct node_event_door {
     bool needed; /* false: there is nothing to serve */
     bool open;
     bool refused; /* the door was open, and HAProxy rejects the new configuration */
+    bool reloading; /* HAProxy gets a new configuration; another event follows with the result */
 };
 
 #define HOLDS_MAX 8 /* apps that can be held back at once (commit/standing.h) */

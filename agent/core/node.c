@@ -285,7 +285,7 @@ static void dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_DOOR:
         front_door_publish(addresses, &event->door);
-        commits_door(&node->commits, event->door.refused);
+        commits_door(&node->commits, &event->door);
         break;
     case NODE_PROXIED:
         draining_publish(work, &event->proxied);

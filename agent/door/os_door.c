@@ -461,6 +461,11 @@ static void inspect_certificates(struct os_door *door, const char *folder,
     }
 }
 
+const struct door_certificates *os_door_certificates(const struct os_door *door)
+{
+    return &door->certificates;
+}
+
 static int update_slots(struct os_door *door, const struct door_slots *slots, struct err *err)
 {
     char folder[PATH_MAX_BYTES + 16];
@@ -498,7 +503,6 @@ int os_door_read_stats(const struct os_door *door, struct door_stats *stats, str
         if (rc != ERR_NONE)
             err_set(err, rc, "read HAProxy's statistics: %s", err_text(rc));
     }
-    stats->certificates = door->certificates;
     stats->process = door->number;
     text_free(&stat);
     text_free(&table);

@@ -9,6 +9,7 @@
 
 #include <stdint.h>
 
+#include "agent/door/plan/certificates.h"
 #include "agent/door/plan/config.h"
 #include "agent/door/plan/stats.h"
 #include "agent/door/plan/udp.h"
@@ -59,6 +60,9 @@ const struct os_shims *os_door_shims(const struct os_door *door);
 
 /* Reads HAProxy's statistics. Errors: ERR_NOTFOUND (it is not running), and as os_runtime_send. */
 int os_door_read_stats(const struct os_door *door, struct door_stats *stats, struct err *err);
+
+/* The sealed certificates that HAProxy serves. os_door_apply changes them. */
+const struct door_certificates *os_door_certificates(const struct os_door *door);
 
 /* Returns a descriptor, owned by @door, that is readable when HAProxy exits; -1 if none runs. */
 int os_door_fd(const struct os_door *door);

@@ -46,12 +46,12 @@ static void on_drained(void *context, const struct addr *vips, size_t count)
 
 /* ---- HAProxy ---- */
 
-static void report_certificates(struct door *door, const struct door_certificates *certificates)
+static void report_certificates(struct door *door)
 {
     struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = "certificate"};
     char what[VALUE_REASON_MAX];
 
-    if (!door->serves || !door_certificates_problem(certificates, time(NULL), what))
+    if (!door->serves || !door_certificates_problem(&door->certificates, time(NULL), what))
         what[0] = '\0';
     if (strcmp(what, door->certificate) == 0)
         return;
@@ -83,7 +83,7 @@ static void on_stats(void *context, struct door_stats *stats)
     queue_submit(door->queue, &event);
     if (door->open && policies_are_outdated(&door->policies, door->entries))
         uv_timer_start(&door->timer, on_timer, 0, 0);
-    report_certificates(door, &door->stats.certificates);
+    report_certificates(door);
 }
 
 /* Reports a change of the front door's state, and any problem, to the node. */
@@ -99,7 +99,7 @@ static void report_state(struct door *door, const struct err *err)
 
     event.door.refused = door->last_report.open && err->code == ERR_INVALID;
     if (!door->reported || event.door.needed != door->last_report.needed ||
-        event.door.open != door->last_report.open)
+        event.door.open != door->last_report.open || door->last_report.reloading)
         queue_submit(door->queue, &event);
     door->reported = true;
     door->last_report = event.door;
@@ -108,16 +108,28 @@ static void report_state(struct door *door, const struct err *err)
     queue_submit(door->queue, &trouble);
 }
 
+/* A commit gets no verdict until HAProxy has its configuration and certificates. */
+static void report_reload(struct door *door, uint64_t structure)
+{
+    if (structure == door->structure)
+        return;
+    door->structure = structure;
+    door->last_report.reloading = true;
+    queue_submit(door->queue, &(struct node_event){.type = NODE_DOOR, .door = door->last_report});
+}
+
 static void on_done(void *context, const struct err *err)
 {
     struct door *door = context;
 
+    if (door->haproxy != NULL)
+        door->certificates = *uv_door_certificates(door->haproxy);
+    report_certificates(door);
     if (err->code != door->err.code || strcmp(err->text, door->err.text) != 0 || !door->reported ||
-        door->last_report.needed != door->serves)
+        door->last_report.needed != door->serves || door->last_report.reloading)
         report_state(door, err);
     door->err = *err;
     door->applying = false;
-    report_certificates(door, &door->stats.certificates);
 }
 
 static void on_proxied(void *context, const struct proxied *proxied)
@@ -320,6 +332,7 @@ static void submit_target(struct door *door, const struct door_plan *plan)
         door->rule_count = door_rules_count(target.rules.data);
         door->udp_rule_count = door_rules_count(target.udp.rules.data);
         door->applying = true;
+        report_reload(door, target.config.structure);
         uv_door_set_target(door->haproxy, &target);
     }
     door_target_free(&target);

@@ -38,6 +38,8 @@ struct door {
     uint64_t entries_digest;                        /* as last announced */
     bool applying;                                  /* the last target has no result yet */
     uint64_t target_hash;                           /* hash of the last target; 0: none yet */
+    uint64_t structure;                             /* of its configuration */
+    struct door_certificates certificates;          /* the sealed ones that HAProxy serves */
     struct door_stats stats;                        /* the latest statistics */
     mono_t stats_at;                                /* when they were read */
     struct effect_fence draining[DESIRED_VIPS_MAX]; /* fences to close after the drain */

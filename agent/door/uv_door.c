@@ -359,6 +359,11 @@ bool uv_door_adopted(const struct uv_door *door)
     return door->adopted;
 }
 
+const struct door_certificates *uv_door_certificates(const struct uv_door *door)
+{
+    return os_door_certificates(door->door);
+}
+
 void uv_door_set_target(struct uv_door *door, struct door_target *target)
 {
     door_target_free(&door->target);

@@ -37,6 +37,9 @@ int uv_door_create(struct uv_loop_s *loop, const struct uv_door_config *config,
 /* Returns whether HAProxy was adopted from an earlier agentd. */
 bool uv_door_adopted(const struct uv_door *door);
 
+/* The sealed certificates that HAProxy serves. Only for the callback done. */
+const struct door_certificates *uv_door_certificates(const struct uv_door *door);
+
 /* Takes ownership of the contents of @target. */
 void uv_door_set_target(struct uv_door *door, struct door_target *target);
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/work/trial/compare.h"
+#include "agent/door/plan/certificates.h"
 #include "agent/door/plan/open_requests.h"
 #include "agent/door/plan/stats.h"
 #include "proto/record/proxied.h"

@@ -179,8 +179,12 @@ class Access(FrontTest):
             ("safe.lan", 15, "All good"),
         ):
             sealed = self.seal("cert", self.certificate(host, days))
-            self.flock.push({"apps/web/safe.yaml": joined(safe, sealed)})
-            eventually(lambda text=problem: text in self.pi1.headline(), self.pi1.headline)
+            self.flock.write({"apps/web/safe.yaml": joined(safe, sealed)})
+            said = self.flock.git("push", self.pi1.repository, "HEAD:main").stderr
+            warned = days != 15
+            self.assertEqual(said.count("the certificate of"), warned, said)
+            self.assertEqual(said.count(problem), warned, said)
+            self.assertEqual(self.pi1.headline().count(problem), 1, self.pi1.headline())
             if days == 13:
                 self.flock.must(self.pi1, "--timeout", "120", "wait", "healthy")
 

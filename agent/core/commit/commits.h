@@ -83,6 +83,7 @@ struct commits {
     struct value_k3s k3s;           /* as published; state 0: this node applies nothing to k3s */
     bool k3s_awaited;               /* this node applies to k3s, or will once it has the lease */
     char door_refused[COMMIT_TEXT]; /* the commit whose front door HAProxy refused; "": none */
+    bool door_reloading;            /* the verdict waits for what HAProxy makes of it */
     bool suspend_dirty;             /* the executor has yet to receive the suspensions */
     mono_t suspend_at;              /* the next expiry check; MONO_NEVER: none expires */
 };
@@ -148,7 +149,7 @@ enum desired_drift commits_drift(const struct commits *commits, const char *app)
 void commits_show_drift(struct commits *commits, const char *subject, const char *app,
                         enum drift_kind kind, uint8_t *shown);
 /* Records whether HAProxy refuses the front door configuration of the running commit. */
-void commits_door(struct commits *commits, bool refused);
+void commits_door(struct commits *commits, const struct node_event_door *door);
 
 /* ---- the commit's k3s objects: k3s.c ---- */
 void commits_k3s(struct commits *commits, const struct value_k3s *value);

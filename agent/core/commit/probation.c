@@ -314,10 +314,12 @@ bool commits_update(struct commits *commits)
     return r->state == ROLLOUT_WAITING || r->state == ROLLOUT_UNHEALTHY;
 }
 
-void commits_door(struct commits *commits, bool refused)
+void commits_door(struct commits *commits, const struct node_event_door *door)
 {
-    snprintf(commits->door_refused, sizeof commits->door_refused, "%s",
-             refused ? commits->rollout.commit : "");
+    commits->door_reloading = door->reloading;
+    if (!door->reloading && (door->refused || door->open))
+        snprintf(commits->door_refused, sizeof commits->door_refused, "%s",
+                 door->refused ? commits->rollout.commit : "");
 }
 
 void commits_add_evidence(const struct commits *commits, struct commit_view *view,
@@ -346,7 +348,7 @@ void commits_evaluate(struct commits *commits, struct commit_view *view)
     view->cause = judge_evidence(view->items, view->count, &view->rollout);
     view_peers(commits, &view->rollout);
     failure_prepare(commits, view);
-    if (!commits->outbox->no_memory && !apps_is_reloading(commits))
+    if (!commits->outbox->no_memory && !apps_is_reloading(commits) && !commits->door_reloading)
         give_verdict(commits, view);
     free(view->items);
     /* A hold for a canary takes the place of the health in the record. One for builds does not. */

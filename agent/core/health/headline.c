@@ -37,14 +37,16 @@ struct notes {
     size_t count;
 };
 
-/* Appends the first note to the headline, and counts all. */
+/* Appends the first note to the headline, and counts the others. Nodes often have the same trouble,
+ * such as a certificate's. */
 static void append_note(void *context, const struct finding *finding)
 {
     struct notes *notes = context;
     char *headline = notes->status->headline;
     size_t used = strlen(headline);
+    size_t node_len = finding->condition->trouble != NULL ? strcspn(finding->headline, ":") : 0;
 
-    if (finding->condition->is_note && strstr(headline, finding->headline) == NULL &&
+    if (finding->condition->is_note && strstr(headline, finding->headline + node_len) == NULL &&
         notes->count++ == 0)
         snprintf(headline + used, STATUS_HEADLINE_MAX - used, "; but %.400s", finding->headline);
 }

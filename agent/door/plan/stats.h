@@ -5,7 +5,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/door/plan/certificates.h"
 #include "agent/door/plan/plan.h"
 #include "proto/base/text.h"
 
@@ -33,7 +32,6 @@ struct door_stats {
     struct door_stat *list; /* in HAProxy's order */
     size_t count;
     uint32_t process; /* set by the caller: the number of the HAProxy process that has counted */
-    struct door_certificates certificates; /* set by the caller */
 };
 
 extern const uint32_t door_span_ms[DOOR_SPANS]; /* upper bounds; the last is UINT32_MAX */

@@ -183,6 +183,27 @@ static void print_exceptions(const json_t *status)
     }
 }
 
+/* Those about certificates may leave the health as it is, or be hidden by a worse one. */
+static void print_warnings(const json_t *status)
+{
+    const char *self = member_string(json_object_get(status, "self"), "name");
+    const char *headline =
+        member_is(status, "health", "ok") ? "" : member_string(status, "headline");
+    const json_t *item;
+    size_t i;
+
+    if (headline[0] != '\0')
+        fprintf(stderr, VERDICT_PREFIX "warning: %s\n", headline);
+    json_array_foreach(json_object_get(status, "troubles"), i, item)
+    {
+        if (member_is(item, "node", self) &&
+            strstr(headline, member_string(item, "what")) == NULL &&
+            (member_is(item, "subject", "certificate") || member_is(item, "subject", "https") ||
+             member_is(item, "subject", "renewal")))
+            fprintf(stderr, VERDICT_PREFIX "warning: %s\n", member_string(item, "what"));
+    }
+}
+
 /* A replica that no node can run does not fail the health check, but the push is not ready. */
 static void print_passed(const struct progress *p, const json_t *status)
 {
@@ -206,8 +227,7 @@ static void print_passed(const struct progress *p, const json_t *status)
     list_nodes(p, status, true, nodes);
     fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "commit %.10s runs on %s\n", p->commit,
             nodes);
-    if (!member_is(status, "health", "ok"))
-        fprintf(stderr, VERDICT_PREFIX "warning: %s\n", member_string(status, "headline"));
+    print_warnings(status);
 }
 
 static void print_pending(const struct progress *p, const char *why)
