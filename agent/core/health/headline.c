@@ -44,10 +44,10 @@ static void append_note(void *context, const struct finding *finding)
     struct notes *notes = context;
     char *headline = notes->status->headline;
     size_t used = strlen(headline);
-    size_t node_len = finding->condition->trouble != NULL ? strcspn(finding->headline, ":") : 0;
+    const char *after_node = finding->headline + strcspn(finding->headline, ": ");
+    const char *what = *after_node == ':' ? after_node : finding->headline;
 
-    if (finding->condition->is_note && strstr(headline, finding->headline + node_len) == NULL &&
-        notes->count++ == 0)
+    if (finding->condition->is_note && strstr(headline, what) == NULL && notes->count++ == 0)
         snprintf(headline + used, STATUS_HEADLINE_MAX - used, "; but %.400s", finding->headline);
 }
 

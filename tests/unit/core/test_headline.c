@@ -239,6 +239,20 @@ static void something_was_changed_by_hand(void **state)
     expect_status(STATUS_DEGRADED, "web.0 is stopped on pi2");
 }
 
+static void a_trouble_of_two_nodes_is_named_once(void **state)
+{
+    struct status_trouble troubles[] = {
+        {.subject = "certificate", .node_name = "pi1", .value.what = "it has expired"},
+        {.subject = "certificate", .node_name = "pi2", .value.what = "it has expired"},
+        {.subject = "held/shop", .node_name = "pi2", .value.what = "shop is held back"}};
+
+    (void)state;
+    w->status.troubles = troubles;
+    w->status.trouble_count = 3;
+    expect_status(STATUS_DEGRADED, "pi1: it has expired; but shop is held back");
+    assert_null(strstr(w->status.headline, "more"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
@@ -258,6 +272,7 @@ int main(void)
         TEST(the_holder_cannot_reach_the_only_replica),
         TEST(a_replica_is_missing),
         TEST(a_node_has_trouble),
+        TEST(a_trouble_of_two_nodes_is_named_once),
         TEST(the_crashing_dependency_is_named_first),
         TEST(something_was_changed_by_hand),
     };
