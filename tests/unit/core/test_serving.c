@@ -272,6 +272,8 @@ static void a_new_workload_must_fit_a_node(void **state)
 {
     (void)state;
     push(SETTINGS("nodes: [{name: pi2, labels: {zone: desk}}]"), WEB("one", "a") FAR);
+    assert_false(has_failed(""));
+    serve(6, 0, 0, 0);
     assert_true(has_failed("far fits no node"));
 }
 

@@ -94,6 +94,8 @@ void serving_view_unfit(const struct work *work, struct commit_view *view)
         if (w == NULL || (commits->unfit & bit_of(w->name)) != 0 ||
             (!commits_had(commits, w) && fits_future_node(work, w)))
             continue;
+        if (!commits_had(commits, w)) /* gossip may still bring the news of such a node */
+            item.at = mono_add(work->desired_at, TRIAL_KNOWN_MS);
         snprintf(text, sizeof text, "%.63s fits no node: %s", w->name, p->pending[i].reason);
         utf8_shorten(item.text, sizeof item.text, text);
         commits_add_evidence(commits, view, &item);
