@@ -93,7 +93,9 @@ class Changes(flock.FlockTest):
         self.runs_on(self.pi1, "one")
         self.apply(workload("one", ["sleep", "1000"], **ON_PI2))
         self.runs_on(self.pi2, "one")
-        self.flock.push({"apps/try/try.yaml": workload("one", ["sleep", "1000"],
+        # With a health check, a workload that fits no node would be rolled back.
+        self.flock.push({"cluster.yaml": flock.CLUSTER + "  sync: {healthTimeoutSeconds: 0}\n",
+                         "apps/try/try.yaml": workload("one", ["sleep", "1000"],
                                                        nodeSelector={"disk": "tape"})})
         eventually(lambda: not self.pids("one"), lambda: self.pids("one"))
         app = self.pi2.app("one")
