@@ -94,10 +94,10 @@ int manifest_set_build_field(const char *manifest, const char *file, const char 
         splice(manifest, before, field, value, out);
     if (rc == ERR_NONE && out->failed)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (rc == ERR_NONE &&
-        (out->size == 0 || find_build(&arena, file, out->data, workload, &after, err) != ERR_NONE ||
-         !says(after, field, value) ||
-         after->count != before->count + (tree_get(before, field) == NULL)))
+    if (rc == ERR_NONE && (before == NULL || out->size == 0 ||
+                           find_build(&arena, file, out->data, workload, &after, err) != ERR_NONE ||
+                           after == NULL || !says(after, field, value) ||
+                           after->count != before->count + (tree_get(before, field) == NULL)))
         rc = err_set(err, ERR_INVALID,
                      "cannot edit the build of %s in %.100s: give spec.build.%s a new value "
                      "yourself, and push that",
