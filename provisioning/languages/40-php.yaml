@@ -1,7 +1,7 @@
 name: PHP
 detect: [{files: [composer.json, index.php, public/index.php, web/index.php]}]
 build:
-  - - {packages: "apache2-bin, libapache2-mod-php, php-cli, php-curl, php-mbstring, php-sqlite3, php-xml"}
+  - - {packages: "apache2-bin, media-types, libapache2-mod-php, php-cli, php-curl, php-mbstring, php-sqlite3, php-xml"}
   - - files: [composer.json]
       buildPackages: composer
       value: composer install --no-dev --no-interaction --optimize-autoloader
@@ -18,13 +18,14 @@ apache: |
   files:
     - path: apache.conf
       content: |
-        Include /etc/apache2/mods-available/mpm_prefork.load
-        Include /etc/apache2/mods-available/authz_core.load
-        Include /etc/apache2/mods-available/access_compat.load
-        Include /etc/apache2/mods-available/dir.load
-        Include /etc/apache2/mods-available/headers.load
-        Include /etc/apache2/mods-available/mime.load
-        Include /etc/apache2/mods-available/rewrite.load
+        ServerRoot /usr/lib/apache2
+        LoadModule mpm_prefork_module modules/mod_mpm_prefork.so
+        LoadModule authz_core_module modules/mod_authz_core.so
+        LoadModule access_compat_module modules/mod_access_compat.so
+        LoadModule dir_module modules/mod_dir.so
+        LoadModule headers_module modules/mod_headers.so
+        LoadModule mime_module modules/mod_mime.so
+        LoadModule rewrite_module modules/mod_rewrite.so
         Include /etc/apache2/mods-available/php*.load
         Listen ${self:host}:${port:http}
         ServerName localhost

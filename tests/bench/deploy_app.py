@@ -4,6 +4,7 @@ Neither push goes through ssh, which would cost both the same. Each time ends wh
 there and the new version answers."""
 
 import contextlib
+import os
 import re
 import shutil
 import subprocess
@@ -30,6 +31,7 @@ class App:
         self.ssh.write_text(SSH.format(state=Path(self.pi.disk, "state"), agentctl=self.agentctl[0],
                                        socket=self.agentctl[2]))
         self.ssh.chmod(0o755)
+        os.environ.update(GIT_SSH_COMMAND=str(self.ssh), GIT_SSH_VARIANT="simple")
         self.address = None
 
     def inside(self, host, *command):
@@ -37,8 +39,7 @@ class App:
                               capture_output=True, text=True, check=False)
 
     def git(self, folder, *words):
-        return self.flock.git("-C", str(folder), "-c", f"core.sshCommand={self.ssh}", "-c",
-                              "ssh.variant=simple", *words)
+        return self.flock.git("-C", str(folder), *words)
 
     def get(self):
         return self.inside("client", "curl", "-sf", "-m", "5", "--noproxy", "*", "--cacert",
@@ -48,6 +49,7 @@ class App:
     def start(self):
         """Returns the seconds from the first of the two commands until the app answers."""
         self.own.mkdir()
+        Path(self.flock.work).mkdir()
         shutil.copy(Path(ROOT, "provisioning/recipes/c/src/hello.c"), self.own)
         (self.own / "Makefile").write_text("hello: hello.c\n")
         self.git(self.own, "init", "-q", "-b", "main")

@@ -117,7 +117,7 @@ class Apps(flock.FlockTest):
         self.assertEqual(len(self.pi1.instances("site")), 2)
         head = self.in_cluster("rev-parse", "main")
         self.flock.must(self.pi2, "--timeout", "60", "wait", "healthy", f"commit={head.strip()}")
-        self.assertIn("has these files", self.push("site", None, pi="pi2"))
+        self.assertIn("runs these files", self.push("site", None, pi="pi2"))
         self.assertEqual(self.in_cluster("rev-parse", "main"), head)
         self.push("site", {"index.html": "two"}, pi="pi2")
         self.expect("site", "/", "two")
@@ -154,6 +154,8 @@ class Apps(flock.FlockTest):
 
         said = self.push("shop", {"Procfile": "web: exit 1\n"}, succeeds=False)
         self.assertIn("rolled back", said)
+        # The failure of one app is none of another's.
+        self.assertIn("runs these files", self.push("site", None, "HEAD~1:refs/heads/master"))
         self.expect("shop", "/TOKEN", "v1 sesame")
         self.push("shop", {"Procfile": PROCFILE, **server("v2")})
         self.assertEqual(len(self.pi1.instances("shop-worker")), 1)

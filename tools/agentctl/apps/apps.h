@@ -29,8 +29,9 @@ int apps_commit_files(const struct context *context, json_t *before, json_t *fil
 void apps_print_urls(const struct context *context, const struct desired *desired, const char *app,
                      bool explains);
 
-/* Whether @commit has passed its health check, without @app being held back. */
-bool apps_is_running(const struct context *context, const char *commit, const char *app);
+/* Sets @commit to the one that this node applies. False: @app is not ready as that commit has it,
+ * or is still in its health check. */
+bool apps_find_running(const struct context *context, const char *app, char commit[COMMIT_TEXT]);
 
 /* cmd_config.c: agentctl config, for words that come over ssh and hold no options. */
 int apps_config(const struct context *context, int argc, char **argv);

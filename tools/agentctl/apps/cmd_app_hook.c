@@ -127,6 +127,19 @@ static void warn_of_replaced(const struct git_repo *cluster, const char *head,
     child_result_free(&last);
 }
 
+/* Whether the folder of @app runs as it is in @head, which may have failed for another app. */
+static bool is_running(const struct context *context, const struct git_repo *cluster,
+                       const char *head, const char *app)
+{
+    char running[COMMIT_TEXT], folder[IMPORT_PATH_SIZE];
+    const struct git_call call = {
+        .args = {"diff-tree", "-r", "--quiet", running, head, "--", folder}};
+
+    snprintf(folder, sizeof folder, "apps/%s", app);
+    return apps_find_running(context, app, running) &&
+           git_do(cluster, &call, ERR_IO, NULL, "compare two commits") == ERR_NONE;
+}
+
 /* Sets @commit to what is to be pushed, or to @head if the app runs with these files already. */
 static int make_commit(const struct context *context, const struct git_repo *cluster,
                        const char *head, const struct import *import, char commit[COMMIT_TEXT],
@@ -141,7 +154,8 @@ static int make_commit(const struct context *context, const struct git_repo *clu
     memcpy(commit, head, COMMIT_TEXT);
     if (rc == ERR_NONE && !changes.is_first && !changes.is_unchanged)
         warn_of_replaced(cluster, head, import, changes.source);
-    if (rc == ERR_NONE && !(changes.is_unchanged && apps_is_running(context, head, import->name))) {
+    if (rc == ERR_NONE &&
+        !(changes.is_unchanged && is_running(context, cluster, head, import->name))) {
         rc = git_add_text(cluster, &addition, head, os_clock_wall_ms() / 1000, text, sizeof text,
                           err);
         if (rc == ERR_NONE)
@@ -178,8 +192,8 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
         if (strcmp(commit, head) != 0) {
             os_push_relay(cluster->path, refspec, &result);
         } else {
-            fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "commit %.10s has these files\n",
-                    head);
+            fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "%s runs these files already\n",
+                    import->name);
             result.accepted = result.ready = true;
         }
     }

@@ -48,30 +48,62 @@ void apps_print_urls(const struct context *context, const struct desired *desire
     }
 }
 
-/* A commit in which @app is held back has failed for that app. */
-static enum verdict get_verdict(const struct context *context, const char *commit, const char *app)
+static bool is_held_back(const json_t *status, const char *app)
 {
-    enum verdict verdict = VERDICT_PENDING;
     char held[NODE_NAME_MAX + 8];
-    json_t *status = NULL;
     const json_t *trouble;
     size_t i;
 
     snprintf(held, sizeof held, "held/%s", app);
-    if (client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL) == ERR_NONE)
-        verdict = verdict_of(status, commit);
     json_array_foreach(json_object_get(status, "troubles"), i, trouble)
     {
-        if (verdict == VERDICT_GOOD && member_is(trouble, "subject", held))
-            verdict = VERDICT_ROLLED_BACK;
+        if (member_is(trouble, "subject", held))
+            return true;
     }
+    return false;
+}
+
+/* A commit in which @app is held back has failed for that app. */
+static enum verdict get_verdict(const struct context *context, const char *commit, const char *app)
+{
+    json_t *status = NULL;
+    enum verdict verdict;
+
+    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
+    verdict = verdict_of(status, commit);
+    if (verdict == VERDICT_GOOD && is_held_back(status, app))
+        verdict = VERDICT_ROLLED_BACK;
     json_decref(status);
     return verdict;
 }
 
-bool apps_is_running(const struct context *context, const char *commit, const char *app)
+bool apps_find_running(const struct context *context, const char *app, char commit[COMMIT_TEXT])
 {
-    return get_verdict(context, commit, app) == VERDICT_GOOD;
+    json_t *status = NULL;
+    const json_t *item;
+    size_t i, own = 0, ready = 0;
+    bool runs;
+
+    commit[0] = '\0';
+    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
+    json_array_foreach(json_object_get(status, "nodes"), i, item)
+    {
+        if (member_is(item, "name", member_string(json_object_get(status, "self"), "name")))
+            snprintf(commit, COMMIT_TEXT, "%s", member_string(verdict_state(item), "commit"));
+    }
+    json_array_foreach(json_object_get(status, "apps"), i, item)
+    {
+        if (!member_is(item, "app", app))
+            continue;
+        own++;
+        ready += !member_true(item, "changed") && !member_true(item, "untried") &&
+                 !json_is_object(json_object_get(item, "suspended")) &&
+                 (member_is(item, "kind", "CronWorkload") ||
+                  member_integer(item, "ready") >= member_integer(item, "desired"));
+    }
+    runs = own > 0 && ready == own && !is_held_back(status, app);
+    json_decref(status);
+    return runs;
 }
 
 /* Parses @before with @files into *@next, and refuses what a push would refuse. */
