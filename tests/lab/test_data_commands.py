@@ -131,8 +131,10 @@ class Commands(data_lab.DataTest):
         upgrade = self.pi1.ctl("upgrade", "--all", "--system",
                                env={**os.environ, "COVEY_SSH": "false"})
         self.assertIn("diary.0 stays with its data on pi2", upgrade.stdout)
+        for verb in ("revoke", "replace"):
+            self.assertEqual(self.pi1.ctl("node", verb, "pi2").status, 6)
         self.assertIn("diary.0: its data on pi2 has no copy on another node",
-                      self.must("node", "revoke", "pi2").stderr)
+                      self.must("node", "revoke", "pi2", "--force").stderr)
 
 
 if __name__ == "__main__":

@@ -25,9 +25,12 @@ class ThirdPi(unittest.TestCase):
         lab.hand_to(pi2)
         lab.cut(pi2, [pi1, pi3])
         eventually(lambda: "Do not revoke it" in pi1.headline(), pi1.headline, 60)
-        for command in ("node revoke pi9", "node replace pi9", "data new nothing",
+        for command in ("node revoke pi2", "node replace pi2", "data new nothing",
                         "data restore nothing", "data promote nothing --accept-loss"):
-            self.assertIn("is still running", pi1.ctl(*command.split()).stderr, command)
+            refused = pi1.ctl(*command.split())
+            self.assertEqual(refused.status, 6, command)
+            self.assertRegex(refused.stderr, "(?s)is still running.*--force", command)
+        self.assertEqual(pi1.member("pi2")["state"], "dead")
         self.assertIn("warning: pi2 is not responding", self.join(lab, pi3).stderr)
         eventually(lambda: "Only if pi2 is switched off" in pi3.headline(), pi3.headline, 60)
 

@@ -1,7 +1,6 @@
 /* agentctl node, keys: who is admitted to the flock, and the keys of its traffic. */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "tools/agentctl/data/data.h"
 
@@ -49,14 +48,10 @@ static int change(const struct context *context, const char *path, const char *f
     return status;
 }
 
-/* Only a person at a terminal is asked, so that scripts keep working. */
 static int revoke_node(const struct context *context, const char *node)
 {
-    if (!confirm_node_is_gone(context))
-        return 1;
-    if (data_warn_only_on(context, node) > 0 && isatty(STDIN_FILENO) && isatty(STDERR_FILENO) &&
-        !confirm("The cluster cannot read a revoked node's data. Revoke it anyway?"))
-        return 1;
+    if (!confirm_revocation(context, node, false))
+        return err_exit_status(ERR_CONFLICT);
     return change(context, "/v1/nodes/revoke", "node", node);
 }
 
@@ -136,17 +131,25 @@ static int cmd_keys(const struct context *context, int argc, char **argv)
     return usage("keys", "needs a verb: status or rotate");
 }
 
+static const struct command_option node_options[] = {
+    {"--force", .help = "revoke it although it is still running", .verb = "revoke"},
+    {"--force", .help = "replace it although it is still running", .verb = "replace"},
+    {0},
+};
+
 const struct command node_command = {
     .name = "node",
     .arguments = "list | approve FINGERPRINT | revoke NODE | replace NODE",
     .summary = "list, approve, revoke or replace the nodes of the cluster",
     .help = "Revoking a node removes it from the cluster permanently; the other nodes get new\n"
             "traffic keys within seconds. Run approve and revoke on the node that holds the\n"
-            "cluster key. revoke first lists the data that exists only on that node.\n",
+            "cluster key. revoke first lists the data that exists only on that node.\n"
+            "Both revoke and replace refuse a node that is cut off but still running.\n",
     .examples = "  agentctl node list\n"
                 "  agentctl node approve ABCD-EFGH-IJKL-MNOP-QRST\n"
                 "  agentctl node revoke pi3\n"
                 "  agentctl node replace pi2    # SD card failed: print the steps and a token\n",
+    .options = node_options,
     .run = cmd_node,
 };
 

@@ -40,8 +40,8 @@ int node_replace(const struct context *context, const char *node)
     struct err err = {0};
     int rc;
 
-    if (!confirm_node_is_gone(context))
-        return 1;
+    if (!confirm_revocation(context, node, true))
+        return err_exit_status(ERR_CONFLICT);
     body = json_pack("{s:i, s:i, s:s}", "ttlSeconds", TOKEN_S, "uses", 1, "replaces", node);
     (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
     rc = revoke_node(context, node, &err);

@@ -482,7 +482,7 @@ static int cmd_data(const struct context *context, int argc, char **argv)
         if (argc - 1 < verb->arguments_min || argc - 1 > verb->arguments_max)
             return usage("data", "%s needs %s", verb->name, verb->needs);
         if ((verb->run == run_new || verb->run == run_restore) && !confirm_node_is_gone(context))
-            return 1;
+            return err_exit_status(ERR_CONFLICT);
         status = check_archive(context, verb, argc);
         return status >= 0 ? status : run_verb(context, verb, argv + 1);
     }
@@ -500,6 +500,9 @@ static const struct command_option data_options[] = {
     {"--accept-loss", .help = "confirm that the other copy's newer data may be lost",
      .verb = "promote"},
     {"--node", "NODE", .help = "use the copy on this node", .verb = "promote"},
+    {"--force", .help = "go on although a silent node is still running", .verb = "restore"},
+    {"--force", .help = "go on although a silent node is still running", .verb = "new"},
+    {"--force", .help = "go on although a silent node is still running", .verb = "promote"},
     {0},
 };
 

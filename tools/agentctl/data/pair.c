@@ -106,7 +106,7 @@ int data_change_roles(const struct context *context, bool promote, const char *n
         return usage("data", "promote loses any writes that only the other copy has. If its node "
                              "is off for good, add --accept-loss");
     if (promote && !confirm_node_is_gone(context))
-        return 1;
+        return err_exit_status(ERR_CONFLICT);
     pair = fetch_pair(context, name, &err);
     if (pair == NULL)
         return fail(&err);

@@ -169,30 +169,6 @@ static int move(const struct context *context, const char *vip, const char *node
     return status;
 }
 
-bool confirm_node_is_gone(const struct context *context)
-{
-    json_t *document = NULL;
-    const json_t *vip;
-    bool is_running = false;
-    size_t i;
-
-    (void)client_request(context, "GET", "/v1/vips", NULL, &document, NULL, NULL);
-    json_array_foreach(json_object_get(document, "items"), i, vip)
-    {
-        if (is_running || !member_true(vip, "defended"))
-            continue;
-        is_running = true;
-        fprintf(stderr,
-                "agentctl: warning: the node that is not responding is still running: it answers "
-                "the router for %s. Switch it off first, or its virtual IPs and workloads may "
-                "exist twice\n",
-                member_string(vip, "address"));
-    }
-    json_decref(document);
-    return !is_running || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) ||
-           confirm("Go on anyway?");
-}
-
 static int cmd_vip(const struct context *context, int argc, char **argv)
 {
     if (argc == 0 || (argc == 1 && strcmp(argv[0], "status") == 0))

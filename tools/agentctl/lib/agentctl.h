@@ -62,9 +62,12 @@ struct command {
 /* cmd_replace.c: agentctl node replace. Returns the exit status. */
 int node_replace(const struct context *context, const char *node);
 
-/* cmd_vip.c: for commands that give a silent node up. Warns if that node is known to be running,
- * and then asks a person at a terminal. False: the answer was no. */
+/* give_up.c: for commands that give a silent node up. If that node is known to be running, says so
+ * and needs --force or a yes at a terminal. False: the command must end with ERR_CONFLICT's status.
+ */
 bool confirm_node_is_gone(const struct context *context);
+/* Likewise before @node is revoked or replaced. It waits up to 30 s to learn whether @node runs. */
+bool confirm_revocation(const struct context *context, const char *node, bool replaces);
 
 /* commands.c: a command that is not hidden by its index, or any by its name; NULL: there is none.
  */
@@ -176,6 +179,7 @@ bool cluster_knows(const struct context *context, unsigned schema);
 
 /* Asks @question on the terminal. False: the answer is not yes, or there is no terminal. */
 bool confirm(const char *question);
+bool can_confirm(void); /* there is a terminal to ask at */
 
 /* ---- document.c ---- */
 

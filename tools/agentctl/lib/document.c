@@ -140,11 +140,16 @@ void print_next(const struct context *context, const json_t *document)
     print_json(context, document);
 }
 
+bool can_confirm(void)
+{
+    return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+}
+
 bool confirm(const char *question)
 {
     char answer[16] = "";
 
-    if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+    if (!can_confirm())
         return false;
     fprintf(stderr, "%s [y/N] ", question);
     return fgets(answer, sizeof answer, stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');

@@ -1,0 +1,154 @@
+/* The check before a command gives a node up: it cannot be undone, so it is not done while the node
+ * is known to run. A terminal is asked; without one only --force goes on. */
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "agent/sys/os_clock.h"
+#include "tools/agentctl/data/data.h"
+
+#define LOOK_MS 100
+#define ALIVE_MS 10000    /* a member that stays alive this long answers through other nodes */
+#define EVIDENCE_MS 30000 /* the longest wait for the tie-breaker to show whether it runs */
+
+enum evidence { EVIDENCE_NONE, EVIDENCE_PENDING, EVIDENCE_RESPONDS, EVIDENCE_CUT_OFF };
+
+static bool is_overruled(const struct context *context, const char *question)
+{
+    if (option_given(context, "--force") || confirm(question))
+        return true;
+    fputs("agentctl: nothing was changed. Add --force to do it anyway\n", stderr);
+    return false;
+}
+
+/* What the virtual IPs of @status show. One that nobody here holds will soon be taken over, or turn
+ * out to be defended. */
+static enum evidence ask_router(const json_t *status, bool warns)
+{
+    enum evidence evidence = EVIDENCE_NONE;
+    const json_t *vip;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "vips"), i, vip)
+    {
+        if (member_true(vip, "defended")) {
+            if (warns)
+                fprintf(
+                    stderr,
+                    "agentctl: the node that is not responding is still running: it answers the "
+                    "router for %s. Switch it off first, or its virtual IPs and workloads will "
+                    "exist twice\n",
+                    member_string(vip, "address"));
+            return EVIDENCE_CUT_OFF;
+        }
+        if (member_is(vip, "gatewayRegister", "kept") && member_is(vip, "owner", "") &&
+            member_is(vip, "foreignMac", "") && !member_true(vip, "pair"))
+            evidence = EVIDENCE_PENDING;
+    }
+    return evidence;
+}
+
+/* A node that was switched off a moment ago is still listed as alive, so only a packet from the
+ * last @waited_ms counts. */
+static enum evidence weigh(const json_t *status, const char *id, int64_t waited_ms)
+{
+    const json_t *node, *heard;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "nodes"), i, node)
+    {
+        if (!member_is(node, "id", id))
+            continue;
+        if (member_true(node, "self") || member_is(node, "state", "left") ||
+            member_is(node, "state", "quarantined"))
+            return EVIDENCE_NONE;
+        if (member_is(node, "state", "dead"))
+            return ask_router(status, false);
+        heard = json_object_get(node, "heardMs");
+        return (json_is_integer(heard) && json_integer_value(heard) + LOOK_MS < waited_ms) ||
+                       (waited_ms >= ALIVE_MS && member_is(node, "state", "alive"))
+                   ? EVIDENCE_RESPONDS
+                   : EVIDENCE_PENDING;
+    }
+    return EVIDENCE_NONE;
+}
+
+/* Waits until it is known whether the member @id runs. *@status is the last one seen, or NULL. */
+static enum evidence await_evidence(const struct context *context, const char *id, json_t **status)
+{
+    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
+    mono_t began = os_clock_now();
+
+    for (;;) {
+        int64_t waited_ms = mono_diff(os_clock_now(), began);
+        enum evidence evidence;
+
+        json_decref(*status);
+        *status = NULL;
+        (void)client_request(context, "GET", "/v1/status", NULL, status, NULL, NULL);
+        evidence = weigh(*status, id, waited_ms);
+        if (evidence != EVIDENCE_PENDING || waited_ms >= EVIDENCE_MS)
+            return evidence;
+        nanosleep(&pause, NULL);
+    }
+}
+
+/* The member that @wanted names in @nodes; NULL: there is none, which the agent will say. */
+static const json_t *find_member(const json_t *nodes, const char *wanted)
+{
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(json_object_get(nodes, "items"), i, node)
+    {
+        if (!member_is(node, "state", "revoked") &&
+            (member_is(node, "name", wanted) || member_is(node, "id", wanted) ||
+             member_is(node, "fingerprint", wanted)))
+            return node;
+    }
+    return NULL;
+}
+
+bool confirm_node_is_gone(const struct context *context)
+{
+    json_t *status = NULL;
+    bool runs;
+
+    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
+    runs = ask_router(status, true) == EVIDENCE_CUT_OFF;
+    json_decref(status);
+    return !runs || is_overruled(context, "Go on anyway?");
+}
+
+bool confirm_revocation(const struct context *context, const char *wanted, bool replaces)
+{
+    json_t *nodes = NULL, *status = NULL;
+    enum evidence evidence = EVIDENCE_NONE;
+    const json_t *node;
+    const char *name;
+    bool goes_on = true;
+
+    (void)client_request(context, "GET", "/v1/nodes", NULL, &nodes, NULL, NULL);
+    node = find_member(nodes, wanted);
+    name = node != NULL ? member_string(node, "name") : wanted;
+    if (node != NULL && !option_given(context, "--force"))
+        evidence = await_evidence(context, member_string(node, "id"), &status);
+    if (evidence == EVIDENCE_CUT_OFF) {
+        (void)ask_router(status, true);
+        goes_on = is_overruled(context, "Go on anyway?");
+    } else if (evidence == EVIDENCE_RESPONDS && replaces) {
+        fprintf(stderr,
+                "agentctl: %s is still running and responds. replace is for a node whose card has "
+                "failed: check the name, or switch %s off first\n",
+                name, name);
+        goes_on = is_overruled(context, "Replace it anyway?");
+    }
+    /* The data of a node that is gone cannot be saved any more, so a script goes on. */
+    if (goes_on && !replaces && data_warn_only_on(context, name) > 0 &&
+        (evidence == EVIDENCE_RESPONDS || can_confirm()))
+        goes_on = is_overruled(context,
+                               "The cluster cannot read a revoked node's data. Revoke it anyway?");
+    json_decref(status);
+    json_decref(nodes);
+    return goes_on;
+}
