@@ -242,6 +242,7 @@ struct desired_workload {
     enum desired_order order; /* after the cluster's default was applied */
     bool fail_early; /* an order is set: a version that keeps exiting fails before the timeout */
     bool has_dependents;    /* it may start first, and a Workload names it in ${service:...} */
+    bool uses_host;         /* a running process depends on the node's address, its $HOST */
     bool references;        /* the command, env or files hold references */
     struct desired_schedule schedule; /* cron only */
     const char *const *command;       /* NULL-terminated; command[0] is looked up in PATH */

@@ -1,6 +1,7 @@
 #include "agent/instance/instance_env.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,8 @@
 #define FIXED_MAX (14 + 2 * VALUE_PORTS_MAX) /* variables of the agent's own */
 #define NOTE_PROBE "@probe"                 /* no name of a port */
 #define NOTE_ENDPOINTS "@to"
+#define NOTE_HOSTS "@at=x" /* not a number, so that earlier releases do not take it for a port */
+#define NOTE_HOSTS_DIGITS 16
 
 struct instance_env {
     size_t count;
@@ -210,6 +213,15 @@ static void add_endpoints(char *text, size_t size, size_t *used, const struct en
     text[begin] = '\0'; /* not all of them: then the process counts as one that kept none */
 }
 
+static void add_hosts(char *text, size_t size, size_t *used, const struct endpoints *endpoints)
+{
+    if ((endpoints->host | endpoints->primary) != 0 &&
+        size - *used > strlen("," NOTE_HOSTS) + NOTE_HOSTS_DIGITS)
+        *used +=
+            (size_t)snprintf(text + *used, size - *used, "%s" NOTE_HOSTS "%08" PRIx32 "%08" PRIx32,
+                             *used > 0 ? "," : "", endpoints->host, endpoints->primary);
+}
+
 void instance_note_write(const struct instance_note *note, char *text, size_t size)
 {
     size_t used = 0;
@@ -220,6 +232,7 @@ void instance_note_write(const struct instance_note *note, char *text, size_t si
             return;
     if (note->probe_port != 0 && !add_note(text, size, &used, NOTE_PROBE, note->probe_port))
         return;
+    add_hosts(text, size, &used, &note->endpoints);
     if (note->endpoints.known)
         add_endpoints(text, size, &used, &note->endpoints);
 }
@@ -235,10 +248,27 @@ static void read_endpoints(const char *text, struct endpoints *endpoints)
     endpoints->known = *text == '\0';
 }
 
+/* Returns what follows the hashes, or @text if it does not begin with them. */
+static const char *read_hosts(const char *text, struct endpoints *endpoints)
+{
+    const char *digits;
+    unsigned long long both;
+
+    if (strncmp(text, NOTE_HOSTS, strlen(NOTE_HOSTS)) != 0)
+        return text;
+    digits = text + strlen(NOTE_HOSTS);
+    if (strspn(digits, "0123456789abcdef") != NOTE_HOSTS_DIGITS)
+        return text;
+    both = strtoull(digits, NULL, 16);
+    endpoints->host = (uint32_t)(both >> 32);
+    endpoints->primary = (uint32_t)both;
+    return digits + NOTE_HOSTS_DIGITS + (digits[NOTE_HOSTS_DIGITS] == ',');
+}
+
 void instance_note_read(const char *text, struct instance_note *note)
 {
     memset(note, 0, sizeof *note);
-    while (*text != '\0') {
+    while (*(text = read_hosts(text, &note->endpoints)) != '\0') {
         size_t len = strcspn(text, "=,");
         unsigned long port;
         char *end;

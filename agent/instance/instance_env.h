@@ -31,8 +31,8 @@ struct instance_note { /* what a restarted agent must know of a process */
     struct endpoints endpoints;
 };
 
-/* "http=5000,metrics=8001,@probe=40001,@to=1f3a90c2": the tags of the endpoints, four digits each.
- */
+/* "http=5000,metrics=8001,@probe=40001,@at=x5b01c7a300000000,@to=1f3a90c2": the hashes of the two
+ * hosts, and the tags of the endpoints, four digits each. */
 void instance_note_write(const struct instance_note *note, char *text, size_t size);
 void instance_note_read(const char *text, struct instance_note *note);
 

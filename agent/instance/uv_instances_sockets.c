@@ -14,6 +14,7 @@
 struct socket_set {
     char name[INSTANCE_MAX];
     struct addr address; /* family 0: not known, for they came from a shim */
+    uint32_t host;       /* endpoints.host of the process that they were opened for */
     uint8_t count;
     int fds[VALUE_PORTS_MAX];
     struct value_port ports[VALUE_PORTS_MAX];
@@ -33,15 +34,29 @@ static struct addr listen_address(const struct uv_instances *instances,
     return address;
 }
 
-/* Ports that were given to workloads, some of which do not listen yet. */
-static size_t ports_used(const struct uv_instances *instances, unsigned protocols,
-                         uint16_t used[PORTS_USED_MAX])
+/* Whether @run is the process that @starting replaces, and has its ports on a former address. */
+static bool is_left_behind(const struct run *run, const struct run *starting)
+{
+    char name[INSTANCE_MAX], other[INSTANCE_MAX];
+
+    if (starting == NULL || run->known.endpoints.host == 0 || starting->known.endpoints.host == 0 ||
+        run->known.endpoints.host == starting->known.endpoints.host)
+        return false;
+    effect_base(run->name, name);
+    effect_base(starting->name, other);
+    return strcmp(name, other) == 0;
+}
+
+/* Ports that were given to workloads, some of which do not listen yet. @starting may be NULL. */
+static size_t ports_used(const struct uv_instances *instances, const struct run *starting,
+                         unsigned protocols, uint16_t used[PORTS_USED_MAX])
 {
     size_t count = 0;
 
     for (const struct run *run = instances->runs; run != NULL; run = run->next)
         for (uint8_t i = 0; !run->over && i < run->known.port_count && count < PORTS_USED_MAX; i++)
-            if ((protocols & (run->udp[i] ? OS_PORT_UDP : OS_PORT_TCP)) != 0)
+            if ((protocols & (run->udp[i] ? OS_PORT_UDP : OS_PORT_TCP)) != 0 &&
+                !is_left_behind(run, starting))
                 used[count++] = run->known.ports[i].port;
     return count;
 }
@@ -63,7 +78,8 @@ static bool can_have(const struct uv_instances *instances, const struct desired_
     unsigned protocols = protocols_of(workload, port);
     uint16_t used[PORTS_USED_MAX];
 
-    return os_port_free(port, protocols, address, used, ports_used(instances, protocols, used));
+    return os_port_free(port, protocols, address, used,
+                        ports_used(instances, NULL, protocols, used));
 }
 
 static bool was_given(const struct run *run, uint16_t port)
@@ -100,7 +116,8 @@ static int pick_port(struct run *run, const struct desired_workload *workload, s
             return ERR_NONE;
         }
     return os_port_pick(declared, protocols, address, run->name, used,
-                        ports_used(run->owner, protocols, used), &run->known.ports[i].port, err);
+                        ports_used(run->owner, run, protocols, used), &run->known.ports[i].port,
+                        err);
 }
 
 static int pick_ports(struct run *run, const struct desired_workload *workload,
@@ -146,10 +163,11 @@ static void drop_set(struct socket_set **at)
 }
 
 /* Whether it is what the document wants now. A port that is another's is done without. */
-static bool set_fits(const struct uv_instances *instances, const struct socket_set *set,
+static bool set_fits(const struct run *run, const struct socket_set *set,
                      const struct desired_workload *workload, const struct addr *address)
 {
     if (set->count != workload->port_count ||
+        (set->host != 0 && set->host != run->known.endpoints.host) ||
         (set->address.family != 0 && !addr_equal(&set->address, address)))
         return false;
     for (uint8_t i = 0; i < set->count; i++) {
@@ -158,7 +176,7 @@ static bool set_fits(const struct uv_instances *instances, const struct socket_s
         if (strcmp(set->ports[i].name, workload->ports[i].name) != 0 ||
             (wanted != 0 && wanted != port &&
              (port < OS_PORT_FIRST || port > OS_PORT_LAST ||
-              can_have(instances, workload, wanted, address))))
+              can_have(run->owner, workload, wanted, address))))
             return false;
     }
     return true;
@@ -172,6 +190,7 @@ static struct socket_set *add_set(struct run *run)
     if (set == NULL)
         return NULL;
     effect_base(run->name, set->name);
+    set->host = run->known.endpoints.host;
     set->next = instances->sockets;
     instances->sockets = set;
     return set;
@@ -208,7 +227,7 @@ int uv_instances_ports(struct run *run, const struct desired_workload *workload,
     const struct socket_set *set;
     int rc = ERR_NONE;
 
-    if (*at != NULL && !(workload->hand_over && set_fits(run->owner, *at, workload, &address)))
+    if (*at != NULL && !(workload->hand_over && set_fits(run, *at, workload, &address)))
         drop_set(at);
     if (!workload->hand_over)
         return pick_ports(run, workload, &address, err);

@@ -95,13 +95,10 @@ static int fill_words(const struct run *run, const struct effect_start *effect,
     int rc =
         instance_env_build(&run->owner->config, effect, run->known.ports, run->known.port_count,
                            spec->shim.listen > 0, spec->folder, env, err);
-    struct instance_note note;
 
     if (rc != ERR_NONE)
         return rc;
-    note = run->known;
-    note.endpoints = effect->endpoints;
-    instance_note_write(&note, spec->note, sizeof spec->note);
+    instance_note_write(&run->known, spec->note, sizeof spec->note);
     spec->shim.note = spec->note;
     for (size_t n = 0; effect->args[n] != NULL && n < SHIM_ARGS_MAX; n++)
         spec->shim.argv[n] = effect->args[n];
@@ -177,6 +174,7 @@ void uv_instances_start(struct uv_instances *instances, const struct effect_star
         instances->post.event(instances->post.context, &event);
         return;
     }
+    run->known.endpoints = effect->endpoints;
     run->follows = effect->pair.standby;
     run->shows_error = effect->quotes_error || effect->workload->apart_from != NULL ||
                        effect->home != NULL || effect->pair.copy != 0;

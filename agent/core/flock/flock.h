@@ -11,6 +11,7 @@
 
 #define FLOCK_PATHS_MS 5000    /* interval between checks of the network paths */
 #define FLOCK_SETTLED_MS 30000 /* a member that returns gets its replicas back after this long */
+#define FLOCK_MOVED_MS 60000   /* a member's address counts as new for this long */
 
 struct absence {      /* of a member; see absence.c */
     bool is_watched;  /* it was present in this run, and is not alive now */
@@ -61,6 +62,7 @@ struct flock {
     mono_t paths_next;
     mono_t load_published;
     mono_t stale_until;    /* after a pause of this process, present members may long be gone */
+    mono_t moved_until;    /* a member's address is new until then */
     mono_t settles_at;     /* when the next hold-down or settling time ends */
     mono_t asks_at;        /* when absence.c next asks a machine by ARP */
     bool members_changed;  /* members, labels or facts changed: recompute placement */
@@ -110,6 +112,7 @@ bool flock_settling(struct flock *flock, struct peer *peer);    /* has only just
 bool flock_streams(const struct flock *flock, node_id peer);    /* it is reachable only over TCP */
 /* Whether the machine of @peer is shown to be gone. It is still usable during the hold-down. */
 bool flock_is_gone(const struct flock *flock, const struct peer *peer);
+bool flock_has_moved(const struct flock *flock);                /* a member's address is new */
 /* Whether this node hears @peer, but is not heard by it. Its records are then out of date. */
 bool flock_unheard_by(const struct peer *peer, mono_t now);
 /* The schema version of @peer (agent/desired/versions.h); of a dead peer, the last known one. */

@@ -252,9 +252,15 @@ void flock_address(struct flock *flock, const struct addr *addr)
     struct membership_event event = {.type = MEMBERSHIP_ADDRESS, .addr = *addr};
 
     flock_self(flock)->head.addr = *addr;
+    flock->moved_until = mono_add(flock->core->now, FLOCK_MOVED_MS);
     flock_members_step(flock, &event);
     publish_head(flock);
     flock->records_changed = true;
+}
+
+bool flock_has_moved(const struct flock *flock)
+{
+    return mono_before(flock->core->now, flock->moved_until);
 }
 
 int flock_create(struct flock *flock, const struct core *core, struct outbox *outbox,

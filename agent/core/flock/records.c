@@ -69,6 +69,8 @@ void flock_set_head(struct flock *flock, struct peer *peer, const struct value_h
         .type = MEMBERSHIP_ADMIT, .from = peer->id, .addr = head->addr};
     bool same = is_same_head(&peer->head, head);
 
+    if (peer->head.addr.family != 0 && !addr_equal(&peer->head.addr, &head->addr))
+        flock->moved_until = mono_add(flock->core->now, FLOCK_MOVED_MS);
     peer->head = *head;
     if (peer->self || same)
         return;

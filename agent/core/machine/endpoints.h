@@ -15,6 +15,7 @@ struct endpoints {
     bool known; /* false: the agent that started the process did not save them */
     uint8_t count;
     uint16_t tags[ENDPOINTS_SAVED_MAX];
+    uint32_t host, primary; /* hashes of its node's address and its pair's primary's; 0: not used */
 };
 
 uint16_t endpoints_tag(const char *service, const char *port, const struct addr *address);

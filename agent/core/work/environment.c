@@ -375,6 +375,8 @@ static int recall(struct work *work, struct process *process, struct rendering *
         *best = other;
         break;
     }
+    best->endpoints.host = process->endpoints.host;
+    best->endpoints.primary = process->endpoints.primary;
     if (best->generation == running)
         process->endpoints = best->endpoints;
     return ERR_NONE;

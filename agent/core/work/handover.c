@@ -129,7 +129,7 @@ static bool is_next_ready(struct work *work, struct instance *instance)
 {
     const struct process *next = instance->next;
 
-    if (next->machine.state != SUPERVISE_READY || next->wished == 0 ||
+    if (next->machine.state != SUPERVISE_READY || next->stranded || next->wished == 0 ||
         next->machine.run_generation != next->wished || next->rendered != work->core->desired ||
         next->machine.run_generation != next->rendering.generation)
         return false;
@@ -185,6 +185,7 @@ static bool is_wanted(const struct instance *instance, uint64_t generation)
     return generation != process->machine.run_generation &&
            (shares_sockets(instance) || handover_starts_first(instance)) &&
            (process_counts(process) ||
+            (process->stranded && process->machine.state == SUPERVISE_READY) ||
             (process->machine.state == SUPERVISE_RUNNING && handover_under_way(instance)));
 }
 
@@ -220,7 +221,8 @@ bool handover_update(struct work *work, struct instance *instance, uint64_t gene
     }
     /* A hand-over causes no downtime, but still needs a rollout slot: it uses the resources of an
      * extra replica, and a bad version must not be tried everywhere at once. */
-    if (!under_way && turn_needed(instance->workload) && !turn_come(work, instance)) {
+    if (!under_way && !instance->process->stranded && turn_needed(instance->workload) &&
+        !turn_come(work, instance)) {
         instance->placement = placement_state_step(instance->placement, PLACEMENT_ON_WAIT);
         return true;
     }

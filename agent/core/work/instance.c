@@ -94,6 +94,8 @@ static uint8_t map_state(const struct process *process)
     };
     const struct supervise_exit *exit = &process->machine.last_exit;
 
+    if (process->stranded && process->machine.state == SUPERVISE_READY)
+        return VALUE_RUNNING;
     if (process->lingers && process->machine.state == SUPERVISE_STOPPING && process->machine.untold)
         return VALUE_READY;
     if (process->machine.state == SUPERVISE_COMPLETED &&
@@ -109,6 +111,8 @@ static void format_reason(const struct process *process, char text[VALUE_REASON_
 {
     if (process->reason[0] != '\0')
         snprintf(text, VALUE_REASON_MAX, "%s", process->reason);
+    else if (process->stranded)
+        snprintf(text, VALUE_REASON_MAX, "was started with an address that has changed");
     else if (process->note[0] != '\0')
         snprintf(text, VALUE_REASON_MAX, "%s", process->note);
     else if (process->outside[0] != '\0')
@@ -326,7 +330,8 @@ static bool is_move_done(struct work *work, struct instance *instance)
 }
 
 /* Delays replacing a process whose document is unchanged but whose references now resolve to other
- * endpoints. An endpoint that returns soon, as after an agent restart, then causes no restart. */
+ * endpoints. An endpoint that returns soon, as after an agent restart, then causes no restart.
+ * After a node has got a new address, the old endpoints will not return. */
 static uint64_t settle_references(struct work *work, struct process *process, uint64_t rendered)
 {
     uint64_t running = process->machine.run_generation;
@@ -335,7 +340,8 @@ static uint64_t settle_references(struct work *work, struct process *process, ui
         rendered != process->instance->workload->generation &&
         (process->document == 0 || process->document == process->instance->workload->generation);
 
-    if (!elsewhere || process->wished == rendered || handover_under_way(process->instance)) {
+    if (!elsewhere || process->wished == rendered || handover_under_way(process->instance) ||
+        flock_has_moved(work->flock)) {
         process->elsewhere = MONO_NEVER;
         return rendered;
     }
@@ -430,9 +436,10 @@ static void update_process(struct work *work, struct process *process)
             generation = ~generation; /* stops it, and the next start has to wait */
     } else {
         generation = settle_references(work, process, generation);
+        if (generation == process->machine.run_generation &&
+            (process->stranded || (process == instance->process && needs_new_process(process))))
+            generation = ~generation; /* forces a restart, which uses the rendered generation */
         if (process == instance->process) {
-            if (generation == process->machine.run_generation && needs_new_process(process))
-                generation = ~generation; /* forces a restart, which uses the rendered generation */
             generation = choose_generation(work, instance, generation);
             process = instance->process; /* the next process may have taken over */
         }

@@ -48,9 +48,11 @@ void pair_view_process(const struct work *work, const struct pair_copy *copy,
         return;
     exit = &process->machine.last_exit;
     view->process = classify_process(process, copy->machine.mark.copy);
-    /* The hand-over of a single workload is still under way, or a required mount is gone. */
+    /* The hand-over of a single workload is still under way, a required mount is gone, or an
+     * address has changed. */
     if (instance->next != NULL ||
-        (view->process != PAIR_PROCESS_NONE && prerequisites_lost_mount(work, process->judge)))
+        (view->process != PAIR_PROCESS_NONE &&
+         (process->stranded || prerequisites_lost_mount(work, process->judge))))
         view->process = PAIR_PROCESS_FOREIGN;
     view->run = process->machine.starts;
     view->exited_ok = exit->kind == SUPERVISE_EXIT_CODE && exit->value == 0;

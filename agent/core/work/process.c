@@ -70,6 +70,8 @@ struct process *process_find(const struct work *work, const char *name)
 
 bool process_counts(const struct process *process)
 {
+    if (process->stranded)
+        return false;
     return process->machine.state == SUPERVISE_READY ||
            (process->machine.state == SUPERVISE_RUNNING && health_presumes_ready(&process->health));
 }
@@ -282,6 +284,7 @@ static void run_supervise_effect(struct work *work, struct process *process,
         health_end(&process->health);
         (void)keep_verdict(work, process);
         process->endpoints = process->rendering.endpoints;
+        stranded_note_start(work, process);
         work->starts++;
         process->shared_folder = kept_shared_folder(process->instance->workload);
         start = build_start(work, process);

@@ -121,7 +121,7 @@ static bool ready_here(const struct look *look, uint32_t replica)
     const struct instance *instance = find_replica(look->work, look->workload->name, replica);
 
     return instance != NULL && placement_is_here(instance->placement) &&
-           instance->process->machine.state == SUPERVISE_READY;
+           instance->process->machine.state == SUPERVISE_READY && !instance->process->stranded;
 }
 
 static bool ready_there(const struct look *look, const struct peer *peer, uint32_t replica)

@@ -64,6 +64,7 @@ static void update_instances(struct work *work)
     }
     /* One instance may wait for what another publishes. The dependency depth bounds the rounds. */
     for (int round = 0; round < DESIRED_DEPENDS_MAX && work->dirty; round++) {
+        stranded_update(work);
         work->dirty = false;
         for (size_t i = 0; i < work->instance_count; i++)
             if (!shutdown_controls(work, work->instances[i]))

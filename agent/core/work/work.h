@@ -82,6 +82,7 @@ struct process {
     uint8_t verdict;        /* the enum health_verdict that is kept for the next agent */
     bool dismissed;    /* being stopped permanently */
     bool spare;        /* replaced, but kept running in case its successor fails */
+    bool stranded;     /* an address that it was started with has changed (stranded.c) */
     bool relapsed;     /* it had taken over, and then failed */
     mono_t spare_since;
     bool lingers;           /* it is to stop, but takes requests while long ones end (draining.c) */
@@ -407,6 +408,10 @@ bool ports_return(const struct process *process); /* the port is free: replace t
 void ports_released(struct work *work, struct instance *instance, const struct process *ended);
 /* Whether the incoming process listens on each port on which the old one does. Checks until so. */
 bool ports_next_listens(struct work *work, struct instance *instance);
+
+/* ---- processes that were started with an address that has changed: stranded.c ---- */
+void stranded_note_start(const struct work *work, struct process *process);
+void stranded_update(struct work *work); /* before any instance asks whether another is ready */
 
 /* ---- starting the next process before the old one stops: handover.c ---- */
 

@@ -92,6 +92,14 @@ static bool has_dependents(const struct desired_workload *all, size_t count, con
     return false;
 }
 
+/* A run of a CronWorkload is left to finish. */
+static bool uses_host(const struct desired_workload *w)
+{
+    return !w->cron && (w->listen == DESIRED_LISTEN_NODE || w->listen == DESIRED_LISTEN_CLUSTER) &&
+           (w->port_count > 0 || mentions(w, "$HOST", false) || mentions(w, "${HOST", false) ||
+            mentions(w, "${self:host", false));
+}
+
 void workloads_choose_order(enum desired_order by_default, struct desired_workload *all,
                             size_t count)
 {
@@ -100,6 +108,7 @@ void workloads_choose_order(enum desired_order by_default, struct desired_worklo
 
         if (w->order == DESIRED_ORDER_UNSET && by_default != DESIRED_ORDER_UNSET && !w->cron)
             w->order = choose_order(by_default, w);
+        w->uses_host = uses_host(w);
         w->fail_early = w->order != DESIRED_ORDER_UNSET;
         w->has_dependents =
             w->order == DESIRED_ORDER_START_FIRST && has_dependents(all, count, w->name);

@@ -171,6 +171,23 @@ static void a_note_tells_the_endpoints_again(void **state)
     assert_int_equal(read.endpoints.count, ENDPOINTS_SAVED_MAX);
 }
 
+static void a_note_tells_the_hosts_again(void **state)
+{
+    struct instance_note note = note_of(ports, 1);
+    struct instance_note read;
+    char text[SHIM_NOTE_MAX];
+
+    (void)state;
+    note.endpoints = (struct endpoints){.known = true, .host = 0x1234, .primary = 0xfedcba99};
+    instance_note_write(&note, text, sizeof text);
+    assert_string_equal(text, "http=20001,@at=x00001234fedcba99,@to=");
+    instance_note_read(text, &read);
+    assert_true(read.endpoints.known && read.port_count == 1);
+    assert_true(read.endpoints.host == 0x1234 && read.endpoints.primary == 0xfedcba99);
+    instance_note_read("http=20001,@at=x00001234fedcba9", &read);
+    assert_true(read.endpoints.host == 0 && read.port_count == 1);
+}
+
 static void a_note_that_is_too_long_loses_whole_ports(void **state)
 {
     struct instance_note note = note_of(ports, 3);
@@ -216,6 +233,7 @@ int main(void)
         cmocka_unit_test(where_it_listens_is_its_host),
         cmocka_unit_test(a_note_tells_the_ports_again),
         cmocka_unit_test(a_note_tells_the_endpoints_again),
+        cmocka_unit_test(a_note_tells_the_hosts_again),
         cmocka_unit_test(a_note_that_is_too_long_loses_whole_ports),
         cmocka_unit_test(notes_of_others_are_read_with_care),
     };
