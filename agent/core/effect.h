@@ -65,6 +65,7 @@ enum effect_type {
                            * fence closed; its reply comes back as NODE_READ */
     EFFECT_GATEWAY_TEST, /* gateway: does it keep its ARP cache by the last writer? NODE_REGISTER */
     EFFECT_GATEWAY_KEEP, /* gateway.kept: make the verdict durable */
+    EFFECT_ROUTER,       /* gateway.mac: likewise the router that verdicts are about */
     EFFECT_FENCE_OPEN,   /* fence: let the address answer until the lease ends */
     EFFECT_FENCE_CLOSE,  /* fence: stop answering; acknowledged by NODE_FENCE */
     EFFECT_ANNOUNCE,     /* fence: tell the network that the address is here */
@@ -123,6 +124,7 @@ struct effect_fence {
 };
 
 struct effect_gateway {
+    uint8_t mac[VALUE_MAC];
     uint64_t lease;
     struct addr address; /* the virtual address; port 0 */
     mono_t sent;         /* READ: comes back in NODE_READ */

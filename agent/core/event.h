@@ -88,6 +88,7 @@ struct node_config {
     bool first_since_boot;               /* no agent ran before since the machine booted */
     const struct node_saved *saved;      /* from an earlier run in the same boot; NULL: none */
     struct voter_set adopted;            /* as stored; number 0: none yet */
+    uint8_t router[VALUE_MAC];           /* EFFECT_ROUTER, as stored */
     bool register_kept;                  /* EFFECT_GATEWAY_KEEP, as stored */
     struct voters_state voters;          /* as stored by the coordinator; zero: none yet */
     const struct rollout_marks *marks;   /* as stored; borrowed for node_create; NULL: none yet */
@@ -244,7 +245,21 @@ struct node_event_conflict {
     uint8_t mac[6];
 };
 
+#define NODE_SUBNETS_MAX 4 /* of the interface; further ones are not looked at */
+
+struct node_subnet {
+    struct addr ip;
+    uint8_t prefix;
+};
+
+struct node_subnets {
+    struct node_subnet list[NODE_SUBNETS_MAX];
+    uint8_t count;
+};
+
 struct node_event_own {
+    struct node_subnets subnets;    /* of the interface on which clients arrive */
+    uint8_t router[VALUE_MAC];      /* the gateway's MAC address; zeros: unknown */
     struct value_clients addresses; /* this machine's addresses and their MAC addresses */
     bool gateway;                   /* a gateway has answered */
 };

@@ -1,6 +1,7 @@
 /* Activates a node that has a cluster's keys: creates its channel, executor and state machine, and
  * admits the stored peers. */
 #include <stdio.h>
+#include <string.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
@@ -59,6 +60,7 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
              covey_build_suffix);
     snprintf(config->architecture, sizeof config->architecture, "%s",
              agent->executor.builder.platform.architecture);
+    memcpy(config->router, known->router, sizeof config->router);
     value_head_admit(&config->head, &agent->trust.admission);
     config->head.addr = agent->self.address;
     if (sysinfo(&info) == 0)
@@ -71,6 +73,8 @@ static void on_stepped(void *context, const struct node_event *event, const stru
     struct agent *agent = context;
 
     executor_step(&agent->executor, event, out);
+    if (event->type == NODE_OWN)
+        network_check_address(agent);
 }
 
 static void on_settled(void *context)

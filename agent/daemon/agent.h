@@ -85,6 +85,7 @@ int agent_enter(void *agent, struct err *err);
 /* network.c: checks the address, power save and sysctls, at the start and periodically. */
 void network_open(struct agent *agent);
 void network_check(struct agent *agent);
+void network_check_address(struct agent *agent); /* also whenever the kernel reports a change */
 
 /* shutdown.c */
 /* Leaves the cluster and stops the agent. Workloads keep running. */

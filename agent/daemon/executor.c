@@ -77,6 +77,9 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         else
             uv_vip_test(executor->vip, &effect->gateway.address);
         break;
+    case EFFECT_ROUTER:
+        persist_fact(executor->persist, FACT_ROUTER, effect->gateway.mac, 1);
+        break;
     case EFFECT_GATEWAY_KEEP:
         persist_fact(executor->persist, FACT_REGISTER, &effect->gateway.kept, 1);
         break;

@@ -54,7 +54,7 @@ static void find_address(struct self *self, struct addr *address)
         *address = config->listen;
 }
 
-static void check_address(struct agent *agent)
+void network_check_address(struct agent *agent)
 {
     struct node_event event = {.type = NODE_ADDRESS};
     char text[ADDR_TEXT];
@@ -153,7 +153,7 @@ void network_check(struct agent *agent)
 {
     check_interface(agent);
     report_reconnection(agent);
-    check_address(agent);
+    network_check_address(agent);
     uv_vip_poll_gateway(agent->executor.vip);
     if (agent->self.config->arp_settings == CONFIG_ARP_SET)
         set_arp(agent);

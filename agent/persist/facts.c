@@ -162,6 +162,7 @@ static const struct {
     [FACT_DRAIN] = {"node/drain", sizeof(bool), .known = offsetof(struct known, drain)},
     [FACT_REGISTER] = {"vip/register", sizeof(bool),
                        .known = offsetof(struct known, register_kept)},
+    [FACT_ROUTER] = {"vip/router", VALUE_MAC, .known = offsetof(struct known, router)},
     [FACT_MARKS] = {"rollout/marks", offsetof(struct rollout_marks, before) + COMMIT_TEXT,
                     .known = offsetof(struct known, marks)},
     [FACT_FAILURE] = {"rollout/failure", sizeof(struct value_failure),

@@ -10,6 +10,7 @@
 enum fact {                /* each with the type of its value */
             FACT_DRAIN,    /* bool: a node stays drained across restarts */
             FACT_REGISTER, /* bool: EFFECT_GATEWAY_KEEP */
+            FACT_ROUTER,   /* VALUE_MAC bytes: EFFECT_ROUTER */
             FACT_MARKS,    /* struct rollout_marks, without its failure */
             FACT_FAILURE,  /* struct value_failure */
             FACT_SUSPEND,  /* struct suspension, one for each app */
@@ -30,6 +31,7 @@ struct peer_version { /* the last version that a peer reported, for when it is d
 struct known { /* the state that was loaded at the start */
     bool drain;
     bool register_kept;
+    uint8_t router[VALUE_MAC];
     struct rollout_marks marks;
     struct suspension suspended[SUSPEND_MAX];
     size_t suspended_count;

@@ -304,6 +304,7 @@ void vip_gateway_learned(struct uv_vip *vip, bool changed)
 {
     mono_t now = os_clock_now();
 
+    vip_note_router(vip); /* first: no answer of a new router may count as the old one's */
     for (size_t i = 0; i < vip->address_count; i++) {
         struct vip_address *a = vip->addresses[i];
         bool due = mono_before(now, a->write_until);

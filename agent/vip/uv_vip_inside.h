@@ -120,6 +120,7 @@ struct uv_vip {
     bool own_known;
     struct vip_member gateway;
     bool gateway_known;
+    bool gateway_silent; /* since uv_vip_poll_gateway asked it last */
     struct reach reach;
     uint64_t echo_nonce; /* 0: none yet */
     uint16_t echo_sequence;
@@ -155,6 +156,7 @@ int vip_watch_open(struct uv_vip *vip, struct err *err);
 bool vip_is_host_address(
     const struct os_address *address);            /* given by DHCP or by hand, and no virtual one */
 void vip_scan_host_addresses(struct uv_vip *vip); /* after they may have changed */
+void vip_note_router(struct uv_vip *vip);         /* a frame of the gateway has come */
 bool vip_is_host_mac(const struct uv_vip *vip,
                      struct mac mac); /* an interface of this machine has it */
 

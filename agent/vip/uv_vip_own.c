@@ -53,6 +53,23 @@ static void collect_addresses(struct uv_vip *vip, const struct os_address *list,
     }
 }
 
+/* A link-local address is what a host gives itself when no DHCP server answers. */
+static void collect_subnets(const struct uv_vip *vip, const struct os_address *list, size_t count,
+                            struct node_subnets *subnets)
+{
+    for (size_t i = 0; i < count && subnets->count < NODE_SUBNETS_MAX; i++) {
+        struct node_subnet *subnet = &subnets->list[subnets->count];
+
+        if (list[i].index != vip->link.index || !vip_is_host_address(&list[i]) ||
+            (list[i].ip.ip[0] == 169 && list[i].ip.ip[1] == 254))
+            continue;
+        subnet->ip.family = 4;
+        memcpy(subnet->ip.ip, list[i].ip.ip, 4);
+        subnet->prefix = (uint8_t)list[i].prefix;
+        subnets->count++;
+    }
+}
+
 void vip_scan_host_addresses(struct uv_vip *vip)
 {
     struct os_address list[ADDRESSES_MAX];
@@ -73,7 +90,9 @@ void vip_scan_host_addresses(struct uv_vip *vip)
     }
     memset(&own, 0, sizeof own);
     own.gateway = vip->own.gateway;
+    memcpy(own.router, vip->own.router, sizeof own.router);
     collect_addresses(vip, list, count, &own.addresses);
+    collect_subnets(vip, list, count, &own.subnets);
     if (memcmp(&own, &vip->own, sizeof own) == 0)
         return;
     vip->own = own;
@@ -87,6 +106,26 @@ void uv_vip_report_host(struct uv_vip *vip)
     vip->post.event(vip->post.context, &event);
 }
 
+void vip_note_router(struct uv_vip *vip)
+{
+    vip->gateway_silent = false;
+    if (!vip->gateway.known ||
+        memcmp(vip->own.router, vip->gateway.mac.byte, sizeof vip->own.router) == 0)
+        return;
+    memcpy(vip->own.router, vip->gateway.mac.byte, sizeof vip->own.router);
+    gateway_test_cancel(&vip->test);
+    uv_vip_report_host(vip);
+}
+
+/* A router that has replaced another at the same IP answers only a broadcast. */
+static void ask_router(struct uv_vip *vip)
+{
+    if (vip->link.index == 0 || !vip->gateway_known || !vip->gateway.known || !vip->own_known)
+        return;
+    vip_ask(vip, vip->gateway.ip, vip->gateway_silent ? NULL : &vip->gateway.mac);
+    vip->gateway_silent = true;
+}
+
 void uv_vip_poll_gateway(struct uv_vip *vip)
 {
     bool answered;
@@ -94,6 +133,7 @@ void uv_vip_poll_gateway(struct uv_vip *vip)
     if (vip == NULL)
         return;
     vip_gateway_meet(vip);
+    ask_router(vip);
     answered = vip->gateway_known && vip->gateway.known;
     if (answered == vip->own.gateway)
         return;

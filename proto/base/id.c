@@ -42,6 +42,20 @@ bool addr_equal(const struct addr *a, const struct addr *b)
     return a->family == 0 || memcmp(a->ip, b->ip, ip_size(a)) == 0;
 }
 
+uint32_t addr_ipv4_number(const struct addr *a)
+{
+    return (uint32_t)a->ip[0] << 24 | (uint32_t)a->ip[1] << 16 | (uint32_t)a->ip[2] << 8 | a->ip[3];
+}
+
+struct addr addr_from_ipv4_number(uint32_t number)
+{
+    struct addr a = {.family = 4};
+
+    for (int i = 0; i < 4; i++)
+        a.ip[i] = (uint8_t)(number >> (24 - 8 * i));
+    return a;
+}
+
 void addr_format_ip(const struct addr *a, char text[ADDR_TEXT])
 {
     if (a->family == 0)

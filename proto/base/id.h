@@ -45,6 +45,8 @@ struct addr {
 #define ADDR_TEXT 56 /* "[ipv6]:65535" and the terminating zero */
 
 bool addr_equal(const struct addr *a, const struct addr *b);
+uint32_t addr_ipv4_number(const struct addr *a); /* 10.0.0.1 is 0x0a000001 */
+struct addr addr_from_ipv4_number(uint32_t number);
 void addr_format(const struct addr *a, char text[ADDR_TEXT]);    /* "10.0.0.1:8801" */
 void addr_format_ip(const struct addr *a, char text[ADDR_TEXT]); /* "10.0.0.1" */
 

@@ -56,6 +56,7 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   cluster_data_io.c cluster_copies.c cluster_operator.c
   cluster_pair.c scenarios_pair.c scenarios_applier.c scenarios_growth.c scenarios_restore.c scenarios_everything.c cluster_headline.c
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
+  scenarios_house.c cluster_house.c
   figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
 target_link_libraries(covey-sim PRIVATE covey_data_machine covey_wire m)
@@ -85,6 +86,9 @@ covey_scenario(data-rules 4 40)
 covey_scenario(data-return 10 100)
 covey_scenario(data-unsaved 40 400)
 covey_scenario(everything 4 60)
+covey_scenario(house 20 500)
+covey_simulation(house-trio 5 100 covey-sim --scenario house --nodes 3)
+covey_scenario(new-address 10 100)
 covey_scenario(standby 20 500)
 covey_simulation(standby-trio 8 150 covey-sim --scenario standby --nodes 3)
 covey_scenario(standby-rules 3 40)

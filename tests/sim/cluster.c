@@ -208,6 +208,8 @@ size_t world_index(const struct cluster *c, node_id id)
 
 struct addr world_addr(const struct machine *m)
 {
+    if (m->cluster->has_routers)
+        return house_address(m);
     return (struct addr){.family = 4,
                          .ip = {10, 1, (uint8_t)(m->moves % 256), (uint8_t)(m->index + 1)},
                          .port = 8801};
@@ -372,6 +374,9 @@ void cluster_disturb(struct cluster *c)
 
 bool world_linked(const struct cluster *c, size_t a, size_t b)
 {
+    if (a < c->options.nodes && b < c->options.nodes &&
+        c->machines[a].uplink != c->machines[b].uplink)
+        return false;
     return !c->cuts[a * (c->options.nodes + 1) + b] && !c->cuts[b * (c->options.nodes + 1) + a];
 }
 
@@ -437,9 +442,11 @@ void cluster_move(struct cluster *c, size_t node)
     struct node_event event = {.type = NODE_ADDRESS};
 
     m->moves++;
+    m->moved_at = world_now(c);
     m->heads[node].addr = world_addr(m);
     event.address = world_addr(m);
     world_trace(c, "pi%zu gets another address", node + 1);
+    house_report(m);
     agent_post(m, &event);
 }
 

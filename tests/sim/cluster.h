@@ -80,6 +80,7 @@ struct cluster_spec {
     unsigned vips;       /* and so many more, of mode solo, out of the pool */
     const char *cron;    /* schedule of a job; NULL: none */
     const char *overlap; /* its concurrencyPolicy */
+    unsigned subnet;     /* the pool is in 10.77.SUBNET.0/24: 0 or 1 */
     unsigned hold_down_s; /* 0: cluster.yaml sets none */
     unsigned health_s; /* what a commit changes must be ready in this time; 0: nobody waits */
     unsigned servers;  /* of k3s: so many of the first nodes; 0: there is no K3s document */
@@ -159,6 +160,17 @@ unsigned cluster_sick_starts(const struct cluster *c, size_t node); /* of a comm
 /* Breaks the cluster where a node runs a commit that fails beyond its time. */
 void cluster_check_rollout(struct cluster *c, bool calm);
 void cluster_push_merge(struct cluster *c, size_t node, const struct cluster_spec *spec);
+
+/* cluster_house.c, for up to 8 nodes. All begin behind router 0, in subnet 0. */
+void cluster_use_routers(struct cluster *c); /* before the first cluster_run */
+size_t cluster_add_router(struct cluster *c, unsigned subnet,
+                          bool forgets); /* returns the newest */
+unsigned cluster_subnet(const struct cluster *c, size_t router);
+/* @keeps_address: if the subnet is the same. */
+void cluster_connect(struct cluster *c, size_t node, size_t router, bool keeps_address);
+uint64_t cluster_process_serial(struct cluster *c, const char *instance); /* 0: it does not run */
+/* Whether a process of @workload listens on a former address of @node, and is not being stopped. */
+bool cluster_has_stranded_process(const struct cluster *c, size_t node, const char *workload);
 
 /* cluster_apps.c */
 void cluster_suspend(struct cluster *c, size_t node, size_t app, bool on);

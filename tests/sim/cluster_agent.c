@@ -63,6 +63,7 @@ void agent_begin(struct machine *m)
     config.release_count = m->builds.release.value.count > 0;
     config.facts.started = config.wall;
     config.facts.cpus = 4;
+    memcpy(config.router, m->router, sizeof config.router);
     thief_crypto(m, &config.crypto);
     m->agent_ran = true;
     m->life++;
@@ -93,6 +94,7 @@ void agent_begin(struct machine *m)
     }
     m->working = false;
     agent_post(m, &first);
+    house_report(m);
     agent_post(m, &door);
     git_branch(m);
     services_begin(m);
@@ -225,7 +227,9 @@ static void send_message(struct machine *m, const struct effect_send *send)
         c->stats.lease_bytes += len + WIRE_OVERHEAD;
     else
         c->stats.gossip_bytes += len + WIRE_OVERHEAD;
-    if (addr_equal(&addr, &there) && node_id_equal(send->to, c->machines[to].id))
+    if (m->uplink == c->machines[to].uplink &&
+        (addr_equal(&addr, &there) || house_broadcasts(m, to)) &&
+        node_id_equal(send->to, c->machines[to].id))
         simnet_send(c->net, m->index, to, &packet, offsetof(struct packet, body) + len,
                     len + WIRE_OVERHEAD);
 }
@@ -240,7 +244,9 @@ static void ask_gateway(struct machine *m)
 
 static void test_gateway(struct machine *m)
 {
-    struct node_event event = {.type = NODE_REGISTER, .kept = !m->cluster->gateway_forgets};
+    struct node_event event = {.type = NODE_REGISTER,
+                               .kept = !m->cluster->gateway_forgets &&
+                                       !m->cluster->routers[m->uplink].forgets};
 
     agent_post(m, &event);
 }
@@ -290,6 +296,9 @@ static void carry_out(struct machine *m, const struct effect *effect)
         break;
     case EFFECT_GATEWAY_TEST:
         test_gateway(m);
+        break;
+    case EFFECT_ROUTER:
+        memcpy(m->router, effect->gateway.mac, sizeof m->router);
         break;
     case EFFECT_GATEWAY_KEEP:
         m->register_kept = effect->gateway.kept;

@@ -14,7 +14,7 @@ struct announcement {
 void client_create(struct cluster *c)
 {
     for (size_t i = 0; i < VIPS_MAX; i++)
-        c->client_at[i] = c->gateway_at[i] = -1;
+        c->client_at[i] = -1;
 }
 
 void client_announce(struct machine *m, size_t vip)
@@ -40,7 +40,8 @@ bool client_hears(struct cluster *c, size_t from, const void *data, size_t len)
 
     if (len != sizeof *a)
         return false;
-    c->client_at[a->vip] = c->gateway_at[a->vip] = (int)from;
+    c->client_at[a->vip] = (int)from;
+    c->routers[c->machines[from].uplink].cache[a->vip] = from + 1;
     return true;
 }
 
@@ -98,15 +99,18 @@ void gateway_hears(struct cluster *c, size_t from, const void *data, size_t len)
     struct packet packet = {.kind = PACKET_GATEWAY};
     struct access access = {.asker = from};
     size_t bytes = CLUSTER_ARP_BYTES;
+    struct router *router = &c->routers[c->machines[from].uplink];
     int to = (int)from;
 
     memcpy(&packet, data, len);
     if (packet.kind != PACKET_GATEWAY) {
         memcpy(&access, packet.body, sizeof access);
         if (packet.kind == PACKET_WRITE) {
-            c->gateway_at[access.vip] = (int)from;
+            router->cache[access.vip] = from + 1;
+        } else if (c->has_routers && access.vip / POOL_SIZE != router->subnet) {
+            to = -1; /* the answer takes the default route */
         } else {
-            to = c->gateway_at[access.vip];
+            to = router->forgets ? (int)from : (int)router->cache[access.vip] - 1;
             bytes = ECHO_BYTES;
         }
     }

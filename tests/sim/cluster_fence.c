@@ -7,7 +7,7 @@
 
 size_t machine_vip(const struct addr *address)
 {
-    return (size_t)(address->ip[3] - 210);
+    return (size_t)(address->ip[3] - 210) + (size_t)POOL_SIZE * address->ip[2];
 }
 
 bool machine_fence_open(const struct machine *m, size_t vip)

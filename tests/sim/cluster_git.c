@@ -170,6 +170,14 @@ static void write_vips(const struct cluster_spec *spec, char *text, size_t size)
                               i);
 }
 
+static void move_pool(char *text, unsigned subnet)
+{
+    while ((text = strstr(text, "10.77.0.")) != NULL) {
+        text += strlen("10.77.");
+        *text = (char)('0' + subnet);
+    }
+}
+
 struct desired *git_desired(struct cluster *c, int commit)
 {
     return git_parse(c, commit, &c->commits[commit].spec);
@@ -197,6 +205,8 @@ struct desired *git_parse(struct cluster *c, int commit, const struct cluster_sp
     n += write_shop(spec, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
     write_data(&spec->data, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
     write_vips(spec, text + 2 * DOCUMENT_MAX, DOCUMENT_MAX);
+    for (size_t i = 0; i < 3; i++)
+        move_pool(text + i * DOCUMENT_MAX, spec->subnet);
     snprintf(tree, sizeof tree, "%040u", spec->sources);
     count += apps_write(spec, apps, files + count);
     for (size_t i = 0; i < count; i++)

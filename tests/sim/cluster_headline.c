@@ -19,7 +19,7 @@ static unsigned count_working(const struct cluster *c, const struct desired_work
     for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++)
         for (const struct program *p = m->processes; p < m->processes + PROCESSES_MAX; p++)
             count += p->state == PROCESS_RUNNING && strncmp(p->name, w->name, len) == 0 &&
-                     p->name[len] == '.' &&
+                     p->name[len] == '.' && house_reaches(m, p) &&
                      (w->readiness.kind == DESIRED_PROBE_NONE || process_healthy(m, p));
     return count;
 }
@@ -72,6 +72,9 @@ static bool find_untruth(const struct machine *m, char text[CLUSTER_TEXT_MAX])
 
         if (address->family == 0 || cluster_vip_owner(c, machine_vip(address)) < 0)
             snprintf(text, CLUSTER_TEXT_MAX, "nobody holds %.100s", desired->vips[i].name);
+        else if (c->has_routers && address->ip[2] != c->routers[m->uplink].subnet)
+            snprintf(text, CLUSTER_TEXT_MAX, "%.100s is outside the network",
+                     desired->vips[i].name);
     }
     for (size_t i = 0; i < SIM_KEPT; i++)
         if (is_backup_overdue(m, card_instance(i)))

@@ -13,7 +13,9 @@
 
 #define PROCESSES_MAX 64
 #define COMMITS_MAX 128
-#define VIPS_MAX 21
+#define POOL_SIZE 21
+#define VIPS_MAX (2 * POOL_SIZE) /* in two subnets */
+#define ROUTERS_MAX 8
 #define SYNC_WAITING_MAX 8 /* as in agent/git/uv_sync.h */
 #define CRONS_MAX 4
 #define SIM_KEPT 3    /* instances whose data is followed */
@@ -68,6 +70,7 @@ struct program {
     struct value_port ports[VALUE_PORTS_MAX];
     uint8_t port_count;
     uint16_t probe_port;
+    struct addr host; /* at which it listens; family 0: it has no port */
     unsigned revision;
     char endpoint[64]; /* what it was told about rest-api */
     bool is_step;      /* it is a release step, which ends by itself */
@@ -77,6 +80,7 @@ struct program {
     struct {
         bool is_standby, is_clean; /* as it was started */
         bool follows;
+        struct addr primary;
         size_t source;
         uint64_t name, waits_for; /* copy ids; 0: it waits for nobody */
     } shop;
@@ -174,6 +178,9 @@ struct machine {
     size_t index;
     node_id id;
     unsigned moves;
+    int64_t moved_at;     /* true time; 0: never */
+    size_t uplink;        /* its router */
+    int64_t broadcast_at; /* true time */
     int64_t born; /* true time of BOOTTIME 0 */
 
     /* The store. */
@@ -184,6 +191,7 @@ struct machine {
     uint32_t boot;
     struct voters_state voters;
     bool register_kept;
+    uint8_t router[VALUE_MAC];
     bool *known; /* by index: admitted */
     struct value_head *heads;
     bool repo[COMMITS_MAX];
@@ -288,6 +296,12 @@ struct task {
     size_t next_free;
 };
 
+struct router {
+    uint8_t subnet;         /* the third byte of its addresses: 0 or 1 */
+    bool forgets;           /* it fails its test, and answers every read to who asks */
+    size_t cache[VIPS_MAX]; /* whom its ARP cache names, plus one; 0: nobody */
+};
+
 struct cluster {
     enum cluster_thief thief;
     struct cluster_options options;
@@ -329,7 +343,9 @@ struct cluster {
         size_t server;
         unsigned count;
     } k3s;                       /* cluster_services */
-    int gateway_at[VIPS_MAX];    /* whom the gateway's ARP cache names; -1: nobody */
+    bool has_routers;            /* cluster_use_routers; otherwise all use the first */
+    struct router routers[ROUTERS_MAX];
+    size_t newest_router;
     int client_at[VIPS_MAX];     /* whom the client believes to have the address; -1: nobody */
     struct addr given[VIPS_MAX]; /* to pooled-NN, when the flock was at rest; family 0: never */
     char broken[CLUSTER_TEXT_MAX];
@@ -440,6 +456,13 @@ void host_ask(struct machine *m, const struct addr *address);                 /*
 bool host_hears(struct machine *m, size_t from, const struct packet *packet); /* false: no ARP */
 void gateway_hears(struct cluster *c, size_t from, const void *data, size_t len);
 void gateway_replied(struct machine *m, const struct packet *packet);
+
+/* cluster_house.c */
+struct addr house_address(const struct machine *m);
+size_t house_find_machine(const struct addr *address);
+void house_report(struct machine *m);                /* NODE_OWN */
+bool house_broadcasts(struct machine *m, size_t to); /* whether a message gets there all the same */
+bool house_reaches(const struct machine *m, const struct program *p); /* at the address of @m */
 
 /* cluster_git.c */
 void git_branch(struct machine *m);

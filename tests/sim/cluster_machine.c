@@ -33,7 +33,7 @@ static struct program *by_serial(struct machine *m, uint64_t serial)
 bool process_healthy(const struct machine *m, const struct program *p)
 {
     return p->state == PROCESS_RUNNING && !p->is_step && !p->sick && !p->fails &&
-           world_now(m->cluster) >= p->healthy_at;
+           house_reaches(m, p) && world_now(m->cluster) >= p->healthy_at;
 }
 
 static void post_process(struct machine *m, const struct program *p, enum node_event_type type)
@@ -237,6 +237,8 @@ void machine_start(struct machine *m, const struct effect_start *start)
     snprintf(p->name, sizeof p->name, "%s", start->instance);
     snprintf(p->endpoint, sizeof p->endpoint, "%s", reference != NULL ? reference : "");
     pick_ports(m, p, start->workload);
+    if (p->port_count > 0)
+        p->host = flock_self(&m->node->flock)->head.addr;
     builds_start(m, p, start);
     world_trace(c, "pi%zu     %s starts %s", m->index + 1, p->name, p->endpoint);
     c->starts += !p->cron;
@@ -360,6 +362,8 @@ static void check_successor(struct machine *m, const struct program *ended)
     for (size_t i = 0; i < c->options.nodes; i++) {
         const struct machine *other = &c->machines[i];
         if (other != m && other->off_at > 0 && world_now(c) - other->off_at < VANISHED_MS)
+            return;
+        if (other != m && other->moved_at > 0 && world_now(c) - other->moved_at < VANISHED_MS)
             return;
         if (other != m && seems_drained(m) &&
             (seems_drained(other) || c->disturbed || other->node == NULL))

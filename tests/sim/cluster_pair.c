@@ -74,6 +74,15 @@ static bool has_all(const struct machine *m)
            m->card.shop.history == m->cluster->shop.history;
 }
 
+/* Whether the standby @p was given the address at which @primary listens. */
+static bool finds_primary(const struct program *p, struct machine *primary)
+{
+    const struct program *server = find_server(primary);
+
+    return server != NULL && house_reaches(primary, server) &&
+           memcmp(p->shop.primary.ip, server->host.ip, sizeof server->host.ip) == 0;
+}
+
 /* The standby with the copy id @name, if it receives the commits of @primary now. */
 static struct machine *find_stream(struct machine *primary, uint64_t name)
 {
@@ -83,7 +92,7 @@ static struct machine *find_stream(struct machine *primary, uint64_t name)
         const struct program *p = find_server(m);
 
         if (p != NULL && !p->sick && p->shop.follows && p->shop.name == name &&
-            p->shop.source == primary->index && world_linked(c, m->index, primary->index) &&
+            finds_primary(p, primary) && world_linked(c, m->index, primary->index) &&
             m->card.shop.history == primary->card.shop.history &&
             m->card.shop.commits <= primary->card.shop.commits && !m->card.shop.has_tail)
             return m;
@@ -120,7 +129,8 @@ int64_t shop_prepare(struct machine *m, struct program *p, const struct effect_s
     p->shop.is_standby = start->pair.standby;
     p->shop.is_clean = start->pair.clean;
     p->shop.name = start->pair.copy;
-    p->shop.source = (size_t)start->pair.primary.ip[3] - 1;
+    p->shop.source = house_find_machine(&start->pair.primary);
+    p->shop.primary = start->pair.primary;
     return start->pair.standby && !start->pair.clean ? world_range(m->cluster, 100, 4000) : 0;
 }
 
@@ -135,7 +145,7 @@ bool shop_begin(struct machine *m, struct program *p)
             copy->commits = c->shop.commits = 1;
             plan_step(m, STEP_COMMIT, COMMIT_MS, 0);
         }
-    } else if (p->stop_wanted || find_server(source) == NULL ||
+    } else if (p->stop_wanted || !finds_primary(p, source) ||
                !world_linked(c, m->index, source->index)) {
         return false;
     } else if (!p->shop.is_clean) {

@@ -111,6 +111,10 @@ void play_hold_down_faults(struct scenario_run *run);
 void play_singleton_rules(struct scenario_run *run);
 void play_singleton_faults(struct scenario_run *run);
 
+/* scenarios_house.c */
+void play_house(struct scenario_run *run);
+void play_new_address(struct scenario_run *run);
+
 /* scenarios_stale.c */
 void play_unheard(struct scenario_run *run);
 void play_paused_move(struct scenario_run *run);

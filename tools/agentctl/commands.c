@@ -14,7 +14,7 @@ extern const struct command status_command, members_command, net_command, apps_c
     suspend_command, resume_command, trust_command, explain_command, software_command,
     upgrade_command, validate_command, completion_command, version_command, hook_command,
     data_command, builds_command, file_command, offsite_command, k3s_data_command, renew_command;
-extern const struct command rebuild_command;
+extern const struct command rebuild_command, pool_command;
 
 extern const struct command bootstrap_command, import_command, config_command, shell_command,
     app_hook_command;
@@ -33,7 +33,8 @@ static const struct {
     {"Deploy", {
         &run_command, &validate_command, &diff_command, &push_command, &sync_command,
         &builds_command, &history_command, &rollback_command, &get_command, &explain_command,
-        &secret_command, &bootstrap_command, &import_command, &config_command, &rebuild_command}},
+        &secret_command, &bootstrap_command, &import_command, &config_command, &rebuild_command,
+        &pool_command}},
     {"Operate workloads and data", {
         &restart_command, &exec_command, &suspend_command, &resume_command, &data_command,
         &file_command, &offsite_command}},

@@ -113,6 +113,11 @@ struct addresses {
     mono_t register_at;                    /* the next test; MONO_NEVER: no VIP is held */
     mono_t gateway_missing; /* no gateway has answered since then; MONO_NEVER: one has */
     bool gateway_reported;  /* the missing gateway was reported */
+    uint8_t router[VALUE_MAC]; /* the gateway that the results are about; zeros: none was seen */
+    bool router_is_new;        /* it has replaced another, and has no result yet */
+
+    struct node_subnets subnets; /* this node's */
+    bool lacks_address;
 };
 
 int addresses_create(struct addresses *addresses, const struct core *core, struct outbox *outbox,
@@ -226,11 +231,26 @@ void register_create(struct addresses *addresses);
 void register_acquired(struct addresses *addresses); /* this node has acquired a VIP */
 void register_tested(struct addresses *addresses, bool kept);
 void register_seen(struct addresses *addresses); /* a "register" record changed */
+void register_forget(struct addresses *addresses); /* the gateway is another one */
 void register_tick(struct addresses *addresses);
 void register_gateway(struct addresses *addresses, bool answers);
 /* The test result for the status: "kept", "lost", "untested", or "none" (no gateway answers, so
  * there is no failover). "": there are not exactly two voters, so the result does not matter. */
 const char *register_text(const struct addresses *addresses);
+
+/* ---- which router is the tie-breaker: router.c ---- */
+enum router_match { ROUTER_UNKNOWN, ROUTER_SAME, ROUTER_OTHER };
+bool router_note(struct addresses *addresses, const uint8_t mac[VALUE_MAC]); /* true: it is news */
+/* Compares the router of @node with this node's. A release before 0.4 does not name its router. */
+enum router_match router_compare(const struct addresses *addresses, node_id node);
+/* A voter that has another router; NULL: none is known to. */
+const struct peer *router_find_dissent(const struct addresses *addresses);
+
+/* ---- this node's network: network.c ---- */
+void network_set(struct addresses *addresses, const struct node_subnets *subnets);
+/* Whether @address is known to be outside every subnet of this node. */
+bool network_excludes(const struct addresses *addresses, const struct addr *address);
+void network_report(struct addresses *addresses); /* publishes or clears the trouble "network" */
 
 /* ---- the voter set: voters.c ---- */
 void voting_create(struct addresses *addresses);

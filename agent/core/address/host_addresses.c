@@ -13,6 +13,9 @@ void host_addresses_publish(struct addresses *addresses, const struct node_event
     size_t len;
 
     register_gateway(addresses, own->gateway);
+    network_set(addresses, &own->subnets);
+    if (router_note(addresses, own->router))
+        register_seen(addresses);
     if (value_clients_encode(&own->addresses, bytes, sizeof bytes, &len) == ERR_NONE)
         flock_publish(addresses->flock, KEY, bytes, len);
     host_addresses_seen(addresses);

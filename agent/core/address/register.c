@@ -3,8 +3,10 @@
  * the pair must follow the same rule. Three voters test it too, so that they know the result before
  * one of them is removed. */
 #include <assert.h>
+#include <string.h>
 
 #include "agent/core/address/addresses.h"
+#include "proto/base/shorten.h"
 #include "proto/record/value_codec.h"
 
 #define TEST_AFTER_MS 2000            /* the VIP has been announced to the gateway by then */
@@ -31,7 +33,14 @@ static enum gateway_register read_peer_result(const struct addresses *addresses,
 {
     struct value_register value;
     struct record_view view;
+    const struct peer *author = flock_find(addresses->flock, peer);
+    enum router_match match = router_compare(addresses, peer);
 
+    /* The record of an absent node may be older than its change to another router. */
+    if (match == ROUTER_OTHER ||
+        (addresses->router_is_new &&
+         (match != ROUTER_SAME || author == NULL || !flock_present(author))))
+        return REGISTER_UNTESTED;
     if (records_get(addresses->flock->records, peer, "register", &view) != ERR_NONE ||
         value_register_decode(view.value, view.value_len, &value) != ERR_NONE)
         return REGISTER_UNTESTED;
@@ -42,10 +51,11 @@ static void use_result(struct addresses *addresses, enum gateway_register result
 {
     struct leases_event step = {.type = LEASES_REGISTER, .on = result == REGISTER_KEPT};
 
-    assert(result != REGISTER_UNTESTED); /* a result never returns to untested */
+    assert(result != REGISTER_UNTESTED); /* only register_forget returns to untested */
     if (result == addresses->register_used)
         return;
     addresses->register_used = result;
+    addresses->router_is_new = false;
     lease_run(addresses, &step);
     outbox_add(addresses->outbox, EFFECT_GATEWAY_KEEP)->gateway.kept = step.on;
     if (!is_one_of_two(addresses))
@@ -59,23 +69,59 @@ static void use_result(struct addresses *addresses, enum gateway_register result
                      "hold the same virtual IP. Add a witness to prevent that");
 }
 
+/* Says why there is no tie-breaker after a change of the router, or with two routers. */
+static void report_router(struct addresses *addresses)
+{
+    const struct peer *other = router_find_dissent(addresses);
+    struct node_event_trouble trouble = {.subject = "router"};
+    bool concerned = false;
+    char text[VALUE_REASON_MAX];
+
+    for (size_t i = 0; i < addresses->vip_count; i++)
+        concerned = concerned || addresses->vips[i].desired;
+    if (other != NULL && flock_present(other))
+        shorten_format(
+            text, sizeof text,
+            "its router is not that of %s, so neither is a tie-breaker. Connect both Pis "
+            "to the same router",
+            other->head.name);
+    else
+        shorten_format(text, sizeof text,
+                       "its router is new. It becomes the tie-breaker by itself once both Pis are "
+                       "on and reach it");
+    if (concerned && is_one_of_two(addresses) && addresses->register_used == REGISTER_UNTESTED &&
+        (addresses->router_is_new || other != NULL))
+        trouble.what = text;
+    flock_trouble(addresses->flock, &trouble);
+}
+
+void register_forget(struct addresses *addresses)
+{
+    addresses->register_tested = addresses->register_used = REGISTER_UNTESTED;
+    addresses->router_is_new = true;
+    lease_run(addresses, &(struct leases_event){.type = LEASES_REGISTER, .on = false});
+    outbox_add(addresses->outbox, EFFECT_GATEWAY_KEEP)->gateway.kept = false;
+    flock_unpublish(addresses->flock, "register");
+    register_acquired(addresses);
+}
+
 /* Any voter's result applies to all, and a failure overrides a pass. */
 void register_seen(struct addresses *addresses)
 {
     const struct voter_set *set = &addresses->adopted;
     enum gateway_register result = addresses->register_tested;
+    bool counts = votes_among(addresses, 2, 3) && router_find_dissent(addresses) == NULL;
 
-    if (!votes_among(addresses, 2, 3))
-        return;
-    for (int i = 0; i < set->count && result != REGISTER_LOST; i++) {
+    for (int i = 0; counts && i < set->count && result != REGISTER_LOST; i++) {
         enum gateway_register theirs = read_peer_result(addresses, set->voters[i]);
 
         if (theirs != REGISTER_UNTESTED &&
             !node_id_equal(set->voters[i], addresses->core->config.self))
             result = theirs;
     }
-    if (result != REGISTER_UNTESTED)
+    if (counts && result != REGISTER_UNTESTED)
         use_result(addresses, result);
+    report_router(addresses);
 }
 
 void register_tested(struct addresses *addresses, bool kept)
@@ -84,9 +130,11 @@ void register_tested(struct addresses *addresses, bool kept)
     uint8_t bytes[RECORD_VALUE_MAX];
     size_t len;
 
-    /* Lost frames also fail a test, so a gateway that passed before is tested twice more. An outage
-     * that lasts until the last test is longer than any lease, and the count begins anew. */
-    if (!kept && addresses->register_used == REGISTER_KEPT && addresses->register_failures < 2) {
+    /* Lost frames also fail a test, so a gateway that passed before, or is new, is tested twice
+     * more. An outage that lasts until the last test is longer than any lease, and the count begins
+     * anew. */
+    if (!kept && (addresses->register_used == REGISTER_KEPT || addresses->router_is_new) &&
+        addresses->register_failures < 2) {
         addresses->register_at =
             mono_add(addresses->core->now,
                      addresses->register_failures++ == 0 ? TEST_AFTER_MS : TEST_LAST_MS);
@@ -119,7 +167,8 @@ static const struct held_vip *find_undisputed_vip(const struct addresses *addres
             view.state != LEASE_HELD)
             continue;
         *held = true;
-        if (!view.solo && (vip->singleton == 0 || tie_breaker_of(addresses, vip->singleton) == vip))
+        if (!view.solo && !network_excludes(addresses, &vip->address) &&
+            (vip->singleton == 0 || tie_breaker_of(addresses, vip->singleton) == vip))
             return vip;
     }
     return NULL;
@@ -169,7 +218,7 @@ void register_tick(struct addresses *addresses)
         return;
     vip = find_undisputed_vip(addresses, &held);
     addresses->register_at = held ? mono_add(addresses->core->now, TEST_AFTER_MS) : MONO_NEVER;
-    if (vip == NULL || !votes_among(addresses, 2, 3))
+    if (vip == NULL || !votes_among(addresses, 2, 3) || router_find_dissent(addresses) != NULL)
         return;
     /* Retry then if no result arrives. */
     addresses->register_at = mono_add(addresses->core->now, TEST_LOST_MS);
@@ -196,6 +245,7 @@ void register_create(struct addresses *addresses)
 
     addresses->register_at = MONO_NEVER;
     addresses->gateway_missing = MONO_NEVER;
+    memcpy(addresses->router, addresses->core->config.router, sizeof addresses->router);
     if (saved != NULL ? !saved->leases.register_kept : !addresses->core->config.register_kept)
         return;
     addresses->register_used = REGISTER_KEPT;

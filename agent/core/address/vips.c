@@ -162,6 +162,7 @@ void addresses_rank(struct addresses *addresses)
             want_vip(addresses, vip, rank);
     }
     free(nodes);
+    network_report(addresses);
 }
 
 void addresses_drain(struct addresses *addresses, bool on)

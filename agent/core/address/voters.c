@@ -332,6 +332,8 @@ void voting_members_changed(struct addresses *addresses)
 {
     if (addresses->adopted.number != 0) /* the first set waits for its timer */
         voting_seen(addresses);
+    if (addresses->router_is_new)
+        register_seen(addresses);
 }
 
 void voting_stored(struct addresses *addresses, const struct voters_state *stored)

@@ -491,6 +491,10 @@ static const struct condition conditions[] = {
     {"PiDrifted", "node", "Undo the change on that Pi, or commit it to the repository.",
      CONDITION_DRIFT, check_node_drift, .delay_s = 1800},
 
+    {"PoolOutsideNetwork", "node", "Run agentctl status to get the command that moves the pool.",
+     CONDITION_TROUBLE, .trouble = "network", .delay_s = 60, .critical = true, .is_cause = true},
+    {"RouterNotTieBreaker", "node", "Switch both Pis on, and connect them to the same router.",
+     CONDITION_TROUBLE, leave_healthy, .trouble = "router", .delay_s = 600, .is_note = true},
     {"DiskFull", "node", "Run sudo agentctl doctor on that Pi to check the disk.",
      CONDITION_TROUBLE, .trouble = "disk", .delay_s = 60, .critical = true},
     {"CardWearsOut", "node", "See dmesg on that Pi, and copy its card to a new one.",
@@ -582,6 +586,7 @@ void conditions_check(const struct status *status,
                                          : c->check(status, i, &finding)))
                     continue;
                 finding.condition = c;
+                finding.health = c->is_cause ? STATUS_FAILED : finding.health;
                 if (c->trouble == NULL || c->check == NULL || c->check(status, i, &finding))
                     report(context, &finding);
                 finding = (struct finding){.health = STATUS_DEGRADED};

@@ -52,6 +52,7 @@ struct condition {
     int delay_s;  /* the alert fires when the condition has lasted this long */
     bool is_note; /* it is added to the first line of the status, whatever else that says */
     bool critical;
+    bool is_cause;     /* it is a failure that explains others, so it is named before them */
     bool intermittent; /* it comes and goes, as a crash loop does: short gaps do not end it */
     bool follow_up;    /* a dead node can cause it: its delay starts when no node is dead */
 };

@@ -26,7 +26,8 @@ static void keep_worst(void *context, const struct finding *finding)
 {
     struct status *status = context;
 
-    if (finding->health <= status->health)
+    if (finding->health < status->health ||
+        (finding->health == status->health && !finding->condition->is_cause))
         return;
     status->health = finding->health;
     memcpy(status->headline, finding->headline, sizeof status->headline);

@@ -11,15 +11,6 @@ static uint32_t number_of(const uint8_t ip[4])
     return (uint32_t)ip[0] << 24 | (uint32_t)ip[1] << 16 | (uint32_t)ip[2] << 8 | ip[3];
 }
 
-static struct addr address_of(uint32_t number)
-{
-    struct addr a = {.family = 4};
-
-    for (int i = 0; i < 4; i++)
-        a.ip[i] = (uint8_t)(number >> (24 - 8 * i));
-    return a;
-}
-
 /* ---- the register ---- */
 
 /* "front", or "NAMESPACE/NAME". */
@@ -139,7 +130,7 @@ static bool given(const struct giving *g, uint32_t number)
 
 static bool taken(const struct giving *g, uint32_t number)
 {
-    struct addr address = address_of(number);
+    struct addr address = addr_from_ipv4_number(number);
 
     return g->others.has != NULL && g->others.has(g->others.context, &address);
 }
@@ -206,7 +197,7 @@ static void enter(struct giving *g, size_t index, uint32_t number)
     const char *name = g->requests->list[index].name;
     struct value_pool value = {.stamp = g->stamp};
 
-    g->addresses[index] = address_of(number);
+    g->addresses[index] = addr_from_ipv4_number(number);
     memcpy(value.ip, g->addresses[index].ip, sizeof value.ip);
     for (size_t i = 0; i < g->pool->count; i++) {
         const struct pool_entry *entry = &g->pool->entries[i];
@@ -262,7 +253,7 @@ void pool_assign(struct pool *pool, const struct pool_requests *requests, int64_
         const struct pool_entry *entry = pool_find(pool, wish->name);
         addresses[i] = is_pinned(wish) ? wish->address : (struct addr){0};
         if (!is_pinned(wish) && keeps(&g, wish, entry))
-            addresses[i] = address_of(number_of(entry->value.ip));
+            addresses[i] = addr_from_ipv4_number(number_of(entry->value.ip));
     }
     for (size_t i = 0; i < requests->count; i++) {
         uint32_t number = number_of(requests->list[i].address.ip);

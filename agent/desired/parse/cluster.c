@@ -171,11 +171,6 @@ int vip_read(const struct object *object)
     return vip_read_ports(object, item);
 }
 
-static uint32_t ipv4_number(const struct addr *a)
-{
-    return (uint32_t)a->ip[0] << 24 | (uint32_t)a->ip[1] << 16 | (uint32_t)a->ip[2] << 8 | a->ip[3];
-}
-
 /* By name; of one name the first in the repository's order first (the list has it last). */
 static int by_name(const void *left, const void *right)
 {
@@ -192,12 +187,13 @@ static int check_pinned(struct build *build, struct vip_item *const *items, size
     const struct desired *desired = build->desired;
     const struct desired_vip *vip = &items[index]->vip;
     char address[ADDR_TEXT], first[ADDR_TEXT], last[ADDR_TEXT];
-    uint32_t number = ipv4_number(&vip->address);
+    uint32_t number = addr_ipv4_number(&vip->address);
 
     addr_format_ip(&vip->address, address);
     addr_format_ip(&desired->pool_first, first);
     addr_format_ip(&desired->pool_last, last);
-    if (number < ipv4_number(&desired->pool_first) || number > ipv4_number(&desired->pool_last))
+    if (number < addr_ipv4_number(&desired->pool_first) ||
+        number > addr_ipv4_number(&desired->pool_last))
         return report_add(&build->report, ERR_INVALID, vip->file, items[index]->address_line,
                           "spec.address: %s is outside the pool of cluster.yaml, %s-%s", address,
                           first, last);

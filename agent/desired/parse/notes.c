@@ -161,17 +161,12 @@ static int check_removals(const struct desired *before, const struct desired *ne
     return ERR_NONE;
 }
 
-static uint32_t ipv4_to_number(const struct addr *a)
-{
-    return (uint32_t)a->ip[0] << 24 | (uint32_t)a->ip[1] << 16 | (uint32_t)a->ip[2] << 8 | a->ip[3];
-}
-
 static bool is_outside(const struct desired_network *network, const struct addr *address)
 {
     uint32_t mask = network->prefix == 0 ? 0 : UINT32_MAX << (32 - network->prefix);
 
     return address->family == 4 &&
-           ((ipv4_to_number(address) ^ ipv4_to_number(&network->address)) & mask) != 0;
+           ((addr_ipv4_number(address) ^ addr_ipv4_number(&network->address)) & mask) != 0;
 }
 
 /* Rejects a pool outside the node's subnet, where no neighbour would send ARP requests for it. An

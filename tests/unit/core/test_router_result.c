@@ -71,9 +71,33 @@ static void an_outage_that_cost_the_lease_does_not_count(void **state)
     assert_string_equal(end_test(node, false), "kept");
 }
 
+static void see_router(struct node *node, uint8_t last)
+{
+    const uint8_t mac[VALUE_MAC] = {2, 0, 0, 0, 0, last};
+
+    (void)router_note(&node->addresses, mac);
+}
+
+/* The result of an earlier release is for the router that is seen first. */
+static void a_result_holds_for_one_router(void **state)
+{
+    struct node *node = *state;
+
+    see_router(node, 1);
+    see_router(node, 1);
+    assert_string_equal(register_text(&node->addresses), "kept");
+    see_router(node, 2);
+    assert_string_equal(register_text(&node->addresses), "untested");
+    see_router(node, 1); /* the other Pi may have moved on meanwhile */
+    assert_string_equal(register_text(&node->addresses), "untested");
+    assert_string_equal(end_test(node, false), "untested");
+    assert_string_equal(end_test(node, true), "kept");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_result_holds_for_one_router, set_up, tear_down),
         cmocka_unit_test_setup_teardown(two_short_restarts_leave_the_router_as_tie_breaker, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_failure_counts_when_it_has_outlasted_any_lease, set_up,

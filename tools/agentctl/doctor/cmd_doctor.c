@@ -103,6 +103,35 @@ static void look_at_isolation(json_t *items, const json_t *status)
         add(items, "isolation", DOCTOR_OK, "", "no virtual IP depends on only two voters", "");
 }
 
+/* What the nodes report about their network and their router. */
+static void look_at_network(json_t *items, const json_t *status)
+{
+    const json_t *trouble;
+    bool is_outside = false;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "troubles"), i, trouble)
+    {
+        const char *subject = member_string(trouble, "subject");
+        char text[DOCTOR_TEXT_MAX];
+
+        snprintf(text, sizeof text, "%s: %s", member_string(trouble, "node"),
+                 member_string(trouble, "what"));
+        if (strcmp(subject, "router") == 0)
+            add(items, "router", DOCTOR_WARNING,
+                "Pairs and singletons do not fail over until the router has been tested", text,
+                "switch both Pis on, and connect them to the same router");
+        if (strcmp(subject, "network") != 0 || is_outside)
+            continue;
+        is_outside = true;
+        add(items, "pool", DOCTOR_BAD, "Clients cannot reach the virtual IPs", text,
+            strstr(text, "agentctl pool") != NULL ? strstr(text, "agentctl pool")
+                                                  : "connect all Pis to the same network");
+    }
+    if (!is_outside)
+        add(items, "pool", DOCTOR_OK, "", "no virtual IP is outside the Pis' network", "");
+}
+
 static void look_at_members(json_t *items, const json_t *status)
 {
     char silent[DOCTOR_TEXT_MAX] = "";
@@ -217,6 +246,7 @@ static bool look_at_agent(const struct context *context, json_t *items, struct k
     look_at_members(items, status);
     look_for_foreign(items, status);
     look_at_isolation(items, status);
+    look_at_network(items, status);
     if (!known->alone)
         look_for_open(context, items);
     json_decref(status);

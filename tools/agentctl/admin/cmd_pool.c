@@ -1,0 +1,153 @@
+/* agentctl pool: moves the pool, and the addresses that manifests take from it, in one commit. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/desired/yaml/formats.h"
+#include "tools/agentctl/admin/pool_text.h"
+#include "tools/agentctl/lib/agentctl.h"
+
+static bool is_manifest(const char *path)
+{
+    const char *dot = strrchr(path, '.');
+
+    return dot != NULL && (strcmp(dot, ".yaml") == 0 || strcmp(dot, ".yml") == 0);
+}
+
+/* Changes @files, and adds those that differ to @changed. A file that SOPS has encrypted has a
+ * checksum over its values, so it stays as it is. */
+static int rewrite_files(const struct pool_move *move, json_t *files, json_t *changed,
+                         struct text *notes, struct err *err)
+{
+    const char *path;
+    json_t *old;
+    int rc = ERR_NONE;
+
+    json_object_foreach(files, path, old)
+    {
+        const char *text = json_string_value(old);
+        struct text next = {0};
+
+        if (text == NULL || rc != ERR_NONE)
+            continue;
+        if (pool_text_rewrite(move, path, text,
+                              is_manifest(path) && strstr(text, "\nsops:") == NULL ? &next : NULL,
+                              notes) &&
+            (next.failed || json_object_set_new(changed, path, json_string(next.data)) != 0))
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        text_free(&next);
+    }
+    json_object_update(files, changed);
+    return rc;
+}
+
+/* Parses the changed files, and checks them against this node's network as a push would. */
+static int check_result(const struct context *context, json_t *document,
+                        const struct pool_move *move, struct err *err)
+{
+    struct desired *next = NULL;
+    json_t *network = NULL;
+    struct addr own = {0};
+    int rc = client_request(context, "GET", "/v1/network", NULL, &network, NULL, err);
+    unsigned prefix = (unsigned)member_integer(network, "prefix");
+
+    if (rc == ERR_NONE && format_read_ipv4(member_string(network, "address"), &own) &&
+        !pool_text_fits(move, &own, prefix))
+        rc = err_set(err, ERR_INVALID,
+                     "that range is not among the host addresses of this Pi's network, %s/%u. "
+                     "agentctl status suggests one",
+                     member_string(network, "address"), prefix);
+    if (rc == ERR_NONE)
+        rc = parse_commit_files(document, NULL, NULL, &next, err);
+    if (rc == ERR_NONE && (!addr_equal(&next->pool_first, &move->first) ||
+                           !addr_equal(&next->pool_last, &move->last)))
+        rc = err_set(err, ERR_INVALID,
+                     "the pool is not written as FIRST-LAST in the repository. Set spec.pool in "
+                     "cluster.yaml, and git push");
+    desired_free(next);
+    json_decref(network);
+    return rc;
+}
+
+static int commit_files(const struct context *context, json_t *changed, const char *range,
+                        json_t **done, struct err *err)
+{
+    json_t *body = json_pack("{s:O, s:o}", "files", changed, "subject",
+                             json_sprintf("Move the pool to %s", range));
+    json_t *proposal = NULL;
+    int rc = client_request(context, "POST", "/v1/files", body, &proposal, NULL, err);
+
+    if (rc == ERR_NONE)
+        rc = submit_commit(context, proposal, option_value(context, "--key"), done, err);
+    json_decref(proposal);
+    json_decref(body);
+    return rc;
+}
+
+static int read_pool(const struct context *context, json_t **document, struct pool_move *move,
+                     struct err *err)
+{
+    struct desired *now = NULL;
+    int rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, document, NULL, err);
+
+    if (rc == ERR_NONE)
+        rc = parse_commit_files(*document, NULL, NULL, &now, err);
+    if (rc != ERR_NONE)
+        return rc;
+    move->old_first = now->pool_first;
+    move->old_last = now->pool_last;
+    desired_free(now);
+    return move->old_first.family != 0
+               ? ERR_NONE
+               : err_set(err, ERR_NOTFOUND,
+                         "there is no pool to move. Set spec.pool in cluster.yaml, and git push");
+}
+
+static int cmd_pool(const struct context *context, int argc, char **argv)
+{
+    json_t *document = NULL, *changed, *done = NULL;
+    struct pool_move move = {0};
+    struct text notes = {0};
+    struct err err;
+    int rc;
+
+    if (argc != 1 || !format_read_pool(argv[0], &move.first, &move.last))
+        return usage("pool", "needs a range of addresses, such as 192.168.1.210-192.168.1.230");
+    changed = json_object();
+    rc = read_pool(context, &document, &move, &err);
+    if (rc == ERR_NONE)
+        rc = rewrite_files(&move, json_object_get(document, "files"), changed, &notes, &err);
+    if (rc == ERR_NONE)
+        rc = check_result(context, document, &move, &err);
+    if (rc == ERR_NONE && json_object_size(changed) > 0)
+        rc = commit_files(context, changed, argv[0], &done, &err);
+    if (rc == ERR_NONE && done != NULL && context->json)
+        print_json(context, done);
+    else if (rc == ERR_NONE && done != NULL && !context->quiet)
+        printf("%sCommitted as %.10s; git pull brings it to your working copy.\n"
+               "Keep %s out of the router's DHCP range. agentctl vip lists the new addresses.\n",
+               notes.data != NULL ? notes.data : "", member_string(done, "commit"), argv[0]);
+    else if (rc == ERR_NONE && !context->json && !context->quiet)
+        printf("The pool is %s already.\n", argv[0]);
+    text_free(&notes);
+    json_decref(done);
+    json_decref(changed);
+    json_decref(document);
+    return rc == ERR_NONE ? 0 : fail(&err);
+}
+
+static const struct command_option pool_options[] = {
+    {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
+    {0},
+};
+
+const struct command pool_command = {
+    .name = "pool",
+    .arguments = "FIRST-LAST",
+    .summary = "move the pool of virtual IPs, as after a new router",
+    .help = "Commits the new range as spec.pool. Each address of the old pool that a manifest\n"
+            "names gets the same position in the new one. Other lines that name the old\n"
+            "network are listed, and not changed.\n",
+    .examples = "  agentctl pool 192.168.178.210-192.168.178.230\n",
+    .options = pool_options,
+    .run = cmd_pool,
+};
