@@ -21,6 +21,7 @@ from report import PATIENCE, SMOKE, Report, median, parse_options, run_main
 FRONT = "10.77.0.210"
 GOAL_S = 3
 BOOT_S = 10  # from the end of a shutdown to the start of agentd
+ADDRESS_GOAL_S = 5
 # "plain" has the cluster's default, and so might have kept data.
 WORKLOADS = {"web": {"data": "scratch"}, "plain": {}, "single": {"singleton": True}}
 # Starts a request every 20 ms until its input ends, whether or not earlier ones have finished.
@@ -66,7 +67,7 @@ class Requests:
 class House:
     """Two Pis with the example's defaults, a virtual IP, and a Route for each workload."""
 
-    def __init__(self, flock: Flock, report: Report, quick: bool) -> None:
+    def __init__(self, flock: Flock, report: Report, quick: bool, listen: str) -> None:
         self.flock = flock
         self.report = report
         self.quick = quick
@@ -79,7 +80,7 @@ class House:
         flock.write("apps/front/vip.yaml", document("VirtualIP", "front", {}))
         for port, (name, spec) in enumerate(WORKLOADS.items(), 5000):
             flock.write(f"apps/{name}/workload.yaml", document("Workload", name, {
-                "command": ["rest-api"], "listen": "all", "ports": [{"name": "http", "port": port}],
+                "command": ["rest-api"], "listen": listen, "ports": [{"name": "http", "port": port}],
                 "readinessProbe": {"httpGet": {"path": "/ready", "port": "http"}}, **spec}))
             flock.write(f"apps/{name}/route.yaml", document(
                 "Route", name, {"hosts": [f"{name}.example"], "service": {"name": name}}))
@@ -201,12 +202,40 @@ def case_loss(house: House) -> None:
                      len(seen | house.processes()) - len(WORKLOADS), "", goal=0)
 
 
+def measure_new_addresses(house: House, hosts: dict[str, int]) -> float:
+    """Seconds until the last Route answers, and goes on answering."""
+    house.await_rest()
+    with contextlib.ExitStack() as clients:
+        asked = [clients.enter_context(house.ask(workload)) for workload in WORKLOADS]
+        began = time.monotonic()
+        for pi, host in hosts.items():
+            house.flock.lab.run(pi, "ip", "-4", "-batch", "-", input=(
+                f"address flush dev wlan0\naddress add 10.77.0.{host}/24 dev wlan0\n"
+                "route replace default via 10.77.0.1\n"))
+        changed = time.monotonic()
+        time.sleep(ADDRESS_GOAL_S)
+        house.await_rest()
+    return max(requests.served_after(max([changed, *(at for at, _, ok in requests.all if not ok)]))
+               for requests in asked) - began
+
+
+def case_address(house: House) -> None:
+    """The programs listen on $HOST. tests/lab/test_dhcp.py does this with a DHCP server."""
+    for first, title, groups in ((20, "one Pi", (["pi1"], ["pi2"])),
+                                 (40, "both Pis at once", (["pi1", "pi2"],))):
+        outages = [measure_new_addresses(house, {pi: first + 2 * run + int(pi[2:]) for pi in group})
+                   for run in range(house.runs) for group in groups]
+        house.report.add(f"a new address for {title}: every Route answers again, worst",
+                         max(outages), "s", goal=ADDRESS_GOAL_S, samples=outages)
+
+
 # Each case gets a new cluster, because the nodes remember a bad link or a failure.
 CASES: dict[str, Callable[[House], None]] = {
     "reboot": case_reboot,
     "singleton": case_singleton,
     "power": case_power,
     "loss": case_loss,
+    "address": case_address,
 }
 SMOKE_CASES = ("singleton",)
 
@@ -222,7 +251,7 @@ def main() -> int:
     report = Report("house", ROOT)
     for name in options.case or (SMOKE_CASES if SMOKE else CASES):
         with Flock("bench-house", options.build, options.keep) as flock:
-            CASES[name](House(flock, report, options.quick))
+            CASES[name](House(flock, report, options.quick, "node" if name == "address" else "all"))
     return int(report.end("", options.json))
 
 

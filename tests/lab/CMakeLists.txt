@@ -32,6 +32,7 @@ covey_schedule(SLOTS 1 TESTS
   lab.paths=55 lab.people=45 lab.points=45 lab.pool=40 lab.push=75 lab.remote=65
   lab.remotes=50 lab.replace=55 lab.smartbiz=90)
 covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130)
+covey_schedule(SLOTS 1 TESTS lab.dhcp=50)
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
 covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
 covey_schedule(SLOTS 1 TESTS lab.apps=50)
