@@ -192,7 +192,7 @@ def case_loss(house: House) -> None:
         for _ in range(1 if SMOKE else 2 if house.quick else 12):
             house.drop("numgen random mod 100 < 20")
             time.sleep(1 if SMOKE else 9)
-            house.drop("numgen random mod 100 < 100")
+            house.drop("counter")
             time.sleep(1)
             seen |= house.processes()
     finally:

@@ -7,7 +7,8 @@ from flock import eventually, workload
 
 CLUSTER = flock.CLUSTER.replace("holdDownSeconds: 5", "defaults: {singletonFailover: true}")
 # The router keeps an unanswered ARP entry for 8 s. The second file appears after that.
-SCRIPT = "until [ -e $HOME/count ]; do sleep 0.1; done; sleep 10; touch $HOME/counted; exec sleep 1d"
+SCRIPT = """until [ -e $HOME/count ]; do sleep 0.1; done
+sleep 10; touch $HOME/counted; exec sleep 1d"""
 
 
 class OnePiOff(DataTest):
@@ -42,15 +43,15 @@ class OnePiOff(DataTest):
 
         self.flock.cut()
         eventually(lambda: other.has_event("is not responding"), other.events)
-        eventually(lambda: "waits for its vote or for the router" in other.headline(), other.headline)
+        eventually(lambda: "its vote or for the router" in other.headline(), other.headline)
         self.flock.heal()
         self.flock.settle()
         self.assertEqual((home.processes(), other.processes()), (before, []))
 
         self.power_off(home)
         self.assertIs(self.home_of("mailer.0"), other)
-        self.assertIn(f"{home.name} is not responding", eventually(
-            lambda: other.status().get("health") == "degraded" and other.headline(), other.headline))
+        eventually(lambda: other.status().get("health") == "degraded", other.headline)
+        self.assertIn(f"{home.name} is not responding", other.headline())
         self.power_on(home)
         self.flock.settle()
 

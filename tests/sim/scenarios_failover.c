@@ -206,8 +206,8 @@ void play_hold_down_faults(struct scenario_run *run)
 
 /* ---- singletons ---- */
 
-/* The other Pi loses power, and the singleton must stop and say why. */
-static void expect_wait(struct cluster *c, const char *advice)
+/* The other Pi loses power, and the singleton must stop and say why. Returns that Pi. */
+static size_t expect_wait(struct cluster *c, const char *advice)
 {
     size_t other = 1 - (size_t)cluster_runs_on(c, LEDGER);
 
@@ -216,8 +216,7 @@ static void expect_wait(struct cluster *c, const char *advice)
         cluster_break(c, "the singleton runs without a tie-breaker");
     expect_headline(c, 1 - other, other == 0 ? "pi1 is not responding" : "pi2 is not responding",
                     advice);
-    cluster_start(c, other);
-    cluster_settle(c, SETTLE_MS);
+    return other;
 }
 
 static bool lose_either_node(struct scenario_run *run)
@@ -250,11 +249,15 @@ void play_singleton_rules(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct cluster_spec spec = {.revision = 1, .ledger = true, .hold_down_s = 5};
+    size_t off;
 
     if (!begin(c, &spec))
         return;
-    expect_wait(c, "singletonFailover");
+    off = expect_wait(c, "singletonFailover");
     spec.singleton_failover = true;
+    cluster_push(c, 1 - off, &spec); /* the advice helps while that Pi is still off */
+    await_move(c, LEDGER, off, 15000);
+    cluster_start(c, off);
     if (!begin(c, &spec) || !lose_either_node(run))
         return;
     cluster_partition(c, 1, 3);
@@ -264,7 +267,7 @@ void play_singleton_rules(struct scenario_run *run)
     if (!cluster_run(c, HOUR_MS + 60000))
         return;
     expect_headline(c, 0, "Running", "ledger stops if a Pi fails");
-    expect_wait(c, "cannot act as tie-breaker");
+    (void)expect_wait(c, "cannot act as tie-breaker");
 }
 
 /* Commits switch the setting and change the pool's other addresses, on either side of a cut. */
