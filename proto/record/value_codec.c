@@ -2,394 +2,20 @@
 
 #include <string.h>
 
-#include "proto/wire/codec_io.h"
+#include "proto/record/fields.h"
 
-static int finish_read(struct unpack *u)
-{
-    return unpack_end(u) == WIRE_OK ? ERR_NONE : ERR_INVALID;
-}
+/* ---- the node ---- */
 
-/* A name, which is not to be altered. */
-static bool plain(const char *text, size_t size)
-{
-    size_t len = strnlen(text, size);
-
-    return len < size && text_valid(text, len);
-}
-
-static bool commit_valid(const char commit[COMMIT_TEXT])
-{
-    size_t len = strnlen(commit, COMMIT_TEXT);
-
-    return len == 0 ||
-           (len == COMMIT_TEXT - 1 && strspn(commit, "0123456789abcdef") == COMMIT_TEXT - 1);
-}
-
-static bool head_valid(const struct value_head *v)
-{
-    return strnlen(v->name, sizeof v->name) < sizeof v->name && name_valid(v->name) &&
-           v->role >= VALUE_ROLE_AGENT && v->role <= VALUE_ROLE_WITNESS &&
-           (v->addr.family == 0 || v->addr.family == 4 || v->addr.family == 6);
-}
-
-int value_head_encode(const struct value_head *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    *len = 0;
-    if (!head_valid(v))
-        return ERR_INVALID;
-    pack_begin(&p, out, cap);
-    pack_array(&p, 7);
-    pack_bin(&p, v->public_key, sizeof v->public_key);
-    pack_text(&p, v->name, sizeof v->name);
-    pack_uint(&p, v->role);
-    pack_uint(&p, v->serial);
-    pack_bin(&p, v->admission, sizeof v->admission);
-    pack_addr(&p, &v->addr);
-    pack_text(&p, v->version, sizeof v->version);
-    return pack_end(&p, len);
-}
-
-int value_head_decode(const uint8_t *data, size_t len, struct value_head *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 7);
-    unpack_bytes(&u, v->public_key, sizeof v->public_key);
-    unpack_text(&u, v->name, sizeof v->name);
-    v->role = (uint8_t)unpack_uint(&u, VALUE_ROLE_AGENT, VALUE_ROLE_WITNESS);
-    v->serial = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    unpack_bytes(&u, v->admission, sizeof v->admission);
-    unpack_addr(&u, &v->addr);
-    unpack_text(&u, v->version, sizeof v->version);
-    if (!head_valid(v))
-        unpack_fail(&u, WIRE_BODY_VALUE);
-    return finish_read(&u);
-}
-
-int value_node_encode(const struct value_node *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    *len = 0;
-    if (v->label_count > VALUE_LABELS_MAX)
-        return ERR_INVALID;
-    pack_begin(&p, out, cap);
-    pack_array(&p, 6);
-    pack_int(&p, v->facts.started);
-    pack_uint(&p, v->facts.cpus);
-    pack_uint(&p, v->facts.memory_mib);
-    pack_bool(&p, v->facts.draining);
-    pack_bool(&p, v->facts.gateway);
-    pack_array(&p, v->label_count);
-    for (size_t i = 0; i < v->label_count; i++) {
-        const struct value_label *label = &v->labels[i];
-        if (!plain(label->key, sizeof label->key) || !plain(label->value, sizeof label->value))
-            return ERR_INVALID;
-        pack_array(&p, 2);
-        pack_text(&p, label->key, sizeof label->key);
-        pack_text(&p, label->value, sizeof label->value);
-    }
-    return pack_end(&p, len);
-}
-
-int value_node_decode(const uint8_t *data, size_t len, struct value_node *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 6);
-    v->facts.started = unpack_int(&u, INT64_MIN, INT64_MAX);
-    v->facts.cpus = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    v->facts.memory_mib = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    v->facts.draining = unpack_bool(&u);
-    v->facts.gateway = unpack_bool(&u);
-    v->label_count = (uint8_t)unpack_array(&u, VALUE_LABELS_MAX);
-    for (size_t i = 0; i < v->label_count; i++) {
-        unpack_fields(&u, 2);
-        unpack_text(&u, v->labels[i].key, sizeof v->labels[i].key);
-        unpack_text(&u, v->labels[i].value, sizeof v->labels[i].value);
-    }
-    return finish_read(&u);
-}
-
-int value_commit_encode(const struct value_commit *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    *len = 0;
-    if (!commit_valid(v->commit) || !commit_valid(v->bad) || !commit_valid(v->next) ||
-        v->state > VALUE_COMMIT_DIVERGED || v->health > VALUE_HEALTH_HELD)
-        return ERR_INVALID;
-    pack_begin(&p, out, cap);
-    pack_array(&p, 8);
-    pack_text(&p, v->commit, sizeof v->commit);
-    pack_uint(&p, v->state);
-    pack_uint(&p, v->health);
-    pack_text(&p, v->bad, sizeof v->bad);
-    pack_text(&p, v->next, sizeof v->next);
-    pack_int(&p, v->applied);
-    pack_text(&p, v->subject, sizeof v->subject);
-    pack_text(&p, v->reason, sizeof v->reason);
-    return pack_end(&p, len);
-}
-
-int value_commit_decode(const uint8_t *data, size_t len, struct value_commit *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 8);
-    unpack_text(&u, v->commit, sizeof v->commit);
-    v->state = (uint8_t)unpack_uint(&u, 0, VALUE_COMMIT_DIVERGED);
-    v->health = (uint8_t)unpack_uint(&u, 0, VALUE_HEALTH_HELD);
-    unpack_text(&u, v->bad, sizeof v->bad);
-    unpack_text(&u, v->next, sizeof v->next);
-    v->applied = unpack_int(&u, INT64_MIN, INT64_MAX);
-    unpack_text(&u, v->subject, sizeof v->subject);
-    unpack_text(&u, v->reason, sizeof v->reason);
-    if (!commit_valid(v->commit) || !commit_valid(v->bad) || !commit_valid(v->next))
-        unpack_fail(&u, WIRE_BODY_VALUE);
-    return finish_read(&u);
-}
-
-int value_instance_encode(const struct value_instance *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    *len = 0;
-    if (v->state < VALUE_WAITING || v->state > VALUE_COMPLETED || v->port_count > VALUE_PORTS_MAX)
-        return ERR_INVALID;
-    pack_begin(&p, out, cap);
-    pack_array(&p, 8);
-    pack_uint(&p, v->state);
-    pack_uint(&p, v->generation);
-    pack_uint(&p, v->pid);
-    pack_uint(&p, v->restarts);
-    pack_int(&p, v->since);
-    pack_int(&p, v->exit_code);
-    pack_array(&p, v->port_count);
-    for (size_t i = 0; i < v->port_count; i++) {
-        if (!plain(v->ports[i].name, sizeof v->ports[i].name))
-            return ERR_INVALID;
-        pack_array(&p, 2);
-        pack_text(&p, v->ports[i].name, sizeof v->ports[i].name);
-        pack_uint(&p, v->ports[i].port);
-    }
-    pack_text(&p, v->reason, sizeof v->reason);
-    return pack_end(&p, len);
-}
-
-int value_instance_decode(const uint8_t *data, size_t len, struct value_instance *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 8);
-    v->state = (uint8_t)unpack_uint(&u, VALUE_WAITING, VALUE_COMPLETED);
-    v->generation = unpack_uint(&u, 0, UINT64_MAX);
-    v->pid = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    v->restarts = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    v->since = unpack_int(&u, INT64_MIN, INT64_MAX);
-    v->exit_code = (int32_t)unpack_int(&u, INT32_MIN, INT32_MAX);
-    v->port_count = (uint8_t)unpack_array(&u, VALUE_PORTS_MAX);
-    for (size_t i = 0; i < v->port_count; i++) {
-        unpack_fields(&u, 2);
-        unpack_text(&u, v->ports[i].name, sizeof v->ports[i].name);
-        v->ports[i].port = (uint16_t)unpack_uint(&u, 0, UINT16_MAX);
-    }
-    unpack_text(&u, v->reason, sizeof v->reason);
-    return finish_read(&u);
-}
-
-int value_vip_encode(const struct value_vip *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    pack_begin(&p, out, cap);
-    pack_array(&p, 6);
-    pack_bool(&p, v->holding);
-    pack_uint(&p, v->epoch);
-    pack_int(&p, v->since);
-    pack_text(&p, v->reason, sizeof v->reason);
-    pack_uint(&p, v->before.v);
-    pack_bin(&p, v->foreign_mac, v->foreign ? sizeof v->foreign_mac : 0);
-    return pack_end(&p, len);
-}
-
-int value_vip_decode(const uint8_t *data, size_t len, struct value_vip *v)
-{
-    const uint8_t *mac;
-    struct unpack u;
-    size_t size = 0;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 6);
-    v->holding = unpack_bool(&u);
-    v->epoch = unpack_uint(&u, 0, UINT64_MAX);
-    v->since = unpack_int(&u, INT64_MIN, INT64_MAX);
-    unpack_text(&u, v->reason, sizeof v->reason);
-    v->before.v = unpack_uint(&u, 0, UINT64_MAX);
-    mac = unpack_bin(&u, 0, sizeof v->foreign_mac, &size);
-    v->foreign = size == sizeof v->foreign_mac;
-    memset(v->foreign_mac, 0, sizeof v->foreign_mac);
-    if (mac != NULL && v->foreign)
-        memcpy(v->foreign_mac, mac, sizeof v->foreign_mac);
-    else if (size != 0)
-        unpack_fail(&u, WIRE_BODY_VALUE);
-    return finish_read(&u);
-}
-
-#define CLIENT_SIZE (sizeof(struct value_client)) /* of bytes alone: no padding */
-_Static_assert(CLIENT_SIZE == 10, "written as it is");
-
-int value_clients_encode(const struct value_clients *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    *len = 0;
-    if (v->count > VALUE_CLIENTS_MAX)
-        return ERR_INVALID;
-    pack_begin(&p, out, cap);
-    pack_array(&p, 1);
-    pack_bin(&p, v->clients, v->count * CLIENT_SIZE);
-    return pack_end(&p, len);
-}
-
-int value_clients_decode(const uint8_t *data, size_t len, struct value_clients *v)
-{
-    const uint8_t *bytes;
-    struct unpack u;
-    size_t size = 0;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 1);
-    bytes = unpack_bin(&u, 0, VALUE_CLIENTS_MAX * CLIENT_SIZE, &size);
-    if (size % CLIENT_SIZE != 0)
-        unpack_fail(&u, WIRE_BODY_VALUE);
-    v->count = (uint8_t)(size / CLIENT_SIZE);
-    if (bytes != NULL && size > 0)
-        memcpy(v->clients, bytes, size - size % CLIENT_SIZE);
-    return finish_read(&u);
-}
-
-int value_voters_encode(const struct value_voters *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    *len = 0;
-    if (v->count > MSG_VOTERS_MAX)
-        return ERR_INVALID;
-    pack_begin(&p, out, cap);
-    pack_array(&p, 2);
-    pack_uint(&p, v->number);
-    pack_array(&p, v->count);
-    for (size_t i = 0; i < v->count; i++) {
-        if (node_id_none(v->voters[i]))
-            return ERR_INVALID;
-        pack_uint(&p, v->voters[i].v);
-    }
-    return pack_end(&p, len);
-}
-
-int value_voters_decode(const uint8_t *data, size_t len, struct value_voters *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 2);
-    v->number = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    v->count = (uint8_t)unpack_array(&u, MSG_VOTERS_MAX);
-    for (size_t i = 0; i < v->count; i++)
-        v->voters[i].v = unpack_uint(&u, 1, UINT64_MAX);
-    return finish_read(&u);
-}
-
-int value_adopted_encode(const struct value_adopted *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    pack_begin(&p, out, cap);
-    pack_array(&p, 1);
-    pack_uint(&p, v->number);
-    return pack_end(&p, len);
-}
-
-int value_adopted_decode(const uint8_t *data, size_t len, struct value_adopted *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 1);
-    v->number = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    return finish_read(&u);
-}
-
-int value_stage_encode(const struct value_stage *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    pack_begin(&p, out, cap);
-    pack_array(&p, 2);
-    pack_uint(&p, v->number);
-    pack_bool(&p, v->joint);
-    return pack_end(&p, len);
-}
-
-int value_stage_decode(const uint8_t *data, size_t len, struct value_stage *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 2);
-    v->number = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    v->joint = unpack_bool(&u);
-    return finish_read(&u);
-}
-
-int value_register_encode(const struct value_register *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    pack_begin(&p, out, cap);
-    pack_array(&p, 1);
-    pack_bool(&p, v->kept);
-    return pack_end(&p, len);
-}
-
-int value_register_decode(const uint8_t *data, size_t len, struct value_register *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 1);
-    v->kept = unpack_bool(&u);
-    return finish_read(&u);
-}
-
-int value_keys_encode(const struct value_keys *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
-
-    pack_begin(&p, out, cap);
-    pack_array(&p, 2);
-    pack_uint(&p, v->epoch);
-    pack_bool(&p, v->holder);
-    return pack_end(&p, len);
-}
-
-int value_keys_decode(const uint8_t *data, size_t len, struct value_keys *v)
-{
-    struct unpack u;
-
-    unpack_begin(&u, data, len);
-    unpack_fields(&u, 2);
-    v->epoch = (uint32_t)unpack_uint(&u, 0, UINT32_MAX);
-    v->holder = unpack_bool(&u);
-    return finish_read(&u);
-}
+static const struct field head_fields[] = {
+    {FIELD(value_head, public_key)},
+    {FIELD(value_head, name), .form = TEXT_NAME},
+    {FIELD(value_head, role), .min = VALUE_ROLE_AGENT, .max = VALUE_ROLE_WITNESS},
+    {FIELD(value_head, serial)},
+    {FIELD(value_head, admission)},
+    {FIELD(value_head, addr)},
+    {FIELD(value_head, version)},
+};
+FIELDS_CODEC(value_head, head_fields, NULL, value_head_encode, value_head_decode);
 
 void value_head_admission(const struct value_head *head, struct keys_admission *admission)
 {
@@ -410,48 +36,266 @@ void value_head_admit(struct value_head *head, const struct keys_admission *admi
     memcpy(head->admission, admission->signature, KEYS_SIGNATURE);
 }
 
-static bool paths_ascend(const struct value_paths *v)
+static const struct field node_fields[] = {
+    {FIELD(value_node, facts.started), .min = INT64_MIN},
+    {FIELD(value_node, facts.cpus)},
+    {FIELD(value_node, facts.memory_mib)},
+    {FIELD(value_node, facts.draining)},
+    {FIELD(value_node, facts.gateway)},
+    {FIELD_ARRAY(value_node, labels, label_count), .kind = FIELD_LIST},
+    {FIELD(value_node, labels[0].key), .form = TEXT_EXACT},
+    {FIELD(value_node, labels[0].value), .form = TEXT_EXACT},
+};
+FIELDS_CODEC(value_node, node_fields, NULL, value_node_encode, value_node_decode);
+
+static const struct field keys_fields[] = {
+    {FIELD(value_keys, epoch)},
+    {FIELD(value_keys, holder)},
+};
+FIELDS_CODEC(value_keys, keys_fields, NULL, value_keys_encode, value_keys_decode);
+
+static const struct field load_fields[] = {
+    {FIELD(value_load, cpu_pct)},
+    {FIELD(value_load, memory_pct)},
+    {FIELD(value_load, disk_pct)},
+    {FIELD(value_load, temperature)},
+};
+FIELDS_CODEC(value_load, load_fields, NULL, value_load_encode, value_load_decode);
+
+static const struct field trouble_fields[] = {
+    {FIELD(value_trouble, since)},
+    {FIELD(value_trouble, what), .min = 1},
+};
+FIELDS_CODEC(value_trouble, trouble_fields, NULL, value_trouble_encode, value_trouble_decode);
+
+static bool paths_ascend(const void *value)
 {
-    for (size_t i = 0; i < v->count; i++)
-        if (node_id_none(v->paths[i].from) || v->paths[i].loss_pct > 100 ||
-            (i > 0 && v->paths[i].from.v <= v->paths[i - 1].from.v))
+    const struct value_paths *v = value;
+
+    for (size_t i = 1; i < v->count; i++)
+        if (v->paths[i - 1].from.v >= v->paths[i].from.v)
             return false;
     return true;
 }
 
-int value_paths_encode(const struct value_paths *v, uint8_t *out, size_t cap, size_t *len)
-{
-    struct pack p;
+static const struct field paths_fields[] = {
+    {FIELD_ARRAY(value_paths, paths, count), .kind = FIELD_LIST, .bare = true},
+    {FIELD(value_paths, paths[0].from.v), .min = 1},
+    {FIELD(value_paths, paths[0].hears)},
+    {FIELD(value_paths, paths[0].rtt_ms)},
+    {FIELD(value_paths, paths[0].loss_pct), .max = 100},
+};
+FIELDS_CODEC(value_paths, paths_fields, paths_ascend, value_paths_encode, value_paths_decode);
 
-    *len = 0;
-    if (v->count > VALUE_PATHS_MAX || !paths_ascend(v))
-        return ERR_INVALID;
-    pack_begin(&p, out, cap);
-    pack_array(&p, v->count);
-    for (size_t i = 0; i < v->count; i++) {
-        pack_array(&p, 4);
-        pack_uint(&p, v->paths[i].from.v);
-        pack_bool(&p, v->paths[i].hears);
-        pack_uint(&p, v->paths[i].rtt_ms);
-        pack_uint(&p, v->paths[i].loss_pct);
-    }
-    return pack_end(&p, len);
+/* ---- commits ---- */
+
+static const struct field commit_fields[] = {
+    {FIELD(value_commit, commit), .form = TEXT_COMMIT},
+    {FIELD(value_commit, state), .max = VALUE_COMMIT_DIVERGED},
+    {FIELD(value_commit, health), .max = VALUE_HEALTH_HELD},
+    {FIELD(value_commit, bad), .form = TEXT_COMMIT},
+    {FIELD(value_commit, next), .form = TEXT_COMMIT},
+    {FIELD(value_commit, applied), .min = INT64_MIN},
+    {FIELD(value_commit, subject)},
+    {FIELD(value_commit, reason)},
+};
+FIELDS_CODEC(value_commit, commit_fields, NULL, value_commit_encode, value_commit_decode);
+
+static const struct field suspend_fields[] = {
+    {FIELD(value_suspend, on)},
+    {FIELD(value_suspend, stamp)},
+    {FIELD(value_suspend, until)},
+    {FIELD(value_suspend, commit), .form = TEXT_COMMIT},
+    {FIELD(value_suspend, by), .form = TEXT_NAME},
+    {FIELD(value_suspend, reason)},
+};
+FIELDS_CODEC(value_suspend, suspend_fields, NULL, value_suspend_encode, value_suspend_decode);
+
+static const struct field drift_fields[] = {
+    {FIELD(value_drift, since)},
+    {FIELD(value_drift, app)},
+    {FIELD(value_drift, what), .min = 1},
+};
+FIELDS_CODEC(value_drift, drift_fields, NULL, value_drift_encode, value_drift_decode);
+
+/* ---- addresses ---- */
+
+static const struct field vip_fields[] = {
+    {FIELD(value_vip, holding)},
+    {FIELD(value_vip, epoch)},
+    {FIELD(value_vip, since), .min = INT64_MIN},
+    {FIELD(value_vip, reason)},
+    {FIELD(value_vip, before.v)},
+    /* A list of one MAC address or none. */
+    {FIELD_AT(value_vip, foreign_mac), .kind = FIELD_PACKED, .max = 1,
+     .count_offset = offsetof(struct value_vip, foreign)},
+    {FIELD(value_vip, foreign_mac)},
+};
+FIELDS_CODEC(value_vip, vip_fields, NULL, value_vip_encode, value_vip_decode);
+
+static const struct field clients_fields[] = {
+    {FIELD_ARRAY(value_clients, clients, count), .kind = FIELD_PACKED},
+    {FIELD(value_clients, clients[0].ip)},
+    {FIELD(value_clients, clients[0].mac)},
+};
+FIELDS_CODEC(value_clients, clients_fields, NULL, value_clients_encode, value_clients_decode);
+
+static const struct field voters_fields[] = {
+    {FIELD(value_voters, number)},
+    {FIELD_ARRAY(value_voters, voters, count), .kind = FIELD_LIST},
+    {FIELD(value_voters, voters[0].v), .min = 1},
+};
+FIELDS_CODEC(value_voters, voters_fields, NULL, value_voters_encode, value_voters_decode);
+
+static const struct field adopted_fields[] = {
+    {FIELD(value_adopted, number)},
+};
+FIELDS_CODEC(value_adopted, adopted_fields, NULL, value_adopted_encode, value_adopted_decode);
+
+static const struct field stage_fields[] = {
+    {FIELD(value_stage, number)},
+    {FIELD(value_stage, joint)},
+};
+FIELDS_CODEC(value_stage, stage_fields, NULL, value_stage_encode, value_stage_decode);
+
+static const struct field register_fields[] = {
+    {FIELD(value_register, kept)},
+};
+FIELDS_CODEC(value_register, register_fields, NULL, value_register_encode, value_register_decode);
+
+static const struct field door_fields[] = {
+    {FIELD(value_door, open)},
+};
+FIELDS_CODEC(value_door, door_fields, NULL, value_door_encode, value_door_decode);
+
+static const struct field pool_fields[] = {
+    {FIELD(value_pool, ip)},
+    {FIELD(value_pool, number), .min = 1, .max = INT64_MAX},
+    {FIELD(value_pool, stamp)},
+};
+FIELDS_CODEC(value_pool, pool_fields, NULL, value_pool_encode, value_pool_decode);
+
+/* ---- work ---- */
+
+static const struct field instance_fields[] = {
+    {FIELD(value_instance, state), .min = VALUE_WAITING, .max = VALUE_COMPLETED},
+    {FIELD(value_instance, generation)},
+    {FIELD(value_instance, pid)},
+    {FIELD(value_instance, restarts)},
+    {FIELD(value_instance, since), .min = INT64_MIN},
+    {FIELD(value_instance, exit_code), .min = INT32_MIN},
+    {FIELD_ARRAY(value_instance, ports, port_count), .kind = FIELD_LIST},
+    {FIELD(value_instance, ports[0].name), .form = TEXT_EXACT},
+    {FIELD(value_instance, ports[0].port)},
+    {FIELD(value_instance, reason)},
+};
+FIELDS_CODEC(value_instance, instance_fields, NULL, value_instance_encode, value_instance_decode);
+
+static bool turn_valid(const void *value)
+{
+    const struct value_turn *v = value;
+
+    if ((v->number != 0) != (v->count > 0) || (v->inside && v->number == 0))
+        return false;
+    for (size_t i = 1; i < v->count; i++)
+        if (v->replicas[i - 1] >= v->replicas[i])
+            return false;
+    for (size_t i = 1; i < v->seen_count; i++)
+        if (v->seen[i - 1].node.v >= v->seen[i].node.v)
+            return false;
+    return true;
 }
 
-int value_paths_decode(const uint8_t *data, size_t len, struct value_paths *v)
-{
-    struct unpack u;
-    int rc;
+static const struct field turn_fields[] = {
+    {FIELD(value_turn, number)},
+    {FIELD(value_turn, inside)},
+    {FIELD_ARRAY(value_turn, replicas, count), .kind = FIELD_LIST},
+    {FIELD(value_turn, replicas[0])},
+    {FIELD_ARRAY(value_turn, seen, seen_count), .kind = FIELD_LIST},
+    {FIELD(value_turn, seen[0].node.v), .min = 1},
+    {FIELD(value_turn, seen[0].number), .min = 1},
+};
+FIELDS_CODEC(value_turn, turn_fields, turn_valid, value_turn_encode, value_turn_decode);
 
-    unpack_begin(&u, data, len);
-    v->count = (uint8_t)unpack_array(&u, VALUE_PATHS_MAX);
-    for (size_t i = 0; i < v->count; i++) {
-        unpack_fields(&u, 4);
-        v->paths[i].from.v = unpack_uint(&u, 1, UINT64_MAX);
-        v->paths[i].hears = unpack_bool(&u);
-        v->paths[i].rtt_ms = (uint16_t)unpack_uint(&u, 0, UINT16_MAX);
-        v->paths[i].loss_pct = (uint8_t)unpack_uint(&u, 0, 100);
-    }
-    rc = finish_read(&u);
-    return rc == ERR_NONE && !paths_ascend(v) ? ERR_INVALID : rc;
+/* The accepted claim is complete, or there is none. */
+static bool cron_valid(const void *value)
+{
+    const struct value_claim *a = &((const struct value_cron *)value)->accepted;
+    bool any = a->tick != 0;
+
+    return (a->node.v != 0) == any && (a->number != 0) == any && (a->attempt != 0) == any;
 }
+
+static const struct field cron_fields[] = {
+    {FIELD(value_cron, accepted.tick)},
+    {FIELD(value_cron, accepted.node.v)},
+    {FIELD(value_cron, accepted.number)},
+    {FIELD(value_cron, accepted.attempt)},
+    {FIELD_ARRAY(value_cron, runs, count), .kind = FIELD_LIST},
+    {FIELD(value_cron, runs[0].tick), .min = 1},
+    {FIELD(value_cron, runs[0].number), .min = 1},
+    {FIELD(value_cron, runs[0].state), .min = VALUE_RUN_CLAIMED, .max = VALUE_RUN_UNKNOWN},
+    {FIELD(value_cron, runs[0].attempt), .min = 1},
+    {FIELD(value_cron, runs[0].exit_code), .min = -1, .max = 255},
+    {FIELD(value_cron, runs[0].started)},
+    {FIELD(value_cron, runs[0].ended)},
+    {FIELD(value_cron, runs[0].process), .max = VALUE_RUN_PROCESSES_MAX - 1, .optional = true},
+};
+FIELDS_CODEC(value_cron, cron_fields, cron_valid, value_cron_encode, value_cron_decode);
+
+/* ---- k3s ---- */
+
+static const struct field k3s_fields[] = {
+    {FIELD(value_k3s, commit)},
+    {FIELD(value_k3s, state), .min = VALUE_K3S_AWAY, .max = VALUE_K3S_FAILED},
+    {FIELD(value_k3s, ready)},
+    {FIELD(value_k3s, objects)},
+    {FIELD(value_k3s, why)},
+};
+FIELDS_CODEC(value_k3s, k3s_fields, NULL, value_k3s_encode, value_k3s_decode);
+
+static const struct field object_fields[] = {
+    {FIELD(value_object, state), .min = VALUE_WAITING, .max = VALUE_COMPLETED},
+    {FIELD(value_object, ready)},
+    {FIELD(value_object, wanted)},
+    {FIELD(value_object, since)},
+    {FIELD(value_object, app)},
+    {FIELD(value_object, why)},
+};
+FIELDS_CODEC(value_object, object_fields, NULL, value_object_encode, value_object_decode);
+
+static const struct field services_fields[] = {
+    {FIELD(value_services, since)},
+    {FIELD(value_services, services)},
+    {FIELD_ARRAY(value_services, nodes, count), .kind = FIELD_LIST},
+    {FIELD(value_services, nodes[0].v), .min = 1},
+};
+FIELDS_CODEC(value_services, services_fields, NULL, value_services_encode, value_services_decode);
+
+static bool pods_valid(const void *value)
+{
+    const struct value_service *v = value;
+
+    for (size_t i = 0; i < v->pod_count; i++)
+        if (v->pods[i].port_index >= v->port_count ||
+            (v->pods[i].node >= v->node_count && v->pods[i].node != VALUE_POD_STRANGE))
+            return false;
+    return true;
+}
+
+static const struct field service_fields[] = {
+    {FIELD(value_service, wanted)},
+    {FIELD(value_service, outside)},
+    {FIELD(value_service, local)},
+    {FIELD_ARRAY(value_service, ports, port_count), .kind = FIELD_LIST},
+    {FIELD(value_service, ports[0].udp)},
+    {FIELD(value_service, ports[0].port)},
+    {FIELD_ARRAY(value_service, nodes, node_count), .kind = FIELD_LIST},
+    {FIELD(value_service, nodes[0].v), .min = 1},
+    {FIELD_ARRAY(value_service, pods, pod_count), .kind = FIELD_PACKED},
+    {FIELD(value_service, pods[0].ip)},
+    {FIELD(value_service, pods[0].port)},
+    {FIELD(value_service, pods[0].port_index)},
+    {FIELD(value_service, pods[0].node)},
+};
+FIELDS_CODEC(value_service, service_fields, pods_valid, value_service_encode, value_service_decode);

@@ -1,29 +1,5 @@
 /* The values of records to and from bytes: msgpack arrays, one form per value, as in wire/codec.h.
- *
- *   head      [public key, name, role, serial, admission, address, version]
- *   node      [started, cpus, memory_mib, draining, gateway, [[label, value]...]]
- *   commit    [commit, state, applied, subject, reason]
- *   instance  [state, generation, pid, restarts, since, exit_code, [[name, port]...], reason]
- *   vip       [holding, epoch, since, reason, before, foreign MAC]; no MAC: empty
- *   clients   [ip and MAC, one after the other]; own likewise
- *   voters    [number, [voter...]]
- *   adopted   [number]
- *   stage     [number, joint]
- *   register  [kept]
- *   door      [open]
- *   paths     [[from, hears, rtt_ms, loss_pct]...]
- *   turn      [number, inside, [replica...], [[node, number]...]]
- *   cron      [tick, node, number, attempt,
- *              [[tick, number, state, attempt, exit_code, started, ended]...]]
- *   suspend   [on, stamp, until, commit, by, reason]
- *   pool      [address, number, stamp]
- *   drift     [since, app, what]
- *   trouble   [since, what]
- *   k3s       [commit, state, ready, objects, why]
- *   object    [state, ready, wanted, since, app, why]
- *   services  [since, services, [node...]]
- *   service   [wanted, outside, local, [[udp, port]...], [node...],
- *              address, port, gate and node of each pod, one after the other]
+ * The tables in value_codec.c list the fields of each.
  *
  * Strict: a value with a field more or fewer is not taken. Extension is by new keys, which older
  * agents keep and pass on without reading them.
@@ -81,7 +57,6 @@ int value_keys_decode(const uint8_t *data, size_t len, struct value_keys *v);
 int value_suspend_encode(const struct value_suspend *v, uint8_t *out, size_t cap, size_t *len);
 int value_suspend_decode(const uint8_t *data, size_t len, struct value_suspend *v);
 
-/* value_pool.c */
 int value_pool_encode(const struct value_pool *v, uint8_t *out, size_t cap, size_t *len);
 int value_pool_decode(const uint8_t *data, size_t len, struct value_pool *v);
 
@@ -94,19 +69,16 @@ int value_trouble_decode(const uint8_t *data, size_t len, struct value_trouble *
 int value_paths_encode(const struct value_paths *v, uint8_t *out, size_t cap, size_t *len);
 int value_paths_decode(const uint8_t *data, size_t len, struct value_paths *v);
 
-/* value_k3s.c */
 int value_k3s_encode(const struct value_k3s *v, uint8_t *out, size_t cap, size_t *len);
 int value_k3s_decode(const uint8_t *data, size_t len, struct value_k3s *v);
 int value_object_encode(const struct value_object *v, uint8_t *out, size_t cap, size_t *len);
 int value_object_decode(const uint8_t *data, size_t len, struct value_object *v);
 
-/* value_service.c */
 int value_services_encode(const struct value_services *v, uint8_t *out, size_t cap, size_t *len);
 int value_services_decode(const uint8_t *data, size_t len, struct value_services *v);
 int value_service_encode(const struct value_service *v, uint8_t *out, size_t cap, size_t *len);
 int value_service_decode(const uint8_t *data, size_t len, struct value_service *v);
 
-/* value_work.c */
 int value_turn_encode(const struct value_turn *v, uint8_t *out, size_t cap, size_t *len);
 int value_turn_decode(const uint8_t *data, size_t len, struct value_turn *v);
 

@@ -1,10 +1,5 @@
-/* The values of the records about data folders, and their codec (docs/design/data.md):
- *
- *   "claims/…"  [[instance, node, node name, folder, epoch, state, since, app, command]...]
- *   "data"      [known, stored, members, synced, [[instance hash, flag]...]]
- *   "copies"    [[folder, time]...]
- *
- * Errors are as in value_codec.h. */
+/* The values of the records about data folders: "claims/…", "data" and "copies"
+ * (docs/design/data.md). Errors are as in value_codec.h. */
 #ifndef COVEY_RECORD_VALUE_DATA_H
 #define COVEY_RECORD_VALUE_DATA_H
 
