@@ -2,9 +2,11 @@
 # clang-tidy, shellcheck, ruff and mypy on the files that are new since the release below, committed or
 # not. A file that was moved is an old one, even if it was edited on the way. Prints each finding as
 # file:line:column: what, and exits with 1 if there is one. tests/tidy.py caches clang-tidy's results.
+# In C files, old or new, the lines that changed since that release must be as clang-format writes them.
 #
 #   tests/lint.sh                       all new files
 #   tests/lint.sh FILE...               only these, new or not
+#   tests/lint.sh --format [FILE...]    formats those changed lines, and checks nothing
 #   tests/lint.sh --tree ROOT RELEASE   the files of another checkout that are new since RELEASE
 #   tests/lint.sh --self-test           breaks each rule once and sees it found
 #
@@ -15,6 +17,7 @@ export LC_ALL=C
 
 RELEASE=b555b41
 RUFF_VERSION=0.17.5
+CLANG_FORMAT_VERSION=14.0.6
 BUILD=build/release # its compile_commands.json has the flags; a header gets those of a .c file near it
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 scratch=$(mktemp -d)
@@ -48,13 +51,27 @@ since() {
     fi
 }
 
-# new_files COMMIT: their names, each ended by NUL. An index of our own knows the uncommitted
-# files too, so that a move is seen before anybody tells Git of it.
-new_files() {
+# diff_tree ARGUMENT...: git diff. An index of our own knows the uncommitted files too, so that a move
+# is seen before anybody tells Git of it.
+diff_tree() {
     local -x GIT_INDEX_FILE=$scratch/index
     git read-tree HEAD
     git add --intent-to-add .
-    git diff --find-renames -l0 -l0 --diff-filter=A --name-only -z "$1"
+    git -c core.quotePath=false diff --find-renames -l0 "$@"
+}
+
+# changed_lines COMMIT [FILE...]: a line for each changed C file: its name, a tab, its ranges as options.
+changed_lines() {
+    diff_tree --no-color --no-ext-diff --no-prefix --unified=0 --inter-hunk-context=0 \
+        --output-indicator-new='>' "$1" -- '*.[ch]' |
+        ONLY=$(printf '%s\n' "${@:2}") awk '
+            BEGIN { for (i = split(ENVIRON["ONLY"], names, "\n"); i > 0; i--) only[names[i]] }
+            /^[+][+][+] / { file = substr($0, 5); sub(/\t$/, "", file) }
+            /^@@ / && (ENVIRON["ONLY"] == "" || file in only) {
+                count = split($3, at, ",") == 2 ? at[2] + 0 : 1
+                if (count > 0) ranges[file] = ranges[file] " --lines=" (at[1] + 0) ":" (at[1] + count - 1)
+            }
+            END { for (file in ranges) print file "\t" ranges[file] }' | sort
 }
 
 # language FILE: by its name, or by its first line.
@@ -86,19 +103,72 @@ check_shell() {
     has shellcheck && shellcheck --external-sources --format=gcc -- "$@"
 }
 
-# Debian has no ruff: PyPI's comes through a virtual environment and is kept outside of the checkout.
-check_python() {
-    local ruff=${XDG_CACHE_HOME:-~/.cache}/covey/ruff-$RUFF_VERSION
-    if [[ ! -x $ruff ]]; then
-        say "fetching ruff $RUFF_VERSION from PyPI"
+# fetch PACKAGE VERSION PATH: prints the path of a program from PyPI, which is at PATH in a virtual
+# environment. It is kept outside of the checkout.
+fetch() {
+    local kept=${XDG_CACHE_HOME:-~/.cache}/covey/$1-$2
+    if [[ ! -x $kept ]]; then
+        say "fetching $1 $2 from PyPI"
         if ! /usr/bin/python3 -m venv "$scratch/venv" || ! "$scratch/venv/bin/pip" install --quiet \
-            --disable-pip-version-check --only-binary :all: "ruff==$RUFF_VERSION" ||
-            ! install -D "$scratch/venv/bin/ruff" "$ruff"; then
-            say "ruff could not be fetched (see above): is there a network?"
+            --disable-pip-version-check --only-binary :all: "$1==$2" >&2 ||
+            ! install -D "$(find "$scratch/venv" -type f -path "*/$3")" "$kept"; then
+            say "$1 could not be fetched (see above): is there a network?"
             return 1
         fi
     fi
-    "$ruff" check --quiet --no-cache --output-format=concise -- "$@"
+    echo "$kept"
+}
+
+# Debian has no ruff.
+fetch_ruff() {
+    fetch ruff "$RUFF_VERSION" bin/ruff
+}
+
+# Debian 12 and 13 have different versions, which format the same code differently.
+fetch_clang_format() {
+    fetch clang-format "$CLANG_FORMAT_VERSION" data/bin/clang-format
+}
+
+check_python() {
+    local ruff
+    ruff=$(fetch_ruff) && "$ruff" check --quiet --no-cache --output-format=concise -- "$@"
+}
+
+# check_format COMMIT [FILE...]: leaves the lines of changed_lines that have findings in $scratch/drifted.
+check_format() {
+    local program file ranges
+    program=$(fetch_clang_format) && changed_lines "$@" >"$scratch/changed" || return
+    : >"$scratch/drifted"
+    while IFS=$'\t' read -r file ranges; do
+        # shellcheck disable=SC2086 # one option for each range
+        "$program" --dry-run --Werror $ranges "./$file" 2>&1 ||
+            printf '%s\t%s\n' "$file" "$ranges" >>"$scratch/drifted"
+    done <"$scratch/changed"
+    [[ ! -s $scratch/drifted ]]
+}
+
+# format COMMIT [FILE...]. A round may change the neighbours of a line, which the next must look at.
+format() {
+    local commit=$1 files=("${@:2}") program file ranges
+    program=$(fetch_clang_format)
+    for _ in 1 2 3 4 5; do
+        check_format "$commit" "${files[@]}" >/dev/null && return
+        files=()
+        while IFS=$'\t' read -r file ranges; do
+            # shellcheck disable=SC2086 # one option for each range
+            "$program" -i $ranges "./$file"
+            files+=("$file")
+            echo "formatted $file"
+        done <"$scratch/drifted"
+    done
+    check_format "$commit" "${files[@]}"
+}
+
+# check_changes COMMIT [FILE...]
+check_changes() {
+    [[ -z $1 ]] || check_format "$@" && return
+    say "fix the findings above, of clang-format: tests/lint.sh --format does that"
+    return 1
 }
 
 # One file at a time, since programs in different folders may have the same name.
@@ -137,12 +207,14 @@ check_files() {
 
 # check_tree RELEASE, in the root of a checkout.
 check_tree() {
-    local commit files
+    local commit files status=0
     commit=$(since "$1")
     [[ -n $commit ]] || return 0
-    new_files "$commit" >"$scratch/new"
+    diff_tree --diff-filter=A --name-only -z "$commit" >"$scratch/new"
     mapfile -d '' files <"$scratch/new"
+    check_changes "$commit" || status=1
     check_files "${files[@]}"
+    return "$status"
 }
 
 # says STATUS WORD...: what a run of this program in the scratch repository must end with, and what its
@@ -176,19 +248,18 @@ self_test() {
     local tree release broken=0
     tree=$scratch/tree
     export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
-    check_python /dev/null # fetches ruff
     mkdir -p "$scratch/cache/covey"
-    ln -s "${XDG_CACHE_HOME:-$HOME/.cache}/covey/ruff-$RUFF_VERSION" "$scratch/cache/covey"
+    ln -s "$(fetch_ruff)" "$(fetch_clang_format)" "$scratch/cache/covey"
     export XDG_CACHE_HOME=$scratch/cache
     git init --quiet --initial-branch=main "$tree"
-    cp .clang-tidy ruff.toml mypy.ini "$tree"
+    cp .clang-format .clang-tidy ruff.toml mypy.ini "$tree"
     cd "$tree"
     mkdir -p "$BUILD" old
     echo build >.gitignore
     echo "[{\"directory\": \"$tree\", \"file\": \"old/a.c\", \"command\": \"cc -I. -c old/a.c\"}]" \
         >"$BUILD/compile_commands.json"
-    # Released files with findings of all three programs.
-    printf '%s\n' '#define TWICE(x) x * 2' 'int a(int b)' '{' '    return 1;' '}' >old/a.c
+    # Released files with findings of all the programs.
+    printf '%s\n' '#define TWICE(x) x * 2' 'int  old;' '' 'int a(int b)' '{' '    return 1;' '}' >old/a.c
     printf '%s\n' '#define HALF(x) x / 2' '/* One. */' '/* Two. */' >old/a.h
     printf '%s\n' '#!/bin/bash' 'echo one' 'echo two' 'echo $1' >old/a.sh
     printf '%s\n' 'import os' '' '' 'def a(b=[]):' '    return b' >old/a.py
@@ -204,6 +275,13 @@ self_test() {
     breaks misc-unused-parameters tools/x.c 'int x(int y)' '{' '    return 1;' '}'
     breaks performance-no-int-to-ptr tools/x.c 'void *x(unsigned long y)' '{' '    return (void *)y;' '}'
     breaks readability-redundant-declaration tools/x.c 'int x(void);' 'int x(void);'
+    breaks clang-format-violations 'tools/two words.c' 'int  x;'
+    printf '%s\n' '' 'int  added;' >>old/a.c
+    says 1 old/a.c:9: --format
+    format "$release" >/dev/null
+    says 0 "0 C, 0 shell, 0 Python"
+    grep -q 'int  old;' old/a.c || { echo "self-test: a released line was formatted" && broken=1; }
+    git checkout --quiet old/a.c
     breaks SC2086 tools/x.sh '#!/bin/bash' 'echo $1'
     breaks SC2086 tools/x '#!/bin/bash' 'echo $1'
     breaks E501 tools/x.py "x = \"$(printf '%0100d' 0)\""
@@ -251,6 +329,16 @@ self_test() {
     ((broken == 0)) && echo "the rules are seen when they are broken, and moved files are left alone"
 }
 
+# name_files [FILE...]: goes to the root of the checkout, and sets the array "named" to their paths there.
+name_files() {
+    named=()
+    if (($# > 0)); then
+        realpath --zero --canonicalize-existing --relative-to="$here/.." -- "$@" >"$scratch/named"
+        mapfile -d '' named <"$scratch/named"
+    fi
+    cd "$here/.."
+}
+
 case ${1:-} in
 --self-test)
     cd "$here/.."
@@ -264,10 +352,16 @@ case ${1:-} in
     cd "$here/.."
     check_tree "$RELEASE"
     ;;
+--format)
+    name_files "${@:2}"
+    commit=$(since "$RELEASE")
+    [[ -z $commit ]] || format "$commit" "${named[@]}"
+    ;;
 *)
-    realpath --zero --canonicalize-existing --relative-to="$here/.." -- "$@" >"$scratch/named"
-    mapfile -d '' named <"$scratch/named"
-    cd "$here/.."
+    name_files "$@"
+    status=0
+    check_changes "$(since "$RELEASE")" "${named[@]}" || status=1
     check_files "${named[@]}"
+    exit "$status"
     ;;
 esac
