@@ -257,8 +257,12 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                             .locker = {.self = self, .queue = queue}};
     a->names = (struct names){self, journal, queue, .program = a->publisher};
     a->ship = (struct ship){self, journal, queue, .program = a->shipper};
-    a->k3s = (struct k3s_runner){self, journal, queue, &a->wire, .program = a->k3s_keeper,
-.jobs = {self, journal, queue, .agentctl = a->agentctl}};
+    a->k3s = (struct k3s_runner){self,
+                                 journal,
+                                 queue,
+                                 &a->wire,
+                                 .program = a->k3s_keeper,
+                                 .jobs = {self, journal, queue, .agentctl = a->agentctl}};
     a->kube = (struct kube_runner){self, journal, queue, .program = a->applier,
                                    .services = {.self = self, .journal = journal, .queue = queue}};
     a->copier = (struct copier){self, journal, queue, &a->wire, .program = a->data_program};

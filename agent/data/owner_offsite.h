@@ -17,9 +17,9 @@ struct offsite_runner {
     const char *agentctl;
 
     struct offsite_schedule schedule; /* its .settings are 0 if this node makes no backups */
-    char problem[VALUE_REASON_MAX]; /* of the last attempt; "": it succeeded */
-    bool has_reported;              /* the running job has called offsite_runner_report */
-    unsigned troubles;              /* a bit for each trouble that is published */
+    char problem[VALUE_REASON_MAX];   /* of the last attempt; "": it succeeded */
+    bool has_reported;                /* the running job has called offsite_runner_report */
+    unsigned troubles;                /* a bit for each trouble that is published */
     struct uv_job *job;
 };
 

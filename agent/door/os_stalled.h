@@ -17,9 +17,9 @@
 #include "agent/process/os_shim.h"
 #include "proto/base/mono.h"
 
-#define OS_STALLED_MAX 128      /* endpoints that are watched; others wait for TCP's own timeouts */
+#define OS_STALLED_MAX 128 /* endpoints that are watched; others wait for TCP's own timeouts */
 #define OS_STALLED_AWAITED_MS 10000 /* that an only replica keeps new requests waiting */
-#define OS_STALLED_CHECK_MS 200 /* interval between calls of os_stalled_check */
+#define OS_STALLED_CHECK_MS 200     /* interval between calls of os_stalled_check */
 
 struct os_stalled { /* starts as {0} */
     struct os_stalled_endpoint {
@@ -27,8 +27,8 @@ struct os_stalled { /* starts as {0} */
         mono_t since;
         bool probed;
         bool is_awaited; /* new requests wait for its exit */
-        bool answers;   /* it was not found stalled in time, and keeps its connections */
-        bool connected; /* at the last check; it is watched for as long as it is */
+        bool answers;    /* it was not found stalled in time, and keeps its connections */
+        bool connected;  /* at the last check; it is watched for as long as it is */
     } list[OS_STALLED_MAX];
     size_t count;
 };

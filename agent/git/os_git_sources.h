@@ -1,4 +1,5 @@
-/* Finds the source folders of a commit (agent/desired/parse/sources.h) without listing their files. */
+/* Finds the source folders of a commit (agent/desired/parse/sources.h) without listing their files.
+ */
 #ifndef COVEY_GIT_OS_GIT_SOURCES_H
 #define COVEY_GIT_OS_GIT_SOURCES_H
 

@@ -44,10 +44,10 @@ struct http_server_config {
      * limit. */
     unsigned request_ms;
     unsigned reply_ms;
-    size_t memory;       /* bytes for a connection; request line and headers get half of it */
-    size_t body_max;     /* http_request.body_max, unless @begin changes it */
-    size_t drain_max;    /* bytes of a body that are read before the connection is closed */
-    unsigned streams;    /* maximum number of open event streams */
+    size_t memory;    /* bytes for a connection; request line and headers get half of it */
+    size_t body_max;  /* http_request.body_max, unless @begin changes it */
+    size_t drain_max; /* bytes of a body that are read before the connection is closed */
+    unsigned streams; /* maximum number of open event streams */
     unsigned streams_per_address; /* 0: no separate limit */
     size_t request_size; /* size of the caller's per-connection struct, which starts with a struct
                             http_request and is zeroed; 0: none */

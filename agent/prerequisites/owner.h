@@ -16,8 +16,8 @@ struct provider {
     const char *program; /* agent-packages */
 
     struct installs installs;
-    struct uv_job *job;       /* until agent-packages has exited; else NULL */
-    uv_timer_t *timer;        /* for retries; NULL until first needed */
+    struct uv_job *job; /* until agent-packages has exited; else NULL */
+    uv_timer_t *timer;  /* for retries; NULL until first needed */
     struct uv_mounts *mounts;
     bool troubled; /* a failure has been reported */
 };

@@ -14,7 +14,7 @@
 #include "proto/base/err.h"
 #include "proto/base/text.h"
 
-#define ENTER_PROGRAM "/usr/bin/nsenter" /* util-linux, which every Debian has */
+#define ENTER_PROGRAM "/usr/bin/nsenter"        /* util-linux, which every Debian has */
 #define ENTER_GROUPS_PROGRAM "/usr/bin/setpriv" /* likewise */
 #define ENTER_OWN_ARGS (28 + SHIM_CGROUPS_MAX)
 
@@ -31,7 +31,7 @@ struct os_enter {
  * after an error. Errors: ERR_NOTFOUND: that process is gone; ERR_BUSY: it is in execve or exiting;
  * ERR_NOMEM. */
 int os_enter(pid_t pid, uid_t uid, gid_t gid, const char *const *cgroups,
-                   const char *const *command, struct os_enter *enter, struct err *err);
+             const char *const *command, struct os_enter *enter, struct err *err);
 /* Adds "NAME=value", which is borrowed, to the environment. At most once after os_enter. */
 void os_enter_add_variable(struct os_enter *enter, const char *variable);
 void os_enter_free(struct os_enter *enter);

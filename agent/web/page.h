@@ -30,10 +30,10 @@ struct page {                    /* what is shown; all of it borrowed */
     uint16_t port; /* that the other nodes' pages have */
     const struct page_event *events;
     size_t event_count;
-    const json_t *routes;          /* the document of GET /v1/routes, or NULL */
-    const json_t *pods;            /* of k3s, as GET /v1/apps has them; or NULL */
-    const json_t *data;            /* the document of GET /v1/data, or NULL */
-    const json_t *deployments;     /* that member of GET /v1/history, or NULL */
+    const json_t *routes;      /* the document of GET /v1/routes, or NULL */
+    const json_t *pods;        /* of k3s, as GET /v1/apps has them; or NULL */
+    const json_t *data;        /* the document of GET /v1/data, or NULL */
+    const json_t *deployments; /* that member of GET /v1/history, or NULL */
     const json_t
         *usage; /* {node: {process: {memoryBytes, memoryLimitBytes, cpuPermille}}}; or NULL */
     const struct history *history; /* or NULL */

@@ -12,7 +12,7 @@
 #define REGISTER_READS_UNWRITTEN 3   /* of one that has not written yet (rule 19) */
 #define REGISTER_REST_MS 5000        /* after a challenge that failed; doubles */
 #define REGISTER_REST_MAX (32 * 60 * 1000)
-#define REGISTER_SURE 2              /* so many in a row, and somebody defends */
+#define REGISTER_SURE 2 /* so many in a row, and somebody defends */
 
 bool register_rules(const struct leases *l, const struct claim *c)
 {

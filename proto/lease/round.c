@@ -149,7 +149,7 @@ static void list_again(struct leases *l, int voter, const struct round *r)
         return;
     l->listed_from[voter] = l->sequence + 1;
     for (int i = 0; i < l->claim_count; i++)
-        l->claims[i].agreed &= (uint8_t)~(1u << voter);
+        l->claims[i].agreed &= (uint8_t) ~(1u << voter);
     l->round_now = true;
 }
 

@@ -11,9 +11,10 @@
 #define BACKOFF_MAX_MS 30000
 #define JOB_MS 20 /* between batches of deltas */
 #define JOBS_PER_BATCH 4
-#define JOBS_PER_BATCH_LARGE 12 /* a peer that waits too long for its deltas asks another one too  \
-                                 */
-#define BUSY_PACES 8            /* between exchanges while the table keeps changing */
+#define JOBS_PER_BATCH_LARGE                                                                       \
+    12               /* a peer that waits too long for its deltas asks another one too             \
+                      */
+#define BUSY_PACES 8 /* between exchanges while the table keeps changing */
 
 bool sync_room(const struct records *r, size_t sends)
 {

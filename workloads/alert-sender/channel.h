@@ -14,7 +14,7 @@ enum channel_type { CHANNEL_MAIL, CHANNEL_WEBHOOK, CHANNEL_NTFY, CHANNEL_TELEGRA
 
 struct channel {
     enum channel_type type;
-    json_t *sent;              /* the alerts that were sent, as news_find takes them */
+    json_t *sent; /* the alerts that were sent, as news_find takes them */
     struct schedule schedule;
     int64_t retry_after_s;     /* what the server asked for when the last message failed, or 0 */
     char why[CHANNEL_WHY_MAX]; /* why the last message failed, or "" */

@@ -3,8 +3,8 @@
  *     API_URL      where smartbiz-api is (http://127.0.0.1:8000)
  *     API_TIMEOUT  seconds that it may take (10)
  *
- * and the variables of workloads/lib/http/service.h without HTTP_THREADS; PORT is 8080. The files of
- * web/ are part of the program, also as gzip and Brotli have packed them. */
+ * and the variables of workloads/lib/http/service.h without HTTP_THREADS; PORT is 8080. The files
+ * of web/ are part of the program, also as gzip and Brotli have packed them. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>

@@ -6,9 +6,9 @@
 #include "agent/core/work/work.h"
 #include "agent/desired/results.h"
 
-struct builds {    /* starts as {0} */
+struct builds {      /* starts as {0} */
     uint64_t number; /* changes with the applied and with the held commit */
-    uint64_t sent; /* hash of the last EFFECT_BUILDS; 0: it had no results, or there was none */
+    uint64_t sent;   /* hash of the last EFFECT_BUILDS; 0: it had no results, or there was none */
     bool troubled;
     uint64_t failing; /* the key of the held commit's result that cannot be made; 0: none */
     mono_t failing_since;

@@ -14,11 +14,11 @@ struct job {
     uint32_t promised; /* of the latest whose value binds: nothing is said or started before it is
                           durable */
     uint32_t stored;
-    mono_t retry;    /* the store failed; MONO_NEVER: it has not */
-    bool former;     /* its runs are of an earlier life of the agent */
-    bool unanswered; /* people were told that its claim waits */
-    bool crowded;    /* people were told that as many run as may */
-    bool left;       /* the desired state does not name it; nothing is said of it */
+    mono_t retry;        /* the store failed; MONO_NEVER: it has not */
+    bool former;         /* its runs are of an earlier life of the agent */
+    bool unanswered;     /* people were told that its claim waits */
+    bool crowded;        /* people were told that as many run as may */
+    bool left;           /* the desired state does not name it; nothing is said of it */
     const char *refusal; /* why the last runs_request started nothing; NULL: it claimed a run */
 };
 

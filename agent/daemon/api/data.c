@@ -20,7 +20,7 @@ struct inventory_task {
     struct api *api;
     wire_done *done;
     void *context;
-    bool k3s; /* this node runs it */
+    bool k3s;                                     /* this node runs it */
     char name[INSTANCE_MAX], path[COPY_ONLY_MAX]; /* of the file to look up; "": none */
     json_t *entries;
     struct err err;

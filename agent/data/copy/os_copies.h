@@ -39,7 +39,7 @@ struct copy_info {
     uint64_t bytes; /* on the disk, as if it shared no file with another copy */
     uint64_t added; /* of those, what it does not share with the copy before it */
     struct tree_digest digest;
-    bool damaged; /* as of its last verification, by the next backup or by a restore */
+    bool damaged;   /* as of its last verification, by the next backup or by a restore */
     bool is_newest; /* of its folder id */
 };
 

@@ -23,7 +23,7 @@ struct data_job { /* an operation that runs on this node */
     char source_name[NODE_NAME_MAX + 1];
     char source[COPY_PATH_MAX];
     char only[COPY_ONLY_MAX]; /* the path that an export is limited to; "": none */
-    bool dump;       /* an import is the output of backup.exec */
+    bool dump;                /* an import is the output of backup.exec */
     bool takes_over; /* the source is the folder of a workload that was renamed or removed */
 
     struct copy_job *transfer; /* while one runs */

@@ -19,7 +19,7 @@
 #define POLICY_BCRYPT_MAX 10   /* bcrypt cost; hashing a password blocks all requests */
 #define POLICY_SHA_MAX 100000  /* rounds of SHA-512 */
 
-#define POLICY_KNOWN_FILE "known.map" /* digests of the passwords that HAProxy has verified */
+#define POLICY_KNOWN_FILE "known.map"     /* digests of the passwords that HAProxy has verified */
 #define POLICY_REVOKED_FILE "revoked.acl" /* workloads whose rules a newer HAProxy has changed */
 
 struct door_plan;
@@ -34,14 +34,14 @@ struct door_served {
 /* The access policy of a Route for which door_has_policy is true. */
 struct door_policy {
     const struct desired_route *route;
-    struct text users; /* "    user ann password $2y$…\n" lines; wiped when freed */
-    char *certificate; /* the sealed chain and key, or NULL; wiped when freed */
-    struct leaf leaf;  /* of @certificate; {0} if it cannot be read */
+    struct text users;          /* "    user ann password $2y$…\n" lines; wiped when freed */
+    char *certificate;          /* the sealed chain and key, or NULL; wiped when freed */
+    struct leaf leaf;           /* of @certificate; {0} if it cannot be read */
     struct door_served *served; /* see served.h */
     size_t served_count;
     uint32_t waiting;    /* bit i: host i of a Route with tls has no certificate at all */
     char thumbprint[44]; /* of the ACME account whose HTTP-01 challenges it answers, or "" */
-    bool blocked;      /* a secret cannot be decrypted on this node: nobody gets in */
+    bool blocked;        /* a secret cannot be decrypted on this node: nobody gets in */
 };
 
 static inline bool door_has_policy(const struct desired_route *route)

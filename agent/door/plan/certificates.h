@@ -13,12 +13,12 @@
 
 /* A summary of all certificates in use. It starts as {0}. */
 struct door_certificates {
-    int64_t expires;                 /* the earliest expiry, in Unix seconds */
-    char expiring[NODE_NAME_MAX];    /* the Route that it belongs to; "": there is none */
+    int64_t expires;                  /* the earliest expiry, in Unix seconds */
+    char expiring[NODE_NAME_MAX];     /* the Route that it belongs to; "": there is none */
     char host[DOOR_CERTIFICATE_HOST]; /* the first of that Route */
     int64_t from;                     /* the latest start */
     char early[VALUE_REASON_MAX];     /* describes that one, for a time before it */
-    char mismatch[VALUE_REASON_MAX]; /* describes the first host that a certificate lacks, or "" */
+    char mismatch[VALUE_REASON_MAX];  /* describes the first host that a certificate lacks, or "" */
 };
 
 /* Adds the certificate of @route. @shown is the reply to "show ssl cert"; any input is safe. Each

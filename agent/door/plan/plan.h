@@ -28,10 +28,10 @@ struct door_service {
     const struct desired_port *port;         /* likewise */
     const char *k3s;                         /* "NAMESPACE/NAME" of a k3s Service, or NULL */
     bool http;
-    bool udp; /* nftables serves it, not HAProxy */
-    bool raw; /* the twin of an HTTP service, for connections that pass unchanged */
+    bool udp;      /* nftables serves it, not HAProxy */
+    bool raw;      /* the twin of an HTTP service, for connections that pass unchanged */
     bool signs_in; /* a Route asks it whether requests may pass */
-    uint32_t pid; /* of one of its ready replicas */
+    uint32_t pid;  /* of one of its ready replicas */
     uint8_t endpoint_count;
     struct door_endpoint endpoints[DOOR_ENDPOINTS_MAX]; /* local first, then by address */
 };

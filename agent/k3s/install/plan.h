@@ -6,7 +6,7 @@
 
 #define K3S_PORT 6443
 #define K3S_CONFIG "/etc/rancher/k3s/config.yaml.d/covey.yaml"
-#define K3S_TOKEN_MAX 512                /* bytes of a join token, terminating zero included */
+#define K3S_TOKEN_MAX 512                     /* bytes of a join token, terminating zero included */
 #define K3S_CONFIG_HEAD "# Written by agentd" /* begins that file once Covey configures k3s */
 /* In the server's directory: the time at which its datastore was last restored. */
 #define K3S_RESTORED "covey-restored"

@@ -22,7 +22,7 @@ struct render {
     const char *k3s; /* path of k3s or kubectl, which runs kustomize; NULL: see plan_add_folder */
     uid_t uid;       /* the repository's owner; Git and kustomize run as this user */
     gid_t gid;
-    int overlays; /* number of overlays written for this commit */
+    int overlays;                         /* number of overlays written for this commit */
     uint64_t sources[RENDER_SOURCES_MAX]; /* hashes of the paths of the builds' source folders */
     size_t source_count;
 };

@@ -4,7 +4,7 @@
 
 #include "agent/k3s/reconcile/os_reconcile.h"
 
-#define CHECK_MS 60000 /* between checks, because a user may resume Flux */
+#define CHECK_MS 60000       /* between checks, because a user may resume Flux */
 #define ACTIVE_CHECK_MS 5000 /* while Flux is active */
 #define KUSTOMIZE "kustomize.toolkit.fluxcd.io"
 

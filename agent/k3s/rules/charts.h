@@ -16,7 +16,7 @@
 #define CHARTS_UNMANAGED "helmcharts.helm.cattle.io/unmanaged"
 
 struct charts {
-    json_t *parts; /* install Jobs and Helm's workloads, by "KIND/NAME\tNAMESPACE" */
+    json_t *parts;     /* install Jobs and Helm's workloads, by "KIND/NAME\tNAMESPACE" */
     json_t *revisions; /* {"NAMESPACE/RELEASE": {SECRET: {"version", "status", "created"}}} */
 };
 

@@ -12,19 +12,19 @@
 #include "proto/base/id.h"
 
 #define NODES_NAME_MAX 254 /* bytes of a Node's name, terminating zero included */
-#define NODES_MAX 64 /* further nodes are ignored */
+#define NODES_MAX 64       /* further nodes are ignored */
 
 enum node_health { NODE_HEALTHY, NODE_MISSING, NODE_NOT_READY, NODE_RENAMED };
 
 struct node_liveness {
     char name[NODE_NAME_MAX + 1];
     char alias[NODES_NAME_MAX]; /* the name of its Node if that is another one, or "" */
-    bool dead;               /* according to agentd */
-    bool reported;           /* the API server is up to date, or needs no update */
-    bool marked;             /* its pods have been marked as not ready */
-    int64_t due_ms;          /* when to retry */
-    char address[ADDR_TEXT]; /* the member's; "": it need not have a Node */
-    enum node_health health; /* as last reported to agentd */
+    bool dead;                  /* according to agentd */
+    bool reported;              /* the API server is up to date, or needs no update */
+    bool marked;                /* its pods have been marked as not ready */
+    int64_t due_ms;             /* when to retry */
+    char address[ADDR_TEXT];    /* the member's; "": it need not have a Node */
+    enum node_health health;    /* as last reported to agentd */
 };
 
 struct nodes { /* starts as {0} */

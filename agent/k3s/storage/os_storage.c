@@ -14,8 +14,8 @@
 #include "proto/base/rfc3339.h"
 
 #define BACKUP_TIME "backed-up" /* in K3S_DATA_DIR: Unix seconds */
-#define FILES_MAX 20000 /* that count for the size of a folder */
-#define NAME_TEXT 120   /* bytes of a name; operations put a prefix before it */
+#define FILES_MAX 20000         /* that count for the size of a folder */
+#define NAME_TEXT 120           /* bytes of a name; operations put a prefix before it */
 #define HEX "0123456789abcdef"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789.-_"
 

@@ -20,12 +20,12 @@
  * name only when it is complete. It holds "server" and, if there was one, "password". */
 #define K3S_RESTORE_DIR K3S_DIR "/covey-restore"
 
-#define K3S_DATA_DIR "data/k3s"  /* below the state directory */
-#define K3S_DATASTORE_NAME "k3s" /* in agentctl data */
-#define K3S_ASIDE ".aside-"      /* and Unix seconds: after the name of a replaced directory */
+#define K3S_DATA_DIR "data/k3s"   /* below the state directory */
+#define K3S_DATASTORE_NAME "k3s"  /* in agentctl data */
+#define K3S_ASIDE ".aside-"       /* and Unix seconds: after the name of a replaced directory */
 #define K3S_SCHEDULE "30 2 * * *" /* of the backups, in UTC */
 #define K3S_TAINTED "tainted"     /* in K3S_DATA_DIR while a job may have tainted this node */
-#define K3S_ID_TEXT 17           /* bytes of a folder id, terminating zero included */
+#define K3S_ID_TEXT 17            /* bytes of a folder id, terminating zero included */
 
 /* The name of a volume in agentctl data and in the paths of its copies: "NAMESPACE_CLAIM". One that
  * is too long ends in a hash. */

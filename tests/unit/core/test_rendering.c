@@ -47,8 +47,8 @@ static void wait_s(int seconds)
         wall++;
         step(&timer, 1000);
         if (pending_number != 0) {
-            struct node_event stored = {
-                .type = NODE_CRON, .cron = {.workload = pending, .number = pending_number}};
+            struct node_event stored = {.type = NODE_CRON,
+                                        .cron = {.workload = pending, .number = pending_number}};
             pending_number = 0;
             step(&stored, 0);
         }

@@ -10,9 +10,9 @@
 
 #define FOLLOW_S 1 /* between two polls of the local agent */
 #define FOLLOW_REMOTE_EVERY                                                                        \
-    10                 /* every tenth poll includes the other nodes, which costs WiFi traffic */
+    10                    /* every tenth poll includes the other nodes, which costs WiFi traffic */
 #define WIDE_TERMINAL 140 /* in a narrower one, the text goes below the time and the subject */
-#define FOLLOW_MAX 200 /* events per poll */
+#define FOLLOW_MAX 200    /* events per poll */
 
 void show_event(const struct context *context, const json_t *event)
 {

@@ -22,7 +22,7 @@
 #define NICENESS 19
 #define PROBE_TIMEOUT_S 120
 #define CHECK_EVERY_S (INT64_C(7) * 86400)
-#define CHECK_PARTS 8 /* each check reads one of so many parts of the repository */
+#define CHECK_PARTS 8    /* each check reads one of so many parts of the repository */
 #define RESERVE_PART 100 /* of a disk is reserved, up to RESERVE_MAX */
 #define RESERVE_MAX (16 << 20)
 
