@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/desired/placeholder.h"
+#include "proto/base/backoff.h"
 #include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
 
@@ -269,9 +270,7 @@ void plan_progress(struct plan *plan, const char *line)
 
 static void retry_later(struct plan_item *item, mono_t now, int64_t shortest, int64_t longest)
 {
-    item->retry_ms = 2 * item->retry_ms < shortest ? shortest : 2 * item->retry_ms;
-    if (item->retry_ms > longest)
-        item->retry_ms = longest;
+    item->retry_ms = backoff_next(item->retry_ms, shortest, longest);
     item->due = mono_add(now, item->retry_ms);
 }
 

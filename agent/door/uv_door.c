@@ -7,6 +7,7 @@
 
 #include "agent/door/os_stalled.h"
 #include "agent/runtime/uv_worker.h"
+#include "proto/base/backoff.h"
 
 #define RETRY_MIN_MS 100
 #define RETRY_MAX_MS 60000
@@ -300,7 +301,7 @@ static void on_retry(uv_timer_t *timer)
 static void schedule_retry(struct uv_door *door)
 {
     uv_timer_start(&door->retry, on_retry, door->retry_ms, 0);
-    door->retry_ms = 2 * door->retry_ms < RETRY_MAX_MS ? 2 * door->retry_ms : RETRY_MAX_MS;
+    door->retry_ms = (uint64_t)backoff_next((int64_t)door->retry_ms, RETRY_MIN_MS, RETRY_MAX_MS);
 }
 
 static void on_apply_done(struct worker_job *job)

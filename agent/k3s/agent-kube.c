@@ -25,6 +25,7 @@
 #include "agent/k3s/client/os_metrics.h"
 #include "agent/k3s/reconcile/os_report.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/backoff.h"
 #include "proto/base/build.h"
 
 #define BUDGET_MS 200 /* time for reconciling before agentd's input is read again */
@@ -162,9 +163,7 @@ static void load_commit(struct kube *kube, struct wanted *wanted)
     }
     wanted->loaded = true;
     wanted->loaded_ms = os_clock_now().ms;
-    wanted->pause_ms = wanted->pause_ms == 0 || kube->fresh ? RETRY_MS : 2 * wanted->pause_ms;
-    if (wanted->pause_ms > RETRY_MAX_MS)
-        wanted->pause_ms = RETRY_MAX_MS;
+    wanted->pause_ms = backoff_next(kube->fresh ? 0 : wanted->pause_ms, RETRY_MS, RETRY_MAX_MS);
     wanted->retry_ms = os_clock_now().ms + wanted->pause_ms;
     report_messages(wanted, "info", kube->plan.notes);
     report_messages(wanted, "warning", kube->plan.unsupported);

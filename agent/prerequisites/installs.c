@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
@@ -111,9 +112,7 @@ static void take_failure(struct install *install, mono_t now, enum prerequisite_
     int64_t longest =
         state == PREREQUISITE_FAILED ? INSTALLS_RETRY_FAILED_MS : INSTALLS_RETRY_BLOCKED_MS;
 
-    install->retry_ms = install->retry_ms == 0 ? INSTALLS_RETRY_MIN_MS : 2 * install->retry_ms;
-    if (install->retry_ms > longest)
-        install->retry_ms = longest;
+    install->retry_ms = backoff_next(install->retry_ms, INSTALLS_RETRY_MIN_MS, longest);
     install->due = mono_add(now, install->retry_ms);
     install->shown.state = state;
     shorten_format(install->failure, sizeof install->failure, "%s", text);

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "proto/base/backoff.h"
 #include "proto/keys/keyring_inside.h"
 
 #define DELIVER_MIN_MS 100 /* between two deliveries to one peer: the answer may be under way */
@@ -117,12 +118,8 @@ static bool deliver(struct keyring *ring, struct keyring_node *peer)
 
 static void plan(struct keyring *ring, struct keyring_node *peer)
 {
-    int64_t wait = KEYRING_RETRY_MS;
+    int64_t wait = backoff_after(KEYRING_RETRY_MS, peer->tries, KEYRING_RETRY_MAX_MS);
 
-    for (unsigned i = 0; i < peer->tries && wait < KEYRING_RETRY_MAX_MS; i++)
-        wait *= 2;
-    if (wait > KEYRING_RETRY_MAX_MS)
-        wait = KEYRING_RETRY_MAX_MS;
     if (keyring_in_sync(ring, peer) ||
         (peer->tries > 1 && mono_diff(ring->now, peer->heard) > KEYRING_PRESENT_MS))
         peer->next = MONO_NEVER; /* until it is heard */

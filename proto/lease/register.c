@@ -4,6 +4,8 @@
 
 #include <assert.h>
 
+#include "proto/base/backoff.h"
+
 #define REGISTER_DELAY_MIN 25        /* δ: no write takes longer to arrive, milliseconds */
 #define REGISTER_REWRITE_MS 50       /* a write that is not answered is repeated; doubles */
 #define REGISTER_REWRITES 5          /* times it doubles */
@@ -239,7 +241,7 @@ void register_written(mono_t now, struct claim *c)
  * busy for it. The next one tells. */
 void register_yielded(struct leases *l, mono_t now, struct claim *c)
 {
-    int64_t rest = REGISTER_REST_MS;
+    int64_t rest;
 
     if (!register_rules(l, c) || c->reads < reads_max(c))
         return;
@@ -250,10 +252,7 @@ void register_yielded(struct leases *l, mono_t now, struct claim *c)
     }
     if (!rests(l, c))
         c->challenges = 0;
-    for (int i = 0; i < c->challenges && rest < REGISTER_REST_MAX; i++)
-        rest *= 2;
-    if (rest > REGISTER_REST_MAX)
-        rest = REGISTER_REST_MAX;
+    rest = backoff_after(REGISTER_REST_MS, c->challenges, (int64_t)REGISTER_REST_MAX);
     if (c->challenges < UINT8_MAX)
         c->challenges++;
     c->written = MONO_ZERO;

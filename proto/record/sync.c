@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "proto/base/backoff.h"
 #include "proto/record/table.h"
 
 #define DIGEST_DELAY_MS 20 /* a difference may end by itself: pushes are under way */
@@ -11,9 +12,8 @@
 #define BACKOFF_MAX_MS 30000
 #define JOB_MS 20 /* between batches of deltas */
 #define JOBS_PER_BATCH 4
-#define JOBS_PER_BATCH_LARGE                                                                       \
-    12               /* a peer that waits too long for its deltas asks another one too             \
-                      */
+/* A peer that waits too long for its deltas asks another one too. */
+#define JOBS_PER_BATCH_LARGE 12
 #define BUSY_PACES 8 /* between exchanges while the table keeps changing */
 
 bool sync_room(const struct records *r, size_t sends)
@@ -170,13 +170,11 @@ void sync_root_seen(struct records *r, struct author *peer, uint64_t root)
 static void mark_synced(struct records *r, struct author *peer)
 {
     uint64_t roots = hash64_mix(peer->seen_root, r->root);
-    unsigned backoff = peer->synced_root == roots ? 2u * peer->backoff_ms : BACKOFF_MIN_MS;
+    int64_t last = peer->synced_root == roots ? peer->backoff_ms : 0;
 
     peer->synced = r->now;
     peer->synced_root = roots;
-    if (backoff < BACKOFF_MIN_MS)
-        backoff = BACKOFF_MIN_MS;
-    peer->backoff_ms = (uint16_t)(backoff > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : backoff);
+    peer->backoff_ms = (uint16_t)backoff_next(last, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
 }
 
 /* Sends one digest of the authors from @first on, at most up to @last. Returns the author where the

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/bytes.h"
 #include "proto/wire/channel_inside.h"
 
@@ -304,9 +305,7 @@ void channel_hello(struct channel *ch, struct peer *p, mono_t now, const struct 
     if (p->hello_first == 0)
         p->hello_first = e.initiator;
     p->hello_last = e.initiator;
-    p->hello_wait = p->hello_wait == 0 ? CHANNEL_HELLO_MIN_MS : 2 * p->hello_wait;
-    if (p->hello_wait > CHANNEL_HELLO_MAX_MS)
-        p->hello_wait = CHANNEL_HELLO_MAX_MS;
+    p->hello_wait = backoff_next(p->hello_wait, CHANNEL_HELLO_MIN_MS, CHANNEL_HELLO_MAX_MS);
     p->hello_next = mono_add(now, p->hello_wait);
 }
 

@@ -1,5 +1,7 @@
 #include "workloads/alert-sender/schedule.h"
 
+#include "proto/base/backoff.h"
+
 bool schedule_is_due(struct schedule *schedule, int64_t now, size_t changes)
 {
     bool settled = changes == schedule->changes || schedule->polls >= SCHEDULE_GROUP_POLLS;
@@ -16,9 +18,8 @@ void schedule_delivered(struct schedule *schedule)
 
 void schedule_failed(struct schedule *schedule, int64_t now, int64_t retry_after_s)
 {
-    int64_t backoff = schedule->backoff_s > 0 ? 2 * schedule->backoff_s : SCHEDULE_BACKOFF_MIN_S;
-
-    schedule->backoff_s = backoff < SCHEDULE_BACKOFF_MAX_S ? backoff : SCHEDULE_BACKOFF_MAX_S;
+    schedule->backoff_s =
+        backoff_next(schedule->backoff_s, SCHEDULE_BACKOFF_MIN_S, SCHEDULE_BACKOFF_MAX_S);
     if (retry_after_s > SCHEDULE_RETRY_AFTER_MAX_S)
         retry_after_s = SCHEDULE_RETRY_AFTER_MAX_S;
     schedule->retry_at =

@@ -7,6 +7,7 @@
 
 #include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
+#include "proto/base/backoff.h"
 #include "proto/record/value_codec.h"
 
 #define FETCH_RETRY_MS 2000
@@ -116,9 +117,7 @@ void commits_fetch_again(struct commits *commits)
 
 static void retry_later(struct commits *commits, struct foreign_commit *known)
 {
-    known->delay_ms = known->delay_ms == 0 ? FETCH_RETRY_MS : known->delay_ms * 2;
-    if (known->delay_ms > FETCH_RETRY_MAX_MS)
-        known->delay_ms = FETCH_RETRY_MAX_MS;
+    known->delay_ms = backoff_next(known->delay_ms, FETCH_RETRY_MS, FETCH_RETRY_MAX_MS);
     known->retry =
         mono_add(commits->core->now,
                  known->delay_ms / 2 + rng_range(commits->core->rng, 0, known->delay_ms / 2));

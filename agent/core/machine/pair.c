@@ -42,13 +42,6 @@ bool pair_is_due(struct pair *m, const struct pair_step *s, mono_t time)
     return false;
 }
 
-int64_t pair_backoff(int64_t first_ms, unsigned doublings, int64_t max_ms)
-{
-    for (; doublings > 0 && first_ms < max_ms; doublings--)
-        first_ms *= 2;
-    return first_ms < max_ms ? first_ms : max_ms;
-}
-
 /* ---- marks ---- */
 
 uint64_t pair_new_copy(const struct pair_step *s)

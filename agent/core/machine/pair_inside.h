@@ -24,7 +24,6 @@ bool pair_peer_is(const struct pair *m, enum pair_role role);
 bool pair_is_superseded(struct pair *m, const struct pair_step *s);
 void pair_store(struct pair *m, const struct pair_step *s, struct pair_mark mark, bool set_aside);
 uint64_t pair_new_copy(const struct pair_step *s);
-int64_t pair_backoff(int64_t first_ms, unsigned doublings, int64_t max_ms);
 
 /* Each sets .wants, .state and the flags for its role. */
 void pair_decide_primary(struct pair *m, struct pair_step *s);

@@ -1,6 +1,8 @@
 /* The primary: it pairs with a standby, vouches for it, goes on alone, or gives way to it. */
 #include "agent/core/machine/pair_inside.h"
 
+#include "proto/base/backoff.h"
+
 #define ALONE_RETRY_MS 250
 #define PAIR_RETRY_MS 1000 /* doubles */
 #define PAIR_RETRY_MAX_MS 60000
@@ -76,7 +78,7 @@ void pair_take_hook_result(struct pair *m, const struct pair_step *s, int code)
     } else if (hook == PAIR_HOOK_PAIR) {
         m->current_copy = 0;
         m->pair_at =
-            mono_add(s->now, pair_backoff(PAIR_RETRY_MS, m->failures++, PAIR_RETRY_MAX_MS));
+            mono_add(s->now, backoff_after(PAIR_RETRY_MS, m->failures++, PAIR_RETRY_MAX_MS));
     }
 }
 

@@ -1,6 +1,8 @@
 /* The standby: it follows the primary, and takes over while it has the right to. */
 #include "agent/core/machine/pair_inside.h"
 
+#include "proto/base/backoff.h"
+
 #define START_MS 500 /* back-off between runs that never pair; it doubles */
 #define START_MAX_MS 60000
 #define CLEAN_STARTS_MAX 3 /* such runs in a row, after which the folder is copied afresh */
@@ -40,7 +42,7 @@ static void watch_progress(struct pair *m, const struct pair_step *s, bool has_r
 
     if (m->unused && (runs || process == PAIR_PROCESS_STOPPING)) {
         m->unused = false;
-        m->start_at = mono_add(s->now, pair_backoff(START_MS, m->starts++, START_MAX_MS));
+        m->start_at = mono_add(s->now, backoff_after(START_MS, m->starts++, START_MAX_MS));
     }
     if (has_right)
         m->starts = m->copies = 0;
@@ -51,7 +53,7 @@ static void watch_progress(struct pair *m, const struct pair_step *s, bool has_r
     if (!m->must_copy &&
         pair_is_due(
             m, s,
-            mono_add(m->behind_at, pair_backoff(PAIR_CATCH_UP_MS, m->copies, CATCH_UP_MAX_MS)))) {
+            mono_add(m->behind_at, backoff_after(PAIR_CATCH_UP_MS, m->copies, CATCH_UP_MAX_MS)))) {
         m->must_copy = true;
         m->copies++;
     }

@@ -2,17 +2,15 @@
 #include <signal.h>
 
 #include "agent/core/machine/supervise_inside.h"
+#include "proto/base/backoff.h"
 
 /* Exponential back-off with full jitter: uniform in [0, min(max, min * 2^(failures - 1))]. */
 static int64_t backoff_delay(const struct supervise *m, struct rng *rng)
 {
-    int64_t bound = m->policy.backoff_min_ms;
+    unsigned doublings = m->failures > 0 ? m->failures - 1 : 0;
 
-    for (unsigned i = 1; i < m->failures && bound < m->policy.backoff_max_ms; i++)
-        bound *= 2;
-    if (bound > m->policy.backoff_max_ms)
-        bound = m->policy.backoff_max_ms;
-    return rng_range(rng, 0, bound);
+    return rng_range(rng, 0,
+                     backoff_after(m->policy.backoff_min_ms, doublings, m->policy.backoff_max_ms));
 }
 
 static enum supervise_state restart(struct supervise *m, const struct step *s)

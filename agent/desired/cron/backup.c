@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "proto/base/backoff.h"
+
 #define PAUSE_MS 500 /* after a backup, so that the others get their turn */
 #define RETRY_FIRST_MS 5000
 #define RETRY_MAX_MS 3600000
@@ -113,9 +115,7 @@ static int64_t find_retry_ms(unsigned delays, bool stops)
     int64_t max = stops ? STOP_RETRY_MAX_MS : RETRY_MAX_MS;
     int64_t ms = stops ? STOP_RETRY_FIRST_MS : RETRY_FIRST_MS;
 
-    for (unsigned i = 1; i < delays && ms < max; i++)
-        ms *= 2;
-    return ms < max ? ms : max;
+    return backoff_after(ms, delays > 0 ? delays - 1 : 0, max);
 }
 
 void backup_end(struct backup *backup, const struct backup_plan *plan, bool succeeded, mono_t now)

@@ -13,6 +13,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/process/os_shim.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/backoff.h"
 #include "proto/base/shorten.h"
 
 #define INSTANCE "k3s" /* agentctl logs k3s */
@@ -21,7 +22,7 @@
 #define ANSWER_MS 10000 /* time for a shim to answer */
 #define STOP_MS 90000   /* systemd's default */
 #define PAUSE_MS 1000   /* delay before the first restart */
-#define DOUBLINGS 6     /* how often that delay doubles */
+#define PAUSE_MAX_MS 64000 /* it doubles up to this */
 #define STABLE_MS 60000 /* a ready k3s of this age resets the restart delay */
 #define STARTS_QUIET 2  /* starts before a problem is reported */
 #define LOG_BYTES (4 << 20)
@@ -164,7 +165,7 @@ static void start_with_backoff(struct shimmed *k3s, const struct paths *paths)
 
     if (now < k3s->next_ms)
         return;
-    k3s->next_ms = now + (PAUSE_MS << (k3s->starts < DOUBLINGS ? k3s->starts : DOUBLINGS));
+    k3s->next_ms = now + backoff_after(PAUSE_MS, k3s->starts, PAUSE_MAX_MS);
     k3s->starts++;
     k3s->problem[0] = '\0';
     if (start_k3s(k3s, paths, &why) != ERR_NONE)

@@ -9,6 +9,7 @@
 #include "agent/k3s/rules/drift.h"
 #include "agent/k3s/rules/prune.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/backoff.h"
 
 #define RETRY_MIN_MS 1000
 #define RETRY_MAX_MS 8000
@@ -267,9 +268,7 @@ int kube_load(struct kube *kube, const char *commit, const char *cluster, struct
  * delay before reconnecting. */
 static int disconnect_api(struct kube *kube)
 {
-    kube->pause_ms = kube->pause_ms == 0 ? RETRY_MIN_MS : 2 * kube->pause_ms;
-    if (kube->pause_ms > RETRY_MAX_MS)
-        kube->pause_ms = RETRY_MAX_MS;
+    kube->pause_ms = backoff_next(kube->pause_ms, RETRY_MIN_MS, RETRY_MAX_MS);
     kube->retry_ms = kube->now_ms + kube->pause_ms;
     api_client_close(kube->api);
     kube->api = NULL;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/k3s/rules/kstatus.h"
+#include "proto/base/backoff.h"
 #include "proto/base/id.h"
 
 #define RECREATE_MS 200         /* between deleting an object and applying it again */
@@ -169,9 +170,7 @@ int64_t apply_next_due(const struct objects *objects, int64_t now_ms, int64_t la
 
 int64_t apply_next_backoff(int64_t last_ms)
 {
-    if (last_ms == 0)
-        return APPLY_BACKOFF_MIN_MS;
-    return 2 * last_ms < APPLY_BACKOFF_MAX_MS ? 2 * last_ms : APPLY_BACKOFF_MAX_MS;
+    return last_ms == 0 ? APPLY_BACKOFF_MIN_MS : backoff_after(last_ms, 1, APPLY_BACKOFF_MAX_MS);
 }
 
 void apply_record_success(struct object *object, const json_t *live, int64_t now_ms)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/k3s/manifest/object.h"
+#include "proto/base/backoff.h"
 
 #define KEY_MAX 400 /* bytes of "NAMESPACE/NAME" */
 #define FINALIZER "service.kubernetes.io/load-balancer-cleanup"
@@ -253,8 +254,6 @@ void service_record_write(struct service *service, int64_t now_ms)
 {
     bool repeated = service->due_ms != 0 && now_ms - service->due_ms < PAUSE_MAX_MS;
 
-    service->pause_ms = repeated ? 2 * service->pause_ms : PAUSE_MIN_MS;
-    if (service->pause_ms > PAUSE_MAX_MS)
-        service->pause_ms = PAUSE_MAX_MS;
+    service->pause_ms = backoff_next(repeated ? service->pause_ms : 0, PAUSE_MIN_MS, PAUSE_MAX_MS);
     service->due_ms = now_ms + service->pause_ms;
 }

@@ -19,6 +19,7 @@
 
 #include "agent/logs/ship/os_sender.h"
 #include "agent/logs/ship/os_pods.h"
+#include "proto/base/backoff.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
@@ -231,7 +232,7 @@ static int back_off(struct ship *ship)
     int pause = ship->pause_ms;
 
     ship->url[0] = '\0'; /* the server may have moved by the next attempt */
-    ship->pause_ms = 2 * pause < PAUSE_MAX_MS ? 2 * pause : PAUSE_MAX_MS;
+    ship->pause_ms = (int)backoff_next(pause, PAUSE_MIN_MS, PAUSE_MAX_MS);
     return pause;
 }
 

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 #include "proto/base/mono.h"
@@ -128,12 +129,29 @@ static void hashes_are_the_same_on_every_machine(void **state)
     assert_true(hash64_string("") == 0xf52a15e9a9b5e89bu);
 }
 
+static void backoff_doubles_between_its_bounds(void **state)
+{
+    int64_t delay = 0;
+    (void)state;
+
+    for (unsigned i = 0; i < 100; i++) {
+        delay = backoff_next(delay, 300, 8000);
+        assert_int_equal(delay, i < 5 ? 300 << i : 8000);
+        assert_int_equal(backoff_after(300, i, 8000), delay);
+        assert_int_equal(backoff_after(0, i, 8000), 0);
+    }
+    assert_int_equal(backoff_next(100, 300, 8000), 300);
+    assert_int_equal(backoff_next(0, 300, 200), 200);
+    assert_true(backoff_next(INT64_MAX, 1, INT64_MAX) == INT64_MAX);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(error_is_wrapped_from_the_outside_in),
         cmocka_unit_test(long_error_text_is_cut_not_overrun),
         cmocka_unit_test(time_saturates),
+        cmocka_unit_test(backoff_doubles_between_its_bounds),
         cmocka_unit_test(random_numbers_replay_and_stay_in_range),
         cmocka_unit_test(addresses_are_read_and_written),
         cmocka_unit_test(node_ids_and_names),

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/rfc3339.h"
 #include "workloads/lib/clock.h"
 #include "workloads/lib/emit.h"
@@ -186,13 +187,9 @@ static int bury(struct worker *worker, struct link *link, struct job *job, uint6
 
 static void postpone(struct worker *worker, struct job *job, int64_t now, const struct err *why)
 {
-    int64_t delay = LATER_FIRST_US;
+    int64_t delay = backoff_after(LATER_FIRST_US, job->failures, LATER_MAX_US);
     struct out *o;
 
-    for (unsigned i = 0; i < job->failures && delay < LATER_MAX_US; i++)
-        delay *= 2;
-    if (delay > LATER_MAX_US)
-        delay = LATER_MAX_US;
     job->failures++;
     window_plan(worker->window, window_next(worker->window), now + delay);
     o = log_begin(worker->config.dial.log, LEVEL_WARNING, "trying again later");

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 
+#include "proto/base/backoff.h"
 #include "workloads/lib/emit.h"
 #include "workloads/lib/pg/pg_internal.h"
 
@@ -196,10 +197,7 @@ void pg_link_close(struct link *link, int code)
     link->fd = -1;
     PQfinish(link->db);
     link->db = NULL;
-    link->pause_us = was_ready                           ? PAUSE_FIRST_US
-                     : link->pause_us * 2 > PAUSE_MAX_US ? PAUSE_MAX_US
-                     : link->pause_us == 0               ? PAUSE_FIRST_US
-                                                         : link->pause_us * 2;
+    link->pause_us = backoff_next(was_ready ? 0 : link->pause_us, PAUSE_FIRST_US, PAUSE_MAX_US);
     if (was_ready)
         pg->search_until = now_us() + SEARCH_US;
     if (link == pg->links && pg_is_searching(pg, now_us()))
