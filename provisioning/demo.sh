@@ -399,7 +399,8 @@ push_again() {
     fi
     git_here add -A
     git_here diff --cached --quiet || git_here commit -q -m "changed at $(date +%T)"
-    git_here pull -q --no-rebase --no-edit pi1 main # what the pushes of apps have committed
+    # The pushes of apps make commits too. A new card has none yet.
+    [[ -z $(git_here ls-remote pi1 main) ]] || git_here pull -q --no-rebase --no-edit pi1 main
     git_here push -q pi1 HEAD:main
 }
 
