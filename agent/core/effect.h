@@ -83,25 +83,26 @@ enum effect_type {
     EFFECT_PROBE,         /* probe */
     EFFECT_VERDICT,       /* probe.instance, probe.verdict: keep it for NODE_FOUND */
     EFFECT_FORGET,        /* stop.instance: no longer placed here; its ended shim may be removed */
-    EFFECT_FETCH,         /* fetch: get a commit from a peer, then apply it */
-    EFFECT_MARKS,         /* marks: make them durable, before EFFECT_APPLY */
+    EFFECT_LOAD,          /* load: read a commit; then NODE_DESIRED or NODE_COMMIT */
+    EFFECT_MARKS,         /* marks: make them durable */
     EFFECT_CRON,          /* cron: make it durable, then NODE_CRON */
     EFFECT_RELEASE,       /* release: make its versions durable; delete it if it has none */
-    EFFECT_APPLY,         /* apply: an earlier commit that the repository has; then NODE_DESIRED */
-    EFFECT_SUSPENDED, /* suspensions: make them durable; apps that are suspended stay as they are */
-    EFFECT_STANDINGS, /* standings: make them durable, and load commits by their holds */
-    EFFECT_APPLIER,   /* until: so long this server of the K3s document applies to k3s, and no
-                       * longer, whatever becomes of the agent. MONO_ZERO: it does not; MONO_NEVER:
-                       * it is the only one */
-    EFFECT_SERVICES,  /* services: keep them for an agent that starts anew in this boot */
-    EFFECT_POOL,      /* pool: make it durable, without names that are not in it any more */
-    EFFECT_CLAIMS,    /* claims: make the data claims durable, then NODE_CLAIMS */
-    EFFECT_FOLDER,    /* folder: make a data folder and set its identity, then NODE_FOLDER */
-    EFFECT_PAIR_MARK, /* pair_mark: make it durable, then NODE_PAIR_STORED */
-    EFFECT_HOOK,      /* hook: run a pair's hook beside its process, then NODE_PAIR_HOOK */
-    EFFECT_KEEP_PEER, /* peer: remember an admitted node in the store */
-    EFFECT_RAISE_BOOT, /* boot: peers know a higher boot number of ours; store at least this */
-    EFFECT_EVENT,      /* event: for the journal and for people */
+    EFFECT_STORE,         /* store: record a commit as applied; then NODE_COMMIT */
+    EFFECT_SUSPENDED,     /* suspensions: make them durable */
+    EFFECT_STANDINGS,     /* standings: make them durable */
+    EFFECT_HOLDS,         /* holds: load every commit with these from now on */
+    EFFECT_APPLIER,       /* until: so long this server of the K3s document applies to k3s, and no
+                           * longer, whatever becomes of the agent. MONO_ZERO: it does not; MONO_NEVER:
+                           * it is the only one */
+    EFFECT_SERVICES,      /* services: keep them for an agent that starts anew in this boot */
+    EFFECT_POOL,          /* pool: make it durable, without names that are not in it any more */
+    EFFECT_CLAIMS,        /* claims: make the data claims durable, then NODE_CLAIMS */
+    EFFECT_FOLDER,        /* folder: make a data folder and set its identity, then NODE_FOLDER */
+    EFFECT_PAIR_MARK,     /* pair_mark: make it durable, then NODE_PAIR_STORED */
+    EFFECT_HOOK,          /* hook: run a pair's hook beside its process, then NODE_PAIR_HOOK */
+    EFFECT_KEEP_PEER,     /* peer: remember an admitted node in the store */
+    EFFECT_RAISE_BOOT,    /* boot: peers know a higher boot number of ours; store at least this */
+    EFFECT_EVENT,         /* event: for the journal and for people */
 };
 
 struct effect_send {
@@ -217,21 +218,23 @@ struct effect_probe {
     enum health_verdict verdict; /* VERDICT */
 };
 
-struct effect_fetch {
-    node_id from;
+struct effect_load {
+    node_id from; /* who has it; NODE_NONE: this node has accepted it before */
     char commit[COMMIT_TEXT];
+    bool even_older; /* a peer's commit is loaded even if the branch is past it */
+};
+
+struct effect_store {
+    struct desired *desired; /* desired_share keeps it beyond the step */
+    const char *parent, *subject;
 };
 
 struct effect_marks { /* good and bad commits */
     struct rollout_marks marks;
     char reason[VALUE_REASON_MAX]; /* why marks.bad[0] is bad; "" if it is not new */
+    char subject[VALUE_REASON_MAX]; /* of that commit, or "" */
     char unready[COMMIT_TEXT];     /* a commit that was replaced before it became ready, or "" */
     char ready[COMMIT_TEXT];       /* a commit that has just passed its health check, or "" */
-};
-
-struct effect_standings {
-    const struct standings *all;
-    bool reload; /* the commit that was loaded last has a version that is held back now */
 };
 
 struct effect_cron { /* what this node has claimed and promised of a CronWorkload */
@@ -298,17 +301,16 @@ struct effect {
         struct effect_builds builds;
         struct effect_stop stop;
         struct effect_probe probe;
-        struct effect_fetch fetch;
+        struct effect_load load;
+        struct effect_store store;
         const struct effect_marks *marks;
         const struct suspensions *suspensions;
-        struct effect_standings standings;
+        const struct standings *standings;
+        const struct holds *holds;
         const struct pool *pool;
         const struct services *services;
         const struct effect_cron *cron;
         const struct node_release *release;
-        struct {
-            char commit[COMMIT_TEXT];
-        } apply;
         struct effect_claims claims;
         struct effect_folder folder;
         struct effect_pair_mark pair_mark;

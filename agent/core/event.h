@@ -118,7 +118,7 @@ enum node_event_type {
     NODE_QUARANTINE,   /* quarantine: whether two machines use the identity of a node */
     NODE_KEYS,         /* keys: this node's newest key epoch, to publish to its peers */
     NODE_ADDRESS,      /* address: own gossip address has changed */
-    NODE_DESIRED,      /* desired: a new commit was stored; the node takes ownership */
+    NODE_DESIRED,      /* desired: a commit was loaded; the node takes ownership */
     NODE_SEALED,       /* this node can open more secrets of the applied state than before */
     NODE_COMMIT,       /* commit: the result for a commit that is not applied */
     NODE_VOTERS,       /* voters: EFFECT_VOTERS is on the disk; number 0: it failed */
@@ -182,10 +182,12 @@ struct node_event_peer {
 
 enum node_commit_result {
     NODE_COMMIT_FAILED,      /* it was refused: reason */
-    NODE_COMMIT_OLDER,       /* an ancestor of what is applied: the peer will follow */
+    NODE_COMMIT_OLDER,       /* the branch has it already: the peer will follow */
     NODE_COMMIT_DIVERGED,    /* neither descends from the other: reason */
     NODE_COMMIT_UNREACHABLE, /* could not be fetched now: try again later */
-    NODE_COMMIT_BLOCKED,     /* this node cannot store it now, as on a full disk: reason */
+    NODE_COMMIT_BLOCKED,     /* this node cannot read it now, as on a full disk: reason */
+    NODE_COMMIT_STORED,      /* the answers to EFFECT_STORE */
+    NODE_COMMIT_NOT_STORED,  /* reason */
     NODE_COMMIT_SEEN,        /* the remote's branch is at this commit; nothing to report */
 };
 
@@ -214,22 +216,24 @@ struct node_event_door {
     bool reloading; /* HAProxy gets a new configuration; another event follows with the result */
 };
 
-#define HOLDS_MAX 8 /* apps that can be held back at once (commit/standing.h) */
+#define HOLDS_MAX 16 /* apps and workloads that can be held back at once (commit/standing.h) */
 
-struct held_apps {            /* what was held back when a commit was loaded */
-    uint64_t number;          /* of the holds that were known then */
-    uint64_t apps[HOLDS_MAX]; /* hashes of their names; 0 ends them */
+struct held_apps {             /* what was taken from earlier commits when a commit was loaded */
+    uint64_t number;           /* of the holds that were known then */
+    uint64_t recipe;           /* a hash of those that made a difference */
+    uint64_t names[HOLDS_MAX]; /* hashes of the names of their standings; 0 ends them */
 };
 
 struct node_event_desired {
     struct desired *desired;
-    const char *subject; /* first line of the commit's message */
-    int64_t applied;     /* Unix seconds */
-    const char
-        *canary; /* the nodes that try it first: "pi1, pi2"; NULL or "": as in cluster.yaml */
-    const char *instead; /* the branch's commit, if it was rolled back to this one; else NULL */
-    bool requested;      /* it answers an EFFECT_APPLY */
-    struct held_apps held; /* the apps that were taken from an earlier commit */
+    struct desired *pushed; /* the same without the holds; NULL: nothing is held back */
+    struct held_apps held;
+    const char *parent, *subject;
+    const char *canary; /* the nodes that try it first: "pi1, pi2"; NULL or "": see cluster.yaml */
+    int64_t place;      /* the number of commits in its history */
+    bool is_older;      /* than the head of the branch */
+    bool must_store;    /* the store does not have it as applied */
+    int64_t applied;    /* Unix seconds, if the store has; else 0 */
 };
 
 struct node_event_fence {

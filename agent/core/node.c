@@ -101,17 +101,17 @@ static void retire(struct node *node, struct desired *old)
     node->retired[node->retired_count++] = old;
 }
 
-static void take_desired(struct node *node, const struct node_event_desired *event)
+/* Runs the commit that is chosen now. False: neither that nor the held one has changed. */
+static bool follow_choice(struct node *node)
 {
-    struct desired *old = node->desired;
+    uint64_t held = node->commits.held.number;
+    struct desired *old = node->desired, *chosen = commits_choose(&node->commits);
 
-    if (!commits_accept(&node->commits, event))
-        return;
-    node->desired = event->desired;
-    node->core.desired = event->desired;
+    if (chosen == NULL)
+        return held != node->commits.held.number;
+    node->core.desired = node->desired = chosen;
     node->core.desired_number++;
     node->number++;
-    commits_applied(&node->commits, event, old);
     node_report_protection(node, old);
     flock_labels(&node->flock);
     addresses_desired(&node->addresses);
@@ -120,6 +120,7 @@ static void take_desired(struct node *node, const struct node_event_desired *eve
     work_desired(&node->work);
     work_update(&node->work); /* every instance is bound to the new objects from here on */
     retire(node, old);
+    return true;
 }
 
 /* ---- what changed with one owner, and others have to know ---- */
@@ -133,7 +134,7 @@ static void take_record(struct node *node, const struct flock_news *news)
         records_get(node->flock.records, news->author, news->key, &record) != ERR_NONE)
         return; /* it has gone since */
     if (strcmp(news->key, "commit") == 0)
-        commits_seen(&node->commits, peer);
+        failure_follow(&node->commits, peer);
     else if (strcmp(news->key, "failure") == 0)
         failure_seen(&node->commits, &record);
     else if (strncmp(news->key, "suspend/", strlen("suspend/")) == 0)
@@ -225,7 +226,7 @@ static void dispatch(struct node *node, const struct node_event *event)
         flock_address(flock, &event->address);
         break;
     case NODE_DESIRED:
-        take_desired(node, &event->desired);
+        commits_loaded(&node->commits, &event->desired);
         break;
     case NODE_SEALED:
         work_desired(work);
@@ -376,9 +377,11 @@ static void dispatch(struct node *node, const struct node_event *event)
 /* What follows from all that has changed. */
 static void settle(struct node *node)
 {
-    struct node_event_desired released;
-
     commits_suspend_update(&node->commits);
+    if (commits_survey(&node->commits))
+        node->work.dirty = true;
+    if (follow_choice(node))
+        hand_on(node);
     if (addresses_update(&node->addresses)) {
         node->work.place_dirty = true;
         node->number++;
@@ -393,14 +396,14 @@ static void settle(struct node *node)
         work_show_drift(&node->work);
         addresses_show_drift(&node->addresses);
     }
-    if (!node->core.left) {
+    for (bool again = !node->core.left; again;) {
         builds_update(&node->builds, &node->work);
-        while (commits_release(&node->commits, &released)) {
-            take_desired(node, &released);
-            builds_update(&node->builds, &node->work);
+        if (!follow_choice(node)) {
+            work_judge(&node->work);
+            again = follow_choice(node);
         }
-        work_judge(&node->work);
     }
+    commits_settle(&node->commits);
     data_settle(&node->data);
     flock_settle(&node->flock);
     hand_on(node);
@@ -422,7 +425,6 @@ int node_step(struct node *node, mono_t now, const struct node_event *event, str
         flock_tick(&node->flock);
         hand_on(node);
         addresses_tick(&node->addresses);
-        commits_tick(&node->commits);
         data_tick(&node->data);
         work_tick(&node->work);
     }
@@ -550,10 +552,10 @@ bool node_held(const struct node *node, const char **commit, const char **canary
 {
     const struct held_commit *held = &node->commits.held;
 
-    if (held->event.desired == NULL)
+    if (held->desired == NULL)
         return false;
-    *commit = held->event.desired->commit;
-    *canary = held->unbuilt ? "" : held->waits_for;
+    *commit = held->desired->commit;
+    *canary = held->waits_for;
     return true;
 }
 

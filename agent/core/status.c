@@ -74,6 +74,11 @@ static int by_name(const void *a, const void *b)
 
 static void fill_nodes(const struct work *work, mono_t now, struct status *status)
 {
+    static const char *const holdups[] = {[HOLDUP_REFUSED] = "Refused",
+                                          [HOLDUP_BUILDING] = "Building",
+                                          [HOLDUP_WAITING] = "Waiting",
+                                          [HOLDUP_CANARY_AWAY] = "CanaryAway"};
+
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
         struct status_node *out = &status->nodes[status->node_count++];
@@ -93,6 +98,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                                     .commit = peer->commit,
                                     .keys = peer->keys};
         memcpy(out->public_key, peer->head.public_key, sizeof out->public_key);
+        out->holdup = holdups[commits_read_holdup(work->commits, peer, out->holdup_commit)];
         out->has_door = front_door_state(work->flock, peer, &out->door_open);
         flock_load_of(work->flock, peer, &out->load);
         flock_architecture(work->flock, peer, out->architecture, sizeof out->architecture);
@@ -278,7 +284,7 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
     status->self = work->core->config.self;
     status->self_name = work->core->config.head.name;
     status->lease_ms = leases_term(work->addresses->leases);
-    status->loading = desired == NULL && work->commits->rollout.marks.good[0][0] != '\0' &&
+    status->loading = desired == NULL && work->commits->marks.good[0][0] != '\0' &&
                       work->core->config.head.role != VALUE_ROLE_WITNESS;
     status->cluster = desired != NULL && desired->cluster_name != NULL ? desired->cluster_name : "";
     status->nodes = calloc(work->flock->peer_count, sizeof *status->nodes);

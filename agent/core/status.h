@@ -48,6 +48,8 @@ struct status_node {
     struct value_load load;
     uint8_t public_key[32];
     char architecture[16]; /* "armhf"; "": unknown */
+    const char *holdup;    /* why it does not run .holdup_commit, as a code; NULL: not known */
+    char holdup_commit[COMMIT_TEXT];
 };
 
 /* Whether the node takes part in the cluster, so that its records are current. */

@@ -72,7 +72,7 @@ static void on_stepped(void *context, const struct node_event *event, const stru
 {
     struct agent *agent = context;
 
-    executor_step(&agent->executor, event, out);
+    executor_step(&agent->executor, out);
     if (event->type == NODE_OWN)
         network_check_address(agent);
 }

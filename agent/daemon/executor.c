@@ -150,23 +150,25 @@ static void execute_effect(struct executor *executor, const struct effect *effec
     case EFFECT_PROBE:
         uv_instances_probe(executor->instances, &effect->probe);
         break;
-    case EFFECT_FETCH:
-        uv_sync_fetch(executor->repository->sync, &effect->fetch);
+    case EFFECT_LOAD:
+        uv_sync_load(executor->repository->sync, &effect->load);
+        break;
+    case EFFECT_STORE:
+        uv_sync_store(executor->repository->sync, &effect->store);
+        break;
+    case EFFECT_HOLDS:
+        uv_sync_holds(executor->repository->sync, effect->holds);
         break;
     case EFFECT_MARKS:
-        uv_sync_marks(executor->repository->sync, &effect->marks->marks);
         persist_marks(executor->persist, effect->marks);
         break;
     case EFFECT_SUSPENDED:
         persist_fact(executor->persist, FACT_SUSPEND, effect->suspensions->items,
                      effect->suspensions->count);
-        repository_freeze(executor->repository, effect->suspensions->items,
-                          effect->suspensions->count);
         break;
     case EFFECT_STANDINGS:
-        persist_fact(executor->persist, FACT_STANDING, effect->standings.all->items,
-                     effect->standings.all->count);
-        uv_sync_standings(executor->repository->sync, &effect->standings);
+        persist_fact(executor->persist, FACT_STANDING, effect->standings->items,
+                     effect->standings->count);
         break;
     case EFFECT_POOL:
         persist_fact(executor->persist, FACT_POOL, effect->pool->entries, effect->pool->count);
@@ -185,9 +187,6 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         break;
     case EFFECT_RELEASE:
         persist_fact(executor->persist, FACT_RELEASE, effect->release, 1);
-        break;
-    case EFFECT_APPLY:
-        uv_sync_apply(executor->repository->sync, effect->apply.commit);
         break;
     case EFFECT_KEEP_PEER:
         trust_save_peer(executor->trust, &effect->peer);
@@ -208,8 +207,7 @@ void executor_close_fence(void *executor, const struct effect_fence *effect)
     uv_vip_shut(((struct executor *)executor)->vip, effect);
 }
 
-void executor_step(struct executor *executor, const struct node_event *event,
-                   const struct node_out *out)
+void executor_step(struct executor *executor, const struct node_out *out)
 {
     bool promised = persist_leases(executor->persist, out);
 
@@ -220,8 +218,10 @@ void executor_step(struct executor *executor, const struct node_event *event,
         else if (node_refuse(&out->effects[i], &refusal))
             queue_submit(executor->queue, &refusal);
     }
-    if (event->type == NODE_DESIRED)
-        follow_desired(executor);
+    if (executor->followed == node_desired(executor->self->node))
+        return;
+    executor->followed = node_desired(executor->self->node);
+    follow_desired(executor);
 }
 
 /* ---- opening ---- */

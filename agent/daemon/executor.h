@@ -42,14 +42,14 @@ struct executor {
 
     struct uv_vip *vip; /* NULL until this node is in a cluster, as is instances */
     struct uv_instances *instances;
+    const struct desired *followed; /* the state that ran after the last step; only compared */
 };
 
 /* @saved: the leases of the previous run, or NULL. Call executor_close after a failure too. */
 int executor_open(struct executor *executor, const struct node_saved *saved, struct err *err);
 
 /* Executes the effects of one step, at once and in order. */
-void executor_step(struct executor *executor, const struct node_event *event,
-                   const struct node_out *out);
+void executor_step(struct executor *executor, const struct node_out *out);
 
 /* Completes EFFECT_FENCE_CLOSE after the front door has released the address. */
 void executor_close_fence(void *executor, const struct effect_fence *effect);

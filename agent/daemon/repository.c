@@ -21,12 +21,13 @@ static struct git_hooks hooks_of(const struct repository *repository)
     return (struct git_hooks){.agentctl = repository->agentctl, .socket = repository->socket};
 }
 
-static int repair_repo(void *context, const char *known, struct err *err)
+static int repair_repo(void *context, const char *applied, struct err *err)
 {
     const struct repository *repository = context;
     struct git_hooks hooks = hooks_of(repository);
 
-    return git_repair(&repository->repo, &hooks, known, err);
+    return git_repair(&repository->repo, &hooks,
+                      applied[0] != '\0' ? applied : repository->persist->known.marks.good[0], err);
 }
 
 static void report_repair(void *context, const char *text)
@@ -112,24 +113,6 @@ static void request_bundle(void *context, node_id from, const char *have, const 
     struct repository *repository = context;
 
     wire_fetch(repository->wire, from, have, want, on_bundle, repository);
-}
-
-/* ---- suspended apps ---- */
-
-void repository_freeze(struct repository *repository, const struct suspension *items, size_t count)
-{
-    struct git_frozen frozen[SUSPEND_MAX];
-    size_t n = 0;
-
-    memset(frozen, 0, sizeof frozen);
-    for (size_t i = 0; i < count && n < SUSPEND_MAX; i++) {
-        if (!items[i].active)
-            continue;
-        snprintf(frozen[n].app, sizeof frozen[n].app, "%s", items[i].app);
-        snprintf(frozen[n].commit, sizeof frozen[n].commit, "%s", items[i].value.commit);
-        n++;
-    }
-    uv_sync_frozen(repository->sync, frozen, n);
 }
 
 /* ---- remotes ---- */
@@ -235,7 +218,6 @@ static int open_sync(struct repository *repository, struct err *err)
                                     .remote_count =
                                         repository->self->config->repository.remote_count,
                                     .context = repository};
-    int rc;
 
     for (size_t i = 0; i < config.remote_count; i++) {
         const struct config_remote *remote = &repository->self->config->repository.remotes[i];
@@ -245,15 +227,7 @@ static int open_sync(struct repository *repository, struct err *err)
                                                      .known_hosts = remote->known_hosts,
                                                      .ca_file = remote->ca_file};
     }
-    rc = uv_sync_create(&config, &repository->sync, err);
-    if (rc != ERR_NONE)
-        return rc;
-    uv_sync_marks(repository->sync, &repository->persist->known.marks);
-    uv_sync_standings(repository->sync,
-                      &(struct effect_standings){.all = &repository->persist->known.standings});
-    repository_freeze(repository, repository->persist->known.suspended,
-                      repository->persist->known.suspended_count);
-    return rc;
+    return uv_sync_create(&config, &repository->sync, err);
 }
 
 int repository_open(struct repository *repository, struct err *err)

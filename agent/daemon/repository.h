@@ -42,7 +42,4 @@ void repository_retry(struct repository *repository);
 /* Syncs the branch, after fetching the remotes if @remotes is set. Calls idle when done. */
 void repository_sync(struct repository *repository, bool remotes);
 
-/* Pins suspended apps to their commits, whichever commit is applied. */
-void repository_freeze(struct repository *repository, const struct suspension *items, size_t count);
-
 #endif

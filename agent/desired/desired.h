@@ -498,6 +498,13 @@ int desired_parse(const char *commit, const struct desired_file *files, size_t c
                   struct desired **desired, char **report, struct err *err);
 
 void desired_free(struct desired *desired); /* NULL is allowed */
+/* Returns @desired, which may be NULL and now takes one more desired_free, on the same thread. */
+struct desired *desired_share(struct desired *desired);
+/* A copy for protection_keep, which shares all else with @desired. NULL: there is no memory. */
+struct desired *desired_copy(struct desired *desired);
+/* A copy with the workload @name as @earlier has it, or without replicas if that lacks it. NULL: no
+ * memory, or it is a pair, or its ports, secrets or dependencies do not fit the rest. */
+struct desired *desired_mix(struct desired *desired, struct desired *earlier, const char *name);
 
 struct desired_network { /* that virtual addresses are in: IPv4 */
     const char *interface;

@@ -163,6 +163,24 @@ int git_describe(const struct git_repo *repo, const char *commit, struct git_com
     return rc;
 }
 
+int git_count(const struct git_repo *repo, const char *commit, int64_t *count, struct err *err)
+{
+    struct git_call call = {.args = {"rev-list", "--count", commit, "--"}};
+    struct child_result result;
+    int rc = git_check_commit(commit, err);
+
+    if (rc == ERR_NONE)
+        rc = git_run(repo, &call, &result, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (result.status == 0)
+        *count = strtoll(result.output, NULL, 10);
+    else
+        rc = git_failed(&result, ERR_IO, err, "count the commits");
+    child_result_free(&result);
+    return rc;
+}
+
 bool git_unlock(const struct git_repo *repo)
 {
     char path[DESIRED_PATH_MAX + REF_MAX + 8];

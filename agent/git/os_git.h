@@ -90,6 +90,9 @@ struct git_commit {
 int git_describe(const struct git_repo *repo, const char *commit, struct git_commit *info,
                  struct err *err);
 
+/* The number of commits in the history of @commit, itself included. */
+int git_count(const struct git_repo *repo, const char *commit, int64_t *count, struct err *err);
+
 /* Whether people may put @commit, which holds @desired, in the place of @before ("" for nothing),
  * as desired_admit says; a trailer "Allow-Empty: yes" of one of the commits between is the word
  * that it wants. ERR_VERSION: one of @outdated does not know a field that @commit uses. */

@@ -8,17 +8,16 @@
 #include "agent/git/uv_sync_inside.h"
 
 static void start(struct uv_sync *sync, enum phase phase);
+static void submit(struct uv_sync *sync, bool to_store);
 
 static void next(struct uv_sync *sync)
 {
     sync->busy = false;
-    sync->requested = sync->apply_waits;
-    sync->reload_waits = sync->reload_waits && sync->applied[0] != '\0';
-    if (sync->apply_waits || sync->reload_waits) {
-        memcpy(sync->commit, sync->apply_waits ? sync->to_apply : sync->applied,
-               sizeof sync->commit);
-        sync->apply_waits = sync->reload_waits = false;
-        start(sync, PHASE_APPLY);
+    if (sync->next_store.desired != NULL && !sync->closing) {
+        sync->store = sync->next_store;
+        sync->next_store.desired = NULL;
+        memcpy(sync->commit, sync->store.commit.commit, sizeof sync->commit);
+        start(sync, PHASE_STORE);
         return;
     }
     if (sync->remote_waits) {
@@ -34,11 +33,11 @@ static void next(struct uv_sync *sync)
         sync->config.idle(sync->config.context, sync->branch_failed);
         return;
     }
-    sync->fetch = sync->waiting[0];
+    sync->load = sync->waiting[0];
     sync->waiting_count--;
     memmove(&sync->waiting[0], &sync->waiting[1], sync->waiting_count * sizeof sync->waiting[0]);
-    snprintf(sync->commit, sizeof sync->commit, "%s", sync->fetch.commit);
-    start(sync, PHASE_CHECK);
+    snprintf(sync->commit, sizeof sync->commit, "%s", sync->load.commit);
+    start(sync, node_id_equal(sync->load.from, NODE_NONE) ? PHASE_OWN : PHASE_CHECK);
 }
 
 static void post_result(struct uv_sync *sync, enum node_commit_result result)
@@ -46,30 +45,47 @@ static void post_result(struct uv_sync *sync, enum node_commit_result result)
     struct node_event event = {.type = NODE_COMMIT};
 
     snprintf(event.commit.commit, sizeof event.commit.commit, "%s", sync->commit);
-    event.commit.remote = sync->phase == PHASE_REMOTE || sync->of_remote;
+    event.commit.remote = sync->phase == PHASE_REMOTE;
     event.commit.result = result;
     event.commit.reason = sync->err.text;
     sync->config.post.event(sync->config.post.context, &event);
 }
 
-static void finish(struct uv_sync *sync)
+static void post_loaded(struct uv_sync *sync)
 {
-    struct node_event event = {.type = NODE_DESIRED};
+    struct node_event event = {.type = NODE_DESIRED, .desired = sync->loaded};
 
-    switch (sync->outcome) {
-    case OUTCOME_LOADED:
-        snprintf(sync->applied, sizeof sync->applied, "%s", sync->commit);
+    if (!sync->loaded.is_older) {
+        memcpy(sync->loaded_head, sync->commit, sizeof sync->loaded_head);
         sync->remote_failed[0] = '\0'; /* it may follow this one, or be of another history now */
         sync->branch_failed = false;
-        event.desired.desired = sync->desired;
-        event.desired.subject = sync->info.subject;
-        event.desired.applied = sync->applied_at;
-        event.desired.canary = sync->info.canary;
-        event.desired.instead = sync->instead[0] != '\0' ? sync->instead : NULL;
-        event.desired.requested = sync->requested;
-        event.desired.held = sync->held;
-        sync->desired = NULL;
-        sync->config.post.event(sync->config.post.context, &event);
+    }
+    event.desired.parent = sync->info.parent;
+    event.desired.subject = sync->info.subject;
+    event.desired.canary = sync->info.canary;
+    sync->loaded.desired = sync->loaded.pushed = NULL;
+    sync->config.post.event(sync->config.post.context, &event);
+}
+
+static void drop_work(struct uv_sync *sync)
+{
+    desired_free(sync->loaded.desired);
+    desired_free(sync->loaded.pushed);
+    desired_free(sync->store.desired);
+    sync->loaded.desired = sync->loaded.pushed = sync->store.desired = NULL;
+    free(sync->bundle); /* no worker took it */
+    sync->bundle = NULL;
+}
+
+static void finish(struct uv_sync *sync)
+{
+    switch (sync->outcome) {
+    case OUTCOME_LOADED:
+        post_loaded(sync);
+        break;
+    case OUTCOME_STORED:
+        memcpy(sync->applied, sync->commit, sizeof sync->applied);
+        post_result(sync, NODE_COMMIT_STORED);
         break;
     case OUTCOME_OLDER:
         post_result(sync, NODE_COMMIT_OLDER);
@@ -83,9 +99,12 @@ static void finish(struct uv_sync *sync)
     case OUTCOME_BLOCKED:
         /* What cannot be stored leaves the running state as it is, and says so. The branch stands
          * at it already: it is the branch that is looked at again. */
-        sync->branch_failed =
-            sync->branch_failed || sync->phase == PHASE_STORE || sync->phase == PHASE_BRANCH;
-        post_result(sync, sync->phase == PHASE_STORE ? NODE_COMMIT_FAILED : NODE_COMMIT_BLOCKED);
+        if (sync->phase == PHASE_STORE || sync->phase == PHASE_BRANCH) {
+            sync->branch_failed = true;
+            sync->loaded_head[0] = '\0';
+        }
+        post_result(sync,
+                    sync->phase == PHASE_STORE ? NODE_COMMIT_NOT_STORED : NODE_COMMIT_BLOCKED);
         break;
     case OUTCOME_UNREACHABLE:
         if (sync->phase == PHASE_REMOTE)
@@ -97,25 +116,13 @@ static void finish(struct uv_sync *sync)
             post_result(sync, NODE_COMMIT_SEEN);
         break;
     }
-    desired_free(sync->desired);
-    sync->desired = NULL;
-    free(sync->bundle); /* no worker took it */
-    sync->bundle = NULL;
+    drop_work(sync);
     next(sync);
 }
 
 static void stored(struct worker_job *job)
 {
     finish((struct uv_sync *)job);
-}
-
-/* It was given up while it was read, or by somebody else before it came here. */
-static bool gone_bad(const struct uv_sync *sync)
-{
-    for (size_t i = 0; i < ROLLOUT_BAD_MAX; i++)
-        if (strcmp(sync->next_marks.bad[i], sync->commit) == 0)
-            return true;
-    return false;
 }
 
 /* The remote's commit that is at fault would be found so with every look. */
@@ -144,41 +151,37 @@ static void git_done(struct worker_job *job)
         return;
     }
     if (sync->outcome == OUTCOME_NEED_BUNDLE) {
-        sync->config.ask(sync->config.context, sync->fetch.from, sync->emptied ? "" : sync->applied,
+        const char *have = sync->applied[0] != '\0' ? sync->applied : sync->loaded_head;
+
+        sync->config.ask(sync->config.context, sync->load.from, sync->emptied ? "" : have,
                          sync->commit);
         return;
     }
-    if (sync->outcome == OUTCOME_LOADED && gone_bad(sync)) {
-        sync->branch_waits = true; /* it may stand there: the last good one is applied instead */
-        sync->outcome = OUTCOME_NOTHING;
-    }
     if (sync->outcome == OUTCOME_LOADED || sync->outcome == OUTCOME_FAILED)
-        start(sync, PHASE_STORE);
+        submit(sync, true);
     else
         finish(sync);
 }
 
-static void start(struct uv_sync *sync, enum phase phase)
+static void submit(struct uv_sync *sync, bool to_store)
 {
-    struct worker *worker = phase == PHASE_STORE ? sync->config.store : sync->config.git;
-
-    if (!sync->busy) {
-        sync->marks = sync->next_marks;
-        memcpy(sync->frozen, sync->next_frozen, sizeof sync->frozen);
-        sync->frozen_count = sync->next_frozen_count;
-        sync->holds = sync->next_holds;
-    }
-    if (phase == PHASE_REMOTE && sync->config.outdated != NULL)
-        sync->config.outdated(sync->config.context, &sync->outdated);
-    sync->busy = true;
-    sync->of_remote = phase == PHASE_STORE && (sync->of_remote || sync->phase == PHASE_REMOTE);
-    sync->phase = phase;
-    sync->job.run = phase == PHASE_STORE ? uv_sync_store : uv_sync_load;
-    sync->job.done = phase == PHASE_STORE ? stored : git_done;
-    if (worker_submit(worker, &sync->job, &sync->err) == ERR_NONE)
+    sync->job.run = to_store ? uv_sync_run_store : uv_sync_run_git;
+    sync->job.done = to_store ? stored : git_done;
+    if (worker_submit(to_store ? sync->config.store : sync->config.git, &sync->job, &sync->err) ==
+        ERR_NONE)
         return;
     sync->outcome = OUTCOME_BLOCKED;
     finish(sync);
+}
+
+static void start(struct uv_sync *sync, enum phase phase)
+{
+    sync->holds = sync->next_holds;
+    if (phase == PHASE_REMOTE && sync->config.outdated != NULL)
+        sync->config.outdated(sync->config.context, &sync->outdated);
+    sync->busy = true;
+    sync->phase = phase;
+    submit(sync, phase == PHASE_STORE);
 }
 
 void uv_sync_branch(struct uv_sync *sync)
@@ -192,45 +195,22 @@ void uv_sync_branch(struct uv_sync *sync)
     start(sync, PHASE_BRANCH);
 }
 
-void uv_sync_marks(struct uv_sync *sync, const struct rollout_marks *marks)
+void uv_sync_holds(struct uv_sync *sync, const struct holds *holds)
 {
-    sync->next_marks = *marks;
-    if (!sync->busy)
-        sync->marks = *marks;
+    sync->next_holds = *holds;
 }
 
-static void reload(struct uv_sync *sync)
+void uv_sync_store(struct uv_sync *sync, const struct effect_store *effect)
 {
-    sync->reload_waits = !sync->closing && (sync->busy || sync->applied[0] != '\0');
-    if (sync->reload_waits && !sync->busy)
-        next(sync);
-}
+    struct store_commit *commit = &sync->next_store.commit;
 
-void uv_sync_frozen(struct uv_sync *sync, const struct git_frozen *frozen, size_t count)
-{
-    bool same = count == sync->next_frozen_count &&
-                memcmp(frozen, sync->next_frozen, count * sizeof *frozen) == 0;
-
-    if (same || count > SUSPEND_MAX)
-        return;
-    memcpy(sync->next_frozen, frozen, count * sizeof *frozen);
-    sync->next_frozen_count = count;
-    reload(sync);
-}
-
-void uv_sync_standings(struct uv_sync *sync, const struct effect_standings *effect)
-{
-    standings_list_holds(effect->all, &sync->next_holds);
-    if (effect->reload)
-        reload(sync);
-}
-
-void uv_sync_apply(struct uv_sync *sync, const char *commit)
-{
     if (sync->closing)
         return;
-    snprintf(sync->to_apply, sizeof sync->to_apply, "%s", commit);
-    sync->apply_waits = true;
+    desired_free(sync->next_store.desired);
+    sync->next_store.desired = desired_share(effect->desired);
+    snprintf(commit->commit, sizeof commit->commit, "%s", effect->desired->commit);
+    snprintf(commit->parent, sizeof commit->parent, "%s", effect->parent);
+    snprintf(commit->subject, sizeof commit->subject, "%s", effect->subject);
     if (!sync->busy)
         next(sync);
 }
@@ -244,7 +224,7 @@ void uv_sync_remote(struct uv_sync *sync)
         next(sync);
 }
 
-void uv_sync_fetch(struct uv_sync *sync, const struct effect_fetch *effect)
+void uv_sync_load(struct uv_sync *sync, const struct effect_load *effect)
 {
     if (sync->closing)
         return;
@@ -290,8 +270,6 @@ void uv_sync_close(struct uv_sync *sync)
         return;
     sync->closing = true;
     sync->branch_waits = false;
-    sync->apply_waits = false;
-    sync->reload_waits = false;
     sync->remote_waits = false;
     sync->waiting_count = 0;
 }
@@ -300,8 +278,8 @@ void uv_sync_free(struct uv_sync *sync)
 {
     if (sync == NULL)
         return;
-    free(sync->bundle);
-    desired_free(sync->desired);
+    drop_work(sync);
+    desired_free(sync->next_store.desired);
     free(sync);
 }
 
@@ -312,6 +290,5 @@ const char *uv_sync_applied(const struct uv_sync *sync)
 
 bool uv_sync_idle(const struct uv_sync *sync)
 {
-    return !sync->busy && !sync->branch_waits && !sync->apply_waits && !sync->remote_waits &&
-           sync->waiting_count == 0;
+    return !sync->busy && !sync->branch_waits && !sync->remote_waits && sync->waiting_count == 0;
 }

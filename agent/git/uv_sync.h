@@ -1,18 +1,18 @@
-/* From a commit to the node's desired state: read it from the repository, or from a peer, check
- * that it continues what is applied, parse and validate it, store it, hand it to the node. Git runs
- * on a worker's thread, the store on another; nothing blocks the loop. */
+/* Loads commits for the node: reads one from the repository, a remote or a peer, checks that it
+ * continues the branch, and parses it. The node chooses which one runs, and has that one stored.
+ * Git runs on a worker's thread, the store on another; nothing blocks the loop. */
 #ifndef COVEY_GIT_UV_SYNC_H
 #define COVEY_GIT_UV_SYNC_H
 
+#include "agent/core/commit/standing.h"
 #include "agent/core/effect.h"
-#include "agent/core/machine/rollout.h"
 #include "agent/git/os_git.h"
 #include "agent/git/os_git_frozen.h"
 #include "agent/core/post.h"
 #include "agent/runtime/uv_worker.h"
 #include "proto/base/err.h"
 
-#define SYNC_WAITING_MAX 8 /* commits of peers that wait for their turn */
+#define SYNC_WAITING_MAX 32 /* commits that wait for their turn: more than the node has rows */
 
 struct uv_sync;
 
@@ -31,7 +31,7 @@ struct uv_sync_config {
     void (*remote)(void *context, const char *reason);
     /* The repository is damaged: git_repair's answer; on git's thread. Then, on the loop, what
      * people are to be told. */
-    int (*mend)(void *context, const char *known, struct err *err);
+    int (*mend)(void *context, const char *applied, struct err *err);
     void (*mended)(void *context, const char *text);
     /* Lists the outdated members, before each poll of the remotes. May be NULL. */
     void (*outdated)(void *context, struct outdated_members *members);
@@ -50,35 +50,22 @@ void uv_sync_close(struct uv_sync *sync);
 /* Free only when both workers have stopped. NULL is allowed. */
 void uv_sync_free(struct uv_sync *sync);
 
-/* The branch may have moved (start, push, agentctl sync): apply what it stands at. This and
- * uv_sync_fetch do nothing after uv_sync_close. */
+/* The branch may have moved (start, push, agentctl sync): loads its head, if that is new. This and
+ * the other requests do nothing after uv_sync_close. */
 void uv_sync_branch(struct uv_sync *sync);
 
-/* Commits that are good, and those that were given up: the branch may stand at one of these, and
- * then the last good one is applied instead. At the start and with EFFECT_MARKS. */
-void uv_sync_marks(struct uv_sync *sync, const struct rollout_marks *marks);
-
-/* Apps that stay as an earlier commit had them, whatever is applied. At the start, and with
- * EFFECT_SUSPENDED: what is applied is then read again. */
-void uv_sync_frozen(struct uv_sync *sync, const struct git_frozen *frozen, size_t count);
-
-/* The apps that are held back. At the start, and with EFFECT_STANDINGS. */
-void uv_sync_standings(struct uv_sync *sync, const struct effect_standings *effect);
-
-/* EFFECT_APPLY: posts NODE_DESIRED, or NODE_COMMIT. */
-void uv_sync_apply(struct uv_sync *sync, const char *commit);
+void uv_sync_holds(struct uv_sync *sync, const struct holds *holds);         /* EFFECT_HOLDS */
+void uv_sync_load(struct uv_sync *sync, const struct effect_load *effect);   /* EFFECT_LOAD */
+void uv_sync_store(struct uv_sync *sync, const struct effect_store *effect); /* EFFECT_STORE */
 
 /* Looks at the remotes, in their order until one answers; what continues the branch is taken on. */
 void uv_sync_remote(struct uv_sync *sync);
-
-/* EFFECT_FETCH. Posts NODE_DESIRED or NODE_COMMIT. */
-void uv_sync_fetch(struct uv_sync *sync, const struct effect_fetch *effect);
 
 /* The answer to config.ask; also after uv_sync_close. @bundle is the sync's from then on. */
 void uv_sync_bundle_done(struct uv_sync *sync, int code, char *bundle, size_t size,
                          const char *reason);
 
-/* The commit that is applied, "" for none. */
+/* The commit that was last stored as applied, "" for none. */
 const char *uv_sync_applied(const struct uv_sync *sync);
 
 /* Nothing is under way and nothing waits. */

@@ -65,45 +65,40 @@ static size_t inventory(const struct desired *desired, struct store_object *obje
     return n;
 }
 
-static void fill_commit(const struct uv_sync *sync, struct store_commit *commit)
+static void store_applied_commit(struct uv_sync *sync, struct store *store)
 {
-    memset(commit, 0, sizeof *commit);
-    snprintf(commit->commit, sizeof commit->commit, "%s", sync->commit);
-    snprintf(commit->parent, sizeof commit->parent, "%s", sync->info.parent);
-    snprintf(commit->subject, sizeof commit->subject, "%s", sync->info.subject);
-    commit->applied_at = (int64_t)time(NULL);
+    const struct desired *desired = sync->store.desired;
+    size_t room = desired->workload_count + desired->vip_count + desired->route_count +
+                  desired->k3s_count + desired->secret_count + desired->foreign_count + 1;
+    struct store_object *objects = calloc(room, sizeof *objects);
+    int rc = ERR_NOMEM;
+
+    sync->store.commit.applied_at = (int64_t)time(NULL);
+    if (objects == NULL)
+        err_set(&sync->err, rc, "store the commit: %s", err_text(rc));
+    else
+        rc = store_apply_commit(store, &sync->store.commit, objects, inventory(desired, objects),
+                                &sync->err);
+    free(objects);
+    sync->outcome = rc == ERR_NONE ? OUTCOME_STORED : OUTCOME_BLOCKED;
 }
 
-void uv_sync_store(struct worker_job *job, struct store *store)
+void uv_sync_run_store(struct worker_job *job, struct store *store)
 {
     struct uv_sync *sync = (struct uv_sync *)job;
-    const struct desired *desired = sync->desired;
-    struct store_commit commit;
-    struct store_commit before;
-    struct store_object *objects;
-    size_t room;
-    int rc;
+    struct store_commit commit = {.applied_at = (int64_t)time(NULL)};
+    struct err ignored;
 
-    fill_commit(sync, &commit);
-    if (sync->outcome != OUTCOME_LOADED) { /* a commit at fault is remembered, best effort */
-        struct err ignored;
+    if (sync->phase == PHASE_STORE) {
+        store_applied_commit(sync, store);
+    } else if (sync->outcome == OUTCOME_LOADED) {
+        sync->loaded.must_store = store_applied(store, &commit, NULL) != ERR_NONE ||
+                                  strcmp(commit.commit, sync->commit) != 0;
+        sync->loaded.applied = sync->loaded.must_store ? 0 : commit.applied_at;
+    } else { /* a commit at fault is remembered, best effort */
+        snprintf(commit.commit, sizeof commit.commit, "%s", sync->commit);
+        snprintf(commit.parent, sizeof commit.parent, "%s", sync->info.parent);
+        snprintf(commit.subject, sizeof commit.subject, "%s", sync->info.subject);
         store_fail_commit(store, &commit, sync->err.text, &ignored);
-        return;
     }
-    room = desired->workload_count + desired->vip_count + desired->route_count +
-           desired->k3s_count + desired->secret_count + desired->foreign_count + 1;
-    objects = calloc(room, sizeof *objects);
-    if (objects == NULL) {
-        sync->outcome = OUTCOME_BLOCKED;
-        err_set(&sync->err, ERR_NOMEM, "store the commit: %s", err_text(ERR_NOMEM));
-        return;
-    }
-    if (store_applied(store, &before, NULL) == ERR_NONE &&
-        strcmp(before.commit, commit.commit) == 0)
-        commit.applied_at = before.applied_at;
-    rc = store_apply_commit(store, &commit, objects, inventory(desired, objects), &sync->err);
-    free(objects);
-    sync->applied_at = commit.applied_at;
-    if (rc != ERR_NONE)
-        sync->outcome = OUTCOME_BLOCKED;
 }

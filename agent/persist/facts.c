@@ -36,13 +36,13 @@ static int load_suspension(struct known *known, const char *app, const struct st
     return ERR_NONE;
 }
 
-static int load_standing(struct known *known, const char *app, const struct store_meta *meta)
+static int load_standing(struct known *known, const char *name, const struct store_meta *meta)
 {
     struct value_standing value;
 
-    if (!name_valid(app) || value_standing_decode(meta->value, meta->size, &value) != ERR_NONE)
+    if (value_standing_decode(meta->value, meta->size, &value) != ERR_NONE)
         return ERR_INVALID;
-    return standings_merge(&known->standings, app, &value);
+    return standings_merge(&known->standings, name, &value);
 }
 
 static int encode_standing(const void *value, uint8_t *bytes, size_t *len)
@@ -180,8 +180,9 @@ static const struct {
     [FACT_VERSION] = {"version/", sizeof(struct peer_version),
                       .name = offsetof(struct peer_version, id), .load = load_version,
                       .encode = encode_version},
-    [FACT_STANDING] = {"standing/", sizeof(struct standing), .name = offsetof(struct standing, app),
-                       .load = load_standing, .encode = encode_standing},
+    [FACT_STANDING] = {"standing/", sizeof(struct standing),
+                       .name = offsetof(struct standing, name), .load = load_standing,
+                       .encode = encode_standing},
 };
 
 size_t fact_size(enum fact fact)

@@ -100,6 +100,7 @@ static int write_bad_commit(struct write *write, const void *value, struct store
     struct store_commit commit = {.applied_at = (int64_t)time(NULL)};
 
     memcpy(commit.commit, marks->marks.bad[0], sizeof commit.commit);
+    snprintf(commit.subject, sizeof commit.subject, "%s", marks->subject);
     return store_roll_back_commit(store, &commit, marks->reason, &write->err);
 }
 

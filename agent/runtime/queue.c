@@ -15,7 +15,7 @@
 /* The borrowed strings of each event type; any may be NULL. A string that is added to struct
  * node_event must be added here too. */
 static const size_t texts[][TEXTS_MAX] = {
-    [NODE_DESIRED] = {TEXT(desired.subject), TEXT(desired.canary), TEXT(desired.instead)},
+    [NODE_DESIRED] = {TEXT(desired.subject), TEXT(desired.canary), TEXT(desired.parent)},
     [NODE_COMMIT] = {TEXT(commit.reason)},
     [NODE_DOOR] = {0},
     [NODE_CRON] = {TEXT(cron.workload)},
@@ -77,8 +77,10 @@ static struct queued_event *copy_event(const struct node_event *event)
 
 static void discard_event(const struct node_event *event)
 {
-    if (event->type == NODE_DESIRED)
-        desired_free(event->desired.desired);
+    if (event->type != NODE_DESIRED)
+        return;
+    desired_free(event->desired.desired);
+    desired_free(event->desired.pushed);
 }
 
 static _Noreturn void out_of_memory(void)

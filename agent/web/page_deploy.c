@@ -55,7 +55,9 @@ static void put_held(struct html *html, const struct page *page, const struct va
         const struct status_node *n = &status->nodes[i];
         const char *colon = strstr(n->commit.reason, ": ");
         const char *detail = colon != NULL ? colon + 2 : n->commit.reason;
-        bool builds = strncmp(detail, "building", strlen("building")) == 0;
+        bool builds = n->holdup != NULL /* a release before 0.4 has only the sentence */
+                          ? strcmp(n->holdup, "Building") == 0
+                          : strncmp(detail, "building", strlen("building")) == 0;
 
         if (status_is_present(n) && strcmp(n->commit.next, own->next) == 0)
             put_step(html, n->name, "",

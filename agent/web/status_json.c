@@ -87,6 +87,17 @@ static json_t *commit(const struct value_commit *value)
                      text(value->subject), "reason", text(value->reason));
 }
 
+static json_t *node_commit(const struct status_node *n)
+{
+    json_t *state = commit(&n->commit);
+
+    if (n->holdup != NULL)
+        json_object_set_new(
+            state, "holdup",
+            json_pack("{s:s, s:o}", "why", n->holdup, "commit", text(n->holdup_commit)));
+    return state;
+}
+
 static json_t *node(const struct status_node *n)
 {
     char id[NODE_ID_TEXT];
@@ -101,7 +112,7 @@ static json_t *node(const struct status_node *n)
                      n->role == VALUE_ROLE_WITNESS ? "witness" : "agent", "version",
                      text(n->version), "started", status_json_time(n->facts.started), "cpus",
                      (json_int_t)n->facts.cpus, "memoryMiB", (json_int_t)n->facts.memory_mib,
-                     "draining", (int)n->facts.draining, "commit", commit(&n->commit), "epoch",
+                     "draining", (int)n->facts.draining, "commit", node_commit(n), "epoch",
                      (json_int_t)n->keys.epoch, "holder", (int)n->keys.holder, "architecture",
                      n->architecture[0] != '\0' ? n->architecture : NULL);
 }

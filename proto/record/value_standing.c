@@ -5,7 +5,7 @@
 #include "proto/base/err.h"
 #include "proto/wire/codec_io.h"
 
-#define FIELDS (6 + 2 * VALUE_FAILED_MAX + VALUE_UNTRIED_MAX)
+#define FIELDS (7 + 3 * VALUE_FAILED_MAX)
 
 static bool is_commit_or_empty(const char *text)
 {
@@ -14,8 +14,7 @@ static bool is_commit_or_empty(const char *text)
 
 static bool standing_valid(const struct value_standing *v)
 {
-    return v->number > 0 && v->number < INT64_MAX && is_commit_or_empty(v->held_at) &&
-           is_commit_or_empty(v->failed_in) && is_commit_or_empty(v->proven);
+    return v->number > 0 && v->number < INT64_MAX && is_commit_or_empty(v->held_at);
 }
 
 int value_standing_encode(const struct value_standing *v, uint8_t *out, size_t cap, size_t *len)
@@ -31,14 +30,14 @@ int value_standing_encode(const struct value_standing *v, uint8_t *out, size_t c
     for (size_t i = 0; i < VALUE_FAILED_MAX; i++) {
         pack_uint(&p, v->failed[i].culprit);
         pack_uint(&p, v->failed[i].inputs);
+        pack_uint(&p, (uint64_t)v->failed[i].place);
     }
-    pack_text(&p, v->held_at, sizeof v->held_at);
-    pack_text(&p, v->failed_in, sizeof v->failed_in);
-    pack_bool(&p, v->late);
+    pack_uint(&p, (uint64_t)v->failed_at);
+    pack_uint(&p, (uint64_t)v->ended_at);
     pack_text(&p, v->cause, sizeof v->cause);
-    for (size_t i = 0; i < VALUE_UNTRIED_MAX; i++)
-        pack_uint(&p, v->untried[i]);
-    pack_text(&p, v->proven, sizeof v->proven);
+    pack_uint(&p, v->untried);
+    pack_text(&p, v->held_at, sizeof v->held_at);
+    pack_uint(&p, (uint64_t)v->held_place);
     return pack_end(&p, len);
 }
 
@@ -53,26 +52,24 @@ int value_standing_decode(const uint8_t *data, size_t len, struct value_standing
     for (size_t i = 0; i < VALUE_FAILED_MAX; i++) {
         v->failed[i].culprit = unpack_uint(&u, 0, UINT64_MAX);
         v->failed[i].inputs = unpack_uint(&u, 0, UINT64_MAX);
+        v->failed[i].place = (int64_t)unpack_uint(&u, 0, INT64_MAX);
     }
-    unpack_text(&u, v->held_at, sizeof v->held_at);
-    unpack_text(&u, v->failed_in, sizeof v->failed_in);
-    v->late = unpack_bool(&u);
+    v->failed_at = (int64_t)unpack_uint(&u, 0, INT64_MAX);
+    v->ended_at = (int64_t)unpack_uint(&u, 0, INT64_MAX);
     unpack_text(&u, v->cause, sizeof v->cause);
-    for (size_t i = 0; i < VALUE_UNTRIED_MAX; i++)
-        v->untried[i] = unpack_uint(&u, 0, UINT64_MAX);
-    unpack_text(&u, v->proven, sizeof v->proven);
+    v->untried = unpack_uint(&u, 0, UINT64_MAX);
+    unpack_text(&u, v->held_at, sizeof v->held_at);
+    v->held_place = (int64_t)unpack_uint(&u, 0, INT64_MAX);
     return unpack_end(&u) == WIRE_OK && standing_valid(v) ? ERR_NONE : ERR_INVALID;
 }
 
 /* Of two changes that were made at once, the one that knows of more trouble counts. */
 static unsigned weigh(const struct value_standing *v)
 {
-    unsigned weight = 0;
+    unsigned weight = v->untried != 0;
 
     for (size_t i = 0; i < VALUE_FAILED_MAX; i++)
-        weight += v->failed[i].inputs != 0 ? VALUE_UNTRIED_MAX + 1 : 0;
-    for (size_t i = 0; i < VALUE_UNTRIED_MAX; i++)
-        weight += v->untried[i] != 0;
+        weight += v->failed[i].inputs != 0 && v->ended_at == 0 ? 2 : 0;
     return weight;
 }
 
@@ -85,6 +82,8 @@ int value_standing_compare(const struct value_standing *a, const struct value_st
         return a->number > b->number ? 1 : -1;
     if (weigh(a) != weigh(b))
         return weigh(a) > weigh(b) ? 1 : -1;
+    if (a->held_place != b->held_place)
+        return a->held_place > b->held_place ? 1 : -1;
     (void)value_standing_encode(a, first, sizeof first, &len);
     (void)value_standing_encode(b, second, sizeof second, &len);
     return memcmp(first, second, sizeof first);

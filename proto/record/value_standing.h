@@ -1,27 +1,28 @@
-/* The record "standing/APP": which versions of an app have failed, which are untried, and the
- * commits to go back to. Every node stores and publishes the one that ranks highest. */
+/* The records "standing/APP" and "standing/APP/WORKLOAD": which versions have failed or are
+ * untried, and the commit to go back to. Every node stores and publishes the one that ranks
+ * highest. */
 #ifndef COVEY_RECORD_VALUE_STANDING_H
 #define COVEY_RECORD_VALUE_STANDING_H
 
 #include "proto/record/value.h"
 
-#define VALUE_FAILED_MAX 4  /* failed versions of an app that are remembered, newest first */
-#define VALUE_UNTRIED_MAX 8 /* workloads of an app that are remembered as untried */
+#define VALUE_FAILED_MAX 4 /* failed versions that are remembered, newest first */
 
 struct value_failed {
     uint64_t culprit; /* hash of the name of the app that failed: this one, or one pushed with it */
-    uint64_t inputs;  /* hash of what the two apps were then; 0: the entry is free */
+    uint64_t inputs;  /* hash of what the two were then; 0: the entry is free */
+    int64_t place;    /* the length of the history of the commit in which it failed */
 };
 
 struct value_standing {
     uint64_t number; /* from 1; grows with each change */
     struct value_failed failed[VALUE_FAILED_MAX];
-    char held_at[COMMIT_TEXT];   /* replaces a failed version; "": not known yet */
-    char failed_in[COMMIT_TEXT]; /* the commit of the latest failure */
-    bool late;                   /* that commit stays applied, without the failed version */
+    int64_t failed_at; /* the place of the latest failure */
+    int64_t ended_at;  /* from this place on, the failures are past; 0: they are not */
     char cause[VALUE_REASON_MAX];
-    uint64_t untried[VALUE_UNTRIED_MAX]; /* hashes of a workload's name and digest; 0 ends them */
-    char proven[COMMIT_TEXT];            /* becomes .held_at if one of those fails */
+    uint64_t untried;          /* the digest of a workload that is untried, made odd; 0: none */
+    char held_at[COMMIT_TEXT]; /* has the version that last worked; "": not known yet */
+    int64_t held_place;        /* of the good commit from which that is known */
 };
 
 /* Errors: ERR_INVALID, and ERR_LIMIT if @cap is too small. */

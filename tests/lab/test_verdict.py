@@ -212,7 +212,7 @@ class Apps(Verdict):
         commit = self.flock.write({WORKER: worker(CRASH), **self.other(3)})
         self.assertIn("untried: worker gets no change while", self.git_push())
         self.flock.must(self.pi2, "resume", "a")
-        eventually(lambda: "but a is held back" in self.pi1.headline(), self.pi1.headline)
+        eventually(lambda: "but worker is held back" in self.pi1.headline(), self.pi1.headline)
         self.flock.must(self.pi2, "--timeout", "100", "wait", "healthy", f"commit={commit}")
 
     def test_3_a_listener_on_loopback_fails(self):

@@ -55,9 +55,16 @@ struct cluster_data {
 
 enum cluster_shop { CLUSTER_NO_SHOP, CLUSTER_SHOP_SINGLE, CLUSTER_SHOP_PAIR };
 
-#define CLUSTER_APPS 3 /* "a" runs anywhere, "b" on pi2, and "c" on pi1 */
+#define CLUSTER_APPS 4 /* "a" runs anywhere, "b" on pi2, "c" on pi1, and "d" on pi1 in b's app */
 
-enum cluster_fault { APP_WORKS, APP_EXITS, APP_HANGS, APP_FITS_NOWHERE, APP_FAULTS };
+enum cluster_fault {
+    APP_WORKS,
+    APP_EXITS,
+    APP_HANGS,
+    APP_BREAKS_BUILD,
+    APP_FITS_NOWHERE,
+    APP_FAULTS
+};
 
 struct cluster_app {
     unsigned revision; /* no two versions of any apps share one; 0: the app does not exist */
@@ -178,6 +185,9 @@ void cluster_suspend(struct cluster *c, size_t node, size_t app, bool on);
 unsigned cluster_app_serves(const struct cluster *c, size_t app);
 /* Breaks the cluster if a good commit has a version that has neither run nor is listed as untried.
  */
+unsigned cluster_app_runs_on(const struct cluster *cluster, size_t node, size_t app); /* revision */
+/* Restarts the agent of @node as release 0.3, which knows no standings, or as this release. */
+void cluster_set_release(struct cluster *cluster, size_t node, bool is_older);
 void cluster_check_waivers(struct cluster *c);
 
 /* Workloads. */

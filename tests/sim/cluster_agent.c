@@ -73,7 +73,7 @@ void agent_begin(struct machine *m)
     simnet_start(c->net, m->index);
     memset(m->heard, 0, c->options.nodes * sizeof *m->heard);
     memset(m->addrs, 0, c->options.nodes * sizeof *m->addrs);
-    m->sync = (struct sync){.applied = -1, .apply = -1, .instead = -1};
+    m->sync = (struct sync){.applied = -1, .loaded_head = -1, .to_store = -1};
     m->runs = -1;
     card_load(m, &config, &claims);
     rc = node_create(&config, &m->node, &err);
@@ -119,8 +119,7 @@ void agent_end(struct machine *m)
     while (m->first != NULL) {
         struct posted *posted = m->first;
         m->first = posted->next;
-        if (posted->event.type == NODE_DESIRED)
-            desired_free(posted->event.desired.desired);
+        git_discard(&posted->event);
         free(posted);
     }
     m->last = NULL;
@@ -362,7 +361,10 @@ static void carry_out(struct machine *m, const struct effect *effect)
         git_marked(m);
         break;
     case EFFECT_STANDINGS:
-        apps_store_standings(m, &effect->standings);
+        apps_store_standings(m, effect->standings);
+        break;
+    case EFFECT_HOLDS:
+        m->sync.next_holds = *effect->holds;
         break;
     case EFFECT_SUSPENDED:
         apps_store_suspensions(m, effect->suspensions);
@@ -382,11 +384,11 @@ static void carry_out(struct machine *m, const struct effect *effect)
     case EFFECT_RELEASE:
         m->builds.release = *effect->release;
         break;
-    case EFFECT_APPLY:
-        git_apply(m, effect->apply.commit);
+    case EFFECT_STORE:
+        git_store(m, effect->store.desired->commit);
         break;
-    case EFFECT_FETCH:
-        git_fetch(m, &effect->fetch);
+    case EFFECT_LOAD:
+        git_load(m, &effect->load);
         break;
     case EFFECT_KEEP_PEER:
         store_peer(m, &effect->peer);
@@ -449,6 +451,7 @@ static void step(struct machine *m, struct node_event *event)
     m->busy = true;
     m->next = 0;
     canary_look(m);
+    apps_look(m);
     note_solo(m, event);
     check_step(m, event);
     plan_pause(m);
@@ -515,8 +518,7 @@ void agent_post(struct machine *m, const struct node_event *event)
     struct posted *posted;
 
     if (m->node == NULL) {
-        if (event->type == NODE_DESIRED)
-            desired_free(event->desired.desired);
+        git_discard(event);
         return;
     }
     posted = world_must(calloc(1, sizeof *posted));

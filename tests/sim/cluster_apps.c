@@ -8,10 +8,11 @@
 #include "tests/sim/cluster_internal.h"
 
 static const struct {
-    const char *name, *path, *selector;
-} apps[CLUSTER_APPS] = {{"a", "apps/a/w.yaml", "{}"},
-                        {"b", "apps/b/w.yaml", "{covey.dev/node: pi2}"},
-                        {"c", "apps/c/w.yaml", "{covey.dev/node: pi1}"}};
+    const char *app, *name, *path, *sources, *selector;
+} apps[CLUSTER_APPS] = {{"a", "a", "apps/a/w.yaml", "apps/a//apps/a/a/", "{}"},
+                        {"b", "b", "apps/b/w.yaml", "apps/b//apps/b/b/", "{covey.dev/node: pi2}"},
+                        {"c", "c", "apps/c/w.yaml", "apps/c//apps/c/c/", "{covey.dev/node: pi1}"},
+                        {"b", "d", "apps/b/d.yaml", "apps/b//apps/b/d/", "{covey.dev/node: pi1}"}};
 
 size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_file *files)
 {
@@ -19,76 +20,74 @@ size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_fi
 
     for (size_t i = 0; i < CLUSTER_APPS; i++, text += APP_DOCUMENT_MAX) {
         const struct cluster_app *app = &spec->apps[i];
+        char build[80] = "";
 
         if (app->revision == 0)
             continue;
+        if (app->fault == APP_BREAKS_BUILD || app->revision % 4 == 0) {
+            snprintf(build, sizeof build, "  build: {source: %s, command: [\"%s\", \"%u\"]}\n",
+                     apps[i].name, app->fault == APP_BREAKS_BUILD ? "false" : "make",
+                     app->revision);
+            files[count++] = (struct desired_file){
+                .path = apps[i].sources, .data = "0000000000000000000000000000000000000001"};
+        }
         snprintf(text, APP_DOCUMENT_MAX,
                  "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: %s}\nspec:\n"
                  "  command: [app]\n  nodeSelector: %s\n  ports: [{name: http, port: %zu}]\n"
                  "  env: [{name: REVISION, value: \"%s%u\"}%s]\n"
                  "  terminationGracePeriodSeconds: 2\n"
-                 "  readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}\n",
+                 "  readinessProbe: {tcpSocket: {port: http}, periodSeconds: 2}\n%s",
                  apps[i].name, app->fault == APP_FITS_NOWHERE ? "{zone: z}" : apps[i].selector,
                  7000 + i, app->fault == APP_HANGS ? PROCESS_SICK : "", app->revision,
-                 app->fault == APP_EXITS ? ", {name: CRASH_MS, value: \"20\"}" : "");
+                 app->fault == APP_EXITS ? ", {name: CRASH_MS, value: \"20\"}" : "", build);
         files[count++] = (struct desired_file){.path = apps[i].path, .data = text};
     }
     return count;
 }
 
-/* Takes the app @name of @spec from the commit @id, as git_mixed_read does. */
-static void take_app(const struct machine *m, int commit, const char *name, const char *id,
-                     struct cluster_spec *spec)
+struct loading {
+    struct machine *machine;
+    int commit;
+};
+
+/* As git_mixed_read does, where the first entry for an app counts. */
+static struct desired *parse_mixture(void *context, const struct app_source *sources, size_t count)
 {
-    int from = git_find(m->cluster, id);
+    const struct loading *loading = context;
+    struct cluster *c = loading->machine->cluster;
+    const struct cluster_spec *own = &c->commits[loading->commit].spec;
+    struct cluster_spec spec = *own;
 
-    for (size_t i = 0; i < CLUSTER_APPS; i++)
-        if (strcmp(apps[i].name, name) == 0 && from >= 0 && git_descends(m->cluster, commit, from))
-            spec->apps[i] = m->cluster->commits[from].spec.apps[i];
-}
+    while (count-- > 0) {
+        int from = git_find(c, sources[count].commit);
+        bool is_earlier = from >= 0 && git_descends(c, loading->commit, from);
 
-static void take_suspended(const struct machine *m, int commit, struct cluster_spec *spec)
-{
-    for (size_t i = 0; i < m->suspended_count; i++)
-        if (m->suspended[i].active)
-            take_app(m, commit, m->suspended[i].app, m->suspended[i].value.commit, spec);
-}
-
-struct desired *apps_load(struct machine *m, int commit, struct held_apps *held)
-{
-    struct cluster_spec spec = m->cluster->commits[commit].spec;
-    struct desired *pushed, *mixed;
-    const struct holds *holds = &m->sync.holds;
-
-    take_suspended(m, commit, &spec);
-    pushed = git_parse(m->cluster, commit, &spec);
-    *held = (struct held_apps){.number = holds->number};
-    if (holds->count == 0)
-        return pushed;
-    for (size_t i = 0; i < holds->count; i++)
-        if (standing_holds(&holds->items[i], pushed, false))
-            take_app(m, commit, holds->items[i].app, holds->items[i].value.held_at, &spec);
-    take_suspended(m, commit, &spec);
-    mixed = git_parse(m->cluster, commit, &spec);
-    (void)holds_compare(holds, pushed, mixed, held);
-    desired_free(pushed);
-    return mixed;
-}
-
-void apps_store_standings(struct machine *m, const struct effect_standings *effect)
-{
-    for (size_t i = 0; i < effect->all->count; i++) {
-        const struct standing *item = &effect->all->items[i];
-        const struct value_standing *v = &item->value;
-
-        if (standings_merge(&m->standings, item->app, v) == ERR_NONE)
-            world_trace(m->cluster, "pi%zu: app %s has failed %d, held at %d; untried %d, from %d",
-                        m->index + 1, item->app, v->failed[0].inputs != 0,
-                        git_find(m->cluster, v->held_at), v->untried[0] != 0,
-                        git_find(m->cluster, v->proven));
+        for (size_t i = 0; i < CLUSTER_APPS; i++)
+            if (strcmp(apps[i].app, sources[count].app) == 0)
+                spec.apps[i] = (is_earlier ? &c->commits[from].spec : own)->apps[i];
     }
-    if (effect->reload)
-        git_reload(m);
+    return git_parse(c, loading->commit, &spec);
+}
+
+void apps_load(struct machine *m, int commit, struct node_event_desired *loaded)
+{
+    const struct holds *holds = &m->sync.holds;
+    struct loading loading = {m, commit};
+    struct holds_loader loader = {parse_mixture, &loading, loaded->place, false};
+    struct desired *pushed = parse_mixture(&loading, holds->suspended, holds->suspended_count);
+    struct desired *mixed = holds_apply(holds, &loader, pushed, &loaded->held);
+
+    loaded->desired = mixed != NULL ? mixed : pushed;
+    loaded->pushed = mixed != NULL ? pushed : NULL;
+}
+
+void apps_store_standings(struct machine *m, const struct standings *all)
+{
+    for (const struct standing *item = all->items; item < all->items + all->count; item++)
+        if (standings_merge(&m->standings, item->name, &item->value) == ERR_NONE)
+            world_trace(m->cluster, "pi%zu: %s has failed %d, is untried %d, is held at %d",
+                        m->index + 1, item->name, item->value.failed[0].inputs != 0,
+                        item->value.untried != 0, git_find(m->cluster, item->value.held_at));
 }
 
 void apps_store_suspensions(struct machine *m, const struct suspensions *all)
@@ -96,14 +95,36 @@ void apps_store_suspensions(struct machine *m, const struct suspensions *all)
     m->suspended_count = all->count;
     for (size_t i = 0; i < all->count; i++)
         m->suspended[i] = all->items[i];
-    git_reload(m);
+}
+
+static bool is_older(const struct machine *m)
+{
+    return m->heads[m->index].version[2] == '3';
+}
+
+void cluster_set_release(struct cluster *c, size_t node, bool older)
+{
+    if (is_older(&c->machines[node]))
+        standings_free(&c->machines[node].standings);
+    c->machines[node].heads[node].version[2] = older ? '3' : '4';
+    cluster_kill(c, node, 500);
+}
+
+/* Release 0.3 ignores the records, and starts its workloads without waiting for its peers. Its
+ * version makes all nodes follow its other rules. */
+void apps_look(struct machine *m)
+{
+    if (!is_older(m))
+        return;
+    standings_free(&m->node->commits.standings);
+    m->node->commits.listen_until = MONO_NEVER;
 }
 
 void cluster_suspend(struct cluster *c, size_t node, size_t app, bool on)
 {
     struct node_event event = {.type = NODE_SUSPEND, .suspend = {.on = on, .reason = "a test"}};
 
-    event.suspend.app = apps[app].name;
+    event.suspend.app = apps[app].app;
     world_trace(c, "%s is %s", apps[app].name, on ? "suspended" : "resumed");
     agent_post(&c->machines[node], &event);
 }
@@ -126,18 +147,33 @@ unsigned cluster_app_serves(const struct cluster *c, size_t app)
     return count == 1 ? revision : 0;
 }
 
-static bool is_waived(const struct cluster *c, const struct desired_workload *w)
+/* Whether a node, running or not, has listed this version of @w as untried, or knows that it fails
+ * and is about to take it back. */
+static bool is_waived(const struct cluster *c, const struct desired *desired,
+                      const struct desired_workload *w)
 {
+    char name[STANDING_NAME_MAX];
+
+    snprintf(name, sizeof name, "%s/%s", w->app, w->name);
     for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++) {
         const struct standing *known =
-            m->node != NULL ? standings_find(&m->node->commits.apps.standings, w->app) : NULL;
+            standings_find(m->node != NULL ? &m->node->commits.standings : &m->standings, name);
 
-        /* A version that has failed is on its way out. */
-        if (m->node != NULL && m->node->desired != NULL &&
-            (apps_is_untried(&m->node->commits, w) || (known != NULL && known->value.late)))
+        if (known != NULL &&
+            (known->value.untried == (w->digest | 1) || standing_holds(known, desired, 0, false)))
             return true;
     }
     return false;
+}
+
+unsigned cluster_app_runs_on(const struct cluster *c, size_t node, size_t app)
+{
+    const struct machine *m = &c->machines[node];
+
+    for (const struct program *p = m->processes; p < m->processes + PROCESSES_MAX; p++)
+        if (is_of_app(p, app))
+            return p->revision;
+    return 0;
 }
 
 void cluster_check_waivers(struct cluster *c)
@@ -151,11 +187,11 @@ void cluster_check_waivers(struct cluster *c)
             const struct desired_workload *w;
             unsigned long revision;
 
-            if (m->node == NULL || m->node->commits.rollout.state != ROLLOUT_GOOD)
+            if (m->node == NULL || m->node->commits.rollout.state != ROLLOUT_GOOD || is_older(m))
                 break;
             w = desired_workload(m->node->desired, apps[i].name);
             revision = strtoul(desired_map_get(&w->env, "REVISION"), NULL, 10);
-            if ((revision == 0 || !c->has_worked[revision]) && !is_waived(c, w))
+            if ((revision == 0 || !c->has_worked[revision]) && !is_waived(c, m->node->desired, w))
                 cluster_break(c, "pi%zu calls a commit good whose app %s nobody has tried",
                               m->index + 1, w->name);
         }

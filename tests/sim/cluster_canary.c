@@ -33,6 +33,9 @@ static void check_taken(struct machine *m, int commit)
     struct cluster *c = m->cluster;
     uint64_t first = canaries(&c->commits[commit]);
 
+    if (m->given_up[commit] && !good_somewhere(c, commit))
+        cluster_break(c, "pi%zu applies commit %d again, which it has given up", m->index + 1,
+                      commit);
     if ((first >> m->index & 1) != 0 || good_somewhere(c, commit))
         return;
     for (size_t i = 0; i < c->options.nodes; i++)
@@ -58,7 +61,7 @@ void canary_look(struct machine *m)
     m->runs = commit;
     m->health = shown->health;
     m->shown[commit] |= shown->health == VALUE_HEALTH_READY || shown->health == VALUE_HEALTH_GOOD;
-    m->good[commit] |= shown->health == VALUE_HEALTH_GOOD;
+    m->good[commit] |= strcmp(m->node->commits.marks.good[0], shown->commit) == 0;
 }
 
 unsigned cluster_tried(const struct cluster *c)
@@ -79,9 +82,9 @@ enum cluster_outcome cluster_outcome(const struct cluster *c)
         const struct node *n = c->machines[i].node;
         if (n == NULL)
             continue;
-        good = good && n->commits.rollout.state == ROLLOUT_GOOD &&
+        good = good && n->commits.rollout.state == ROLLOUT_GOOD && !commits_is_back(&n->commits) &&
                strcmp(n->commits.own.commit, commit) == 0;
-        given_up = given_up && rollout_is_bad(&n->commits.rollout, commit);
+        given_up = given_up && commits_is_bad(&n->commits, commit);
     }
     return good ? CLUSTER_GOOD : given_up ? CLUSTER_GIVEN_UP : CLUSTER_UNDECIDED;
 }
@@ -89,7 +92,7 @@ enum cluster_outcome cluster_outcome(const struct cluster *c)
 bool cluster_has_failed(const struct cluster *c)
 {
     for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++)
-        if (m->node != NULL && rollout_is_bad(&m->node->commits.rollout, c->commits[c->newest].id))
+        if (m->node != NULL && commits_is_bad(&m->node->commits, c->commits[c->newest].id))
             return true;
     return false;
 }

@@ -127,7 +127,7 @@ void cluster_check_rollout(struct cluster *c, bool calm)
         const struct rollout *rollout;
         int64_t limit;
         if (m->node == NULL || commit < 0 || !c->commits[commit].spec.fails ||
-            m->node->commits.held.event.desired != NULL || m->marks.good[0][0] == '\0')
+            m->node->commits.held.desired != NULL || m->marks.good[0][0] == '\0')
             continue;
         /* Where nothing else is wrong nobody runs it any more, also after one replica waited for
          * its turn while another was tried; else nobody still waits for it past its deadline. */

@@ -189,7 +189,7 @@ struct desired *git_parse(struct cluster *c, int commit, const struct cluster_sp
     char *text = world_must(malloc(3 * DOCUMENT_MAX));
     char tree[COMMIT_TEXT];
     size_t count = spec->sources > 0 ? 4 : 3;
-    struct desired_file files[4 + CLUSTER_APPS] = {
+    struct desired_file files[4 + 2 * CLUSTER_APPS] = {
         {.path = "cluster.yaml", .data = text},
         {.path = "apps/web/all.yaml", .data = text + DOCUMENT_MAX},
         {.path = "apps/web/vip.yaml", .data = text + 2 * DOCUMENT_MAX},
@@ -314,7 +314,7 @@ int cluster_common_commit(const struct cluster *c)
         if (n == NULL)
             continue;
         if (commit < 0 || (common >= 0 && commit != common) || c->machines[i].sync.busy ||
-            n->commits.held.event.desired != NULL)
+            n->commits.held.desired != NULL)
             return -1;
         common = commit;
         trying = trying || n->commits.rollout.state == ROLLOUT_WAITING;
@@ -330,7 +330,7 @@ bool cluster_same_cause(const struct cluster *c)
 
     for (size_t i = 0; i < c->options.nodes; i++) {
         const struct node *n = c->machines[i].node;
-        const struct value_failure *failure = n != NULL ? &n->commits.rollout.marks.failure : first;
+        const struct value_failure *failure = n != NULL ? &n->commits.marks.failure : first;
         if (first != NULL && (strcmp(first->commit, failure->commit) != 0 ||
                               strcmp(first->cause, failure->cause) != 0))
             return false;
@@ -378,10 +378,11 @@ static void start(struct machine *m, enum sync_phase phase)
     struct cluster *c = m->cluster;
     int64_t delay = phase == SYNC_STORE ? world_range(c, 5, 60) : world_range(c, 15, 200);
 
+    if (phase == SYNC_LOAD) /* the look into the store, after Git has been read */
+        delay = world_range(c, 1, 5);
     if (phase == SYNC_ASK)
         delay = world_range(c, 30, 400);
-    if (!m->sync.busy)
-        standings_list_holds(&m->standings, &m->sync.holds);
+    m->sync.holds = m->sync.next_holds;
     m->sync.busy = true;
     m->sync.phase = phase;
     world_task(m, TASK_SYNC, delay, m->life);
@@ -392,19 +393,16 @@ static void next(struct machine *m)
     struct sync *s = &m->sync;
 
     s->busy = false;
-    s->requested = s->apply >= 0;
-    if (s->requested || (s->reload_waits && s->applied >= 0)) {
-        s->commit = s->requested ? s->apply : s->applied;
-        s->apply = -1;
-        s->reload_waits = false;
-        s->instead = -1;
+    if (s->to_store >= 0) {
+        s->commit = s->to_store;
+        s->to_store = -1;
         start(m, SYNC_STORE);
     } else if (s->branch_waits) {
         s->branch_waits = false;
         start(m, SYNC_BRANCH);
     } else if (s->waiting_count > 0) {
-        s->commit = git_find(m->cluster, s->waiting[0].commit);
-        s->from = world_index(m->cluster, s->waiting[0].from);
+        s->load = s->waiting[0];
+        s->commit = git_find(m->cluster, s->load.commit);
         memmove(&s->waiting[0], &s->waiting[1], --s->waiting_count * sizeof s->waiting[0]);
         start(m, SYNC_CHECK);
     }
@@ -418,59 +416,22 @@ void git_branch(struct machine *m)
         start(m, SYNC_BRANCH);
 }
 
-void git_fetch(struct machine *m, const struct effect_fetch *fetch)
+void git_load(struct machine *m, const struct effect_load *load)
 {
     struct sync *s = &m->sync;
 
     if (s->waiting_count == SYNC_WAITING_MAX)
         memmove(&s->waiting[0], &s->waiting[1], --s->waiting_count * sizeof s->waiting[0]);
-    s->waiting[s->waiting_count++] = *fetch;
+    s->waiting[s->waiting_count++] = *load;
     if (!s->busy)
         next(m);
 }
 
-void git_apply(struct machine *m, const char *commit)
+void git_store(struct machine *m, const char *commit)
 {
-    m->sync.apply = git_find(m->cluster, commit);
+    m->sync.to_store = git_find(m->cluster, commit);
     if (!m->sync.busy)
         next(m);
-}
-
-void git_reload(struct machine *m)
-{
-    m->sync.reload_waits = true;
-    if (!m->sync.busy)
-        next(m);
-}
-
-static bool is_bad(const struct machine *m, int commit)
-{
-    for (size_t i = 0; i < ROLLOUT_BAD_MAX; i++)
-        if (strcmp(m->marks.bad[i], m->cluster->commits[commit].id) == 0)
-            return true;
-    return false;
-}
-
-static bool runs_usable_commit(const struct machine *m)
-{
-    return m->sync.applied >= 0 && !is_bad(m, m->sync.applied);
-}
-
-/* What the branch stands at, or the last good one where that was given up. */
-static void take_branch(struct machine *m)
-{
-    struct sync *s = &m->sync;
-
-    s->commit = m->head;
-    s->instead = -1;
-    if (m->head >= 0 && is_bad(m, m->head)) {
-        s->instead = m->head;
-        s->commit = runs_usable_commit(m) ? s->applied : git_find(m->cluster, m->marks.good[0]);
-    }
-    if (s->commit < 0 || s->commit == s->applied)
-        next(m);
-    else
-        start(m, SYNC_STORE);
 }
 
 static void finish(struct machine *m, enum node_commit_result result)
@@ -485,43 +446,27 @@ static void finish(struct machine *m, enum node_commit_result result)
     next(m);
 }
 
-static bool is_fallback(const struct machine *m, int commit)
-{
-    int base = runs_usable_commit(m) ? m->sync.applied : git_find(m->cluster, m->marks.good[0]);
-
-    return is_bad(m, m->head) && !is_bad(m, commit) && commit != base &&
-           git_descends(m->cluster, commit, base);
-}
-
 /* The objects are here: is it of interest? */
 static void judge(struct machine *m)
 {
     const struct cluster *c = m->cluster;
-    int commit = m->sync.commit;
+    const struct sync *s = &m->sync;
+    bool older = m->head >= 0 && git_descends(c, m->head, s->commit);
 
-    if (m->head >= 0 && git_descends(c, m->head, commit)) {
-        m->sync.instead = m->head;
-        if (is_fallback(m, commit))
-            start(m, SYNC_STORE);
-        else
-            finish(m, NODE_COMMIT_OLDER);
-    } else if (!git_descends(c, commit, m->head)) {
+    if (older && !s->load.even_older && s->load.from.v != 0) {
+        finish(m, NODE_COMMIT_OLDER);
+    } else if (!older && !git_descends(c, s->commit, m->head)) {
         finish(m, NODE_COMMIT_DIVERGED);
     } else {
-        m->head = commit;
-        m->sync.instead = -1;
-        m->sync.branch_waits = m->sync.branch_waits || is_bad(m, commit);
-        if (is_bad(m, commit))
-            next(m);
-        else
-            start(m, SYNC_STORE);
+        m->head = older ? m->head : s->commit;
+        start(m, SYNC_LOAD);
     }
 }
 
 static void receive_bundle(struct machine *m)
 {
     struct cluster *c = m->cluster;
-    const struct machine *from = &c->machines[m->sync.from];
+    const struct machine *from = &c->machines[world_index(c, m->sync.load.from)];
 
     if (from->node == NULL || world_now(c) < from->paused_until ||
         !world_linked(c, m->index, from->index) || !from->repo[m->sync.commit] ||
@@ -533,28 +478,23 @@ static void receive_bundle(struct machine *m)
     judge(m);
 }
 
-static void stored(struct machine *m)
+static void post_loaded(struct machine *m)
 {
+    const struct cluster *c = m->cluster;
     struct node_event event = {.type = NODE_DESIRED};
-    bool given_up =
-        m->given_up[m->sync.commit] && /* and it has left it already */
-        strcmp(m->node->commits.own.commit, m->cluster->commits[m->sync.commit].id) != 0;
+    int commit = m->sync.commit;
 
-    m->sync.applied = m->sync.commit;
-    m->applied_at[m->sync.commit] = world_now(m->cluster) + 1;
-    event.desired.desired = apps_load(m, m->sync.commit, &event.desired.held);
+    for (int i = 0; i <= commit; i++)
+        event.desired.place += git_descends(c, commit, i);
+    apps_load(m, commit, &event.desired);
     event.desired.subject = "a commit";
-    event.desired.requested = m->sync.requested;
-    event.desired.canary = m->cluster->commits[m->sync.commit].canary;
-    event.desired.applied = world_wall(m->cluster);
-    if (m->sync.instead >= 0)
-        event.desired.instead = m->cluster->commits[m->sync.instead].id;
-    world_trace(m->cluster, "pi%zu stores commit %d", m->index + 1, m->sync.commit);
+    event.desired.canary = c->commits[commit].canary;
+    event.desired.is_older = commit != m->head;
+    event.desired.must_store = commit != m->sync.applied;
+    if (commit == m->head)
+        m->sync.loaded_head = commit;
+    world_trace(m->cluster, "pi%zu loads commit %d", m->index + 1, commit);
     agent_post(m, &event);
-    if (given_up && m->node != NULL &&
-        strcmp(m->node->commits.own.commit, m->cluster->commits[m->sync.commit].id) == 0)
-        cluster_break(m->cluster, "pi%zu applies commit %d again, which it has given up",
-                      m->index + 1, m->sync.commit);
     next(m);
 }
 
@@ -564,21 +504,40 @@ void git_task(struct machine *m)
 
     switch (s->phase) {
     case SYNC_BRANCH:
-        take_branch(m);
+        s->commit = m->head;
+        if (m->head == s->loaded_head)
+            next(m);
+        else
+            start(m, SYNC_LOAD);
         break;
     case SYNC_CHECK:
         if (m->repo[s->commit])
             judge(m);
+        else if (s->load.from.v == 0)
+            finish(m, NODE_COMMIT_UNREACHABLE);
         else
             start(m, SYNC_ASK);
         break;
     case SYNC_ASK:
         receive_bundle(m);
         break;
+    case SYNC_LOAD:
+        post_loaded(m);
+        break;
     case SYNC_STORE:
-        stored(m);
+        s->applied = s->commit;
+        m->applied_at[s->commit] = world_now(m->cluster) + 1;
+        finish(m, NODE_COMMIT_STORED);
         break;
     }
+}
+
+void git_discard(const struct node_event *event)
+{
+    if (event->type != NODE_DESIRED)
+        return;
+    desired_free(event->desired.desired);
+    desired_free(event->desired.pushed);
 }
 
 void git_marked(struct machine *m)

@@ -16,7 +16,7 @@
 #define POOL_SIZE 21
 #define VIPS_MAX (2 * POOL_SIZE) /* in two subnets */
 #define ROUTERS_MAX 8
-#define SYNC_WAITING_MAX 8 /* as in agent/git/uv_sync.h */
+#define SYNC_WAITING_MAX 32 /* as in agent/git/uv_sync.h */
 #define CRONS_MAX 4
 #define SIM_KEPT 3    /* instances whose data is followed */
 #define SIM_FOLDERS 5 /* those, and the first two under another name */
@@ -100,22 +100,17 @@ struct commit {
     struct cluster_spec spec;
 };
 
-enum sync_phase { SYNC_BRANCH, SYNC_CHECK, SYNC_ASK, SYNC_STORE };
+enum sync_phase { SYNC_BRANCH, SYNC_CHECK, SYNC_ASK, SYNC_LOAD, SYNC_STORE };
 
 /* As agent/git/uv_sync.c does it. */
 struct sync {
     bool busy;
     bool branch_waits;
-    bool reload_waits;
-    struct holds holds; /* as they were when the work began */
+    struct holds holds, next_holds; /* as they were when the work began; the latest */
     enum sync_phase phase;
     int commit;
-    size_t from;
-    int applied;
-    int apply; /* an earlier commit to go back to; -1: none */
-    bool requested; /* the commit that is being stored is that one */
-    int instead;
-    struct effect_fetch waiting[SYNC_WAITING_MAX];
+    int applied, loaded_head, to_store; /* -1: none */
+    struct effect_load load, waiting[SYNC_WAITING_MAX];
     size_t waiting_count;
 };
 
@@ -466,20 +461,21 @@ bool house_reaches(const struct machine *m, const struct program *p); /* at the 
 
 /* cluster_git.c */
 void git_branch(struct machine *m);
-void git_fetch(struct machine *m, const struct effect_fetch *fetch);
+void git_load(struct machine *m, const struct effect_load *load);
+void git_discard(const struct node_event *event); /* frees what it owns */
 void git_marked(struct machine *m);
-void git_apply(struct machine *m, const char *commit);
+void git_store(struct machine *m, const char *commit);
 void git_task(struct machine *m);
 int git_find(const struct cluster *c, const char *id);            /* -1: none */
 bool git_descends(const struct cluster *c, int commit, int from); /* or is the same */
 struct desired *git_desired(struct cluster *c, int commit);
 struct desired *git_parse(struct cluster *c, int commit, const struct cluster_spec *spec);
-void git_reload(struct machine *m);
 
 /* cluster_apps.c */
 size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_file *files);
-struct desired *apps_load(struct machine *m, int commit, struct held_apps *held);
-void apps_store_standings(struct machine *m, const struct effect_standings *effect);
+void apps_load(struct machine *m, int commit, struct node_event_desired *loaded);
+void apps_store_standings(struct machine *m, const struct standings *all);
+void apps_look(struct machine *m); /* after each step */
 void apps_store_suspensions(struct machine *m, const struct suspensions *all);
 #define APP_DOCUMENT_MAX 512
 

@@ -38,24 +38,24 @@ BUGS = {
         "true",
     ),
     "build-blocks-the-previous-verdict": (
-        "agent/core/commit/probation.c",
-        " || commits->held.unbuilt",
-        "",
+        "agent/core/commit/commits.c",
+        "if (commits->held.waits_for[0] != '\\0')\n        return",
+        "if (commits->held.desired != NULL)\n        return",
     ),
     "failed-app-blocks-the-others": (
         "agent/core/commit/apps.c",
-        "!list.known ||",
+        "old == NULL ||",
         "true ||",
     ),
     "later-push-proves-an-untried-change": (
         "agent/core/commit/apps.c",
-        "is_first || (is_new && why == WHY_SIGNALLED)",
+        "(is_first || why == WHY_SIGNALLED)",
         "false",
     ),
     "resumed-app-gets-no-trial": (
         "agent/core/commit/apps.c",
-        "list_resumed(commits, old, &was_held);",
-        ";",
+        "ended != NULL && !ended->active",
+        "false",
     ),
 }
 

@@ -1,15 +1,17 @@
-/* Good and broken versions of three apps, pushed while a Pi is off or an app is suspended. A broken
- * version stays in Git. The invariants:
+/* Good and broken versions of four workloads in three apps, pushed while a Pi is off, an app is
+ * suspended, or a Pi runs the previous release. A broken version stays in Git. The invariants:
  *
  * - A good commit has run every workload that it changed, or lists it as untried.
- * - Once all Pis are back, every app serves, and no good change has been undone.
- * - A version that has failed in a calm cluster fails no later push to another app. */
+ * - Once all Pis are back, they end on one commit, every workload serves, and no good change has
+ *   been undone. A commit that was given up is not applied again, unless it is good somewhere.
+ * - A version that has failed in a calm cluster fails no later push to another app.
+ * - A Pi that returns starts no older version than the one that its peer serves. */
 #include "tests/sim/scenario.h"
 
-#define HEALTH_S 15
+#define HEALTH_S 8
 #define LOOK_MS 500
-#define STEADY_MS 8000
-#define SETTLE_MS 240000
+#define STEADY_MS 4000
+#define SETTLE_MS 400000
 #define REVISION_MAX 100 /* the simulator has room for as many commits */
 
 struct apps_run {
@@ -18,6 +20,7 @@ struct apps_run {
     unsigned revision;
     unsigned proven[CLUSTER_APPS]; /* the newest revision that has served in a settled cluster */
     bool known[CLUSTER_APPS];      /* its version in Git has failed a commit in a calm cluster */
+    size_t older;                  /* the node with the previous release; SIZE_MAX: none */
 };
 
 static bool run(struct apps_run *r, int64_t ms)
@@ -44,7 +47,8 @@ static size_t pick_running(struct apps_run *r)
 static void push(struct apps_run *r, size_t app, enum cluster_fault fault)
 {
     r->spec.apps[app] = (struct cluster_app){++r->revision, fault};
-    r->known[app] = false;
+    for (size_t i = 0; i < CLUSTER_APPS; i++) /* the whole app is tried again */
+        r->known[i] = r->known[i] && i != app && (i % 2 == 0 || app % 2 == 0);
     cluster_push(r->cluster, pick_running(r), &r->spec);
 }
 
@@ -65,9 +69,10 @@ static bool settle(struct apps_run *r)
         if (!is_settled(r))
             since = cluster_now(c);
         if (cluster_now(c) > end)
-            cluster_break(c, "the apps serve the revisions %u, %u and %u, and commit %d runs",
+            cluster_break(c, "the apps serve the revisions %u, %u, %u and %u, and commit %d runs",
                           cluster_app_serves(c, 0), cluster_app_serves(c, 1),
-                          cluster_app_serves(c, 2), cluster_common_commit(c));
+                          cluster_app_serves(c, 2), cluster_app_serves(c, 3),
+                          cluster_common_commit(c));
     }
     for (size_t i = 0; i < CLUSTER_APPS && cluster_broken(c)[0] == '\0'; i++) {
         if (cluster_app_serves(c, i) < r->proven[i])
@@ -78,10 +83,10 @@ static bool settle(struct apps_run *r)
     return cluster_broken(c)[0] == '\0';
 }
 
-static bool has_unknown_fault(const struct apps_run *r)
+static bool has_unknown_fault(const struct apps_run *r, size_t but)
 {
     for (size_t i = 0; i < CLUSTER_APPS; i++)
-        if (r->spec.apps[i].fault != APP_WORKS && !r->known[i])
+        if (i != but && r->spec.apps[i].fault != APP_WORKS && !r->known[i])
             return true;
     return false;
 }
@@ -93,32 +98,56 @@ static void push_calmly(struct apps_run *r)
         pick(r, 2) == 0 ? APP_WORKS : (enum cluster_fault)pick(r, APP_FAULTS);
     bool is_alone;
 
-    r->spec.apps[app].fault = APP_WORKS;
-    is_alone = !has_unknown_fault(r);
     push(r, app, fault);
+    is_alone = !has_unknown_fault(r, app);
     if (!settle(r) || !is_alone)
         return;
-    r->known[app] = fault != APP_WORKS;
+    r->known[app] = fault != APP_WORKS && r->older == SIZE_MAX;
     if (fault == APP_WORKS && r->proven[app] != r->revision)
         cluster_break(r->cluster, "a good push to app %zu does not run", app);
 }
 
+/* Beside the previous release, an untried version cannot go back, so these pushes work then. */
 static void push_some(struct apps_run *r)
 {
+    size_t faults = r->older == SIZE_MAX ? APP_BREAKS_BUILD + 1 : 1;
+
     for (size_t pushes = 1 + pick(r, 3); pushes > 0 && run(r, 1); pushes--) {
-        push(r, pick(r, CLUSTER_APPS), (enum cluster_fault)pick(r, APP_HANGS + 1));
-        run(r, (int64_t)pick(r, 50000));
+        push(r, pick(r, CLUSTER_APPS), (enum cluster_fault)pick(r, faults));
+        run(r, (int64_t)pick(r, 20000));
     }
+}
+
+static void repair_beside_older(struct apps_run *r)
+{
+    bool is_broken = r->older != SIZE_MAX && has_unknown_fault(r, SIZE_MAX);
+
+    for (size_t i = 0; is_broken && i < CLUSTER_APPS; i++)
+        if (r->spec.apps[i].fault != APP_WORKS)
+            r->spec.apps[i] = (struct cluster_app){++r->revision, APP_WORKS};
+    if (is_broken)
+        cluster_push(r->cluster, pick_running(r), &r->spec);
+    if (is_broken)
+        settle(r);
 }
 
 static void push_while_off(struct apps_run *r)
 {
-    size_t node = pick(r, cluster_count(r->cluster));
+    struct cluster *c = r->cluster;
+    size_t node = pick(r, cluster_count(c));
 
-    cluster_power_cut(r->cluster, node, CLUSTER_NEVER);
-    run(r, 20000);
+    repair_beside_older(r);
+    cluster_power_cut(c, node, CLUSTER_NEVER);
+    run(r, 8000);
     push_some(r);
-    cluster_start(r->cluster, node);
+    for (size_t i = 0; cluster_common_commit(c) >= 0 && cluster_all_good(c) && i < CLUSTER_APPS;
+         i++)
+        if (cluster_app_serves(c, i) > r->proven[i])
+            r->proven[i] = cluster_app_serves(c, i);
+    cluster_start(c, node);
+    for (int looks = 0; looks < 100 && node != r->older && cluster_run(c, 50); looks++)
+        if (cluster_app_runs_on(c, node, 0) != 0 && cluster_app_runs_on(c, node, 0) < r->proven[0])
+            cluster_break(c, "pi%zu returns with an outdated version of a", node + 1);
     settle(r);
 }
 
@@ -126,6 +155,7 @@ static void push_while_suspended(struct apps_run *r)
 {
     size_t app = pick(r, CLUSTER_APPS);
 
+    repair_beside_older(r);
     cluster_suspend(r->cluster, pick_running(r), app, true);
     run(r, 3000);
     push_some(r);
@@ -139,12 +169,15 @@ void play_apps(struct scenario_run *scenario)
 {
     static const char *const orders[] = {NULL, "StopFirst", "StartFirst"};
     struct cluster *c = scenario->cluster;
-    struct apps_run r = {.cluster = c, .spec = {.hold_down_s = 5, .health_s = HEALTH_S}};
+    struct apps_run r = {.cluster = c, .spec = {.hold_down_s = 3, .health_s = HEALTH_S}};
     int64_t end = cluster_now(c) + (int64_t)(scenario->hours * HOUR_MS);
 
     r.spec.order = orders[pick(&r, 3)];
     for (size_t i = 0; i < CLUSTER_APPS; i++)
         r.spec.apps[i].revision = ++r.revision;
+    r.older = pick(&r, 4) == 0 ? pick(&r, cluster_count(c)) : SIZE_MAX;
+    if (r.older != SIZE_MAX)
+        cluster_set_release(c, r.older, true);
     cluster_run(c, 3000);
     cluster_push(c, 0, &r.spec);
     settle(&r);
@@ -156,7 +189,10 @@ void play_apps(struct scenario_run *scenario)
         } else if (action == 1) {
             push_while_suspended(&r);
         } else if (action == 2) {
-            cluster_kill(c, pick_running(&r), 500);
+            size_t node = pick_running(&r);
+
+            cluster_set_release(c, node, false); /* a restart, or an upgrade */
+            r.older = node == r.older ? SIZE_MAX : r.older;
             settle(&r);
         } else {
             push_calmly(&r);

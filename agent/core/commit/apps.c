@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/failure.h"
-#include "agent/desired/versions.h"
 #include "proto/base/shorten.h"
 
 #define KEY "standing/"
@@ -13,45 +11,41 @@
 
 /* ---- the records ---- */
 
-static void merge(struct commits *commits, const char *app, const struct value_standing *value)
+static void merge(struct commits *commits, const char *name, const struct value_standing *value)
 {
     uint8_t bytes[RECORD_VALUE_MAX];
-    const struct standing *known = standings_find(&commits->apps.standings, app);
-    bool is_news = known != NULL && strcmp(known->value.failed_in, value->failed_in) != 0;
     char key[RECORD_KEY_MAX];
     size_t len;
     int rc = value_standing_encode(value, bytes, sizeof bytes, &len);
 
     if (rc == ERR_NONE)
-        rc = name_valid(app) ? standings_merge(&commits->apps.standings, app, value) : ERR_INVALID;
+        rc = standings_merge(&commits->standings, name, value);
     if (rc == ERR_NOMEM)
         commits->outbox->no_memory = true;
     if (rc != ERR_NONE)
         return;
-    snprintf(key, sizeof key, KEY "%.63s", app);
+    snprintf(key, sizeof key, KEY "%.127s", name);
     flock_publish(commits->flock, key, bytes, len);
-    commits->apps.unsent = commits->apps.unshown = true;
-    if (value->failed[0].inputs != 0 && !value->late && (is_news || value->held_at[0] == '\0'))
-        commits->apps.unsettled = true;
+    commits->standing_dirty = commits->holds_unsent = commits->holds_unshown = true;
 }
 
-static struct value_standing get(const struct commits *commits, const char *app)
+/* The standing of @app, or of its @workload unless that is NULL. */
+static struct standing get(const struct commits *commits, const char *app, const char *workload)
 {
-    const struct standing *known = standings_find(&commits->apps.standings, app);
+    struct standing item = {0};
+    const struct standing *known;
 
-    return known != NULL ? known->value : (struct value_standing){0};
+    snprintf(item.name, sizeof item.name, "%.63s%s%.63s", app, workload != NULL ? "/" : "",
+             workload != NULL ? workload : "");
+    known = standings_find(&commits->standings, item.name);
+    return known != NULL ? *known : item;
 }
 
-/* Publishes @value, which comes from get, if it was changed. */
-static void put(struct commits *commits, const char *app, struct value_standing *value)
+/* Publishes @item, which comes from get and was changed. */
+static void put(struct commits *commits, struct standing *item)
 {
-    struct value_standing known = get(commits, app);
-
-    if (known.number == 0 ? value->failed[0].inputs == 0 && value->untried[0] == 0
-                          : value_standing_compare(value, &known) == 0)
-        return;
-    value->number = known.number + 1;
-    merge(commits, app, value);
+    item->value.number++;
+    merge(commits, item->name, &item->value);
 }
 
 void apps_create(struct commits *commits)
@@ -59,7 +53,9 @@ void apps_create(struct commits *commits)
     const struct standings *stored = commits->core->config.standings;
 
     for (size_t i = 0; stored != NULL && i < stored->count; i++)
-        merge(commits, stored->items[i].app, &stored->items[i].value);
+        merge(commits, stored->items[i].name, &stored->items[i].value);
+    commits->standing_dirty = false;
+    commits->holds_unsent = true;
 }
 
 void apps_seen(struct commits *commits, const struct record_view *record)
@@ -70,414 +66,306 @@ void apps_seen(struct commits *commits, const struct record_view *record)
         merge(commits, record->key + strlen(KEY), &value);
 }
 
-/* Whether an app of @desired may go back by itself. An older member would not follow. */
-static bool may_go_back(const struct commits *commits, const struct desired *desired)
+static bool has_failed(const struct standing *item)
 {
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
+    return item->value.failed[0].inputs != 0 && item->value.ended_at == 0;
+}
 
-        if (!peer->self && peer->head.role != VALUE_ROLE_WITNESS &&
-            flock_schema(commits->flock, peer) < SCHEMA_0_4)
-            return false;
-    }
+static bool may_go_back(const struct desired *desired)
+{
     return desired->sync.rollback && desired->sync.health_timeout_s > 0;
+}
+
+const char *apps_find_source(const struct commits *commits, const struct commit_row *row,
+                             const char *app)
+{
+    const struct suspension *suspended = commits_suspended(commits, app);
+
+    if (suspended != NULL)
+        return suspended->value.commit;
+    if (row == NULL || !held_apps_contain(&row->held, app))
+        return row != NULL ? row->id : commits->own.commit;
+    return standings_find(&commits->standings, app)->value.held_at;
 }
 
 /* ---- untried workloads ---- */
 
-static uint64_t hash_version(const struct desired_workload *w)
+bool apps_is_untried(const struct commits *commits, const struct desired_workload *w)
 {
-    return hash64_mix(hash64_string(w->name), w->digest) | 1;
-}
+    for (size_t i = 0; i < commits->standings.count; i++) {
+        const struct standing *item = &commits->standings.items[i];
+        const char *slash = item->value.untried == (w->digest | 1) ? strchr(item->name, '/') : NULL;
 
-static bool is_listed(const struct value_standing *value, const struct desired_workload *w)
-{
-    for (size_t i = 0; i < VALUE_UNTRIED_MAX && value->untried[i] != 0; i++)
-        if (value->untried[i] == hash_version(w))
-            return true;
+        if (slash != NULL && strcmp(slash + 1, w->name) == 0)
+            return may_go_back(commits->core->desired);
+    }
     return false;
 }
 
-static void add_untried(struct value_standing *value, const struct desired_workload *w)
+/* Lists @w as untried. Its version before is in the commit @source, and has worked unless it is
+ * listed too. */
+static void list_untried(struct commits *commits, const struct desired_workload *w,
+                         const char *source)
 {
-    size_t at = 0;
+    struct standing item = get(commits, w->app, w->name);
 
-    while (at < VALUE_UNTRIED_MAX && value->untried[at] != 0)
-        at++;
-    if (at < VALUE_UNTRIED_MAX && !is_listed(value, w))
-        value->untried[at] = hash_version(w);
+    if (w->cron || w->replicas == 0 || item.value.untried == (w->digest | 1))
+        return;
+    if (item.value.untried == 0 && !has_failed(&item))
+        snprintf(item.value.held_at, sizeof item.value.held_at, "%s", source);
+    item.value.untried = w->digest | 1;
+    put(commits, &item);
 }
 
-bool apps_is_untried(const struct commits *commits, const struct desired_workload *w)
+/* The end of a suspension brings changes into a commit that has had its trial. */
+bool apps_reloaded(struct commits *commits, const struct desired *old, const struct commit_row *row)
 {
-    const struct standing *known = standings_find(&commits->apps.standings, w->app);
+    const struct desired *next = row->desired;
+    bool is_resumed = false;
 
-    return known != NULL && is_listed(&known->value, w) &&
-           may_go_back(commits, commits->core->desired);
-}
-
-/* The commit with the version of an app that last worked, if @latest was its last good commit. */
-static const char *find_proven(const struct value_standing *value, const char *latest)
-{
-    if (value->untried[0] != 0)
-        return value->proven;
-    return value->failed[0].inputs != 0 && value->held_at[0] != '\0' ? value->held_at : latest;
-}
-
-/* The end of a suspension or of a hold brings changes into a commit that has had its trial.
- * @was_held: in the state @old, which is of the same commit. */
-static void list_resumed(struct commits *commits, const struct desired *old,
-                         const struct held_apps *was_held)
-{
-    const struct desired *desired = commits->core->desired;
-
-    for (size_t i = 0; i < desired->workload_count; i++) {
-        const struct desired_workload *w = &desired->workloads[i];
-        const struct desired_workload *before = desired_workload(old, w->name);
+    for (size_t i = 0; may_go_back(next) && i < next->workload_count; i++) {
+        const struct desired_workload *w = &next->workloads[i];
         const struct suspension *ended = suspend_find(&commits->suspensions, w->app);
-        struct value_standing value = get(commits, w->app);
-        const char *source = held_apps_contain(was_held, w->app) ? value.held_at
-                             : ended != NULL                     ? ended->value.commit
-                                                                 : "";
+        struct standing item = get(commits, w->app, w->name);
 
-        if (source[0] == '\0' || w->cron || (before != NULL && before->digest == w->digest) ||
-            commits_suspended(commits, w->app) != NULL ||
-            held_apps_contain(&commits->apps.held, w->app))
+        if (ended != NULL && !ended->active && standing_differs(old, w) &&
+            !held_apps_contain(&row->held, w->app) && !held_apps_contain(&row->held, item.name)) {
+            list_untried(commits, w, ended->value.commit);
+            is_resumed = true;
+        }
+    }
+    return is_resumed;
+}
+
+/* What the items of @view say about @w. An instance on this node knows best. */
+static enum evidence_why summarize(const struct commit_view *view, const struct desired_workload *w)
+{
+    enum evidence_why why = WHY_COUNT;
+
+    for (const struct evidence *item = view->items; item < view->items + view->count; item++)
+        if (item->workload == w &&
+            (item->why == WHY_READY || why == WHY_COUNT || why == WHY_ELSEWHERE))
+            why = item->why;
+    return why;
+}
+
+void apps_pass(struct commits *commits, const struct commit_view *view)
+{
+    const struct commit_row *row = commits->choice.run, *before = commits->choice.good;
+    const struct desired *desired = row->desired;
+    bool is_mixed = !commits_all_current(commits), is_first = !row->proven || is_mixed;
+
+    for (size_t i = 0; may_go_back(desired) && i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+        enum evidence_why why = summarize(view, w);
+        struct standing item = get(commits, w->app, w->name);
+        bool is_listed = item.value.untried == (w->digest | 1);
+
+        if (!commits_changed(commits, w) || held_apps_contain(&row->held, item.name))
             continue;
-        if (value.untried[0] == 0)
-            memcpy(value.proven, source, sizeof value.proven);
-        add_untried(&value, w);
-        put(commits, w->app, &value);
+        /* Only a node that runs a listed version takes it off the list. A node that is late
+         * compares with too old a state, so it lists only what it alone can know. An older member
+         * does neither. */
+        if (why == WHY_READY ||
+            (why == WHY_ELSEWHERE && (!is_listed || (is_mixed && before != row)))) {
+            if (item.value.untried != 0 && (is_listed || is_first)) {
+                item.value.untried = 0;
+                put(commits, &item);
+            }
+        } else if (before != NULL && before != row && (is_first || why == WHY_SIGNALLED)) {
+            list_untried(commits, w, apps_find_source(commits, before, w->app));
+        }
     }
 }
 
 /* ---- failures ---- */
 
 /* The last good commit may itself rest on an entry, however many failures follow. So a full list
- * loses its newest entry, and keep_newest is called when a good commit begins to use that one. */
-static void add_failure(struct value_standing *value, const struct desired *desired,
-                        const char *app, const struct desired_workload *culprit, const char *cause)
+ * loses its newest entry, and review frees the last one when a good commit has used the list. */
+static void add_failure(struct commits *commits, struct standing *item,
+                        const struct commit_row *row, const struct desired_workload *culprit,
+                        const char *cause)
 {
-    struct value_failed failed = standing_describe(desired, app, hash64_string(culprit->app));
+    struct value_failed *list = item->value.failed;
+    struct value_failed failed = {.culprit = hash64_string(culprit->app), .place = row->place};
     size_t at = 0;
 
-    while (at < VALUE_FAILED_MAX && value->failed[at].inputs != 0 &&
-           value->failed[at].inputs != failed.inputs)
+    if (item->value.ended_at != 0)
+        memset(list, 0, sizeof item->value.failed);
+    item->value.ended_at = 0;
+    failed.inputs = standing_hash(item, row->desired, failed.culprit);
+    while (at < VALUE_FAILED_MAX && list[at].inputs != 0 && list[at].inputs != failed.inputs)
         at++;
-    at %= VALUE_FAILED_MAX;
-    memmove(&value->failed[1], &value->failed[0], at * sizeof failed);
-    value->failed[0] = failed;
-    memcpy(value->failed_in, desired->commit, sizeof value->failed_in);
-    utf8_shorten(value->cause, sizeof value->cause, cause);
+    if (at < VALUE_FAILED_MAX && list[at].inputs != 0 && strchr(item->name, '/') == NULL)
+        failed.place = list[at].place < row->place ? list[at].place : row->place;
+    memmove(&list[1], &list[0], at % VALUE_FAILED_MAX * sizeof failed);
+    list[0] = failed;
+    item->value.failed_at = row->place;
+    utf8_shorten(item->value.cause, sizeof item->value.cause, cause);
+    put(commits, item);
 }
 
-static void keep_newest(struct value_standing *value)
+/* Fails the apps of those workloads of @a that @b lacks, or has in another version. */
+static void fail_differing(struct commits *commits, const struct commit_row *row,
+                           const struct desired *a, const struct desired *b,
+                           const struct desired_workload *culprit, const char *cause)
 {
-    value->failed[VALUE_FAILED_MAX - 1] = (struct value_failed){0};
-}
+    for (const struct desired_workload *w = a->workloads; w < a->workloads + a->workload_count;
+         w++) {
+        struct standing item = get(commits, w->app, NULL);
 
-static void add_app(struct app_list *list, const char *app)
-{
-    for (size_t i = 0; i < list->count && i < HOLDS_MAX; i++)
-        if (strcmp(list->names[i], app) == 0)
-            return;
-    if (list->count < HOLDS_MAX)
-        snprintf(list->names[list->count], sizeof list->names[0], "%s", app);
-    list->count++;
-}
-
-/* Adds the apps of those workloads of @a that @b lacks, or has in another version. */
-static void add_differing(struct app_list *list, const struct desired *a, const struct desired *b)
-{
-    for (size_t i = 0; i < a->workload_count; i++) {
-        const struct desired_workload *w = &a->workloads[i];
-        const struct desired_workload *other = desired_workload(b, w->name);
-
-        if (other == NULL || other->digest != w->digest || strcmp(other->app, w->app) != 0)
-            add_app(list, w->app);
+        if ((!standing_differs(b, w) && strcmp(w->app, culprit->app) != 0) ||
+            (has_failed(&item) && item.value.failed_at == row->place))
+            continue;
+        if (!has_failed(&item)) { /* review sets it */
+            item.value.held_at[0] = '\0';
+            item.value.held_place = 0;
+        }
+        add_failure(commits, &item, row, culprit, cause);
     }
 }
 
-static void list_changed(struct app_list *list, const struct desired *old,
-                         const struct desired *next)
-{
-    list->count = 0;
-    list->known = old != NULL;
-    if (old == NULL)
-        return;
-    add_differing(list, old, next);
-    add_differing(list, next, old);
-}
-
-void apps_fail(struct commits *commits, const struct desired *failed,
+void apps_fail(struct commits *commits, const struct commit_row *row,
                const struct desired_workload *culprit, const char *cause)
 {
-    struct app_list list = commits->apps.changed;
+    const struct desired *old = row != commits->choice.run  ? commits->base
+                                : commits->previous != NULL ? commits->previous
+                                                            : commits->choice.good->desired;
 
-    if (failed != commits->core->desired)
-        list_changed(&list, commits->core->desired, failed);
-    add_app(&list, culprit->app);
-    /* One push may change a server and its client, so all of it is held back or nothing. */
-    if (!list.known || list.count > HOLDS_MAX || !may_go_back(commits, failed))
+    if (old == NULL || !may_go_back(row->desired) || !commits_all_current(commits))
         return;
-    for (size_t i = 0; i < list.count; i++) {
-        struct value_standing value = get(commits, list.names[i]);
-
-        if (value.failed[0].inputs == 0)
-            value.held_at[0] = '\0'; /* see settle_holds */
-        value.late = false;
-        add_failure(&value, failed, list.names[i], culprit, cause);
-        put(commits, list.names[i], &value);
-    }
+    fail_differing(commits, row, row->desired, old, culprit, cause);
+    fail_differing(commits, row, old, row->desired, culprit, cause);
 }
 
-void apps_fail_late(struct commits *commits, const struct desired *desired,
+bool apps_fail_late(struct commits *commits, const struct commit_row *row,
                     const struct desired_workload *culprit, const char *cause)
 {
-    struct value_standing value = get(commits, culprit->app);
+    struct standing item = get(commits, culprit->app, culprit->name);
 
+    if (!commits_all_current(commits))
+        return false;
     outbox_event(commits->outbox, EFFECT_ERROR, "commit", "%.60s has failed at its first try: %s",
                  culprit->name, cause);
-    memcpy(value.held_at, value.proven, sizeof value.held_at);
-    memset(value.untried, 0, sizeof value.untried);
-    value.late = true;
-    add_failure(&value, desired, culprit->app, culprit, cause);
-    keep_newest(&value);
-    put(commits, culprit->app, &value);
+    item.value.untried = 0;
+    item.value.failed[VALUE_FAILED_MAX - 1] = (struct value_failed){0};
+    add_failure(commits, &item, row, culprit, cause);
+    return true;
 }
 
-/* The node that found a failure may have missed good commits. So the commit at which an app is held
- * is the one that all present nodes run after the rollback. */
-static void settle_holds(struct commits *commits)
+bool apps_is_reloading(const struct commits *commits, const struct commit_row *row)
 {
-    const struct standings *all = &commits->apps.standings;
+    const struct standings *all = &commits->standings;
 
-    if (!commits->apps.unsettled || commits->rollout.state != ROLLOUT_BACK ||
-        strcmp(commits->own.commit, commits->rollout.marks.good[0]) != 0)
-        return;
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
-
-        if (!peer->self && flock_present(peer) && peer->head.role != VALUE_ROLE_WITNESS &&
-            strcmp(peer->commit.commit, commits->own.commit) != 0)
-            return;
-    }
-    for (size_t i = 0; i < all->count; i++) {
-        struct standing item = all->items[i];
-        const char *source = apps_find_source(commits, item.app);
-
-        if (item.value.failed[0].inputs == 0 || strcmp(item.value.held_at, source) == 0 ||
-            standing_has_failed(&item, commits->core->desired))
-            continue;
-        memcpy(item.value.held_at, source, sizeof item.value.held_at);
-        put(commits, item.app, &item.value);
-    }
-    commits->apps.unsettled = false;
-}
-
-/* ---- a good commit ---- */
-
-/* What the items of @view say about @w. An instance on this node knows best. */
-static enum evidence_why summarize(const struct commit_view *view, const struct desired_workload *w)
-{
-    enum evidence_why why = WHY_NODE_AWAY;
-    bool found = false;
-
-    for (size_t i = 0; i < view->count; i++) {
-        const struct evidence *item = &view->items[i];
-
-        if (item->workload != w)
-            continue;
-        if (item->why == WHY_READY)
-            return WHY_READY;
-        if (!found || why == WHY_ELSEWHERE)
-            why = item->why;
-        found = true;
-    }
-    return why;
-}
-
-/* Rebuilds the list of the untried workloads of @app. */
-static void list_untried(const struct commits *commits, const struct commit_view *view,
-                         const char *app, const char *before, struct value_standing *value)
-{
-    const struct desired *desired = commits->core->desired;
-    const struct value_standing known = *value;
-    bool is_new = before[0] != '\0' && strcmp(before, desired->commit) != 0;
-    bool is_first = is_new && !commits_is_proven_by_peer(commits, desired->commit);
-    bool added = false, passed = false;
-    const char *proven;
-
-    memset(value->untried, 0, sizeof value->untried);
-    for (const struct desired_workload *w = desired->workloads;
-         w < desired->workloads + desired->workload_count; w++) {
-        enum evidence_why why;
-
-        if (strcmp(w->app, app) != 0 || w->replicas == 0 || !commits_changed(commits, w))
-            continue;
-        why = summarize(view, w);
-        if (is_listed(&known, w)) {
-            if (why != WHY_READY) /* only the node that runs it takes it off the list */
-                add_untried(value, w);
-        } else if (why == WHY_READY || why == WHY_ELSEWHERE) {
-            passed = passed || is_first;
-        } else if (is_first || (is_new && why == WHY_SIGNALLED)) {
-            add_untried(value, w); /* a node that is late compares with too old a state */
-            added = true;
-        }
-    }
-    /* An app goes back as a whole, but never past a later push whose change to it has passed. */
-    if (passed && known.untried[0] != 0)
-        proven = added ? before : desired->commit;
-    else
-        proven = find_proven(&known, before);
-    snprintf(value->proven, sizeof value->proven, "%s", value->untried[0] != 0 ? proven : "");
-}
-
-/* Whether the running state has a version of the app that would be held if it were loaded now. */
-static bool is_outdated(const struct standing *item, const struct desired *desired,
-                        const struct held_apps *held, uint64_t number)
-{
-    return held->number != number && item->value.held_at[0] != '\0' &&
-           standing_holds(item, desired, false);
-}
-
-/* A version that has passed, or that nobody checks, ends the hold on its app. After a rollback the
- * failed version is still the newest. */
-static bool ends_hold(const struct commits *commits, const struct standing *item)
-{
-    const struct apps *apps = &commits->apps;
-
-    return commits->rollout.state != ROLLOUT_BACK && !held_apps_contain(&apps->held, item->app) &&
-           commits_suspended(commits, item->app) == NULL &&
-           strcmp(item->value.failed_in, commits->own.commit) != 0 &&
-           strcmp(item->value.held_at, commits->own.commit) != 0 && /* this node is late */
-           !is_outdated(item, commits->core->desired, &apps->held, apps->number);
-}
-
-static void pass_app(struct commits *commits, const struct commit_view *view, const char *app,
-                     const char *before)
-{
-    struct standing item = {.value = get(commits, app)};
-
-    snprintf(item.app, sizeof item.app, "%s", app);
-    if (may_go_back(commits, commits->core->desired))
-        list_untried(commits, view, item.app, before, &item.value);
-    else
-        memset(item.value.untried, 0, sizeof item.value.untried);
-    if (ends_hold(commits, &item))
-        memset(item.value.failed, 0, sizeof item.value.failed);
-    else if (commits->rollout.state == ROLLOUT_GOOD &&
-             held_apps_contain(&commits->apps.held, item.app))
-        keep_newest(&item.value);
-    put(commits, item.app, &item.value);
-}
-
-void apps_pass(struct commits *commits, const struct commit_view *view, const char *before)
-{
-    const struct desired *desired = commits->core->desired;
-    const struct standings *all = &commits->apps.standings;
-
-    commits->apps.unsettled = commits->rollout.state == ROLLOUT_BACK;
     for (size_t i = 0; i < all->count; i++)
-        pass_app(commits, view, all->items[i].app, before);
-    for (size_t i = 0; i < desired->workload_count; i++)
-        if (standings_find(all, desired->workloads[i].app) == NULL &&
-            commits_changed(commits, &desired->workloads[i]))
-            pass_app(commits, view, desired->workloads[i].app, before);
+        if ((commits->holds_unsent || row->held.number != commits->holds_number) &&
+            all->items[i].value.held_at[0] != '\0' &&
+            standing_holds(&all->items[i], row->desired, row->place, false))
+            return true;
+    return false;
 }
 
-/* ---- the loaded state ---- */
-
-void apps_applied(struct commits *commits, const struct node_event_desired *event,
-                  const struct desired *old)
+/* Compares a failure with the good commit @row, which runs. */
+static void review(struct commits *commits, const struct commit_row *row, struct standing item)
 {
-    const struct desired *desired = event->desired;
-    const struct held_apps was_held = commits->apps.held;
+    struct value_standing *value = &item.value;
+    bool is_later = row->place > value->failed_at;
+    bool is_current = !commits->holds_unsent && row->held.number == commits->holds_number;
+    char app[NODE_NAME_MAX + 1];
+    bool of_app = standing_split(&item, app) == NULL;
 
-    commits->apps.held = event->held;
-    commits->apps.reloaded = 0; /* this state may have been read before the last request */
-    commits->apps.unshown = true;
-    if (old != NULL && strcmp(old->commit, desired->commit) == 0) {
-        if (may_go_back(commits, desired))
-            list_resumed(commits, old, &was_held);
+    if (held_apps_contain(&row->held, item.name)) {
+        if (!is_later || value->failed[VALUE_FAILED_MAX - 1].inputs == 0)
+            return;
+        value->failed[VALUE_FAILED_MAX - 1] = (struct value_failed){0};
+    } else if (commits_suspended(commits, app) == NULL &&
+               ((is_later && is_current && !held_apps_contain(&row->held, app)) ||
+                (of_app && row->place >= value->failed_at &&
+                 standing_holds(&item, row->desired, INT64_MAX, false)))) {
+        /* Another version has passed, or this one has passed on another node. The entries stay
+         * for a node that is behind, whose commit still rests on them. */
+        value->ended_at = row->place;
+    } else if (of_app && row->place < value->failed_at && row->place > value->held_place) {
+        /* The node that found the failure may have missed good commits, so the newest counts. */
+        snprintf(value->held_at, sizeof value->held_at, "%s", apps_find_source(commits, row, app));
+        value->held_place = row->place;
+    } else {
         return;
     }
-    list_changed(&commits->apps.changed, old, desired);
-    if (old != NULL && desired->sync.health_timeout_s == 0)
-        apps_pass(commits, &(struct commit_view){0}, "");
+    put(commits, &item);
 }
 
-const char *apps_find_source(const struct commits *commits, const char *app)
-{
-    const struct suspension *suspended = commits_suspended(commits, app);
-    const struct standing *known = standings_find(&commits->apps.standings, app);
+/* ---- the end of a step ---- */
 
-    if (suspended != NULL)
-        return suspended->value.commit;
-    return known != NULL && held_apps_contain(&commits->apps.held, app) ? known->value.held_at
-                                                                        : commits->own.commit;
+static void send_holds(struct commits *commits)
+{
+    const struct standings *all = &commits->standings;
+    int64_t good_place = commits->choice.good != NULL ? commits->choice.good->place : 0;
+    struct commit_table *table = &commits->table;
+    struct holds *holds = calloc(1, sizeof *holds);
+
+    if (holds == NULL) {
+        commits->outbox->no_memory = true;
+        return;
+    }
+    for (size_t i = 0; i < commits->suspensions.count; i++) {
+        const struct suspension *item = &commits->suspensions.items[i];
+        struct app_source *source = &holds->suspended[holds->suspended_count];
+
+        if (!item->active)
+            continue;
+        memcpy(source->app, item->app, sizeof source->app);
+        memcpy(source->commit, item->value.commit, sizeof source->commit);
+        holds->suspended_count++;
+    }
+    /* The failures that have ended get the room that is left. */
+    for (size_t i = 0; i < 2 * all->count && holds->count < HOLDS_MAX; i++) {
+        const struct standing *item = &all->items[i % all->count];
+
+        if (item->value.held_at[0] != '\0' &&
+            (i < all->count ? has_failed(item) : item->value.ended_at > good_place))
+            holds->items[holds->count++] = *item;
+    }
+    holds->number = holds_hash(holds, NULL, NULL, 0);
+    /* A state that the change does not touch is not loaded again. */
+    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++)
+        if (row->desired != NULL && row->held.number == commits->holds_number &&
+            holds_hash(holds, row->desired, row->pushed, row->place) == row->held.recipe)
+            row->asked = row->held.number = holds->number;
+    commits->holds_number = holds->number;
+    outbox_add(commits->outbox, EFFECT_HOLDS)->holds = holds;
+    outbox_defer_free(commits->outbox, holds);
 }
 
-static void show_hold(struct commits *commits, const struct standing *item)
+static void show_hold(struct commits *commits, const struct commit_row *row,
+                      const struct standing *item)
 {
-    char subject[RECORD_KEY_MAX], text[2 * VALUE_REASON_MAX], what[VALUE_REASON_MAX];
-    bool is_held = held_apps_contain(&commits->apps.held, item->app);
+    char subject[RECORD_KEY_MAX], text[3 * VALUE_REASON_MAX], what[VALUE_REASON_MAX];
+    const char *slash = strchr(item->name, '/');
+    bool is_held = held_apps_contain(&row->held, item->name);
 
-    snprintf(subject, sizeof subject, TROUBLE "%s", item->app);
-    snprintf(text, sizeof text, "%s is held back at %.10s, because %s", item->app,
-             item->value.held_at, item->value.cause);
+    snprintf(subject, sizeof subject, TROUBLE "%s", item->name);
+    snprintf(text, sizeof text, "%s is held back at %.10s, because %s",
+             slash != NULL ? slash + 1 : item->name, item->value.held_at, item->value.cause);
     utf8_shorten(what, sizeof what, text);
     flock_trouble(commits->flock,
                   &(struct node_event_trouble){.subject = subject, .what = is_held ? what : NULL});
 }
 
-static bool lacks_hold(const struct apps *apps, const struct desired *desired,
-                       const struct held_apps *held)
-{
-    for (size_t i = 0; i < apps->standings.count; i++)
-        if (is_outdated(&apps->standings.items[i], desired, held, apps->number))
-            return true;
-    return false;
-}
-
-bool apps_is_reloading(const struct commits *commits)
-{
-    return commits->held.event.desired == NULL &&
-           lacks_hold(&commits->apps, commits->core->desired, &commits->apps.held);
-}
-
-/* Whether the commit that was loaded last must be loaded again, because of a newer hold. */
-static bool needs_reload(const struct commits *commits)
-{
-    const struct apps *apps = &commits->apps;
-    const struct node_event_desired *waiting = &commits->held.event;
-    const struct desired *desired =
-        waiting->desired != NULL ? waiting->desired : commits->core->desired;
-
-    return desired != NULL && apps->reloaded != apps->number &&
-           !rollout_is_bad(&commits->rollout, desired->commit) &&
-           lacks_hold(apps, desired, waiting->desired != NULL ? &waiting->held : &apps->held);
-}
-
 void apps_update(struct commits *commits)
 {
-    struct apps *apps = &commits->apps;
-    struct holds holds;
-    bool reload;
+    const struct standings *all = &commits->standings;
+    const struct commit_row *row = commits->choice.run;
+    bool runs = row != NULL && row->desired != NULL && row->desired == commits->base;
 
-    settle_holds(commits);
-    if (apps->unsent) {
-        standings_list_holds(&apps->standings, &holds);
-        apps->number = holds.number;
-    }
-    reload = needs_reload(commits);
-    if (reload)
-        apps->reloaded = apps->number;
-    if (apps->unsent || reload)
-        outbox_add(commits->outbox, EFFECT_STANDINGS)->standings =
-            (struct effect_standings){&apps->standings, reload};
-    for (size_t i = 0; apps->unshown && i < apps->standings.count; i++)
-        show_hold(commits, &apps->standings.items[i]);
-    apps->unsent = apps->unshown = false;
+    for (size_t i = 0; runs && row->state == ROW_GOOD && i < all->count; i++)
+        if (has_failed(&all->items[i]))
+            review(commits, row, all->items[i]);
+    if (commits->standing_dirty)
+        outbox_add(commits->outbox, EFFECT_STANDINGS)->standings = all;
+    if (commits->holds_unsent)
+        send_holds(commits);
+    for (size_t i = 0; runs && commits->holds_unshown && i < all->count; i++)
+        show_hold(commits, row, &all->items[i]);
+    commits->standing_dirty = commits->holds_unsent = commits->holds_unshown = false;
 }

@@ -1,91 +1,73 @@
-/* Commits: which one this node applies, which ones it fetches from peers, the probation and
- * rollback of the applied one, and suspended apps. */
+/* Commits: which one this node runs, which ones it fetches, the trial of the running one, and
+ * suspended apps. docs/design/commits.md has the rules. */
 #ifndef COVEY_CORE_COMMIT_COMMITS_H
 #define COVEY_CORE_COMMIT_COMMITS_H
 
 #include "agent/core/commit/judge.h"
 #include "agent/core/commit/standing.h"
+#include "agent/core/commit/rows.h"
 #include "agent/core/flock/flock.h"
-#include "agent/core/machine/suspend.h"
 
-#define COMMITS_FOREIGN_MAX 8 /* peers' commits whose fetch state is remembered */
+#define COMMITS_LISTEN_MS                                                                          \
+    3000 /* after a boot, nothing starts so long while a peer is not heard                         \
+          */
 
-struct foreign_commit {
-    char commit[COMMIT_TEXT];
-    node_id from;
-    mono_t retry; /* MONO_NEVER: done, or being fetched */
-    int64_t delay_ms;
-};
-
-struct held_commit {                 /* a commit that waits for its builds or a canary */
-    struct node_event_desired event; /* .desired NULL: no commit is held */
-    char subject[VALUE_REASON_MAX];
-    char canary[DESIRED_CANARY_MAX];
-    char instead[COMMIT_TEXT];
-    char waits_for[NODE_NAME_MAX + 1]; /* the first canary that has not reported it ready */
-    bool early;                        /* the previous commit is stored as applied */
+struct held_commit {                   /* the prepared commit, if it has had to wait */
+    struct desired *desired;           /* NULL: no commit is held */
+    struct desired *dropped;           /* the one before; the builds may still point into it */
+    uint64_t number;                   /* grows whenever .desired changes */
+    char waits_for[NODE_NAME_MAX + 1]; /* the first canary that has not reported it ready, or "" */
     bool missed;                       /* waits_for is absent, and that was reported */
     mono_t missed_at; /* when to report that; MONO_NEVER: present, or already reported */
-    uint64_t number;  /* grows whenever a commit is held or ceases to be */
-    struct desired *dropped; /* an effect may still point into it; freed by a later step */
-
-    /* unbuilt.c */
-    bool unbuilt;                    /* it waits for its results */
-    char progress[VALUE_REASON_MAX]; /* how far they are */
+    char progress[VALUE_REASON_MAX]; /* how far its results are */
+    bool is_building;                /* this node is making one of them */
     mono_t fetch_until;              /* peers without the commit are awaited; MONO_NEVER: no more */
-    char built[COMMIT_TEXT];         /* the last commit whose results all nodes had */
     uint64_t made_elsewhere;         /* the key of a result that fails only on this node */
 };
 
-enum refused_by { REFUSED_HERE, REFUSED_PEER, REFUSED_REMOTE }; /* a refused commit's source */
+/* Why a node does not run a commit, as the record "holdup" says it. New codes go at the end. */
+enum holdup { HOLDUP_NONE, HOLDUP_REFUSED, HOLDUP_BUILDING, HOLDUP_WAITING, HOLDUP_CANARY_AWAY };
 
-struct digests {     /* of the workloads of a state */
-    uint64_t *pairs; /* (name hash, digest); NULL: the state is not known */
-    size_t count;
-};
-
-struct app_list {
-    bool known;
-    size_t count; /* may exceed the room */
-    char names[HOLDS_MAX][NODE_NAME_MAX + 1];
-};
-
-struct apps { /* apps.h */
-    struct standings standings;
-    uint64_t number;         /* of their holds */
-    uint64_t reloaded;       /* the number for which a reload was last asked */
-    struct held_apps held;   /* in the running state */
-    struct app_list changed; /* by the running commit */
-    bool unsettled;          /* a hold may have to move to the running commit */
-    bool unsent, unshown;    /* the executor, or the status, does not know the latest yet */
+struct refusal {
+    uint8_t state; /* VALUE_COMMIT_FAILED or VALUE_COMMIT_DIVERGED; 0: nothing is refused */
+    enum { REFUSED_HERE, REFUSED_PEER, REFUSED_REMOTE } source;
+    char commit[COMMIT_TEXT], reason[VALUE_REASON_MAX];
 };
 
 struct commits {
     const struct core *core;
     struct outbox *outbox;
     struct flock *flock;
-    struct value_commit own;   /* as published */
-    char refused[COMMIT_TEXT]; /* the commit that own.state and own.reason describe */
-    enum refused_by refused_by;
-    struct foreign_commit foreign[COMMITS_FOREIGN_MAX];
-    size_t foreign_next;
-    struct rollout rollout;
-    struct digests baseline;       /* the last good state */
-    struct digests previous;       /* the state that the applied commit has replaced */
-    uint64_t unfit;                /* its workloads that fit no node, as bits of their hashes */
-    struct apps apps;
-    unsigned unproven;             /* commits that were applied since the last good one */
-    char undone[VALUE_REASON_MAX]; /* what the last rollback undid; "": only the failed commit */
+    struct commit_table table;
+    struct commit_choice choice;
+    struct rollout_marks marks; /* as stored; its good and bad commits come from the table */
+    struct value_commit own;    /* as published */
+    struct refusal refusal;
     struct held_commit held;
-    mono_t apply_retry;             /* when to retry EFFECT_APPLY */
-    char apply_commit[COMMIT_TEXT]; /* of the last EFFECT_APPLY */
-    struct suspensions suspensions;
+    struct desired *base, *guard; /* what the running state and its kept Routes were made from */
+    struct desired *previous;     /* the state that the commit on trial has replaced, or NULL */
+    struct desired *stored;       /* of the last EFFECT_STORE */
+    bool store_failed;
+    mono_t listen_until;            /* see COMMITS_LISTEN_MS; MONO_NEVER: that is over */
+    bool is_uninformed;             /* a peer may run a newer commit, which is not loaded yet */
+    const struct commit_row *ahead; /* a peer runs it, while this node builds; or NULL */
+
+    struct rollout rollout;         /* the trial of the running commit */
+    struct value_failure unready;   /* what it found last; .commit "": all was ready */
+    uint64_t unfit;                 /* workloads of the last good state that fit no node, as bits */
+    unsigned unproven;              /* commits that were applied since the last good one */
+    char undone[VALUE_REASON_MAX];  /* what the last rollback undid; "": only the failed commit */
+    char door_refused[COMMIT_TEXT]; /* the commit whose front door HAProxy refused; "": none */
     struct value_k3s k3s;           /* as published; state 0: this node applies nothing to k3s */
     bool k3s_awaited;               /* this node applies to k3s, or will once it has the lease */
-    char door_refused[COMMIT_TEXT]; /* the commit whose front door HAProxy refused; "": none */
     bool door_reloading;            /* the verdict waits for what HAProxy makes of it */
-    bool suspend_dirty;             /* the executor has yet to receive the suspensions */
-    mono_t suspend_at;              /* the next expiry check; MONO_NEVER: none expires */
+
+    struct standings standings;
+    struct suspensions suspensions;
+    uint64_t holds_number;              /* of the last EFFECT_HOLDS */
+    bool holds_unsent, holds_unshown;   /* the executor, or the status, lacks the latest */
+    bool suspend_dirty, standing_dirty; /* the store lacks the latest */
+    mono_t suspend_at;                  /* the next expiry check; MONO_NEVER: none expires */
 };
 
 /* What is known about a commit that is on probation here. It starts as {0}. */
@@ -100,33 +82,42 @@ void commits_create(struct commits *commits, const struct core *core, struct out
                     struct flock *flock);
 void commits_free(struct commits *commits);
 
-/* ---- events ---- */
-/* Whether to apply the commit of @event now. False: it was rolled back meanwhile and has been
- * freed, or it is held until the canaries have tried it. */
-bool commits_accept(struct commits *commits, const struct node_event_desired *event);
-/* @old is the state that @event replaces, or NULL. */
-void commits_applied(struct commits *commits, const struct node_event_desired *event,
-                     const struct desired *old);
-/* After a rollback from @old: says in the commit record and in an event what else it undid. */
-void commits_report_rollback(struct commits *commits, const struct desired *old);
+void commits_loaded(struct commits *commits, const struct node_event_desired *event);
 void commits_result(struct commits *commits, const struct node_event_commit *event);
-void commits_seen(struct commits *commits, const struct peer *peer); /* a new "commit" record */
-void commits_tick(struct commits *commits);
 mono_t commits_deadline(const struct commits *commits);
 
-/* ---- at the end of a step ---- */
-/* Moves the held commit to @event if it may be applied now. */
-bool commits_release(struct commits *commits, struct node_event_desired *event);
-bool commits_update(struct commits *commits); /* true: on probation; call commits_evaluate */
+/* ---- in each step, in this order ---- */
+/* Takes in the peers' records. True: .is_uninformed or .ahead has changed. */
+bool commits_survey(struct commits *commits);
+/* Returns the state that is to run from now on, which the caller frees; NULL: nothing changes. */
+struct desired *commits_choose(struct commits *commits);
+void commits_settle(struct commits *commits); /* asks for loads, and stores and publishes */
+
+/* ---- questions ---- */
+struct commit_row *commits_running(const struct commits *commits); /* or NULL */
+bool commits_is_bad(const struct commits *commits, const char *commit);
+bool commits_is_back(const struct commits *commits); /* a good commit runs in place of a bad one */
+bool commits_all_current(const struct commits *commits); /* no member is older than release 0.4 */
+/* Whether @peer runs a commit that has passed its health check. */
+bool commits_peer_proven(const struct peer *peer);
+/* Whether any peer, present or not, has said that of @commit. */
+bool commits_is_proven_by_peer(const struct commits *commits, const char *commit);
+
+/* Why @peer does not run a commit, which goes to @commit. A release before 0.4 does not say. */
+enum holdup commits_read_holdup(const struct commits *commits, const struct peer *peer,
+                                char commit[COMMIT_TEXT]);
+
+/* ---- the trial: probation.c ---- */
+bool commits_on_trial(const struct commits *commits); /* true: call commits_evaluate */
 void commits_add_evidence(const struct commits *commits, struct commit_view *view,
                           const struct evidence *item);
 void commits_evaluate(struct commits *commits, struct commit_view *view);
 /* Begins a new trial of the running commit, for a workload that is untried. */
 void commits_reopen(struct commits *commits);
-/* Whether the last good state is known, and has a workload with the name of @w. */
-bool commits_had(const struct commits *commits, const struct desired_workload *w);
-/* Whether @w differs from the last good state or is untried, so that it counts for the probation.
- */
+/* The good state that the trial compares @w with; NULL: it is not known, or @w is proven. */
+const struct desired *commits_find_before(const struct commits *commits,
+                                          const struct desired_workload *w);
+/* Whether @w differs from the last good state or is untried, so that it counts for the trial. */
 bool commits_changed(const struct commits *commits, const struct desired_workload *w);
 /* Whether @w differs from the commit that was applied before, good or not. */
 bool commits_just_changed(const struct commits *commits, const struct desired_workload *w);
@@ -160,20 +151,19 @@ const struct peer *commits_applier(const struct flock *flock);
 /* Reads the k3s state that @peer publishes; false: it publishes none. */
 bool commits_peer_k3s(const struct flock *flock, const struct peer *peer, struct value_k3s *value);
 
-/* ---- shared by fetch.c, probation.c and canary.c ---- */
-void commits_save_digests(struct commits *commits, const struct desired *desired,
-                          struct digests *digests);
-void commits_publish(struct commits *commits);
-void commits_clear_refusal(struct commits *commits); /* if no peer has that commit any more */
-void commits_switch_to(struct commits *commits,
-                       const char *commit);                        /* an earlier or a held commit */
-void commits_persist(struct commits *commits, const char *reason); /* stores the marks */
-void commits_follow_rollback(struct commits *commits, const struct peer *peer);
-bool canary_hold(struct commits *commits, const struct node_event_desired *event);
-void canary_passed(struct commits *commits, const struct node_event_desired *event);
-void canary_drop(struct commits *commits);
+/* ---- shared by the files of this folder ---- */
+/* Stores the marks. @failed: the row that has just failed, or NULL; @reason: why. */
+void commits_persist(struct commits *commits, const struct commit_row *failed, const char *reason);
+void commits_mark_good(struct commits *commits, struct commit_row *row, bool was_tried);
+void commits_enter_gates(struct commits *commits, struct commit_row *row);
+void commits_request(struct commits *commits);
+/* After a rollback from @old to @now: says in the commit record and an event what else it undid. */
+void commits_report_rollback(struct commits *commits, const struct desired *old,
+                             const struct desired *now);
+/* The canaries of @row, unless this node is one of them; "": none. */
+const char *canary_list(const struct commits *commits, const struct commit_row *row);
+bool canary_is_awaited(struct commits *commits, const struct commit_row *row);
 /* Whether @peer holds @commit back until the canaries have tried it. */
 bool canary_holds(const struct peer *peer, const char *commit);
-void canary_fill(const struct commits *commits, struct value_commit *value);
 
 #endif

@@ -9,13 +9,14 @@
 void commits_fail(struct commits *commits, const char *commit, const char *cause, const char *log,
                   int64_t since);
 
-/* Publishes why the commit on probation has failed here, as @view describes it. */
-void failure_report(struct commits *commits, const struct commit_view *view);
+/* Publishes why the commit on trial has failed here. With @gives_up, it is marked as bad. */
+void failure_report(struct commits *commits, bool gives_up);
 /* Keeps the description in @view, in case a peer gives the commit up and knows less. */
 void failure_prepare(struct commits *commits, const struct commit_view *view);
 void failure_publish(struct commits *commits);
 void failure_seen(struct commits *commits, const struct record_view *record);
-/* Gives up a commit that has failed on a node which cannot roll it back; at the end of a step. */
+void failure_follow(struct commits *commits, const struct peer *peer); /* its record "commit" */
+/* Gives up a commit that has failed on a node which cannot roll it back. */
 void failure_update(struct commits *commits);
 
 /* The bad commit that the record "commit" names; "": none. It is the latest, unless a peer that
@@ -24,14 +25,5 @@ const char *failure_announced(const struct commits *commits);
 /* The latest failure, while a present node shows its commit as rolled back or unhealthy, or the
  * commit in its place is on probation here; else NULL. */
 const struct value_failure *failure_current(const struct commits *commits);
-
-/* Whether @peer runs a commit that has passed its health check (probation.c). */
-bool commits_peer_proven(const struct peer *peer);
-/* Whether the last record of any peer, present or not, says that of @commit. */
-bool commits_is_proven_by_peer(const struct commits *commits, const char *commit);
-/* Fetches the peers' commits that were not looked at yet (fetch.c). */
-void commits_fetch_all(struct commits *commits);
-/* Fetches all of them again: one that was skipped as older may be the newest that is left. */
-void commits_fetch_again(struct commits *commits);
 
 #endif

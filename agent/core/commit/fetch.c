@@ -1,281 +1,261 @@
-/* Publishes the applied commit and fetches the peers' commits. Git decides whether a commit is
- * newer, older or diverged; the executor reports that in NODE_COMMIT. */
-#include <assert.h>
+/* Fills the table: turns the peers' records into facts about rows, asks the executor for the rows
+ * that lack their state, and takes its answers other than a loaded state. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
+#include "agent/desired/versions.h"
 #include "proto/base/backoff.h"
-#include "proto/record/value_codec.h"
 
 #define FETCH_RETRY_MS 2000
 #define FETCH_RETRY_MAX_MS 60000
+#define FETCH_AWAITED_MS                                                                           \
+    16000 /* once the retries are this far apart, workloads start without it                       \
+           */
 
-void commits_publish(struct commits *commits)
+/* ---- the peers ---- */
+
+bool commits_all_current(const struct commits *commits)
 {
-    struct peer *self = flock_self(commits->flock);
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
-    commits->own.health = rollout_health(&commits->rollout, commits->core->now);
-    snprintf(commits->own.bad, sizeof commits->own.bad, "%s", failure_announced(commits));
-    canary_fill(commits, &commits->own);
-    self->commit = commits->own;
-    if (value_commit_encode(&commits->own, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, "commit", bytes, len);
-}
-
-static struct foreign_commit *find_commit(struct commits *commits, const char *commit)
-{
-    for (size_t i = 0; i < COMMITS_FOREIGN_MAX; i++)
-        if (strcmp(commits->foreign[i].commit, commit) == 0)
-            return &commits->foreign[i];
-    return NULL;
-}
-
-/* Picks a peer that has the commit, preferably a present one; false: no peer has it any more. */
-static bool find_source(const struct commits *commits, struct foreign_commit *known)
-{
-    const struct peer *source = NULL;
-
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
-        if (peer->self || (strcmp(peer->commit.commit, known->commit) != 0 &&
-                           strcmp(peer->commit.next, known->commit) != 0))
+
+        if (peer->head.role != VALUE_ROLE_WITNESS &&
+            flock_schema(commits->flock, peer) < SCHEMA_0_4)
+            return false;
+    }
+    return true;
+}
+
+bool commits_peer_proven(const struct peer *peer)
+{
+    const struct value_commit *c = &peer->commit;
+
+    return c->health == VALUE_HEALTH_GOOD ||
+           (c->health == VALUE_HEALTH_BACK && strcmp(c->commit, c->bad) != 0);
+}
+
+bool commits_is_proven_by_peer(const struct commits *commits, const char *commit)
+{
+    const struct commit_row *row = rows_find(&commits->table, commit);
+
+    return row != NULL && row->proven;
+}
+
+/* Takes back a bad mark, because the commit has become good on @peer meanwhile. */
+static void unmark(struct commits *commits, struct commit_row *row, const struct peer *peer)
+{
+    outbox_event(commits->outbox, EFFECT_WARNING, "commit",
+                 "commit %.10s has failed, but is good on %s, so it is not rolled back", row->id,
+                 peer->head.name);
+    row->retry = commits->core->now;
+    if (strcmp(row->id, commits->own.commit) == 0)
+        rows_set(&commits->table, row, ROW_TRYING);
+    else if (row->desired != NULL)
+        commits_enter_gates(commits, row);
+    else
+        rows_set(&commits->table, row, ROW_WANTED);
+    commits_persist(commits, NULL, "");
+}
+
+static void read_peer(struct commits *commits, const struct peer *peer, const char *commit)
+{
+    struct commit_row *row = commit[0] != '\0' ? rows_add(&commits->table, commit, false) : NULL;
+    bool runs = commit == peer->commit.commit, proven = runs && commits_peer_proven(peer);
+
+    if (row == NULL)
+        return;
+    if (row->state == ROW_FAILED && proven && commits_all_current(commits))
+        unmark(commits, row, peer);
+    if (row->from.v == 0 || flock_present(peer))
+        row->from = peer->id;
+    row->supported = row->supported || flock_present(peer) || proven;
+    row->runs_on_peer = row->runs_on_peer || (runs && flock_present(peer));
+    row->proven = (row->proven || proven) && row->state != ROW_FAILED;
+}
+
+static void read_peers(struct commits *commits)
+{
+    struct commit_table *table = &commits->table;
+    bool all_heard = table->head != NULL;
+
+    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++) {
+        row->from = NODE_NONE;
+        row->supported = row->runs_on_peer = false;
+    }
+    for (size_t i = 0; i < commits->flock->peer_count; i++) {
+        const struct peer *peer = &commits->flock->peers[i];
+
+        if (peer->self || peer->head.role == VALUE_ROLE_WITNESS)
             continue;
-        if (source == NULL || (flock_present(peer) && !flock_present(source)) ||
-            (flock_present(peer) && node_id_equal(peer->id, known->from)))
-            source = peer;
+        all_heard = all_heard && peer->commit.commit[0] != '\0';
+        read_peer(commits, peer, peer->commit.commit);
+        read_peer(commits, peer, peer->commit.next);
     }
-    if (source != NULL)
-        known->from = source->id;
-    return source != NULL;
+    if (all_heard || mono_reached(commits->core->now, commits->listen_until))
+        commits->listen_until = MONO_NEVER;
 }
 
-static void fetch_commit(struct commits *commits, struct foreign_commit *known)
+bool commits_survey(struct commits *commits)
 {
-    struct effect *effect = outbox_add(commits->outbox, EFFECT_FETCH);
+    struct commit_table *table = &commits->table;
+    const struct commit_row *was_ahead = commits->ahead;
+    bool was_uninformed = commits->is_uninformed;
+    bool awaits_canary = commits->held.waits_for[0] != '\0';
+    struct commit_choice choice;
 
-    assert(known->commit[0] != '\0' && !node_id_equal(known->from, commits->core->config.self));
-    effect->fetch.from = known->from;
-    snprintf(effect->fetch.commit, sizeof effect->fetch.commit, "%s", known->commit);
-    known->retry = MONO_NEVER;
-}
-
-static void fetch_if_unknown(struct commits *commits, const struct peer *peer, const char *commit)
-{
-    struct foreign_commit *known;
-
-    if (commit[0] == '\0' || strcmp(commit, commits->own.commit) == 0 ||
-        strcmp(commit, commits->own.next) == 0 || rollout_is_bad(&commits->rollout, commit))
-        return;
-    known = find_commit(commits, commit);
-    if (known != NULL) {
-        known->from = peer->id; /* the source for the next retry */
-        return;
+    read_peers(commits);
+    failure_update(commits);
+    choice = rows_choose(table);
+    commits->is_uninformed = !mono_is_never(commits->listen_until);
+    commits->ahead = NULL;
+    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++) {
+        /* No effect of the last step points into these states any more. */
+        if (row != choice.run && row != choice.prepare && row != choice.good &&
+            row != choice.failed && strcmp(row->id, commits->own.commit) != 0)
+            rows_unload(row);
+        if (!row->runs_on_peer || row->state == ROW_FAILED || row == choice.run)
+            continue;
+        if (row->state == ROW_WANTED ? row->delay_ms < FETCH_AWAITED_MS
+                                     : row == choice.prepare && row->state != ROW_BUILDING &&
+                                           !awaits_canary && commits->refusal.state == 0)
+            commits->is_uninformed = true;
+        if (choice.prepare != NULL && !awaits_canary && row->place != 0 &&
+            rows_is_newer(table, row, choice.run))
+            commits->ahead = row;
     }
-    known = &commits->foreign[commits->foreign_next++ % COMMITS_FOREIGN_MAX];
-    memset(known, 0, sizeof *known);
-    snprintf(known->commit, sizeof known->commit, "%s", commit);
-    known->from = peer->id;
-    fetch_commit(commits, known);
+    return commits->ahead != was_ahead || commits->is_uninformed != was_uninformed;
 }
 
-static void fetch_from(struct commits *commits, const struct peer *peer)
+/* ---- requests ---- */
+
+static void request_row(struct commits *commits, struct commit_row *row)
 {
-    /* A rollback undoes the unproven commits before the bad one too. An absent peer's record may
-     * still name one of them. */
-    if (peer->self || (commits->rollout.state == ROLLOUT_BACK && !flock_present(peer) &&
-                       !commits_peer_proven(peer)))
+    const struct commit_row *head = commits->table.head;
+    const struct commit_choice *choice = &commits->choice;
+    /* While the head is bad, all nodes end on the newest commit that any of them stays on. */
+    bool is_fallback = head != NULL && head->state == ROW_FAILED && row->supported;
+    bool in_use = row == choice->run || row == choice->prepare || row == choice->good;
+    bool is_local = in_use && head != NULL;
+    struct effect *effect;
+
+    if (row->state == ROW_REPLACED && is_fallback &&
+        (row->place == 0 || rows_is_newer(&commits->table, row, choice->run))) {
+        rows_set(&commits->table, row, ROW_WANTED);
+        row->retry = commits->core->now;
+    }
+    if (in_use && (row->desired != NULL ? row->asked != commits->holds_number
+                                        : row->place != 0 && row->delay_ms == 0)) {
+        row->retry = commits->core->now;
+        row->delay_ms = FETCH_RETRY_MS / 2;
+    }
+    if ((!in_use && row->state != ROW_WANTED) || !mono_reached(commits->core->now, row->retry) ||
+        (!is_local && row->from.v == 0))
         return;
-    fetch_if_unknown(commits, peer, peer->commit.commit);
-    fetch_if_unknown(commits, peer, peer->commit.next);
+    effect = outbox_add(commits->outbox, EFFECT_LOAD);
+    effect->load.from = is_local ? NODE_NONE : row->from;
+    effect->load.even_older = is_fallback;
+    memcpy(effect->load.commit, row->id, sizeof effect->load.commit);
+    row->asked = commits->holds_number;
+    row->retry = MONO_NEVER;
 }
 
-void commits_seen(struct commits *commits, const struct peer *peer)
-{
-    if (peer->self)
-        return;
-    commits_follow_rollback(commits, peer);
-    fetch_from(commits, peer);
-}
-
-void commits_fetch_all(struct commits *commits)
-{
-    for (size_t i = 0; i < commits->flock->peer_count; i++)
-        fetch_from(commits, &commits->flock->peers[i]);
-}
-
-void commits_fetch_again(struct commits *commits)
-{
-    for (size_t i = 0; i < COMMITS_FOREIGN_MAX; i++)
-        commits->foreign[i] = (struct foreign_commit){.retry = MONO_NEVER};
-    commits_fetch_all(commits);
-}
-
-static void retry_later(struct commits *commits, struct foreign_commit *known)
-{
-    known->delay_ms = backoff_next(known->delay_ms, FETCH_RETRY_MS, FETCH_RETRY_MAX_MS);
-    known->retry =
-        mono_add(commits->core->now,
-                 known->delay_ms / 2 + rng_range(commits->core->rng, 0, known->delay_ms / 2));
-}
-
-/* Records a refused commit. Emits one event per reason, however often the commit is retried. */
-static void refuse_commit(struct commits *commits, const struct node_event_commit *event,
-                          uint8_t state, const char *reason)
-{
-    const char *commit = event->commit;
-    char text[VALUE_REASON_MAX];
-
-    memcpy(commits->refused, commit, sizeof commits->refused);
-    commits->refused_by = event->remote                          ? REFUSED_REMOTE
-                          : find_commit(commits, commit) != NULL ? REFUSED_PEER
-                                                                 : REFUSED_HERE;
-    snprintf(text, sizeof text, "%.10s: %.140s", commit, reason);
-    if (commits->own.state == state && strcmp(commits->own.reason, text) == 0)
-        return;
-    commits->own.state = state;
-    snprintf(commits->own.reason, sizeof commits->own.reason, "%s", text);
-    outbox_event(commits->outbox, EFFECT_ERROR, "commit",
-                 state == VALUE_COMMIT_FAILED ? "commit %.10s is not applied: %.180s"
-                                              : "commit %.10s has a diverged history: %.180s",
-                 commit, reason);
-    commits_publish(commits);
-}
-
-static bool is_refused(const struct commits *commits, enum refused_by by)
-{
-    return (commits->own.state == VALUE_COMMIT_FAILED ||
-            commits->own.state == VALUE_COMMIT_DIVERGED) &&
-           commits->refused_by == by;
-}
-
-/* Clears the refusal, because the commit's source has withdrawn it. */
 static void clear_refusal(struct commits *commits)
 {
     outbox_event(commits->outbox, EFFECT_INFO, "commit", "commit %.10s was withdrawn",
-                 commits->refused);
-    commits->own.state = commits->own.commit[0] != '\0' ? VALUE_COMMIT_APPLIED : VALUE_COMMIT_NONE;
-    commits->own.reason[0] = '\0';
-    commits_publish(commits);
+                 commits->refusal.commit);
+    commits->refusal.state = 0;
 }
 
-void commits_clear_refusal(struct commits *commits)
+void commits_request(struct commits *commits)
 {
-    struct foreign_commit refused = {0};
+    struct commit_table *table = &commits->table;
 
-    if (!is_refused(commits, REFUSED_PEER))
-        return;
-    memcpy(refused.commit, commits->refused, sizeof refused.commit);
-    if (!find_source(commits, &refused))
-        clear_refusal(commits);
+    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++) {
+        if ((row->state == ROW_WANTED || row->state == ROW_REFUSED) && row->from.v == 0 &&
+            row != table->head) {
+            if (commits->refusal.state != 0 && commits->refusal.source == REFUSED_PEER &&
+                strcmp(commits->refusal.commit, row->id) == 0)
+                clear_refusal(commits);
+            rows_unload(row);
+            rows_set(table, row, ROW_FREE);
+        }
+        request_row(commits, row);
+    }
+}
+
+/* ---- answers ---- */
+
+static void retry_later(struct commits *commits, struct commit_row *row)
+{
+    row->delay_ms = backoff_next(row->delay_ms, FETCH_RETRY_MS, FETCH_RETRY_MAX_MS);
+    row->retry = mono_add(commits->core->now,
+                          row->delay_ms / 2 + rng_range(commits->core->rng, 0, row->delay_ms / 2));
+}
+
+/* Emits one event per reason, however often the commit is retried. */
+static void refuse(struct commits *commits, const struct node_event_commit *event, bool from_peer)
+{
+    const char *reason = event->reason != NULL ? event->reason : "";
+    bool diverged = event->result == NODE_COMMIT_DIVERGED;
+    struct refusal refusal = {.state = diverged ? VALUE_COMMIT_DIVERGED : VALUE_COMMIT_FAILED,
+                              .source = event->remote ? REFUSED_REMOTE
+                                        : from_peer   ? REFUSED_PEER
+                                                      : REFUSED_HERE};
+
+    memcpy(refusal.commit, event->commit, sizeof refusal.commit);
+    snprintf(refusal.reason, sizeof refusal.reason, "%.10s: %.140s", event->commit, reason);
+    if (commits->refusal.state != refusal.state ||
+        strcmp(commits->refusal.reason, refusal.reason) != 0)
+        outbox_event(commits->outbox, EFFECT_ERROR, "commit",
+                     diverged ? "commit %.10s has a diverged history: %.180s"
+                              : "commit %.10s is not applied: %.180s",
+                     event->commit, reason);
+    commits->refusal = refusal;
 }
 
 void commits_result(struct commits *commits, const struct node_event_commit *event)
 {
-    struct foreign_commit *known = find_commit(commits, event->commit);
-    const char *reason = event->reason != NULL ? event->reason : "";
+    struct commit_row *row = rows_find(&commits->table, event->commit);
+    bool wanted = row != NULL && row->state == ROW_WANTED;
 
-    if (known != NULL &&
-        (event->result == NODE_COMMIT_UNREACHABLE || event->result == NODE_COMMIT_BLOCKED))
-        retry_later(commits, known);
     switch (event->result) {
-    case NODE_COMMIT_UNREACHABLE:
-        break;
+    case NODE_COMMIT_STORED:
+        if (row != NULL)
+            row->must_store = false;
+        if (commits->refusal.source == REFUSED_HERE &&
+            strcmp(commits->refusal.commit, event->commit) == 0)
+            commits->refusal.state = 0;
+        return;
+    case NODE_COMMIT_NOT_STORED: /* the executor loads the branch again, which repeats the store */
+        commits->store_failed = true;
+        refuse(commits, event, false);
+        return;
     case NODE_COMMIT_OLDER:
     case NODE_COMMIT_SEEN:
-        if (event->remote && is_refused(commits, REFUSED_REMOTE) &&
-            strcmp(event->commit, commits->refused) != 0)
+        if (event->remote && commits->refusal.state != 0 &&
+            commits->refusal.source == REFUSED_REMOTE &&
+            strcmp(event->commit, commits->refusal.commit) != 0)
             clear_refusal(commits);
+        if (wanted && !event->remote)
+            rows_set(&commits->table, row, ROW_REPLACED);
         break;
     case NODE_COMMIT_FAILED:
-    case NODE_COMMIT_BLOCKED:
-        refuse_commit(commits, event, VALUE_COMMIT_FAILED, reason);
-        break;
     case NODE_COMMIT_DIVERGED:
-        refuse_commit(commits, event, VALUE_COMMIT_DIVERGED, reason);
+        if (wanted)
+            rows_set(&commits->table, row, ROW_REFUSED);
+        /* fall through */
+    case NODE_COMMIT_BLOCKED:
+        /* Only a rollback needs a good commit that does not run. A bad one is never needed. */
+        if (row == NULL || row == commits->choice.run ||
+            (row->state != ROW_GOOD && row->state != ROW_FAILED))
+            refuse(commits, event, row != NULL && row->from.v != 0);
+        if (event->result != NODE_COMMIT_BLOCKED)
+            return;
+        break;
+    case NODE_COMMIT_UNREACHABLE:
         break;
     }
-}
-
-void commits_applied(struct commits *commits, const struct node_event_desired *event,
-                     const struct desired *old)
-{
-    struct value_commit *commit = &commits->own;
-
-    assert(event->desired == commits->core->desired);
-    if (old != NULL && strcmp(old->commit, event->desired->commit) != 0)
-        commits_save_digests(commits, old, &commits->previous);
-    memset(commit, 0, sizeof *commit);
-    snprintf(commit->commit, sizeof commit->commit, "%s", event->desired->commit);
-    snprintf(commit->subject, sizeof commit->subject, "%.150s",
-             event->subject != NULL ? event->subject : "");
-    commit->state = VALUE_COMMIT_APPLIED;
-    commit->applied = event->applied;
-    apps_applied(commits, event, old);
-    if (commits->rollout.state == ROLLOUT_BACK && old != NULL)
-        commits_report_rollback(commits, old);
-    commits_publish(commits);
-    if (old != NULL && strcmp(old->commit, commit->commit) != 0 &&
-        rollout_was_good(&commits->rollout, commit->commit))
-        commits_fetch_again(commits);
-    /* A peer's commit that was waiting for this one may be of interest now. */
-    for (size_t i = 0; i < commits->flock->peer_count; i++)
-        commits_seen(commits, &commits->flock->peers[i]);
-}
-
-void commits_tick(struct commits *commits)
-{
-    desired_free(commits->held.dropped);
-    commits->held.dropped = NULL;
-    for (size_t i = 0; i < COMMITS_FOREIGN_MAX; i++)
-        if (commits->foreign[i].commit[0] != '\0' &&
-            mono_reached(commits->core->now, commits->foreign[i].retry)) {
-            if (find_source(commits, &commits->foreign[i]))
-                fetch_commit(commits, &commits->foreign[i]);
-            else
-                commits->foreign[i] = (struct foreign_commit){.retry = MONO_NEVER};
-        }
-}
-
-mono_t commits_deadline(const struct commits *commits)
-{
-    mono_t next = mono_min(commits->apply_retry, commits->suspend_at);
-
-    for (size_t i = 0; i < COMMITS_FOREIGN_MAX; i++)
-        if (commits->foreign[i].commit[0] != '\0')
-            next = mono_min(next, commits->foreign[i].retry);
-    if (commits->core->desired != NULL)
-        next = mono_min(next, rollout_deadline(&commits->rollout, commits->core->now));
-    if (commits->held.unbuilt && commits->core->desired != NULL && !commits->core->left)
-        next = mono_min(next, commits->held.fetch_until);
-    return commits->held.event.desired != NULL ? mono_min(next, commits->held.missed_at) : next;
-}
-
-void commits_create(struct commits *commits, const struct core *core, struct outbox *outbox,
-                    struct flock *flock)
-{
-    commits->core = core;
-    commits->outbox = outbox;
-    commits->flock = flock;
-    commits->apply_retry = MONO_NEVER;
-    commits->suspend_at = MONO_NEVER;
-    rollout_init(&commits->rollout, core->config.marks);
-    failure_publish(commits);
-    commits_publish(commits);
-    commits_suspend_create(commits);
-    apps_create(commits);
-}
-
-void commits_free(struct commits *commits)
-{
-    canary_drop(commits);
-    desired_free(commits->held.dropped);
-    free(commits->baseline.pairs);
-    free(commits->previous.pairs);
-    standings_free(&commits->apps.standings);
-    suspend_free(&commits->suspensions);
+    if (row != NULL && !event->remote)
+        retry_later(commits, row);
 }

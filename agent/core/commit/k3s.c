@@ -73,7 +73,7 @@ static bool is_starting(const struct value_k3s *k3s, const char *commit)
 void commits_view_k3s(const struct commits *commits, struct commit_view *view)
 {
     const struct value_k3s *k3s = &commits->k3s;
-    const char *commit = commits->rollout.commit;
+    const char *commit = commits->own.commit;
     struct evidence item = {.why = WHY_K3S_STARTING, .text = "it was not ready in time"};
     struct value_k3s theirs;
 

@@ -41,19 +41,16 @@ static void put_lost_https(struct text *out, const struct desired *old, const st
         text_put(out, " and %zu more", count - 1);
 }
 
-void commits_report_rollback(struct commits *commits, const struct desired *old)
+void commits_report_rollback(struct commits *commits, const struct desired *old,
+                             const struct desired *now)
 {
     struct text text = {0};
 
-    if (strcmp(old->commit, commits->own.commit) == 0) /* the same commit was read again */
-        return;
-    put_lost_https(&text, old, commits->core->desired);
+    put_lost_https(&text, old, now);
     if (commits->unproven > 1)
         text_put(&text, "%s undid the last %u pushes", text.size > 0 ? " and" : "The rollback",
                  commits->unproven);
-    commits->unproven = 0;
-    commits->undone[0] = '\0';
-    put_removed(&text, old, commits->core->desired);
+    put_removed(&text, old, now);
     if (text.size > 0 && !text.failed) {
         snprintf(commits->undone, sizeof commits->undone, "%s", text.data);
         outbox_event(commits->outbox, EFFECT_WARNING, "commit", "commit %.10s is applied again. %s",

@@ -69,7 +69,8 @@ void commits_suspend(struct commits *commits, const struct node_event_suspend *e
     snprintf(value.by, sizeof value.by, "%s", commits->core->config.head.name);
     if (event->on || known != NULL) /* a resumed app may have to go back there */
         memcpy(value.commit,
-               event->on ? apps_find_source(commits, event->app) : known->value.commit,
+               event->on ? apps_find_source(commits, commits_running(commits), event->app)
+                         : known->value.commit,
                sizeof value.commit);
     snprintf(value.reason, sizeof value.reason, "%s", event->on ? event->reason : "");
     if (merge_suspension(commits, event->app, &value) == ERR_FULL)
@@ -110,8 +111,10 @@ void commits_suspend_update(struct commits *commits)
         commits->suspend_dirty = true;
         report_suspension(commits, item);
     }
-    if (commits->suspend_dirty)
+    if (commits->suspend_dirty) {
         outbox_add(commits->outbox, EFFECT_SUSPENDED)->suspensions = &commits->suspensions;
+        commits->holds_unsent = true;
+    }
     commits->suspend_dirty = false;
     end = suspend_end(&commits->suspensions, commits->core->wall);
     assert(end > commits->core->wall); /* an expired suspension is no longer on */

@@ -12,31 +12,20 @@
 #define KEY "built" /* the last held commit that need not wait for the author; a msgpack string */
 #define VALUE_SIZE (2 + COMMIT_TEXT - 1)
 
-bool unbuilt_must_hold(const struct commits *commits, const struct node_event_desired *event)
+bool unbuilt_must_hold(const struct commits *commits, const struct desired *desired)
 {
-    const struct rollout_marks *marks = &commits->rollout.marks;
-
     /* A node without a good commit has nothing to keep running. After a restart, only the mark
      * says that the commit was held. */
-    if (marks->good[0][0] == '\0' || strcmp(event->desired->commit, commits->held.built) == 0 ||
-        (commits->core->desired == NULL && marks->before[0] == '\0'))
-        return false;
-    return results_any_new(commits->core->desired, event->desired);
-}
-
-void unbuilt_begin(struct commits *commits)
-{
-    struct held_commit *held = &commits->held;
-
-    held->unbuilt = true;
-    held->fetch_until = mono_add(commits->core->now, UNBUILT_FETCH_MS);
-    snprintf(held->progress, sizeof held->progress, "checking its builds and downloads");
-    commits_publish(commits);
+    return commits->marks.good[0][0] != '\0' &&
+           (commits->core->desired != NULL || commits->marks.before[0] != '\0') &&
+           results_any_new(commits->core->desired, desired);
 }
 
 const struct desired *unbuilt_commit(const struct commits *commits)
 {
-    return commits->held.unbuilt ? commits->held.event.desired : NULL;
+    const struct commit_row *row = commits->choice.prepare;
+
+    return row != NULL && row->state == ROW_BUILDING ? commits->held.desired : NULL;
 }
 
 static void encode_built(const char *commit, uint8_t value[VALUE_SIZE])
@@ -78,23 +67,10 @@ bool unbuilt_peer_builds(const struct commits *commits, const char *commit)
     return false;
 }
 
-/* Whether a present peer has proven @commit, so that a failure here is not the commit's fault. */
-static bool is_proven_by_peer(const struct commits *commits, const char *commit)
-{
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
-
-        if (!peer->self && flock_present(peer) && is_applied_by(peer, commit) &&
-            commits_peer_proven(peer))
-            return true;
-    }
-    return false;
-}
-
 /* A peer that has not fetched the commit counts only for a while, because it may never do so. */
 bool unbuilt_awaits(const struct commits *commits, const struct peer *peer)
 {
-    const char *commit = commits->held.event.desired->commit;
+    const char *commit = commits->held.desired->commit;
     mono_t until = commits->held.fetch_until;
 
     return lacks_results(commits, peer, commit) &&
@@ -103,9 +79,9 @@ bool unbuilt_awaits(const struct commits *commits, const struct peer *peer)
 }
 
 /* The first present peer that does not have the results yet, or NULL. */
-static const struct peer *find_awaited_peer(const struct commits *commits, const char *commit)
+static const struct peer *find_awaited_peer(const struct commits *commits)
 {
-    if (is_proven_by_peer(commits, commit))
+    if (commits->choice.prepare->proven)
         return NULL; /* this node is late, and must not stay behind any longer */
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
@@ -118,13 +94,7 @@ static const struct peer *find_awaited_peer(const struct commits *commits, const
 
 static void show_progress(struct commits *commits, const char *text)
 {
-    char shown[UNBUILT_PROGRESS_MAX + 1];
-
-    utf8_shorten(shown, sizeof shown, text);
-    if (strcmp(commits->held.progress, shown) == 0)
-        return;
-    memcpy(commits->held.progress, shown, sizeof shown);
-    commits_publish(commits);
+    utf8_shorten(commits->held.progress, UNBUILT_PROGRESS_MAX + 1, text);
 }
 
 /* Status shows one node's message, so this one repeats how far the peer is. */
@@ -151,7 +121,7 @@ static void publish_built(struct commits *commits, const char *commit)
  * is remembered, because the peer's record stops saying so when it tries the next commit. */
 static bool is_made_elsewhere(struct commits *commits, const struct unbuilt_progress *progress)
 {
-    if (progress->runs_elsewhere || is_proven_by_peer(commits, commits->held.event.desired->commit))
+    if (progress->runs_elsewhere || commits->choice.prepare->proven)
         commits->held.made_elsewhere = progress->key;
     return commits->held.made_elsewhere == progress->key;
 }
@@ -161,17 +131,19 @@ static bool is_made_elsewhere(struct commits *commits, const struct unbuilt_prog
 static void handle_failure(struct commits *commits, const struct unbuilt_progress *progress,
                            bool overdue)
 {
-    const char *commit = commits->held.event.desired->commit;
+    const char *commit = commits->held.desired->commit;
     bool blocked = progress->state == PREREQUISITE_BLOCKED;
     char text[2 * VALUE_REASON_MAX], cause[VALUE_REASON_MAX];
 
-    if (!blocked && apps_is_untried(commits, progress->workload)) {
-        apps_fail_late(commits, commits->held.event.desired, progress->workload, progress->reason);
-    } else if (is_made_elsewhere(commits, progress) ||
-               (blocked && flock_self(commits->flock)->facts.draining)) {
+    if (apps_is_reloading(commits, commits->choice.prepare) ||
+        (!blocked && apps_is_untried(commits, progress->workload) &&
+         apps_fail_late(commits, commits->choice.prepare, progress->workload, progress->reason)))
+        return;
+    if (is_made_elsewhere(commits, progress) ||
+        (blocked && flock_self(commits->flock)->facts.draining)) {
         publish_built(commits, commit);
     } else if (!blocked) {
-        apps_fail(commits, commits->held.event.desired, progress->workload, progress->reason);
+        apps_fail(commits, commits->choice.prepare, progress->workload, progress->reason);
         commits_fail(commits, commit, progress->reason, progress->log, progress->log_since);
         return;
     } else if (overdue) {
@@ -189,12 +161,13 @@ void unbuilt_update(struct commits *commits, const struct unbuilt_progress *prog
 {
     enum prerequisite_state state = progress->state;
     struct held_commit *held = &commits->held;
-    const char *commit = held->event.desired->commit;
+    const char *commit = held->desired->commit;
     const struct peer *awaited;
 
     assert(unbuilt_commit(commits) != NULL);
     if (mono_reached(commits->core->now, held->fetch_until))
         held->fetch_until = MONO_NEVER;
+    held->is_building = state == PREREQUISITE_INSTALLING;
     if (state == PREREQUISITE_FAILED || state == PREREQUISITE_BLOCKED)
         handle_failure(commits, progress, overdue);
     else if (state == PREREQUISITE_INSTALLING)
@@ -202,11 +175,10 @@ void unbuilt_update(struct commits *commits, const struct unbuilt_progress *prog
     if (state != PREREQUISITE_MET)
         return;
     publish_built(commits, commit);
-    awaited = find_awaited_peer(commits, commit);
+    awaited = find_awaited_peer(commits);
     if (awaited != NULL) {
         show_awaited(commits, awaited, commit);
         return;
     }
-    snprintf(held->built, sizeof held->built, "%s", commit);
-    held->unbuilt = false;
+    rows_set(&commits->table, commits->choice.prepare, ROW_AWAITING_CANARY);
 }

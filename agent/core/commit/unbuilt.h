@@ -20,9 +20,8 @@ struct unbuilt_progress { /* of all results of a commit that this node needs */
     int64_t log_since;      /* Unix seconds */
 };
 
-/* Whether the commit of @event must wait for its results. */
-bool unbuilt_must_hold(const struct commits *commits, const struct node_event_desired *event);
-void unbuilt_begin(struct commits *commits); /* the held commit waits for them from now on */
+/* Whether the commit @desired must wait for its results. */
+bool unbuilt_must_hold(const struct commits *commits, const struct desired *desired);
 
 /* Tells how far this node is with the results of the held commit, and why they are not met.
  * @overdue: one of them still fails after UNBUILT_RETRY_MINUTES. It may give the commit up. */

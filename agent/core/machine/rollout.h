@@ -1,9 +1,5 @@
-/* What becomes of a commit that is applied: awaited until what it changed is ready everywhere, then
- * good; or given up after its time, for the last good one. And whether it is this node's turn.
- *
- * Pure. Marks of bad commits only ever grow, travel in the nodes' records, and win: whoever sees
- * one for the commit that it runs goes back too, and nobody applies it again. So all nodes come to
- * the same, in whatever order they hear of it. */
+/* The clock of a commit's trial: it is good once what it changed has been ready everywhere for a
+ * while, and bad or unhealthy when its time has passed. Pure. */
 #ifndef COVEY_CORE_ROLLOUT_H
 #define COVEY_CORE_ROLLOUT_H
 
@@ -19,7 +15,7 @@
 #define ROLLOUT_STABLE_MS 2000 /* ready for so long, without a break, is ready */
 #define ROLLOUT_EXTENSIONS 5   /* timeouts that pass while what is waited for is on a node away */
 
-struct rollout_marks {                        /* what must outlive the agent */
+struct rollout_marks {                        /* the stored form of the table of commits */
     char good[ROLLOUT_GOOD_MAX][COMMIT_TEXT]; /* "" for none */
     char bad[ROLLOUT_BAD_MAX][COMMIT_TEXT];
     char passed[COMMIT_TEXT]; /* the last that others tried first, and that was let go on here */
@@ -31,9 +27,7 @@ enum rollout_state {
     ROLLOUT_NONE, /* nothing is applied */
     ROLLOUT_WAITING,
     ROLLOUT_GOOD,
-    ROLLOUT_UNHEALTHY, /* its time has passed, and there is nothing to go back to, or it is not to
-                        */
-    ROLLOUT_BACK,      /* given up: on the way to, or at, the last good one */
+    ROLLOUT_UNHEALTHY, /* its time has passed */
 };
 
 /* What this node sees when it looks. */
@@ -48,6 +42,7 @@ struct rollout_view {
     bool peers_good;   /* a present peer calls it good */
     bool peers_away;   /* a node that belongs to the flock is not here */
     bool peers_missed; /* such a node has not tried it, or any node lacks it or is drained */
+    bool has_way_back; /* another commit is good */
     bool drained;      /* any node, also this one, is drained */
     bool untried;      /* no present node runs a workload that this very commit changed */
     mono_t peers_left; /* the latest of those who have it went away without having tried it; 0 ms:
@@ -58,50 +53,28 @@ struct rollout_view {
 };
 
 struct rollout {
-    struct rollout_marks marks;
     enum rollout_state state;
-    char commit[COMMIT_TEXT]; /* that runs; BACK: that was given up */
-    int64_t timeout_ms;       /* 0: every commit is good at once */
+    int64_t timeout_ms;
     bool roll_back;
     mono_t deadline, limit; /* WAITING */
     mono_t ready_since;     /* MONO_NEVER: not ready */
     mono_t taken_over;      /* what ran with those who left has come here, and had its time */
     mono_t stable_at, fails_at; /* of the last view */
-    bool waits;                 /* likewise */
+    bool waits, can_roll_back;  /* likewise */
     uint64_t peers_timed;       /* likewise */
     mono_t peers_deadline;      /* the end of the timeout that began last on one of those */
     unsigned extensions;
-    char instead[COMMIT_TEXT];    /* the bad commit in whose place .commit is tried; "": none */
-    struct value_failure unready; /* what the last view found; .commit "": all was ready */
 };
 
 enum rollout_verdict {
     ROLLOUT_NO_CHANGE,
-    ROLLOUT_BECOMES_READY, /* here; published, so that others can call it good */
-    ROLLOUT_BECOMES_UNREADY,
-    ROLLOUT_BECOMES_GOOD,      /* marks have changed */
-    ROLLOUT_BECOMES_BAD,       /* marks have changed; go to marks.good[0] */
+    ROLLOUT_BECOMES_GOOD,
+    ROLLOUT_BECOMES_BAD,       /* it is to be rolled back */
     ROLLOUT_BECOMES_UNHEALTHY, /* it stays */
 };
 
-void rollout_init(struct rollout *rollout, const struct rollout_marks *marks);
-
-bool rollout_is_bad(const struct rollout *rollout, const char *commit);
-bool rollout_was_good(const struct rollout *rollout, const char *commit);
-
-/* @commit runs from now on. */
-void rollout_applied(struct rollout *rollout, mono_t now, const char *commit, int64_t timeout_ms,
-                     bool roll_back);
-
-/* Begins a new trial of @commit, which runs and is not bad. A good commit stays good. */
-void rollout_reopen(struct rollout *rollout, mono_t now, const char *commit, int64_t timeout_ms);
-
-/* @commit, which has passed its health check here or on a peer, runs in place of @bad. */
-void rollout_return(struct rollout *rollout, const char *commit, const char *bad);
-
-/* A peer has given @commit up. True: this is news, marks have changed; *@go_back: this node runs it
- * and is to go to marks.good[0]. */
-bool rollout_given_up(struct rollout *rollout, const char *commit, bool *go_back);
+/* Begins a trial. With a @timeout_ms of 0, the commit is good at once. */
+void rollout_begin(struct rollout *rollout, mono_t now, int64_t timeout_ms, bool roll_back);
 
 /* Looks, whenever something changed and at the deadline. */
 enum rollout_verdict rollout_look(struct rollout *rollout, mono_t now,

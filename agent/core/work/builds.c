@@ -64,7 +64,7 @@ static bool is_outdated(const struct instance *instance)
 
 static bool may_prune(const struct work *work)
 {
-    const char *good = work->commits->rollout.marks.good[0];
+    const char *good = work->commits->marks.good[0];
 
     assert(work->core->desired != NULL);
     if (releases_use_folder(work, NULL))
@@ -117,7 +117,7 @@ static void send_results(struct builds *builds, struct work *work)
         return;
     }
     list_results(work, work->core->desired, list, &effect.count);
-    list_results(work, work->commits->held.event.desired, list, &effect.count);
+    list_results(work, work->commits->held.desired, list, &effect.count);
     effect.may_prune = may_prune(work);
     for (size_t i = 0; i < effect.count; i++)
         hash = hash64_mix(hash64_mix(hash, list[i].result->key), list[i].may_start);
@@ -178,7 +178,9 @@ static void extend_moves(struct work *work)
         if (instance->placement != PLACEMENT_AWAY || instance->workload->result_count == 0)
             continue;
         peer = flock_find(work->flock, instance->moved_to);
-        if (peer != NULL && prerequisites_peer_installs(work, peer))
+        if (peer != NULL && (prerequisites_peer_installs(work, peer) ||
+                             (flock_present(peer) && peer->commit.next[0] != '\0' &&
+                              strcmp(peer->commit.commit, work->commits->own.commit) != 0)))
             instance->away_since = work->core->now;
     }
 }
@@ -209,7 +211,7 @@ static void follow_commits(struct builds *builds, struct work *work)
     prerequisites_update(work);
     releases_forget_failures(work);
     forget_failures(work, work->core->desired);
-    forget_failures(work, work->commits->held.event.desired);
+    forget_failures(work, work->commits->held.desired);
 }
 
 /* A blocked job counts when a try has ended, so that no retry is cut short. */

@@ -242,12 +242,10 @@ bool handover_update(struct work *work, struct instance *instance, uint64_t gene
 /* Whether the version that has taken over may still be rolled back, or is being so. */
 static bool is_unproven(const struct work *work, const struct instance *instance)
 {
-    const struct rollout *rollout = &work->commits->rollout;
     uint64_t serving = instance->process->judge_generation;
 
-    return rollout->state == ROLLOUT_WAITING ||
-           (rollout->state == ROLLOUT_BACK &&
-            strcmp(rollout->commit, work->core->desired->commit) == 0) ||
+    return work->commits->rollout.state == ROLLOUT_WAITING ||
+           commits_is_bad(work->commits, work->commits->own.commit) ||
            (serving != 0 && serving != instance->workload->generation);
 }
 

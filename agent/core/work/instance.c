@@ -220,6 +220,11 @@ static bool is_start_allowed(struct work *work, struct process *process)
         snprintf(reason, sizeof discarded, "waits for its previous process to stop");
         return false;
     }
+    if (trial_is_outdated(work, process->instance->workload) ||
+        (work->commits->is_uninformed && !supervise_alive(&process->machine))) {
+        snprintf(reason, sizeof discarded, "waits until this node has its peers' commit");
+        return false;
+    }
     /* The mark of a pair's copy decides instead of the claim, which may lag behind it. */
     if (!kept_may_start(work, process->instance,
                         copy != NULL && copy->machine.wants.may_start ? discarded : reason,
@@ -291,7 +296,7 @@ static bool is_unsettled(const struct work *work, const struct peer *peer,
                          const struct value_instance *there)
 {
     return work->commits->rollout.state == ROLLOUT_WAITING ||
-           rollout_is_bad(&work->commits->rollout, peer->commit.commit) ||
+           commits_is_bad(work->commits, peer->commit.commit) ||
            peer->commit.health == VALUE_HEALTH_TRYING ||
            peer->commit.health == VALUE_HEALTH_READY ||
            (peer->commit.health == VALUE_HEALTH_BACK &&
@@ -445,6 +450,9 @@ static void update_process(struct work *work, struct process *process)
         }
         reload_update(work, process);
     }
+    if (alive && trial_is_outdated(work, instance->workload) && work->commits->ahead->proven &&
+        work->commits->choice.prepare->state == ROW_BUILDING)
+        generation = ~process->machine.run_generation; /* stops it */
     /* Set the desired run before permitting a start, so that the start uses it. */
     if (!ready)
         set_permitted(work, process, false);

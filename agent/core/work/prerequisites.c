@@ -113,7 +113,7 @@ static size_t list_needed(const struct work *work, struct effect_prerequisite *l
             add_needed(list, &count, (struct effect_prerequisite){mount_key(*path), NULL, *path});
     }
     add_results(work, desired, list, &count);
-    add_results(work, work->commits->held.event.desired, list, &count);
+    add_results(work, work->commits->held.desired, list, &count);
     if (offsite_is_for(desired->offsite, work->core->config.head.name,
                        work->core->config.coordinator))
         add_packages(list, &count, restic);
@@ -145,8 +145,7 @@ static void publish_installing(struct work *work)
 
 void prerequisites_update(struct work *work)
 {
-    size_t room = count_declared(work->core->desired) +
-                  count_declared(work->commits->held.event.desired),
+    size_t room = count_declared(work->core->desired) + count_declared(work->commits->held.desired),
            count;
     bool changed = work->prerequisites_number != work->core->desired_number;
     struct effect_prerequisite *needed;

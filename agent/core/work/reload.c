@@ -49,12 +49,9 @@ bool reload_changes_probes(const struct process *process)
 /* The files of an adopted process are unknown. They count as outdated until the commit is good. */
 static bool changes_files(const struct work *work, const struct process *process)
 {
-    const struct rollout *rollout = &work->commits->rollout;
-
     if (process->delivered != 0)
         return process->rendering.contents != process->delivered;
-    return process->rendering.contents != NO_FILES && rollout->state != ROLLOUT_GOOD &&
-           strcmp(rollout->commit, work->core->desired->commit) == 0;
+    return process->rendering.contents != NO_FILES && work->commits->rollout.state != ROLLOUT_GOOD;
 }
 
 /* ---- checking files before a process gets them ---- */
@@ -222,7 +219,7 @@ void reload_update(struct work *work, struct process *process)
 void reload_clear_backoff(struct work *work)
 {
     const struct desired *desired = work->core->desired;
-    bool rolled_back = work->commits->rollout.state == ROLLOUT_BACK;
+    bool rolled_back = commits_is_back(work->commits);
 
     for (size_t i = 0; desired != NULL && i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];

@@ -20,19 +20,19 @@ static void reply_sync(struct api *api, struct http_request *request)
     bool remotes = api_query_number(request, "remotes", 0) != 0;
     json_t *document;
 
-    if (api->self->node != NULL && applied[0] == '\0')
-        snprintf(message, sizeof message, "the repository's branch has no commit yet");
-    else if (api->self->node != NULL && node_held(api->self->node, &held, &canary))
+    if (api->self->node != NULL && node_held(api->self->node, &held, &canary))
         snprintf(message, sizeof message, "%.10s waits %s%s", held,
                  canary[0] != '\0' ? "until it is ready on the canary "
                                    : "for its builds and downloads",
                  canary);
+    else if (api->self->node != NULL && applied[0] == '\0')
+        snprintf(message, sizeof message, "the repository's branch has no commit yet");
     else if (api->self->node != NULL)
         snprintf(message, sizeof message,
                  api->repository->failed ? "still at %.10s: see agentctl events" : "applied: %.10s",
                  applied);
     document = json_pack("{s:s, s:s, s:s, s:s}", "apiVersion", API_VERSION, "kind", "Sync",
-                         "commit", applied, "message", message);
+                         "commit", held != NULL ? held : applied, "message", message);
     if (document != NULL && remotes && api->repository->remote_silent)
         json_object_set_new(document, "remoteError", json_string(api->repository->remote_reason));
     api_reply_json(request, document);

@@ -237,10 +237,10 @@ static json_t *run_commit(struct api *api, void *value, struct store *store, str
 static void submit_commit(struct api *api, void *value)
 {
     const struct commit *c = value;
-    struct effect_fetch fetch = {.from = api->self->identity.id};
+    struct effect_load load = {.from = api->self->identity.id};
 
-    memcpy(fetch.commit, c->id, sizeof fetch.commit);
-    uv_sync_fetch(api->repository->sync, &fetch);
+    memcpy(load.commit, c->id, sizeof load.commit);
+    uv_sync_load(api->repository->sync, &load);
 }
 
 void api_post_commit(struct api *api, struct http_request *request)

@@ -1,5 +1,6 @@
 /* desired_parse: documents of a commit, and what each of them is. */
 #include <assert.h>
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +19,8 @@ static_assert(DESIRED_DEPTH_MAX == TREE_DEPTH_MAX, "one limit of nesting");
 struct owner {
     struct desired desired;
     struct arena arena;
+    unsigned shares;            /* further calls of desired_free that it outlives */
+    struct desired *sources[2]; /* a copy points into these */
 };
 
 int object_error(const struct object *object, const char *path, const char *format, ...)
@@ -473,13 +476,82 @@ int desired_parse(const char *commit, const struct desired_file *files, size_t c
     return rc;
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): a failed commit has no failed commit. */
+struct desired *desired_share(struct desired *desired)
+{
+    if (desired != NULL)
+        ((struct owner *)desired)->shares++;
+    return desired;
+}
+
+struct desired *desired_copy(struct desired *desired)
+{
+    struct owner *owner = calloc(1, sizeof *owner);
+
+    if (owner == NULL)
+        return NULL;
+    assert(desired->failed == NULL);
+    owner->desired = *desired;
+    owner->sources[0] = desired_share(desired);
+    return &owner->desired;
+}
+
+/* Whether the rest of @desired, which was made for @now, fits @old of the state @earlier too. */
+static bool can_replace(const struct desired *desired, const struct desired_workload *now,
+                        const struct desired *earlier, const struct desired_workload *old)
+{
+    bool fits = now->pair == NULL && old->pair == NULL && now->cron == old->cron &&
+                now->port_count == old->port_count;
+
+    for (size_t i = 0; fits && i < old->port_count; i++)
+        fits = strcmp(now->ports[i].name, old->ports[i].name) == 0;
+    for (size_t i = 0; fits && old->depends_on != NULL && old->depends_on[i] != NULL; i++)
+        fits = desired_workload(desired, old->depends_on[i]) != NULL;
+    for (size_t i = 0; fits && old->secrets != NULL && old->secrets[i] != NULL; i++) {
+        const struct desired_secret *secret = desired_secret(desired, old->secrets[i]);
+
+        fits = secret != NULL && secret->digest == desired_secret(earlier, secret->name)->digest;
+    }
+    return fits && (old->data_from == NULL || desired_workload(desired, old->data_from) != NULL);
+}
+
+struct desired *desired_mix(struct desired *desired, struct desired *earlier, const char *name)
+{
+    const struct desired_workload *now = desired_workload(desired, name);
+    const struct desired_workload *old = desired_workload(earlier, name);
+    size_t size = desired->workload_count * sizeof *now;
+    struct desired_workload *list;
+    struct owner *owner;
+
+    if (now == NULL ||
+        !can_replace(desired, now, old != NULL ? earlier : desired, old != NULL ? old : now))
+        return NULL;
+    owner = (struct owner *)desired_copy(desired);
+    list = owner != NULL ? arena_alloc(&owner->arena, size) : NULL;
+    if (list == NULL) {
+        desired_free((struct desired *)owner);
+        return NULL;
+    }
+    owner->desired.workloads = memcpy(list, desired->workloads, size);
+    owner->sources[1] = desired_share(earlier);
+    list += now - desired->workloads;
+    if (old != NULL) {
+        *list = *old;
+    } else {
+        list->replicas = 0;
+        list->digest = ~now->digest;
+    }
+    return &owner->desired;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): copies are at most HOLDS_MAX deep. */
 void desired_free(struct desired *desired)
 {
     struct owner *owner = (struct owner *)desired; /* its first member */
 
-    if (desired == NULL)
+    if (desired == NULL || owner->shares-- > 0)
         return;
+    desired_free(owner->sources[0]);
+    desired_free(owner->sources[1]);
     if (desired->failed != NULL)
         free((void *)desired->routes);
     desired_free(desired->failed);

@@ -1,4 +1,5 @@
-/* Which nodes try a commit first, and who waits for them (agent/core/commit/canary.c). */
+/* Which commit a node chooses: canaries, the store, rollbacks and late answers (agent/core/commit).
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,11 +9,13 @@
 
 #include <cmocka.h>
 
+#include "agent/core/commit/failure.h"
 #include "agent/core/node_parts.h"
 
 #define A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define B "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 #define C "cccccccccccccccccccccccccccccccccccccccc"
+#define D "dddddddddddddddddddddddddddddddddddddddd"
 #define START 100000
 
 static const node_id self = {11};
@@ -20,8 +23,9 @@ static const node_id pi1 = {12};
 static const node_id pi3 = {13};
 static struct node *node;
 static struct rollout_marks marks; /* as the store has them */
-static char applied[COMMIT_TEXT];  /* of the latest step: EFFECT_APPLY; "" for none */
-static char fetched[COMMIT_TEXT];  /* of the latest EFFECT_FETCH */
+static char stored[COMMIT_TEXT];   /* of the latest EFFECT_STORE */
+static char loaded[COMMIT_TEXT];   /* of the latest EFFECT_LOAD */
+static const char *version;        /* of all members */
 static unsigned warnings;
 
 static void step(struct node_event *event, int64_t ms)
@@ -30,13 +34,12 @@ static void step(struct node_event *event, int64_t ms)
 
     event->wall = 1700000000;
     assert_int_equal(node_step(node, mono_add(node->core.now, ms), event, &out), ERR_NONE);
-    applied[0] = '\0';
     for (size_t i = 0; i < out.count; i++) {
         const struct effect *e = &out.effects[i];
-        if (e->type == EFFECT_APPLY)
-            snprintf(applied, sizeof applied, "%s", e->apply.commit);
-        else if (e->type == EFFECT_FETCH)
-            snprintf(fetched, sizeof fetched, "%s", e->fetch.commit);
+        if (e->type == EFFECT_STORE)
+            snprintf(stored, sizeof stored, "%s", e->store.desired->commit);
+        else if (e->type == EFFECT_LOAD)
+            snprintf(loaded, sizeof loaded, "%s", e->load.commit);
         else if (e->type == EFFECT_MARKS)
             marks = e->marks->marks;
         else if (e->type == EFFECT_EVENT && e->event->severity == EFFECT_WARNING &&
@@ -58,17 +61,17 @@ static void admit(node_id id, const char *name)
 
     event.peer.head = (struct value_head){.role = VALUE_ROLE_AGENT, .serial = (uint32_t)id.v};
     snprintf(event.peer.head.name, sizeof event.peer.head.name, "%s", name);
+    snprintf(event.peer.head.version, sizeof event.peer.head.version, "%s", version);
     step(&event, 0);
 }
 
-/* What the executor does with a commit that it has read and stored. */
+/* What the executor does with a commit that it has read. */
 static void deliver(const char *commit, const char *canary, const char *in_cluster_yaml,
-                    bool requested)
+                    struct node_event_desired facts)
 {
     char text[512];
     struct desired_file file = {.path = "cluster.yaml", .data = text};
-    struct node_event event = {.type = NODE_DESIRED,
-                               .desired = {.canary = canary, .requested = requested}};
+    struct node_event event = {.type = NODE_DESIRED, .desired = facts};
     struct err err;
 
     snprintf(text, sizeof text,
@@ -77,13 +80,20 @@ static void deliver(const char *commit, const char *canary, const char *in_clust
              in_cluster_yaml != NULL ? ", canary: " : "",
              in_cluster_yaml != NULL ? in_cluster_yaml : "");
     file.size = strlen(text);
+    event.desired.canary = canary;
+    event.desired.place = commit[0] - 'a' + 1;
     assert_int_equal(desired_parse(commit, &file, 1, &event.desired.desired, NULL, &err), ERR_NONE);
     step(&event, 0);
 }
 
 static void push(const char *commit, const char *canary, const char *in_cluster_yaml)
 {
-    deliver(commit, canary, in_cluster_yaml, false);
+    deliver(commit, canary, in_cluster_yaml, (struct node_event_desired){0});
+}
+
+static void load_older(const char *commit)
+{
+    deliver(commit, NULL, NULL, (struct node_event_desired){.is_older = true});
 }
 
 static void create(void)
@@ -97,6 +107,7 @@ static void create(void)
                                  .adopted = {.number = 1, .count = 1, .voters = {self}}};
     struct err err;
 
+    snprintf(config.head.version, sizeof config.head.version, "%s", version);
     assert_int_equal(node_create(&config, &node, &err), ERR_NONE);
     admit(pi1, "pi1");
     admit(pi3, "pi3");
@@ -143,6 +154,7 @@ static int set_up(void **state)
 {
     (void)state;
     marks = (struct rollout_marks){.good = {A}};
+    version = "0.4.0";
     create();
     is(pi1, MEMBER_ALIVE);
     is(pi3, MEMBER_ALIVE);
@@ -227,9 +239,9 @@ static void a_canary_that_is_away_from_the_beginning_is_waited_for(void **state)
     assert_true(holds(C));
     shows(pi3, C, VALUE_HEALTH_READY);
     assert_true(runs(C));
-    push(B, NULL, "pi1");
-    shows(pi3, B, VALUE_HEALTH_GOOD);
-    assert_true(runs(B));
+    push(D, NULL, "pi1");
+    shows(pi3, D, VALUE_HEALTH_GOOD);
+    assert_true(runs(D));
 }
 
 static void a_later_commit_takes_its_place(void **state)
@@ -251,7 +263,7 @@ static void what_the_canary_gives_up_is_never_applied(void **state)
     push(B, "pi1", NULL);
     snprintf(canary->commit.bad, sizeof canary->commit.bad, "%s", B);
     canary->commit.health = VALUE_HEALTH_BACK;
-    commits_seen(&node->commits, canary);
+    failure_follow(&node->commits, canary);
     wait_ms(1);
     assert_false(node_held(node, &commit, &name));
     assert_true(runs(A));
@@ -262,24 +274,22 @@ static void what_the_canary_gives_up_is_never_applied(void **state)
 static void a_restart_while_it_waits_goes_on_with_what_ran(void **state)
 {
     (void)state;
-    push(C, NULL, NULL); /* not good yet: it is what runs that counts */
-    push(B, "pi1", NULL);
-    assert_true(holds(B) && runs(C));
+    push(B, NULL, NULL); /* not good yet: it is what runs that counts */
+    push(C, "pi1", NULL);
+    assert_true(holds(C) && runs(B));
+    assert_string_equal(stored, B);
     restart();
-    push(B, "pi1", NULL); /* the branch stands there */
-    assert_string_equal(applied, C);
-    wait_ms(5000);
-    assert_string_equal(applied, C); /* until it comes */
-    push(C, NULL, NULL);
-    assert_true(runs(C) && holds(B));
-    assert_string_equal(applied, "");
-    shows(pi1, B, VALUE_HEALTH_READY);
-    assert_true(runs(B));
-    assert_string_equal(applied, B); /* stored is what runs */
+    push(C, "pi1", NULL); /* the branch stands there */
+    load_older(A);
+    assert_null(node->desired);
+    load_older(B);
+    assert_true(runs(B) && holds(C));
+    shows(pi1, C, VALUE_HEALTH_READY);
+    assert_true(runs(C));
+    assert_string_equal(stored, C);
     restart();
-    push(B, "pi1", NULL); /* it was let go on before */
-    assert_true(runs(B));
-    assert_string_equal(applied, "");
+    push(C, "pi1", NULL); /* it was let go on before */
+    assert_true(runs(C));
 }
 
 static void a_commit_that_came_with_the_restart_waits_too(void **state)
@@ -287,14 +297,13 @@ static void a_commit_that_came_with_the_restart_waits_too(void **state)
     (void)state;
     restart();
     push(B, NULL, "pi1");
-    assert_string_equal(applied, A);
-    push(A, NULL, NULL);
+    assert_string_equal(loaded, A);
+    load_older(A);
     assert_true(runs(A) && holds(B));
     /* A node without anything keeps it as well. */
     marks = (struct rollout_marks){.good = {""}};
     restart();
     push(B, NULL, "pi1");
-    assert_string_equal(applied, "");
     assert_null(node->desired);
     assert_string_equal(node->commits.own.next, B);
     shows(pi1, B, VALUE_HEALTH_READY);
@@ -309,9 +318,9 @@ static void publishes(const char *commit, uint8_t health, const char *bad)
     snprintf(peer->commit.commit, sizeof peer->commit.commit, "%s", commit);
     snprintf(peer->commit.bad, sizeof peer->commit.bad, "%s", bad);
     peer->commit.health = health;
-    fetched[0] = '\0';
+    loaded[0] = '\0';
     outbox_reset(&node->outbox);
-    commits_seen(&node->commits, peer);
+    failure_follow(&node->commits, peer);
     node->stepped = false; /* so that the next step returns these effects */
     wait_ms(1);
 }
@@ -322,7 +331,7 @@ static void a_new_node_runs_what_the_canary_has_returned_to(void **state)
     marks = (struct rollout_marks){.good = {""}};
     restart();
     publishes(A, VALUE_HEALTH_BACK, B);
-    assert_string_equal(fetched, A);
+    assert_string_equal(loaded, A);
     push(A, NULL, "pi1");
     assert_true(runs(A));
 }
@@ -333,12 +342,13 @@ static void a_new_node_fetches_the_older_commit_after_a_rollback(void **state)
     marks = (struct rollout_marks){.good = {""}};
     restart();
     publishes(A, VALUE_HEALTH_GOOD, "");
-    push(B, "pi1", NULL); /* from a remote; the fetch of A then finds that A is older */
+    push(B, "pi1", NULL); /* from a remote */
+    step(&(struct node_event){.type = NODE_COMMIT, .commit = {A, .result = NODE_COMMIT_OLDER}}, 0);
     publishes(B, VALUE_HEALTH_TRYING, "");
     assert_true(holds(B));
     publishes(A, VALUE_HEALTH_BACK, B);
     assert_false(holds(B));
-    assert_string_equal(fetched, A);
+    assert_string_equal(loaded, A);
 }
 
 static void a_canary_that_is_rolling_back_has_not_passed(void **state)
@@ -362,29 +372,99 @@ static void names_that_the_flock_does_not_know(void **state)
     assert_int_equal(warnings, 1);
 }
 
-static void a_second_answer_does_not_undo_a_newer_commit(void **state)
+static void a_late_answer_does_not_undo_a_newer_commit(void **state)
 {
     (void)state;
-    commits_switch_to(&node->commits, A);
-    wait_ms(6000);
-    assert_string_equal(applied, A); /* the retry */
-    deliver(A, NULL, NULL, true);
+    push(B, NULL, NULL);
     push(C, NULL, NULL);
-    deliver(A, NULL, NULL, true);
+    load_older(B);
+    load_older(A);
     assert_true(runs(C));
-    assert_string_equal(applied, C);
+    assert_string_equal(stored, C);
 }
 
-static void the_answer_to_a_replaced_request_is_ignored(void **state)
+static void a_new_commit_runs_only_once_it_is_stored(void **state)
+{
+    struct node_event answer = {.type = NODE_COMMIT,
+                                .commit = {B, .result = NODE_COMMIT_NOT_STORED, .reason = "full"}};
+
+    (void)state;
+    deliver(B, NULL, NULL, (struct node_event_desired){.must_store = true});
+    assert_string_equal(stored, B);
+    step(&answer, 0);
+    assert_true(runs(A) && node->commits.own.state == VALUE_COMMIT_FAILED);
+    answer.commit.result = NODE_COMMIT_STORED;
+    step(&answer, 0);
+    assert_true(runs(B) && node->commits.own.state == VALUE_COMMIT_APPLIED);
+}
+
+static void a_rollback_takes_one_step_and_loads_nothing(void **state)
 {
     (void)state;
+    push(B, NULL, NULL);
     push(C, NULL, NULL);
-    commits_switch_to(&node->commits, A);
-    commits_switch_to(&node->commits, C);
-    deliver(A, NULL, NULL, true);
+    publishes(A, VALUE_HEALTH_BACK, C);
+    assert_true(runs(A) && node->commits.own.health == VALUE_HEALTH_BACK);
+    assert_string_equal(loaded, "");
+    assert_string_equal(stored, A);
+    assert_string_equal(marks.bad[0], C);
+}
+
+static void make_good(const char *commit)
+{
+    push(commit, NULL, NULL);
+    shows(pi1, commit, VALUE_HEALTH_READY);
+    shows(pi3, commit, VALUE_HEALTH_READY);
+    wait_ms(ROLLOUT_STABLE_MS);
+    wait_ms(1);
+    assert_string_equal(marks.good[0], commit);
+}
+
+static void a_node_that_returns_does_not_undo_a_good_commit(void **state)
+{
+    (void)state;
+    make_good(B);
+    publishes(A, VALUE_HEALTH_BACK, B);
+    assert_true(runs(B) && node->commits.own.health == VALUE_HEALTH_GOOD);
+    /* The same from the other side. */
+    push(C, NULL, NULL);
+    publishes(B, VALUE_HEALTH_BACK, C);
+    assert_true(runs(B));
+    shows(pi3, C, VALUE_HEALTH_GOOD);
     assert_true(runs(C));
-    deliver(C, NULL, NULL, true);
-    assert_true(runs(C));
+    assert_string_equal(marks.bad[0], "");
+}
+
+static void beside_an_older_release_a_bad_mark_wins(void **state)
+{
+    (void)state;
+    version = "0.3.0";
+    restart();
+    is(pi1, MEMBER_ALIVE);
+    is(pi3, MEMBER_ALIVE);
+    push(A, NULL, NULL);
+    make_good(B);
+    publishes(A, VALUE_HEALTH_BACK, B);
+    assert_string_equal(loaded, A);
+    load_older(A);
+    shows(pi3, B, VALUE_HEALTH_GOOD);
+    assert_true(runs(A));
+}
+
+static void the_marks_are_bounded_and_bad_overrides_good(void **state)
+{
+    char commit[COMMIT_TEXT] = A;
+
+    (void)state;
+    for (unsigned i = 0; i < 2 * ROWS_MAX; i++) {
+        snprintf(commit, sizeof commit, "%040u", i);
+        publishes(A, VALUE_HEALTH_BACK, commit);
+    }
+    assert_string_equal(marks.bad[0], commit);
+    assert_string_equal(marks.good[0], A);
+    marks = (struct rollout_marks){.good = {B, A}, .bad = {C, B}};
+    restart();
+    assert_string_equal(node->commits.marks.good[0], A);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -403,8 +483,12 @@ int main(void)
         TEST(a_new_node_runs_what_the_canary_has_returned_to),
         TEST(a_new_node_fetches_the_older_commit_after_a_rollback),
         TEST(a_canary_that_is_rolling_back_has_not_passed),
-        TEST(a_second_answer_does_not_undo_a_newer_commit),
-        TEST(the_answer_to_a_replaced_request_is_ignored),
+        TEST(a_late_answer_does_not_undo_a_newer_commit),
+        TEST(a_new_commit_runs_only_once_it_is_stored),
+        TEST(a_rollback_takes_one_step_and_loads_nothing),
+        TEST(a_node_that_returns_does_not_undo_a_good_commit),
+        TEST(beside_an_older_release_a_bad_mark_wins),
+        TEST(the_marks_are_bounded_and_bad_overrides_good),
         TEST(names_that_the_flock_does_not_know),
     };
 

@@ -28,7 +28,7 @@ static void step(struct node_event event, int64_t ms)
 
         seen.starts += e->type == EFFECT_START;
         seen.stops += e->type == EFFECT_STOP;
-        seen.rollbacks += e->type == EFFECT_APPLY;
+        seen.rollbacks += e->type == EFFECT_MARKS && e->marks->reason[0] != '\0';
         if (e->type == EFFECT_PREREQUISITES) {
             seen.needed = e->prerequisites.count;
             seen.key = e->prerequisites.items[0].key;

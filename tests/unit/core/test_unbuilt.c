@@ -20,7 +20,7 @@ static struct {
     uint64_t key;     /* of its last item */
     uint64_t package; /* the key of the last list of packages */
     bool may_start, may_prune;
-    char apply[COMMIT_TEXT];
+    char load[COMMIT_TEXT], store[COMMIT_TEXT];
 } seen;
 
 static void note_effect(const struct effect *e)
@@ -29,8 +29,10 @@ static void note_effect(const struct effect *e)
     seen.stops += e->type == EFFECT_STOP;
     if (e->type == EFFECT_MARKS)
         marks = e->marks->marks;
-    if (e->type == EFFECT_APPLY)
-        memcpy(seen.apply, e->apply.commit, COMMIT_TEXT);
+    if (e->type == EFFECT_LOAD)
+        memcpy(seen.load, e->load.commit, COMMIT_TEXT);
+    if (e->type == EFFECT_STORE)
+        memcpy(seen.store, e->store.desired->commit, COMMIT_TEXT);
     for (size_t i = 0; e->type == EFFECT_PREREQUISITES && i < e->prerequisites.count; i++)
         if (e->prerequisites.items[i].packages != NULL)
             seen.package = e->prerequisites.items[i].key;
@@ -77,25 +79,18 @@ static struct desired *make_commit(unsigned commit, unsigned sources, const char
     return desired;
 }
 
-/* @instead: the failed commit that this one replaces, or NULL. */
-static void apply(unsigned commit, unsigned sources, const char *document, const char *instead)
+static void load(unsigned commit, unsigned sources, const char *document, bool is_older)
 {
-    struct desired *desired = make_commit(commit, sources, document);
+    struct node_event event = {.type = NODE_DESIRED,
+                               .desired = {.place = commit, .is_older = is_older}};
 
-    step((struct node_event){.type = NODE_DESIRED, .desired = {desired, .instead = instead}}, 0);
-}
-
-/* Answers an EFFECT_APPLY. */
-static void answer(unsigned commit, unsigned sources, const char *document)
-{
-    struct desired *desired = make_commit(commit, sources, document);
-
-    step((struct node_event){.type = NODE_DESIRED, .desired = {desired, .requested = true}}, 0);
+    event.desired.desired = make_commit(commit, sources, document);
+    step(event, 0);
 }
 
 static void push(unsigned commit, unsigned sources, const char *document)
 {
-    apply(commit, sources, document, NULL);
+    load(commit, sources, document, false);
 }
 
 static void report(uint64_t key, enum prerequisite_state state)
@@ -117,7 +112,7 @@ static bool runs(unsigned commit)
 
 static bool is_bad(unsigned commit)
 {
-    return rollout_is_bad(&node->commits.rollout, id_of(commit));
+    return commits_is_bad(&node->commits, id_of(commit));
 }
 
 static void create(void)
@@ -289,23 +284,26 @@ static void a_peers_failed_build_does_not_end_the_probation_before_it(void **sta
     push(2, 1, WEB("") "  restartPolicy: OnFailure\n");
     push(3, 2, WEB(""));
     memcpy(peer->commit.bad, id_of(3), COMMIT_TEXT);
-    commits_follow_rollback(&node->commits, peer);
+    failure_follow(&node->commits, peer);
+    wait_s(1);
     assert_true(runs(2) && is_bad(3));
     assert_int_equal(node->commits.own.health, VALUE_HEALTH_TRYING);
 }
 
 static void a_commit_that_replaces_a_failed_one_waits_for_its_build(void **state)
 {
-    char failed[COMMIT_TEXT];
+    struct peer *peer = add_peer();
 
     (void)state;
-    memcpy(failed, id_of(3), sizeof failed);
-    apply(2, 2, WEB(""), failed);
-    failed[0] = '\0'; /* an event's text lasts only for its step */
+    push(3, 3, WEB(""));
+    report(seen.key, PREREQUISITE_FAILED);
+    memcpy(peer->commit.commit, id_of(2), COMMIT_TEXT);
+    wait_s(1);
+    assert_string_equal(seen.load, id_of(2));
+    load(2, 2, WEB(""), true);
     assert_true(runs(1));
     report(seen.key, PREREQUISITE_MET);
-    assert_true(runs(2));
-    assert_string_equal(node->commits.rollout.instead, id_of(3));
+    assert_true(runs(2) && commits_is_back(&node->commits));
 }
 
 static void a_commit_that_is_good_elsewhere_is_not_failed(void **state)
@@ -360,15 +358,14 @@ static void a_restart_during_a_build_goes_back_to_the_old_commit(void **state)
     create();
     push(2, 2, WEB(""));
     assert_null(node->desired);
-    assert_string_equal(seen.apply, id_of(1));
-    push(1, 1, WEB(""));
+    assert_string_equal(seen.load, id_of(1));
+    load(1, 1, WEB(""), true);
     assert_true(runs(1));
     report(seen.key, PREREQUISITE_MET);
     assert_true(runs(2));
-    wait_s(1);
-    assert_string_equal(seen.apply, id_of(2));
+    assert_string_equal(seen.store, id_of(2));
     push(3, 2, WEB(""));
-    answer(2, 2, WEB("")); /* it comes late */
+    load(2, 2, WEB(""), true); /* it comes late */
     assert_true(runs(3));
 }
 

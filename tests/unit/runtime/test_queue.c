@@ -32,7 +32,7 @@ int node_step(struct node *node, mono_t now, const struct node_event *event, str
     case NODE_DESIRED:
         texts[0] = event->desired.subject;
         texts[1] = event->desired.canary;
-        texts[2] = event->desired.instead;
+        texts[2] = event->desired.parent;
         break;
     case NODE_COMMIT:
         texts[0] = event->commit.reason;
@@ -83,7 +83,7 @@ static void submit_all(void *context, const struct node_event *event, const stru
 {
     char a[8] = "a", b[8] = "b", c[8] = "c";
     const struct node_event events[] = {
-        {.type = NODE_DESIRED, .desired = {.subject = a, .canary = b, .instead = c}},
+        {.type = NODE_DESIRED, .desired = {.subject = a, .canary = b, .parent = c}},
         {.type = NODE_COMMIT, .commit.reason = a},
         {.type = NODE_CRON, .cron.workload = a},
         {.type = NODE_FENCE, .fence.reason = a},

@@ -115,11 +115,19 @@ static void report_apps(struct progress *p, const json_t *status)
     }
 }
 
-/* Prints why nodes hold the commit back. Returns the last such reason, or NULL if none does. */
-static const char *report_held(struct progress *p, const json_t *status)
+/* A release before 0.4 has no code for that. */
+static bool misses_canary(const json_t *state)
 {
-    const char *reason = NULL;
-    const json_t *node;
+    const json_t *holdup = json_object_get(state, "holdup");
+
+    return holdup != NULL ? member_is(holdup, "why", "CanaryAway")
+                          : text_ends_with(member_string(state, "reason"), "is unavailable");
+}
+
+/* Prints why nodes hold the commit back. Returns the state of the last such node, or NULL. */
+static const json_t *report_held(struct progress *p, const json_t *status)
+{
+    const json_t *node, *holder = NULL;
     size_t i;
 
     json_array_foreach(json_object_get(status, "nodes"), i, node)
@@ -127,10 +135,10 @@ static const char *report_held(struct progress *p, const json_t *status)
         const json_t *state = verdict_state(node);
         if (!verdict_names(state, "next", p->commit))
             continue;
-        reason = member_string(state, "reason");
-        report(p, member_string(node, "name"), reason);
+        holder = state;
+        report(p, member_string(node, "name"), member_string(state, "reason"));
     }
-    return reason;
+    return holder;
 }
 
 /* Lists the live nodes on which the commit has passed, or else those on which it has not. */
@@ -267,7 +275,7 @@ static const char *find_awaited(const struct progress *p, const json_t *status)
 static bool look(struct progress *p, const json_t *status, bool *held)
 {
     const char *self = member_string(json_object_get(status, "self"), "name");
-    const json_t *own = find_state(status, self);
+    const json_t *own = find_state(status, self), *holder;
     enum verdict verdict = verdict_of(status, p->commit);
     char nodes[LINE_SIZE];
     const char *reason;
@@ -278,10 +286,10 @@ static bool look(struct progress *p, const json_t *status, bool *held)
         verdict_print_failure(p->context, status, p->commit, VERDICT_PREFIX);
     if (verdict != VERDICT_PENDING)
         return true;
-    reason = report_held(p, status);
-    *held = reason != NULL;
-    if (*held && text_ends_with(reason, "is unavailable")) { /* its canary */
-        print_pending(p, reason);
+    holder = report_held(p, status);
+    *held = holder != NULL;
+    if (*held && misses_canary(holder)) {
+        print_pending(p, member_string(holder, "reason"));
         return true;
     }
     reason = find_awaited(p, status);

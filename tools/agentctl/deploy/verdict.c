@@ -35,9 +35,13 @@ bool verdict_names(const json_t *state, const char *name, const char *commit)
     return strncmp(member_string(state, name), commit, strlen(commit)) == 0;
 }
 
-/* The reason of a refusal begins with ten digits of the commit. */
+/* A release before 0.4 has no code. Its reason begins with ten digits of the commit. */
 static bool has_refused(const json_t *state, const char *commit)
 {
+    const json_t *holdup = json_object_get(state, "holdup");
+
+    if (holdup != NULL)
+        return member_is(holdup, "why", "Refused") && verdict_names(holdup, "commit", commit);
     return (member_is(state, "state", "failed") || member_is(state, "state", "diverged")) &&
            strncmp(member_string(state, "reason"), commit, strnlen(commit, 10)) == 0;
 }

@@ -121,7 +121,7 @@ static uint64_t identify_replicas(const struct work *work, const struct desired_
 static void note_good_version(const struct work *work, const struct desired_workload *w,
                               struct traffic *t, uint64_t replicas)
 {
-    if (strcmp(work->core->desired->commit, work->commits->rollout.marks.good[0]) != 0)
+    if (strcmp(work->core->desired->commit, work->commits->marks.good[0]) != 0)
         return;
     if (w->digest != t->good_digest)
         compare_promote(&t->comparison);

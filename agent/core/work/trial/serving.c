@@ -81,20 +81,18 @@ void serving_view_unfit(const struct work *work, struct commit_view *view)
     const struct commits *commits = work->commits;
     const struct placement *p = &work->placement;
 
-    if (commits->baseline.pairs == NULL || /* nothing is known to have fitted before */
-        strcmp(commits->own.commit, commits->rollout.marks.good[0]) == 0 ||
-        commits_is_proven_by_peer(commits, commits->own.commit))
-        return;
     for (size_t i = 0; i < p->pending_count; i++) {
         const struct desired_workload *w = find_unfit(work, &p->pending[i]);
+        const struct desired *before = w != NULL ? commits_find_before(commits, w) : NULL;
         struct evidence item = {.why = WHY_NO_FIT, .workload = w, .at = work->core->now};
         char text[2 * VALUE_REASON_MAX];
 
         /* A new workload takes nothing away, so it may wait for a node that is about to join. */
-        if (w == NULL || (commits->unfit & bit_of(w->name)) != 0 ||
-            (!commits_had(commits, w) && fits_future_node(work, w)))
+        if (before == NULL || (commits->unfit & bit_of(w->name)) != 0 ||
+            (desired_workload(before, w->name) == NULL && fits_future_node(work, w)))
             continue;
-        if (!commits_had(commits, w)) /* gossip may still bring the news of such a node */
+        if (desired_workload(before, w->name) ==
+            NULL) /* gossip may still bring the news of such a node */
             item.at = mono_add(work->desired_at, TRIAL_KNOWN_MS);
         snprintf(text, sizeof text, "%.63s fits no node: %s", w->name, p->pending[i].reason);
         utf8_shorten(item.text, sizeof item.text, text);

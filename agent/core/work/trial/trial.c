@@ -75,6 +75,14 @@ bool trial_runs_on_peer(const struct work *work, const char *name, const char *c
     return survey_commit(work, name, commit).served;
 }
 
+bool trial_is_outdated(const struct work *work, const struct desired_workload *w)
+{
+    const struct commit_row *ahead = work->commits->ahead, *next = work->commits->choice.prepare;
+
+    return ahead != NULL && next != NULL && w->pair == NULL && standing_differs(next->desired, w) &&
+           trial_runs_on_peer(work, w->name, ahead->id);
+}
+
 /* Whether something that @process declares is not ready, or not in the applied version. A suspect
  * node's replicas still count as ready, but they may be gone. */
 static bool lacks_dependency(const struct work *work, const struct process *process)
@@ -299,7 +307,7 @@ static bool is_blocked(const struct work *work, const struct instance *instance)
  * timeout is running. */
 static void view_peer_timeouts(const struct work *work, struct rollout_view *seen)
 {
-    const char *commit = work->commits->rollout.commit;
+    const char *commit = work->commits->own.commit;
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
@@ -527,12 +535,12 @@ static bool can_try_now(const struct work *work)
 void work_judge(struct work *work)
 {
     struct commits *commits = work->commits;
-    bool on_trial = commits_update(commits);
+    bool on_trial = commits_on_trial(commits);
     struct commit_view view = {0};
 
     /* Workloads that a shutdown stops say nothing about the commit. */
     if (work->core->desired != NULL && work->shutdown.phase == SHUTDOWN_NONE) {
-        if (!on_trial && strcmp(commits->own.commit, commits->rollout.marks.good[0]) == 0) {
+        if (!on_trial && strcmp(commits->own.commit, commits->marks.good[0]) == 0) {
             serving_note_unfit(work);
             on_trial = can_try_now(work);
             if (on_trial)
@@ -547,5 +555,4 @@ void work_judge(struct work *work)
         }
         serving_report_trouble(work);
     }
-    apps_update(commits);
 }

@@ -17,6 +17,9 @@ void trial_exited(const struct work *work, const struct process *process,
 /* Whether a present peer has applied @commit, and has a ready replica of the workload @name. */
 bool trial_runs_on_peer(const struct work *work, const char *name, const char *commit);
 
+/* Whether a present peer serves a newer version of @w, for which this node is not ready yet. */
+bool trial_is_outdated(const struct work *work, const struct desired_workload *w);
+
 /* Writes what an instance that is starting or being replaced is doing; "": neither is the case. */
 void trial_describe(const struct instance *instance, char text[VALUE_REASON_MAX]);
 

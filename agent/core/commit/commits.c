@@ -1,0 +1,420 @@
+/* Follows the table's choice: takes loaded commits through their gates, switches to the chosen one,
+ * and derives from the table what is stored and published. */
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/core/commit/apps.h"
+#include "agent/core/commit/failure.h"
+#include "agent/core/commit/unbuilt.h"
+#include "agent/desired/protection.h"
+#include "proto/record/value_codec.h"
+#include "proto/wire/codec_io.h"
+
+#define HOLDUP_KEY "holdup"
+#define FLUX_NOTE "k3s was not rolled back: it keeps what Flux has applied"
+
+/* Makes *@kept a share of @desired; either may be NULL. */
+static void keep(struct desired **kept, struct desired *desired)
+{
+    struct desired *old = *kept;
+
+    *kept = desired_share(desired);
+    desired_free(old);
+}
+
+struct commit_row *commits_running(const struct commits *commits)
+{
+    return rows_find(&commits->table, commits->own.commit);
+}
+
+bool commits_is_bad(const struct commits *commits, const char *commit)
+{
+    const struct commit_row *row = rows_find(&commits->table, commit);
+
+    return row != NULL && row->state == ROW_FAILED;
+}
+
+bool commits_is_back(const struct commits *commits)
+{
+    return commits->rollout.state == ROLLOUT_GOOD && commits->choice.failed != NULL &&
+           !commits->choice.failed->quiet;
+}
+
+/* ---- the marks ---- */
+
+/* Returns the effect, so that the caller can add to the history; NULL: there is no memory. */
+static struct effect_marks *emit_marks(struct commits *commits)
+{
+    struct effect_marks *effect = calloc(1, sizeof *effect);
+
+    rows_list_marks(&commits->table, &commits->marks);
+    if (effect == NULL) {
+        commits->outbox->no_memory = true;
+        return NULL;
+    }
+    effect->marks = commits->marks;
+    outbox_add(commits->outbox, EFFECT_MARKS)->marks = effect;
+    outbox_defer_free(commits->outbox, effect);
+    return effect;
+}
+
+void commits_persist(struct commits *commits, const struct commit_row *failed, const char *reason)
+{
+    struct effect_marks *effect = emit_marks(commits);
+
+    if (effect == NULL || failed == NULL || strcmp(failed->id, commits->marks.bad[0]) != 0)
+        return;
+    snprintf(effect->reason, sizeof effect->reason, "%s", reason);
+    memcpy(effect->subject, failed->subject, sizeof effect->subject);
+}
+
+void commits_mark_good(struct commits *commits, struct commit_row *row, bool was_tried)
+{
+    struct effect_marks *effect;
+
+    rows_set(&commits->table, row, ROW_GOOD);
+    effect = emit_marks(commits);
+    if (effect != NULL && was_tried)
+        memcpy(effect->ready, row->id, sizeof effect->ready);
+    commits->unproven = 0;
+    keep(&commits->previous, NULL);
+}
+
+static void set_mark(struct commits *commits, char mark[COMMIT_TEXT], const char *commit)
+{
+    if (strcmp(mark, commit) == 0)
+        return;
+    snprintf(mark, COMMIT_TEXT, "%s", commit);
+    (void)emit_marks(commits);
+}
+
+/* ---- the gates ---- */
+
+void commits_enter_gates(struct commits *commits, struct commit_row *row)
+{
+    rows_set(&commits->table, row,
+             strcmp(row->id, commits->marks.passed) == 0 ? ROW_STORING
+             : unbuilt_must_hold(commits, row->desired)  ? ROW_BUILDING
+                                                         : ROW_AWAITING_CANARY);
+}
+
+void commits_loaded(struct commits *commits, const struct node_event_desired *event)
+{
+    struct commit_row *row = rows_add(&commits->table, event->desired->commit, true);
+    bool is_same = row->desired != NULL && row->held.number != event->held.number &&
+                   row->held.recipe == event->held.recipe;
+    bool has_run = row->state == ROW_TRYING || row == commits->choice.good;
+
+    if (commits->store_failed)
+        keep(&commits->stored, NULL);
+    commits->store_failed = false;
+    if (!event->is_older)
+        commits->table.head = row;
+    row->place = event->place > 0 ? event->place : 1;
+    row->held = event->held;
+    row->asked = event->held.number;
+    row->retry = MONO_NEVER;
+    row->delay_ms = 0;
+    if (is_same || (event->is_older && row->state == ROW_REPLACED)) {
+        desired_free(event->desired);
+        desired_free(event->pushed);
+        return;
+    }
+    rows_unload(row);
+    row->desired = event->desired;
+    row->pushed = event->pushed;
+    row->must_store = event->must_store;
+    row->applied = event->applied;
+    snprintf(row->parent, sizeof row->parent, "%s", event->parent != NULL ? event->parent : "");
+    snprintf(row->subject, sizeof row->subject, "%s", event->subject != NULL ? event->subject : "");
+    snprintf(row->canary, sizeof row->canary, "%s", event->canary != NULL ? event->canary : "");
+    if (!has_run && row->state != ROW_FAILED && !(event->is_older && row->state == ROW_GOOD))
+        commits_enter_gates(commits, row);
+}
+
+static void hold(struct commits *commits, struct desired *desired)
+{
+    struct held_commit *held = &commits->held;
+
+    if (held->desired == desired)
+        return;
+    if (held->desired != NULL)
+        keep(&held->dropped, held->desired);
+    keep(&held->desired, desired);
+    held->number++;
+    held->waits_for[0] = '\0';
+    held->is_building = false;
+    held->missed_at = MONO_NEVER;
+    held->fetch_until = mono_add(commits->core->now, UNBUILT_FETCH_MS);
+    snprintf(held->progress, sizeof held->progress, "checking its builds and downloads");
+}
+
+/* unbuilt_update opens the first gate. A commit that passes all three at once is never held. */
+static void open_gates(struct commits *commits, struct commit_row *row)
+{
+    if (row == NULL || commits->held.desired != row->desired)
+        hold(commits, row != NULL && row->state < ROW_STORING &&
+                              (row->state == ROW_BUILDING || canary_list(commits, row)[0] != '\0')
+                          ? row->desired
+                          : NULL);
+    if (row != NULL && row->state == ROW_AWAITING_CANARY && !canary_is_awaited(commits, row))
+        rows_set(&commits->table, row, ROW_STORING);
+    if (row != NULL && row->state == ROW_STORING && !row->must_store) {
+        rows_set(&commits->table, row, ROW_TRYING);
+        hold(commits, NULL);
+    }
+}
+
+/* ---- the switch ---- */
+
+/* Begins the trial of @row, unless it is good, or is proven and replaces a failed commit. */
+static void begin_commit(struct commits *commits, struct commit_row *row)
+{
+    const struct desired_sync *sync = &row->desired->sync;
+    bool is_good = row->state == ROW_GOOD || (row->proven && commits->choice.failed != NULL);
+    struct effect_marks *effect;
+
+    if (commits->rollout.state != ROLLOUT_NONE && commits->rollout.state != ROLLOUT_GOOD &&
+        mono_is_never(commits->rollout.ready_since) &&
+        !commits_is_bad(commits, commits->own.commit) && (effect = emit_marks(commits)) != NULL)
+        memcpy(effect->unready, commits->own.commit, sizeof effect->unready);
+    memcpy(commits->own.commit, row->id, sizeof commits->own.commit);
+    snprintf(commits->own.subject, sizeof commits->own.subject, "%.150s", row->subject);
+    commits->own.applied = row->applied != 0 ? row->applied : commits->core->wall;
+    row->applied = 0;
+    rollout_begin(&commits->rollout, commits->core->now,
+                  is_good ? 0 : (int64_t)sync->health_timeout_s * 1000, sync->rollback);
+    commits->undone[0] = '\0';
+    if (commits_is_back(commits) && commits->base != NULL)
+        commits_report_rollback(commits, commits->core->desired, row->desired);
+    commits->unproven = commits->rollout.state == ROLLOUT_GOOD ? 0 : commits->unproven + 1;
+    keep(&commits->previous, commits->unproven > 0 ? commits->base : NULL);
+    if (row->state == ROW_TRYING && canary_list(commits, row)[0] != '\0')
+        set_mark(commits, commits->marks.passed, row->id);
+    if (commits->rollout.state == ROLLOUT_GOOD && row->state != ROW_GOOD)
+        commits_mark_good(commits, row, false);
+}
+
+/* Neither a hold nor a rollback takes off the passwords that the newest commit asks for. */
+static struct desired *find_guard(const struct commit_choice *choice)
+{
+    if (choice->failed == NULL)
+        return choice->run->pushed;
+    return choice->failed->pushed != NULL ? choice->failed->pushed : choice->failed->desired;
+}
+
+static struct desired *switch_to(struct commits *commits, struct commit_row *row)
+{
+    struct desired *guard = find_guard(&commits->choice), *state;
+
+    if (row->desired == commits->base && guard == commits->guard)
+        return NULL;
+    keep(&commits->guard, guard);
+    state = desired_copy(row->desired);
+    if (state == NULL || (guard != NULL && protection_keep(state, desired_share(guard)) != 0))
+        commits->outbox->no_memory = true;
+    if (commits->outbox->no_memory || (row->desired == commits->base && state->failed == NULL &&
+                                       commits->core->desired->failed == NULL)) {
+        desired_free(state);
+        return NULL;
+    }
+    if (strcmp(row->id, commits->own.commit) != 0) {
+        begin_commit(commits, row);
+    } else if (apps_reloaded(commits, commits->base, row) && !commits_on_trial(commits)) {
+        keep(&commits->previous, commits->base);
+        commits_reopen(commits);
+    }
+    keep(&commits->base, row->desired);
+    commits->refusal.state = 0;
+    commits->holds_unshown = true;
+    return state;
+}
+
+struct desired *commits_choose(struct commits *commits)
+{
+    struct commit_table *table = &commits->table;
+    struct commit_choice *choice = &commits->choice;
+
+    *choice = rows_choose(table);
+    open_gates(commits, choice->prepare);
+    if (choice->prepare != NULL)
+        *choice = rows_choose(table);
+    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++)
+        if (row->state >= ROW_BUILDING && row->state <= ROW_TRYING && row != choice->run &&
+            row != choice->prepare)
+            rows_set(table, row, ROW_REPLACED);
+    if (choice->run == NULL || choice->run->desired == NULL)
+        return NULL;
+    assert(choice->run->state == ROW_TRYING || choice->run->state == ROW_GOOD);
+    return switch_to(commits, choice->run);
+}
+
+/* ---- the end of a step ---- */
+
+static void store(struct commits *commits)
+{
+    const struct commit_row *row = commits->choice.prepare;
+
+    if (row == NULL || row->state != ROW_STORING)
+        row = commits->choice.run;
+    if (row == NULL || row->desired == NULL || row->desired == commits->stored)
+        return;
+    keep(&commits->stored, row->desired);
+    outbox_add(commits->outbox, EFFECT_STORE)->store =
+        (struct effect_store){row->desired, row->parent, row->subject};
+}
+
+static void write_reason(const struct commits *commits, struct value_commit *value)
+{
+    const struct held_commit *held = &commits->held;
+    bool flux = commits->base != NULL && commits->base->sync.applier == DESIRED_APPLIER_FLUX;
+
+    if (commits->refusal.state != 0)
+        memcpy(value->reason, commits->refusal.reason, sizeof value->reason);
+    else if (held->waits_for[0] != '\0')
+        snprintf(value->reason, sizeof value->reason,
+                 "%.10s waits until it is ready on the canary %s%s", value->next, held->waits_for,
+                 held->missed ? ", which is unavailable" : "");
+    else if (held->desired != NULL)
+        snprintf(value->reason, sizeof value->reason, "%.10s is not applied yet: %.*s", value->next,
+                 UNBUILT_PROGRESS_MAX, held->progress);
+    else if (value->health == VALUE_HEALTH_BACK && flux)
+        snprintf(value->reason, sizeof value->reason, "%.*s%s" FLUX_NOTE,
+                 (int)(sizeof value->reason - sizeof ". " FLUX_NOTE), commits->undone,
+                 commits->undone[0] != '\0' ? ". " : "");
+    else if (value->health == VALUE_HEALTH_BACK)
+        memcpy(value->reason, commits->undone, sizeof value->reason);
+}
+
+/* A hold for a canary takes the place of the health. One for builds does not, so that the running
+ * commit can still pass its trial. */
+static uint8_t find_health(const struct commits *commits)
+{
+    if (commits->held.waits_for[0] != '\0')
+        return VALUE_HEALTH_HELD;
+    if (commits_is_bad(commits, commits->own.commit))
+        return commits->choice.run != NULL ? VALUE_HEALTH_BACK : VALUE_HEALTH_UNHEALTHY;
+    return commits_is_back(commits) ? VALUE_HEALTH_BACK
+                                    : rollout_health(&commits->rollout, commits->core->now);
+}
+
+enum holdup commits_read_holdup(const struct commits *commits, const struct peer *peer,
+                                char commit[COMMIT_TEXT])
+{
+    struct record_view record;
+    struct unpack u;
+    uint64_t why;
+
+    if (records_get(commits->flock->records, peer->id, HOLDUP_KEY, &record) != ERR_NONE)
+        return HOLDUP_NONE;
+    unpack_begin(&u, record.value, record.value_len);
+    unpack_fields(&u, 2);
+    why = unpack_uint(&u, HOLDUP_REFUSED, HOLDUP_CANARY_AWAY);
+    unpack_text(&u, commit, COMMIT_TEXT);
+    return unpack_end(&u) == WIRE_OK ? (enum holdup)why : HOLDUP_NONE;
+}
+
+/* Says in a code what write_reason says in a sentence. */
+static void publish_holdup(struct commits *commits)
+{
+    const struct held_commit *held = &commits->held;
+    bool refused = commits->refusal.state != 0;
+    uint8_t bytes[2 * COMMIT_TEXT];
+    struct pack p;
+    size_t len;
+
+    pack_begin(&p, bytes, sizeof bytes);
+    pack_array(&p, 2);
+    pack_uint(&p, refused                                      ? HOLDUP_REFUSED
+                  : held->waits_for[0] != '\0' && held->missed ? HOLDUP_CANARY_AWAY
+                  : held->is_building                          ? HOLDUP_BUILDING
+                                                               : HOLDUP_WAITING);
+    pack_text(&p, refused ? commits->refusal.commit : commits->own.next, COMMIT_TEXT);
+    if ((refused || held->desired != NULL) && pack_end(&p, &len) == ERR_NONE)
+        flock_publish(commits->flock, HOLDUP_KEY, bytes, len);
+    else
+        flock_unpublish(commits->flock, HOLDUP_KEY);
+}
+
+static void publish(struct commits *commits, bool always)
+{
+    struct value_commit *own = &commits->own, *shown = &flock_self(commits->flock)->commit;
+    uint8_t bytes[RECORD_VALUE_MAX];
+    size_t len;
+
+    own->state = commits->refusal.state != 0 ? commits->refusal.state
+                 : own->commit[0] != '\0'    ? VALUE_COMMIT_APPLIED
+                                             : VALUE_COMMIT_NONE;
+    own->health = find_health(commits);
+    memcpy(own->bad, failure_announced(commits), sizeof own->bad);
+    own->next[0] = own->reason[0] = '\0';
+    if (commits->held.desired != NULL)
+        memcpy(own->next, commits->held.desired->commit, sizeof own->next);
+    write_reason(commits, own);
+    if (!always && own->state == shown->state && own->health == shown->health &&
+        strcmp(own->commit, shown->commit) == 0 && strcmp(own->bad, shown->bad) == 0 &&
+        strcmp(own->next, shown->next) == 0 && strcmp(own->reason, shown->reason) == 0)
+        return;
+    *shown = *own;
+    publish_holdup(commits);
+    if (value_commit_encode(own, bytes, sizeof bytes, &len) == ERR_NONE)
+        flock_publish(commits->flock, "commit", bytes, len);
+}
+
+void commits_settle(struct commits *commits)
+{
+    apps_update(commits);
+    commits_request(commits);
+    if (commits->base != NULL)
+        set_mark(commits, commits->marks.before,
+                 commits->held.desired != NULL ? commits->own.commit : "");
+    store(commits);
+    publish(commits, false);
+}
+
+mono_t commits_deadline(const struct commits *commits)
+{
+    mono_t next = mono_min(commits->suspend_at, commits->listen_until);
+
+    for (size_t i = 0; i < commits->table.count; i++)
+        if (!mono_reached(commits->core->now, commits->table.rows[i].retry))
+            next = mono_min(next, commits->table.rows[i].retry);
+    if (unbuilt_commit(commits) != NULL && commits->core->desired != NULL && !commits->core->left)
+        next = mono_min(next, commits->held.fetch_until);
+    next = mono_min(next, rollout_deadline(&commits->rollout, commits->core->now));
+    return mono_min(next, commits->held.missed_at);
+}
+
+void commits_create(struct commits *commits, const struct core *core, struct outbox *outbox,
+                    struct flock *flock)
+{
+    commits->core = core;
+    commits->outbox = outbox;
+    commits->flock = flock;
+    commits->suspend_at = commits->held.missed_at = commits->listen_until = MONO_NEVER;
+    if (core->config.marks != NULL)
+        commits->marks = *core->config.marks;
+    rows_restore(&commits->table, &commits->marks);
+    rows_list_marks(&commits->table, &commits->marks);
+    commits->choice = rows_choose(&commits->table);
+    if (core->config.first_since_boot && commits->choice.good != NULL)
+        commits->listen_until = mono_add(core->now, COMMITS_LISTEN_MS);
+    failure_publish(commits);
+    publish(commits, true);
+    commits_suspend_create(commits);
+    apps_create(commits);
+}
+
+void commits_free(struct commits *commits)
+{
+    struct desired *kept[] = {commits->held.desired, commits->held.dropped, commits->base,
+                              commits->guard,        commits->previous,     commits->stored};
+
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
+        desired_free(kept[i]);
+    rows_free(&commits->table);
+    standings_free(&commits->standings);
+    suspend_free(&commits->suspensions);
+}
