@@ -80,7 +80,8 @@ class House:
         flock.write("apps/front/vip.yaml", document("VirtualIP", "front", {}))
         for port, (name, spec) in enumerate(WORKLOADS.items(), 5000):
             flock.write(f"apps/{name}/workload.yaml", document("Workload", name, {
-                "command": ["rest-api"], "listen": listen, "ports": [{"name": "http", "port": port}],
+                "command": ["rest-api"], "listen": listen,
+                "ports": [{"name": "http", "port": port}],
                 "readinessProbe": {"httpGet": {"path": "/ready", "port": "http"}}, **spec}))
             flock.write(f"apps/{name}/route.yaml", document(
                 "Route", name, {"hosts": [f"{name}.example"], "service": {"name": name}}))
