@@ -207,6 +207,17 @@ static void report_missing_gateway(struct addresses *addresses)
                  "default route to a router");
 }
 
+/* A restarted agent resumes a lease before it knows which router the other voter has. */
+static bool knows_peers_router(const struct addresses *addresses)
+{
+    static const uint8_t unknown[VALUE_MAC];
+    const node_id *voters = addresses->adopted.voters;
+
+    return !is_one_of_two(addresses) || memcmp(addresses->router, unknown, VALUE_MAC) == 0 ||
+           records_agreed(addresses->flock->records,
+                          voters[node_id_equal(voters[0], addresses->core->config.self)]);
+}
+
 void register_tick(struct addresses *addresses)
 {
     const struct held_vip *vip;
@@ -218,7 +229,8 @@ void register_tick(struct addresses *addresses)
         return;
     vip = find_undisputed_vip(addresses, &held);
     addresses->register_at = held ? mono_add(addresses->core->now, TEST_AFTER_MS) : MONO_NEVER;
-    if (vip == NULL || !votes_among(addresses, 2, 3) || router_find_dissent(addresses) != NULL)
+    if (vip == NULL || !votes_among(addresses, 2, 3) || !knows_peers_router(addresses) ||
+        router_find_dissent(addresses) != NULL)
         return;
     /* Retry then if no result arrives. */
     addresses->register_at = mono_add(addresses->core->now, TEST_LOST_MS);
