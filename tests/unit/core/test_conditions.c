@@ -146,7 +146,7 @@ static void every_condition_fires_its_alert(void **state)
         struct example trouble = {c->name, STATUS_DEGRADED, .trouble.node_name = "pi2"};
         bool tested = false;
 
-        if (c->trouble != NULL && c->check == NULL) {
+        if (c->trouble != NULL && c->check == NULL && !c->is_cause) {
             snprintf(trouble.trouble.subject, sizeof trouble.trouble.subject, "%s", c->trouble);
             tested = run_example(trouble)->condition == c;
         }
