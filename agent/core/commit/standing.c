@@ -132,7 +132,8 @@ struct mixture {
     size_t count;
 };
 
-/* Whether @a has a workload of @app that @b has otherwise, and that is not itself held back. */
+/* Whether @a has a workload of @app that @b has otherwise, and that is not itself held back
+ * at the commit of the first app of @m. */
 static bool has_other_change(const struct holds *holds, const struct mixture *m, const char *app,
                              const struct desired *a, const struct desired *b)
 {
@@ -145,6 +146,7 @@ static bool has_other_change(const struct holds *holds, const struct mixture *m,
 
             counts =
                 slash == NULL || strcmp(slash + 1, w->name) != 0 ||
+                strcmp(holds->items[i].value.held_at, m->apps[0].commit) != 0 ||
                 !standing_holds(&holds->items[i], m->state, m->loader->place, m->loader->is_empty);
         }
         if (counts)
@@ -206,8 +208,8 @@ static struct desired *take_back(const struct holds *holds, struct mixture *m,
 
     add_app(&tried, 0, item); /* before a suspension, which may name a commit with this version */
     earlier = m->loader->parse(m->loader->context, tried.apps, tried.count);
-    if (earlier == NULL || has_other_change(holds, m, app, m->state, earlier) ||
-        has_other_change(holds, m, app, earlier, m->state))
+    if (earlier == NULL || has_other_change(holds, &tried, app, m->state, earlier) ||
+        has_other_change(holds, &tried, app, earlier, m->state))
         return earlier;
     *m = tried;
     set_state(m, earlier);
