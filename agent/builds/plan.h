@@ -30,7 +30,7 @@ struct plan_item {
 
 struct plan { /* starts as {0}, but for the first three members */
     const struct platform *platform;
-    const char *node; /* its name */
+    const char *node;    /* its name */
     const char *results; /* the folder that holds them */
     struct plan_item *items;
     size_t count;

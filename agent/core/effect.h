@@ -151,7 +151,7 @@ struct effect_start {
         bool clean;
         struct addr primary;
     } pair;
-    const char *home; /* HOME, if it is not the data folder itself; else NULL */
+    const char *home;  /* HOME, if it is not the data folder itself; else NULL */
     bool quotes_error; /* NODE_EXITED is to quote the error from its output */
 };
 
@@ -233,8 +233,8 @@ struct effect_marks { /* good and bad commits */
     struct rollout_marks marks;
     char reason[VALUE_REASON_MAX]; /* why marks.bad[0] is bad; "" if it is not new */
     char subject[VALUE_REASON_MAX]; /* of that commit, or "" */
-    char unready[COMMIT_TEXT];     /* a commit that was replaced before it became ready, or "" */
-    char ready[COMMIT_TEXT];       /* a commit that has just passed its health check, or "" */
+    char unready[COMMIT_TEXT];      /* a commit that was replaced before it became ready, or "" */
+    char ready[COMMIT_TEXT];        /* a commit that has just passed its health check, or "" */
 };
 
 struct effect_cron { /* what this node has claimed and promised of a CronWorkload */

@@ -95,7 +95,7 @@ struct node_config {
     const struct suspension *suspended;  /* as stored; borrowed for node_create */
     size_t suspended_count;
     const struct standings *standings; /* as stored; borrowed for node_create; NULL: none */
-    const struct pool *pool;         /* as stored; borrowed for node_create; NULL: nothing */
+    const struct pool *pool;           /* as stored; borrowed for node_create; NULL: nothing */
     const struct services *services; /* EFFECT_SERVICES of an earlier run in this boot; borrowed for
                                         node_create; NULL: none */
     const struct node_cron *crons;   /* as stored; borrowed for node_create */
@@ -212,7 +212,7 @@ struct node_event_quarantine {
 struct node_event_door {
     bool needed; /* false: there is nothing to serve */
     bool open;
-    bool refused; /* the door was open, and HAProxy rejects the new configuration */
+    bool refused;   /* the door was open, and HAProxy rejects the new configuration */
     bool reloading; /* HAProxy gets a new configuration; another event follows with the result */
 };
 
@@ -311,7 +311,7 @@ struct node_event_requests {
 struct node_event_port {
     const char *instance;
     uint16_t port;
-    bool free; /* of a port that was given to this process: nothing listens there */
+    bool free;     /* of a port that was given to this process: nothing listens there */
     bool loopback; /* of such a port: it is served only at a loopback address */
 };
 

@@ -83,8 +83,8 @@ struct status_vip {
     const char *gateway_register;
     bool foreign; /* a host that is no member answers for it: nobody claims it */
     uint8_t foreign_mac[VALUE_MAC];
-    bool own;                         /* a member's machine has it of its own: likewise */
-    bool waits;                       /* it has no holder otherwise: reason says why */
+    bool own;      /* a member's machine has it of its own: likewise */
+    bool waits;    /* it has no holder otherwise: reason says why */
     bool defended; /* a node that this one does not reach answers the router for it */
     char unreached[VALUE_REASON_MAX]; /* why it does not lead to what it is for; "": it does */
     uint8_t vote_count;               /* of this node's campaign or lease */

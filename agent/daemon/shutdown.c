@@ -6,8 +6,8 @@
 #include "agent/vip/os_fence.h"
 #include "agent/daemon/os_notify.h"
 
-#define LEAVE_MS 400  /* how long the leave messages are repeated */
-#define NEEDED_MS 100 /* between checks whether this node's vote is still needed */
+#define LEAVE_MS 400   /* how long the leave messages are repeated */
+#define NEEDED_MS 100  /* between checks whether this node's vote is still needed */
 #define STOPPED_MS 100 /* between checks whether the workloads have stopped */
 
 /* Calls @stopped at once if the worker was never created. */

@@ -207,7 +207,7 @@ struct desired_backup {
     uint32_t keep;      /* copies of one folder on one node; at least 1 */
     uint64_t max_bytes; /* of those copies; 0: the default */
     uint64_t max_rate;  /* bytes a second; 0: no fixed limit */
-    struct desired_hook restore; /* its command may hold references */
+    struct desired_hook restore;      /* its command may hold references */
     uint32_t keep_daily, keep_weekly; /* days and weeks of which one more copy is kept */
     const char *verify_schedule;      /* NULL: copies are not verified */
     struct desired_hook verify;       /* its command may hold references, or be NULL */
@@ -237,13 +237,13 @@ struct desired_workload {
     uint32_t replicas; /* 0..DESIRED_REPLICAS_MAX; CronWorkload: 1 */
     bool singleton;    /* at most one, ever: takes a lease; replicas is 1 */
     bool cron;
-    enum desired_data data; /* after the cluster's default was applied */
-    bool hand_over;         /* listening sockets are passed from one process to the next */
+    enum desired_data data;   /* after the cluster's default was applied */
+    bool hand_over;           /* listening sockets are passed from one process to the next */
     enum desired_order order; /* after the cluster's default was applied */
     bool fail_early; /* an order is set: a version that keeps exiting fails before the timeout */
-    bool has_dependents;    /* it may start first, and a Workload names it in ${service:...} */
-    bool uses_host;         /* a running process depends on the node's address, its $HOST */
-    bool references;        /* the command, env or files hold references */
+    bool has_dependents; /* it may start first, and a Workload names it in ${service:...} */
+    bool uses_host;      /* a running process depends on the node's address, its $HOST */
+    bool references;     /* the command, env or files hold references */
     struct desired_schedule schedule; /* cron only */
     const char *const *command;       /* NULL-terminated; command[0] is looked up in PATH */
     const char *working_dir;          /* NULL: the instance's own state folder */
@@ -262,7 +262,7 @@ struct desired_workload {
                                       that it names; NULL: it names none */
     const char *apart_from; /* the name of the workload whose backup it is: it runs elsewhere, if it
                                can; NULL: of none */
-    const char *const *secrets; /* NULL-terminated names of those; NULL: none */
+    const char *const *secrets;  /* NULL-terminated names of those; NULL: none */
     const char *const *packages; /* NULL-terminated Debian packages, at least one; or NULL */
     const char *const *mounts;   /* NULL-terminated mount points that it requires; or NULL */
     const struct desired_result *results; /* its build, then its downloads: results.h */
@@ -307,9 +307,9 @@ struct desired_vip_port {
 struct desired_vip {
     const char *app, *name, *file;
     int line;
-    struct addr address;                  /* as the document names it; family 0: one of the pool */
-    bool strict;                          /* mode: strict (never solo) instead of solo */
-    bool pair; /* it was made for the pair of the same name, and follows its primary */
+    struct addr address; /* as the document names it; family 0: one of the pool */
+    bool strict;         /* mode: strict (never solo) instead of solo */
+    bool pair;           /* it was made for the pair of the same name, and follows its primary */
     const struct desired_vip_port *ports; /* as written; each once */
     size_t port_count;
 };
@@ -340,8 +340,8 @@ struct desired_route {
     const char *users;        /* "${secret:NAME/KEY}": lines of htpasswd; NULL: everybody may */
     const char *certificate;  /* likewise: chain and key, for HTTPS; NULL: none of its own */
     const struct desired_forward *forward; /* instead of @users; NULL: none */
-    enum desired_issuer issuer;          /* of the certificate that the cluster gets for it */
-    const struct desired_allowed *allow; /* who may come; none: everybody */
+    enum desired_issuer issuer;            /* of the certificate that the cluster gets for it */
+    const struct desired_allowed *allow;   /* who may come; none: everybody */
     size_t allow_count;
     const char *const *exempt; /* NULL-terminated paths below @path without a password, or NULL */
     bool exempt_preflight;     /* CORS preflight requests need no password */
@@ -465,7 +465,7 @@ struct desired {
     const struct desired_foreign *foreign; /* in the order in which they are to be applied */
     size_t foreign_count;
     struct desired_sync sync;
-    const char *logs_to;            /* a workload or a URL that takes Loki's push API; NULL: none */
+    const char *logs_to; /* a workload or a URL that takes Loki's push API; NULL: none */
     const struct desired_offsite *offsite; /* offsite.h; NULL: none */
     const struct desired_app *apps; /* with a policy of their own, sorted by name */
     size_t app_count;

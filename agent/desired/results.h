@@ -5,10 +5,10 @@
 
 #include "agent/desired/desired.h"
 
-#define RESULT_DOWNLOADS_MAX 8 /* of one workload */
-#define RESULT_SECRETS_MAX 16  /* of one build */
-#define RESULT_ID_MAX 96       /* bytes of an id, terminating zero included */
-#define RESULT_TIMEOUT_S 3600  /* of a build whose manifest names none */
+#define RESULT_DOWNLOADS_MAX 8          /* of one workload */
+#define RESULT_SECRETS_MAX 16           /* of one build */
+#define RESULT_ID_MAX 96                /* bytes of an id, terminating zero included */
+#define RESULT_TIMEOUT_S 3600           /* of a build whose manifest names none */
 #define RESULT_FORMAT_PROGRAM "program" /* a file that is decompressed if its URL ends so */
 
 struct result_file {          /* what one architecture downloads */

@@ -13,22 +13,22 @@
 struct door {
     struct self *self;
     struct queue *queue;
-    const char *shim; /* path of agent-shim */
+    const char *shim;              /* path of agent-shim */
     const struct entries *entries; /* the certificates that the cluster has issued */
 
     /* Called when an address has been drained and its fence may be closed. */
     void (*shut)(void *context, const struct effect_fence *effect);
     void *context;
 
-    struct uv_door *haproxy; /* NULL until there is something to serve */
-    uv_timer_t timer;        /* coalesces changes that arrive together */
-    uv_timer_t watch;        /* checks that the nftables rules are still there */
+    struct uv_door *haproxy;   /* NULL until there is something to serve */
+    uv_timer_t timer;          /* coalesces changes that arrive together */
+    uv_timer_t watch;          /* checks that the nftables rules are still there */
     struct uv_changes changes; /* starts that check */
     uv_timer_t hold;           /* ends the holding of requests */
-    bool open;               /* the timers are initialized */
-    unsigned rule_count;     /* of DOOR_TABLE, in the last target */
-    unsigned udp_rule_count; /* likewise of DOOR_UDP_TABLE */
-    bool router;             /* the node forwarded all IPv4 when that target was made */
+    bool open;                 /* the timers are initialized */
+    unsigned rule_count;       /* of DOOR_TABLE, in the last target */
+    unsigned udp_rule_count;   /* likewise of DOOR_UDP_TABLE */
+    bool router;               /* the node forwarded all IPv4 when that target was made */
     struct locker locker;
     uint64_t number;         /* node_number at the last door_sync */
     mono_t grace_until;      /* end of the grace period for learning which replicas are ready */

@@ -40,10 +40,10 @@ struct uv_sync {
     bool closing;
     bool branch_waits;
     bool remote_waits;
-    char remote_failed[COMMIT_TEXT]; /* of a remote: found at fault, not looked at again */
-    struct holds holds, next_holds;  /* the worker's while it is busy; those of the next work */
+    char remote_failed[COMMIT_TEXT];   /* of a remote: found at fault, not looked at again */
+    struct holds holds, next_holds;    /* the worker's while it is busy; those of the next work */
     struct to_store store, next_store; /* likewise */
-    bool branch_failed; /* what the branch stands at could not be read or stored */
+    bool branch_failed;                /* what the branch stands at could not be read or stored */
     struct effect_load waiting[SYNC_WAITING_MAX];
     size_t waiting_count;
 

@@ -64,7 +64,8 @@ static int fill_placeholders(const struct run *run, struct effect_start *effect,
     effect->args = placeholders_fill_words(p, effect->args);
     effect->env = placeholders_fill_env(p, effect->env);
     effect->files = placeholders_fill_files(p, effect->files, effect->file_count);
-    set_hook(p, effect->pair.standby ? &effect->workload->pair->follow : &effect->workload->pre_start,
+    set_hook(p,
+             effect->pair.standby ? &effect->workload->pair->follow : &effect->workload->pre_start,
              &shim->pre_start);
     set_hook(p, &effect->workload->post_stop, &shim->post_stop);
     return p->failed ? err_set(err, ERR_NOMEM, "start %s: %s", run->name, err_text(ERR_NOMEM))

@@ -50,7 +50,7 @@ struct cluster_data {
     bool singleton, hand_over;
     bool saves;         /* db has its data in memory, and writes it only when it is stopped */
     const char *backup; /* spec.backup of db; NULL: none */
-    unsigned zone; /* of db's nodeSelector: 1 is a, 2 is b; 0: it has none */
+    unsigned zone;      /* of db's nodeSelector: 1 is a, 2 is b; 0: it has none */
 };
 
 enum cluster_shop { CLUSTER_NO_SHOP, CLUSTER_SHOP_SINGLE, CLUSTER_SHOP_PAIR };
@@ -105,7 +105,7 @@ struct cluster_spec {
     struct cluster_data data;
     enum cluster_shop shop; /* a replicated database; .fails applies to it too */
     unsigned shop_revision;
-    bool dumps; /* of the shop */
+    bool dumps;                            /* of the shop */
     struct cluster_app apps[CLUSTER_APPS]; /* only these are ever held back or suspended */
 };
 

@@ -162,7 +162,7 @@ struct sim_builds {
     size_t result_count;
     struct plan plan; /* of the agent */
     char node[NODE_NAME_MAX + 1];
-    int64_t job_ends; /* true time */
+    int64_t job_ends;                /* true time */
     struct node_release release;     /* of rest-api, in the store */
     uint64_t succeeded[COMMITS_MAX]; /* versions whose step has ended well here; never forgotten */
     size_t succeeded_count;
@@ -243,8 +243,8 @@ struct machine {
     struct sim_data data;
     bool drained;
     int64_t undrained_at; /* true time when its agent could learn that; 0: never */
-    int64_t truthful_at; /* true time when its first line was last seen not to be untrue */
-    char shop_hook; /* the first letter of the running hook; 0: none */
+    int64_t truthful_at;  /* true time when its first line was last seen not to be untrue */
+    char shop_hook;       /* the first letter of the running hook; 0: none */
     int64_t shop_hook_ends;
     bool k3s_reported;              /* by this agent */
     int64_t timer_ms, timer_second; /* when timer steps were counted last, and how many */
@@ -337,8 +337,8 @@ struct cluster {
         bool there;
         size_t server;
         unsigned count;
-    } k3s;                       /* cluster_services */
-    bool has_routers;            /* cluster_use_routers; otherwise all use the first */
+    } k3s;            /* cluster_services */
+    bool has_routers; /* cluster_use_routers; otherwise all use the first */
     struct router routers[ROUTERS_MAX];
     size_t newest_router;
     int client_at[VIPS_MAX];     /* whom the client believes to have the address; -1: nobody */
@@ -382,7 +382,7 @@ void card_effect(struct machine *m, const struct effect *effect);
 void card_task(struct machine *m, struct task *task);
 bool card_allow_start(struct machine *m, const struct effect_start *start);
 void card_free(struct machine *m);
-const char *card_instance(size_t i);   /* the name of folder @i */
+const char *card_instance(size_t i);                        /* the name of folder @i */
 void card_save(struct machine *m, const struct program *p); /* as it exits on request */
 size_t card_find(const char *process); /* SIM_FOLDERS: it has no folder in this model */
 void card_scan_folder(struct machine *m, size_t i);

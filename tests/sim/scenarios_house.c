@@ -9,10 +9,10 @@
 #include "tests/sim/scenario.h"
 
 #define POLL_MS 1000
-#define RECOVER_MS 900000 /* a start limit is shorter */
+#define RECOVER_MS 900000  /* a start limit is shorter */
 #define LAST_FAULT_MS 2000 /* a drain has stopped its processes */
-#define TESTED_MS 8000    /* the router's test is over */
-#define FOLLOW_MS 3000    /* from a new address to a new process, whose own start is not counted */
+#define TESTED_MS 8000     /* the router's test is over */
+#define FOLLOW_MS 3000     /* from a new address to a new process, whose own start is not counted */
 
 struct house {
     struct cluster *cluster;

@@ -41,7 +41,7 @@ struct job_order {
     const char *path; /* for PATH, or NULL */
     const char *env[JOB_ENV_MAX + 1];
     const char *visible[JOB_VISIBLE_MAX + 1];
-    const char *uses[JOB_USES_MAX + 1]; /* ids of downloads */
+    const char *uses[JOB_USES_MAX + 1];       /* ids of downloads */
     const char *secrets[JOB_SECRETS_MAX + 1]; /* texts in .env that stand for secrets */
     const char *values[JOB_SECRETS_MAX + 1];  /* of those, from standard input */
     const char *const *command;

@@ -20,8 +20,9 @@
 
 #define RESULTS_ID_MAX 128 /* bytes of an id, terminating zero included */
 #define RESULTS_BYTES_DEFAULT (UINT64_C(2) << 30)
-#define RESULTS_COUNT_MAX 500 /* results and failures that results_prune leaves, besides the kept  \
-                               */
+#define RESULTS_COUNT_MAX                                                                          \
+    500 /* results and failures that results_prune leaves, besides the kept                        \
+         */
 #define RESULTS_CACHE_BYTES (UINT64_C(1) << 30)
 
 struct result_info {

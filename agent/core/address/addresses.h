@@ -16,7 +16,7 @@ struct held_vip {
     struct addr address;
     uint64_t lease;
     uint64_t singleton; /* not 0: no virtual IP, but the tie-breaker's address for this lease */
-    bool desired; /* false: no longer desired; its lease is being released */
+    bool desired;       /* false: no longer desired; its lease is being released */
     bool strict;
     mono_t conflict;     /* after an address conflict, not claimed until then; or MONO_NEVER */
     mono_t checked;      /* the running conflict check ends then; or MONO_NEVER */
@@ -111,8 +111,8 @@ struct addresses {
     enum gateway_register register_used;   /* the result that the leases use */
     unsigned register_failures;            /* of tests in a row, which do not count yet */
     mono_t register_at;                    /* the next test; MONO_NEVER: no VIP is held */
-    mono_t gateway_missing; /* no gateway has answered since then; MONO_NEVER: one has */
-    bool gateway_reported;  /* the missing gateway was reported */
+    mono_t gateway_missing;    /* no gateway has answered since then; MONO_NEVER: one has */
+    bool gateway_reported;     /* the missing gateway was reported */
     uint8_t router[VALUE_MAC]; /* the gateway that the results are about; zeros: none was seen */
     bool router_is_new;        /* it has replaced another, and has no result yet */
 
@@ -230,7 +230,7 @@ void front_door_prefer_open(const struct addresses *addresses, struct place_node
 void register_create(struct addresses *addresses);
 void register_acquired(struct addresses *addresses); /* this node has acquired a VIP */
 void register_tested(struct addresses *addresses, bool kept);
-void register_seen(struct addresses *addresses); /* a "register" record changed */
+void register_seen(struct addresses *addresses);   /* a "register" record changed */
 void register_forget(struct addresses *addresses); /* the gateway is another one */
 void register_tick(struct addresses *addresses);
 void register_gateway(struct addresses *addresses, bool answers);

@@ -6,7 +6,7 @@
 
 #include "agent/core/commit/commits.h"
 
-#define UNBUILT_FETCH_MS 10000 /* how long to wait for a present peer to fetch the commit */
+#define UNBUILT_FETCH_MS 10000   /* how long to wait for a present peer to fetch the commit */
 #define UNBUILT_PROGRESS_MAX 128 /* bytes that the record "commit" has room for */
 #define UNBUILT_RETRY_MINUTES 30 /* how long a node that cannot make a result holds the commit */
 

@@ -112,7 +112,7 @@ bool flock_settling(struct flock *flock, struct peer *peer);    /* has only just
 bool flock_streams(const struct flock *flock, node_id peer);    /* it is reachable only over TCP */
 /* Whether the machine of @peer is shown to be gone. It is still usable during the hold-down. */
 bool flock_is_gone(const struct flock *flock, const struct peer *peer);
-bool flock_has_moved(const struct flock *flock);                /* a member's address is new */
+bool flock_has_moved(const struct flock *flock); /* a member's address is new */
 /* Whether this node hears @peer, but is not heard by it. Its records are then out of date. */
 bool flock_unheard_by(const struct peer *peer, mono_t now);
 /* The schema version of @peer (agent/desired/versions.h); of a dead peer, the last known one. */

@@ -49,7 +49,7 @@ struct rollout_view {
                         * nobody has */
     mono_t stable_at;  /* what is ready has not run long enough before this time; 0 ms: it has */
     mono_t fails_at;   /* what is not ready has failed at this time; 0 ms: at the timeout */
-    uint64_t peers_timed;   /* one bit for each peer whose health timeout is running */
+    uint64_t peers_timed; /* one bit for each peer whose health timeout is running */
 };
 
 struct rollout {

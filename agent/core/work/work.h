@@ -73,17 +73,17 @@ struct process {
     const struct desired *rendered; /* the rendered state, which owns some files; or NULL */
     uint64_t delivered;             /* rendering.contents of the files that it has; 0: unknown */
     mono_t check_at;                /* the next check of its files; MONO_NEVER: it has none */
-    mono_t elsewhere;  /* when to replace it because its endpoints moved; or MONO_NEVER */
-    mono_t port_at;    /* the next check of a port that it did not get; or MONO_NEVER */
-    uint8_t port_free; /* consecutive checks that found that port free */
-    uint64_t wished;   /* generation of the desired run; 0: none */
-    uint64_t document; /* generation of the desired run's document; 0: unknown */
+    mono_t elsewhere;       /* when to replace it because its endpoints moved; or MONO_NEVER */
+    mono_t port_at;         /* the next check of a port that it did not get; or MONO_NEVER */
+    uint8_t port_free;      /* consecutive checks that found that port free */
+    uint64_t wished;        /* generation of the desired run; 0: none */
+    uint64_t document;      /* generation of the desired run's document; 0: unknown */
     uint64_t shared_folder; /* kept_shared_folder, as of its start */
     uint8_t verdict;        /* the enum health_verdict that is kept for the next agent */
-    bool dismissed;    /* being stopped permanently */
-    bool spare;        /* replaced, but kept running in case its successor fails */
-    bool stranded;     /* an address that it was started with has changed (stranded.c) */
-    bool relapsed;     /* it had taken over, and then failed */
+    bool dismissed;         /* being stopped permanently */
+    bool spare;             /* replaced, but kept running in case its successor fails */
+    bool stranded;          /* an address that it was started with has changed (stranded.c) */
+    bool relapsed;          /* it had taken over, and then failed */
     mono_t spare_since;
     bool lingers;           /* it is to stop, but takes requests while long ones end (draining.c) */
     mono_t linger_since;    /* when that last changed */
@@ -92,11 +92,11 @@ struct process {
     uint64_t commit_number; /* of the latest desired state whose files and probes it has */
     struct proof proof;
     struct file_check check;
-    mono_t signalled_at; /* when a commit last changed its files without a restart */
-    mono_t asked_at;     /* when serving.c last asked where it listens */
-    uint32_t loopback;   /* bit i: it listens on ports[i] only at a loopback address */
-    bool differ;       /* its files were last reported as edited */
-    uint8_t shown;     /* the enum value_instance_state last seen */
+    mono_t signalled_at;            /* when a commit last changed its files without a restart */
+    mono_t asked_at;                /* when serving.c last asked where it listens */
+    uint32_t loopback;              /* bit i: it listens on ports[i] only at a loopback address */
+    bool differ;                    /* its files were last reported as edited */
+    uint8_t shown;                  /* the enum value_instance_state last seen */
     char reason[VALUE_REASON_MAX];  /* the reason for its state; "": none */
     char note[VALUE_REASON_MAX];    /* a warning about the running process */
     char outside[VALUE_REASON_MAX]; /* the public URL of its tunnel; "": none */
@@ -137,12 +137,12 @@ struct request_watch { /* the answers since a new version became ready (requests
 struct instance {
     char name[INSTANCE_MAX];
     enum placement_state placement;
-    mono_t placed_at; /* when it was placed here, or last waited for requests or a copy */
-    mono_t away_since;                       /* when it became PLACEMENT_AWAY */
-    node_id moved_to;                        /* the new node, in PLACEMENT_AWAY */
+    mono_t placed_at;  /* when it was placed here, or last waited for requests or a copy */
+    mono_t away_since; /* when it became PLACEMENT_AWAY */
+    node_id moved_to;  /* the new node, in PLACEMENT_AWAY */
     const struct desired_workload *workload; /* NULL: unknown to the desired state */
     struct process *process;                 /* never NULL */
-    struct process *next; /* the incoming or outgoing process of a hand-over; or NULL */
+    struct process *next;  /* the incoming or outgoing process of a hand-over; or NULL */
     uint64_t ignores_port; /* generation of a document that cannot start beside the old process */
     mono_t listen_at;      /* the next check whether the incoming process listens */
     mono_t wake_at;        /* see instance_reached */
@@ -150,15 +150,15 @@ struct instance {
     struct update_copy copy;
     struct crash_tally crashes;
     struct request_watch watch;
-    uint64_t lease;       /* singleton: id of its lease, else 0 */
+    uint64_t lease; /* singleton: id of its lease, else 0 */
     struct cron cron;
     bool cron_valid;
     uint64_t cron_generation;
     int64_t cron_due; /* Unix seconds; CRON_NEVER: none */
     struct value_instance published;
-    int64_t since; /* when its state last changed, in Unix seconds */
+    int64_t since;   /* when its state last changed, in Unix seconds */
     bool unprovided; /* a package or a mount of its workload is missing */
-    uint8_t drift; /* the enum drift_kind last reported */
+    uint8_t drift;   /* the enum drift_kind last reported */
 };
 
 struct pending { /* replicas that run nowhere */
@@ -187,8 +187,8 @@ struct work {
     struct data *data;
     struct instance **instances;
     size_t instance_count;
-    struct jobs *jobs;   /* NULL until first needed */
-    struct turns *turns; /* rollout slots; NULL until first needed */
+    struct jobs *jobs;       /* NULL until first needed */
+    struct turns *turns;     /* rollout slots; NULL until first needed */
     struct pair_copy *pairs; /* pairs.h */
     size_t pair_count;
     struct release *releases; /* release/release.h */
@@ -197,8 +197,8 @@ struct work {
     struct shutdown shutdown;
     struct successor *successors; /* unsaved.c */
     size_t successor_count;
-    bool peer_held;   /* a peer held a commit for a canary at the last update */
-    unsigned starts;  /* of processes since the last timer event */
+    bool peer_held;                     /* a peer held a commit for a canary at the last update */
+    unsigned starts;                    /* of processes since the last timer event */
     struct prerequisite *prerequisites; /* that are needed on this node */
     size_t prerequisite_count;
     uint64_t prerequisites_number; /* of the desired state that they come from */
@@ -207,8 +207,8 @@ struct work {
     struct traffic *traffic;       /* requests.c */
     size_t traffic_count;
     mono_t desired_at; /* when the desired state last changed */
-    bool place_dirty; /* members, labels or the desired state changed */
-    bool dirty;       /* something that an instance waits for may have changed */
+    bool place_dirty;  /* members, labels or the desired state changed */
+    bool dirty;        /* something that an instance waits for may have changed */
 };
 
 void work_create(struct work *work, const struct core *core, struct outbox *outbox,

@@ -40,12 +40,12 @@ enum door_file {
     DOOR_FILES
 };
 
-struct door_certificate {         /* written to its own file */
+struct door_certificate {          /* written to its own file */
     char name[NODE_NAME_MAX + 16]; /* "shop.pem", then "shop.1.pem": named after the Route */
-    char *text;                   /* wiped when freed */
-    struct text hosts;            /* the Route's host names, each followed by a space */
-    struct text filter;           /* the names that it is served for, each after a space */
-    bool issued;                  /* by the cluster, which watches its expiry itself */
+    char *text;                    /* wiped when freed */
+    struct text hosts;             /* the Route's host names, each followed by a space */
+    struct text filter;            /* the names that it is served for, each after a space */
+    bool issued;                   /* by the cluster, which watches its expiry itself */
 };
 
 struct door_config {

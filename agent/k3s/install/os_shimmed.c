@@ -19,12 +19,12 @@
 #define INSTANCE "k3s" /* agentctl logs k3s */
 #define CONTAINERD "/run/k3s/containerd/containerd.sock"
 #define PATH_BYTES 4096
-#define ANSWER_MS 10000 /* time for a shim to answer */
-#define STOP_MS 90000   /* systemd's default */
-#define PAUSE_MS 1000   /* delay before the first restart */
+#define ANSWER_MS 10000    /* time for a shim to answer */
+#define STOP_MS 90000      /* systemd's default */
+#define PAUSE_MS 1000      /* delay before the first restart */
 #define PAUSE_MAX_MS 64000 /* it doubles up to this */
-#define STABLE_MS 60000 /* a ready k3s of this age resets the restart delay */
-#define STARTS_QUIET 2  /* starts before a problem is reported */
+#define STABLE_MS 60000    /* a ready k3s of this age resets the restart delay */
+#define STARTS_QUIET 2     /* starts before a problem is reported */
 #define LOG_BYTES (4 << 20)
 #define FILES_MAX 1048576 /* limit on open files, as in k3s's unit */
 

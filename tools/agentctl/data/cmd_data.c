@@ -182,8 +182,7 @@ int data_back_up(const struct context *context, const json_t *item, json_t **ope
         .context = context, .item = item, .name = member_string(item, "name")};
     const char *node = member_string(item, json_object_get(item, "dumpNode") ? "dumpNode" : "node");
 
-    return data_perform(context, make_request(&call, "backup", node),
-                        operation, err);
+    return data_perform(context, make_request(&call, "backup", node), operation, err);
 }
 
 static int run_backup(const struct call *call, struct err *err)
