@@ -20,7 +20,7 @@ packages_of() {
             zlib1g-dev libxlsxwriter-dev libminizip-dev gzip brotli
         ;;
     run) echo git openssh-client nftables iproute2 avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils ;;
-    demo) packages_of run && echo util-linux procps jq iputils-ping iputils-arping tcpdump make ccache busybox ;;
+    demo) packages_of run && echo util-linux procps jq iputils-ping iputils-arping tcpdump make ccache "busybox-static|busybox" ;;
     monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
         packages_of demo && packages_of monitoring && packages_of picture && echo sudo
