@@ -137,8 +137,7 @@ static void remote_answered(void *context, const char *reason)
     }
     if (reason != NULL && !repository->remote_silent)
         journal_report(repository->journal, EFFECT_WARNING, "remote",
-                       "no remote answers: %s. Workloads keep running; you can push to a node",
-                       reason);
+                       "no remote answers, but you can push to a node: %s", reason);
     if (reason == NULL && repository->remote_silent)
         journal_report(repository->journal, EFFECT_INFO, "remote", "the remote answers again");
     repository->remote_silent = reason != NULL;
