@@ -117,7 +117,20 @@ static void list_untried(struct commits *commits, const struct desired_workload 
     put(commits, &item);
 }
 
-/* The end of a suspension brings changes into a commit that has had its trial. */
+/* The commit from which @app was read before its hold or suspension ended; "": there was none. */
+static const char *find_former_source(const struct commits *commits, const char *app)
+{
+    const struct suspension *suspension = suspend_find(&commits->suspensions, app);
+    const struct standing *item = standings_find(&commits->standings, app);
+
+    if (suspension != NULL && suspension->active)
+        return "";
+    if (item != NULL && has_failed(item) && item->value.held_at[0] != '\0')
+        return item->value.held_at;
+    return suspension != NULL ? suspension->value.commit : "";
+}
+
+/* The end of a suspension or a hold brings changes into a commit that has had its trial. */
 bool apps_reloaded(struct commits *commits, const struct desired *old, const struct commit_row *row)
 {
     const struct desired *next = row->desired;
@@ -125,12 +138,12 @@ bool apps_reloaded(struct commits *commits, const struct desired *old, const str
 
     for (size_t i = 0; may_go_back(next) && i < next->workload_count; i++) {
         const struct desired_workload *w = &next->workloads[i];
-        const struct suspension *ended = suspend_find(&commits->suspensions, w->app);
+        const char *source = find_former_source(commits, w->app);
         struct standing item = get(commits, w->app, w->name);
 
-        if (ended != NULL && !ended->active && standing_differs(old, w) &&
+        if (source[0] != '\0' && standing_differs(old, w) &&
             !held_apps_contain(&row->held, w->app) && !held_apps_contain(&row->held, item.name)) {
-            list_untried(commits, w, ended->value.commit);
+            list_untried(commits, w, source);
             is_resumed = true;
         }
     }
@@ -278,6 +291,7 @@ static void review(struct commits *commits, const struct commit_row *row, struct
         if (!is_later || value->failed[VALUE_FAILED_MAX - 1].inputs == 0)
             return;
         value->failed[VALUE_FAILED_MAX - 1] = (struct value_failed){0};
+        value->held_place = row->place; /* an earlier good commit may have rested on that entry */
     } else if (commits_suspended(commits, app) == NULL &&
                ((is_later && is_current && !held_apps_contain(&row->held, app)) ||
                 (of_app && row->place >= value->failed_at &&
