@@ -17,6 +17,7 @@
     "  files: [{path: conf, content: " file ", onChange: Signal}]\n"
 #define CHECKED "  lifecycle: {preReload: {exec: {command: [check]}}}\n"
 #define FAR "---\n" WORKLOAD_HEAD("far") "  command: [far]\n  nodeSelector: {zone: attic}\n"
+#define REQUESTS(memory) "  resources: {requests: {memory: " memory "}}\n"
 #define SIGN_IN(replicas)                                                                          \
     "---\n" WORKLOAD_HEAD(                                                                         \
         "auth") "  command: [auth]\n  ports: [{name: http}]\n  replicas: " replicas                \
@@ -120,6 +121,7 @@ static int set_up(void **state)
 {
     struct node_config config = {.self = {11},
                                  .head = {.name = "pi1", .role = VALUE_ROLE_AGENT, .serial = 1},
+                                 .facts = {.memory_mib = 512},
                                  .boot = 1,
                                  .seed = 7,
                                  .now = {100000}};
@@ -277,6 +279,17 @@ static void a_new_workload_must_fit_a_node(void **state)
     assert_true(has_failed("far fits no node"));
 }
 
+static void the_workload_that_takes_the_room_is_at_fault(void **state)
+{
+    (void)state;
+    push(COMPARING, WEB("two", "a") REQUESTS("200Mi"));
+    serve(20, 5, 0, 0);
+    assert_true(says("All good"));
+    push(COMPARING, WEB("three", "a") REQUESTS("200Mi") "---\n" WORKLOAD_HEAD(
+                        "big") "  command: [big]\n" REQUESTS("400Mi"));
+    assert_true(has_failed("the requests of big leave no room for web"));
+}
+
 static void it_may_wait_for_a_node_that_is_listed(void **state)
 {
     (void)state;
@@ -312,6 +325,7 @@ int main(void)
         TEST(a_loopback_listener_fails_although_its_probe_finds_nothing),
         TEST(a_program_without_a_probe_must_listen),
         TEST(a_new_workload_must_fit_a_node),
+        TEST(the_workload_that_takes_the_room_is_at_fault),
         TEST(it_may_wait_for_a_node_that_is_listed),
         TEST(a_route_that_is_on_needs_its_sign_in),
     };

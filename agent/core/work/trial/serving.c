@@ -17,17 +17,22 @@ static uint64_t bit_of(const char *workload)
     return UINT64_C(1) << hash64_string(workload) % 64;
 }
 
-/* Whether a node that is away or drained could run @w, if it ran nothing else. */
-static bool fits_absent_node(const struct work *work, const struct desired_workload *w)
+static struct place_node make_empty_node(const struct peer *peer)
+{
+    return (struct place_node){.name = peer->head.name,
+                               .labels = peer->labels,
+                               .memory = (uint64_t)peer->facts.memory_mib << 20,
+                               .cpu_milli = peer->facts.cpus * 1000};
+}
+
+/* Whether a node could run @w, if it ran nothing else: a @usable one, or one away or drained. */
+static bool fits_empty_node(const struct work *work, const struct desired_workload *w, bool usable)
 {
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         struct peer *peer = &work->flock->peers[i];
-        const struct place_node node = {.name = peer->head.name,
-                                        .labels = peer->labels,
-                                        .memory = (uint64_t)peer->facts.memory_mib << 20,
-                                        .cpu_milli = peer->facts.cpus * 1000};
+        const struct place_node node = make_empty_node(peer);
 
-        if (peer->head.role != VALUE_ROLE_WITNESS && !flock_usable(work->flock, peer) &&
+        if (peer->head.role != VALUE_ROLE_WITNESS && flock_usable(work->flock, peer) == usable &&
             place_eligible(w, &node) && place_fits(w, &node))
             return true;
     }
@@ -63,7 +68,7 @@ static const struct desired_workload *find_unfit(const struct work *work,
     for (uint32_t r = 0; r < w->replicas; r++)
         if (kept_binding(work, w, r) != NULL)
             return NULL;
-    return fits_absent_node(work, w) ? NULL : w;
+    return fits_empty_node(work, w, false) ? NULL : w;
 }
 
 void serving_note_unfit(struct work *work)
@@ -76,11 +81,75 @@ void serving_note_unfit(struct work *work)
             work->commits->unfit |= bit_of(p->pending[i].workload);
 }
 
+/* Whether @w requests more memory or CPU than it did in @before. */
+static bool has_grown(const struct desired *before, const struct desired_workload *w)
+{
+    const struct desired_workload *old = desired_workload(before, w->name);
+
+    if (old == NULL || w->replicas > old->replicas)
+        return w->replicas > 0 && (w->memory_request > 0 || w->cpu_request_milli > 0);
+    return w->replicas > 0 && (w->memory_request > old->memory_request ||
+                               w->cpu_request_milli > old->cpu_request_milli);
+}
+
+/* The workload that is at fault if @w has no place: the largest of those that have grown, if @w
+ * only lacks room and has not grown itself. Otherwise @w. */
+static const struct desired_workload *find_at_fault(const struct work *work,
+                                                    const struct desired *before,
+                                                    const struct desired_workload *w)
+{
+    const struct desired *desired = work->core->desired;
+    const struct desired_workload *largest = NULL;
+
+    if (has_grown(before, w) || !fits_empty_node(work, w, true))
+        return w;
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *other = &desired->workloads[i];
+
+        if (has_grown(before, other) &&
+            (largest == NULL || other->memory_request > largest->memory_request))
+            largest = other;
+    }
+    return largest != NULL ? largest : w;
+}
+
+/* A replica is placed with its data whatever it requests, so it is never pending for that. */
+static void view_outgrown(const struct work *work, const struct desired_workload *w,
+                          struct commit_view *view)
+{
+    const struct desired *before = commits_find_before(work->commits, w);
+
+    if (before == NULL || w->cron || !has_grown(before, w))
+        return;
+    for (uint32_t r = 0; r < w->replicas; r++) {
+        const struct data_claim *claim = kept_binding(work, w, r);
+        const struct peer *peer = claim != NULL ? flock_find(work->flock, claim->node) : NULL;
+        struct evidence item = {.why = WHY_NO_FIT, .workload = w, .at = work->core->now};
+        struct place_node node;
+        char text[2 * VALUE_REASON_MAX];
+
+        if (peer == NULL)
+            continue;
+        node = make_empty_node(peer);
+        if (place_fits(w, &node))
+            continue;
+        snprintf(text, sizeof text,
+                 "%.63s does not fit %.63s, which has its data: it requests more than that node's "
+                 "%u MiB or %u cores",
+                 w->name, node.name, (unsigned)peer->facts.memory_mib, (unsigned)peer->facts.cpus);
+        utf8_shorten(item.text, sizeof item.text, text);
+        commits_add_evidence(work->commits, view, &item);
+        return;
+    }
+}
+
 void serving_view_unfit(const struct work *work, struct commit_view *view)
 {
     const struct commits *commits = work->commits;
     const struct placement *p = &work->placement;
 
+    for (size_t i = 0; i < work->core->desired->workload_count; i++)
+        view_outgrown(work, &work->core->desired->workloads[i], view);
     for (size_t i = 0; i < p->pending_count; i++) {
         const struct desired_workload *w = find_unfit(work, &p->pending[i]);
         const struct desired *before = w != NULL ? commits_find_before(commits, w) : NULL;
@@ -94,7 +163,12 @@ void serving_view_unfit(const struct work *work, struct commit_view *view)
         if (desired_workload(before, w->name) ==
             NULL) /* gossip may still bring the news of such a node */
             item.at = mono_add(work->desired_at, TRIAL_KNOWN_MS);
-        snprintf(text, sizeof text, "%.63s fits no node: %s", w->name, p->pending[i].reason);
+        item.workload = find_at_fault(work, before, w);
+        if (item.workload == w)
+            snprintf(text, sizeof text, "%.63s fits no node: %s", w->name, p->pending[i].reason);
+        else
+            snprintf(text, sizeof text, "the requests of %.63s leave no room for %.63s",
+                     item.workload->name, w->name);
         utf8_shorten(item.text, sizeof item.text, text);
         commits_add_evidence(commits, view, &item);
     }
