@@ -71,11 +71,22 @@ static void append_notes(struct status *status)
                  notes.count - 1);
 }
 
+#define COUNTS_TEXT 64
+
+/* Adds to a list such as " (1 off, 2 untried)". */
+static void put_count(char text[COUNTS_TEXT], size_t count, const char *what)
+{
+    size_t used = strlen(text), at = used > 0 ? used - 1 : 0;
+
+    if (count > 0)
+        snprintf(text + at, COUNTS_TEXT - at, "%s%zu %s)", used > 0 ? ", " : " (", count, what);
+}
+
 /* "All good: 2 nodes, 3 workloads (1 off), 1 virtual IP". @noted: a "but" will follow. */
 static void describe_healthy(struct status *status, bool noted)
 {
-    char off_text[64] = "";
-    size_t off = 0, suspended = 0;
+    char off_text[COUNTS_TEXT] = "";
+    size_t off = 0, suspended = 0, untried = 0;
     bool no_failover = false;
 
     for (size_t i = 0; i < status->vip_count; i++)
@@ -85,12 +96,11 @@ static void describe_healthy(struct status *status, bool noted)
     for (size_t i = 0; i < status->app_count; i++) {
         off += status->apps[i].off;
         suspended += status->apps[i].suspended != NULL;
+        untried += status->apps[i].untried;
     }
-    if (off > 0 && suspended > 0)
-        snprintf(off_text, sizeof off_text, " (%zu off, %zu suspended)", off, suspended);
-    else if (off + suspended > 0)
-        snprintf(off_text, sizeof off_text, " (%zu %s)", off + suspended,
-                 off > 0 ? "off" : "suspended");
+    put_count(off_text, off, "off");
+    put_count(off_text, suspended, "suspended");
+    put_count(off_text, untried, "untried");
     snprintf(status->headline, sizeof status->headline,
              "%s: %zu node%s, %s%zu workload%s%s, %zu virtual IP%s%s",
              noted || no_failover ? "Running" : "All good", status->node_count,

@@ -82,6 +82,15 @@ static void all_is_good(void **state)
     expect_status(STATUS_OK, "All good: 2 nodes, 1 workload, 1 virtual IP");
 }
 
+static void untried_workloads_are_counted(void **state)
+{
+    (void)state;
+    w->status.apps[0].untried = true;
+    expect_status(STATUS_OK, "2 nodes, 1 workload (1 untried), 1 virtual IP");
+    w->status.apps[0].off = true;
+    expect_status(STATUS_OK, "2 nodes, 1 workload (1 off, 1 untried), 1 virtual IP");
+}
+
 static void two_nodes_without_a_gateway_get_a_note(void **state)
 {
     (void)state;
@@ -258,6 +267,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
     const struct CMUnitTest tests[] = {
         TEST(all_is_good),
+        TEST(untried_workloads_are_counted),
         TEST(two_nodes_without_a_gateway_get_a_note),
         TEST(a_node_is_dead),
         TEST(a_card_was_copied),

@@ -130,6 +130,11 @@ void show_suspended(const json_t *apps)
         const json_t *suspended = json_object_get(app, "suspended");
         const char *name = member_string(app, "app");
         bool told = !json_is_object(suspended);
+
+        if (member_true(app, "untried"))
+            print_paragraph("%s is untried: no process has started with this version and become "
+                            "ready",
+                            member_string(app, "name"));
         json_array_foreach(apps, k, before)
         {
             if (k >= i)
