@@ -58,8 +58,24 @@ static bool has_foreign(const struct desired *desired, const struct desired_fore
     return false;
 }
 
+static void warn_of_changed_crons(const struct desired *old, const struct desired *next,
+                                  struct text *lines)
+{
+    for (const struct desired_workload *w = next->workloads;
+         w < next->workloads + next->workload_count; w++) {
+        const struct desired_workload *before = desired_workload(old, w->name);
+
+        if (w->cron && w->apart_from == NULL && !w->schedule.suspend && before != NULL &&
+            before->generation != w->generation)
+            text_put(lines,
+                     "this push changes the CronWorkload %s, and does not try it. To try it: "
+                     "agentctl cron run %s --wait\n",
+                     w->name, w->name);
+    }
+}
+
 /* Appends a warning for each object of @old that @next lacks. A file that was emptied or renamed
- * by mistake is valid, so nothing else would mention it. */
+ * by mistake is valid, so nothing else would mention it. Nor would a changed CronWorkload be. */
 static int warn_of_removed(const struct desired *old, const struct desired *next, char **warnings,
                            struct err *err)
 {
@@ -70,6 +86,7 @@ static int warn_of_removed(const struct desired *old, const struct desired *next
          w < old->workloads + old->workload_count; w++)
         if (w->apart_from == NULL && desired_workload(next, w->name) == NULL)
             put_removed(&lines, w->cron ? "CronWorkload" : "Workload", w->name, w->file);
+    warn_of_changed_crons(old, next, &lines);
     for (const struct desired_vip *v = old->vips; v < old->vips + old->vip_count; v++) {
         size_t k = 0;
 

@@ -129,7 +129,9 @@ class Push(Verdict):
     def test_3_a_workload_that_runs_nowhere_is_not_ready(self):
         nowhere = {"nodeSelector": {"disk": "none"}}
         self.flock.write({WORKER: worker(GOOD, **nowhere)})
-        self.assertRegex(self.git_push(), "(?s)failed: worker fits no node: .* was rolled back")
+        said = self.git_push()
+        self.assertRegex(said, "(?s)failed: worker fits no node: .* was rolled back")
+        self.assertNotIn(f"applied: {self.pi2.commit()['commit'][:10]}", said)
         self.flock.write({"apps/new/new.yaml": worker(GOOD, name="new", **nowhere)})
         result = self.agentctl_push()
         self.assertEqual(result.returncode, 3, result.stderr)
@@ -144,6 +146,29 @@ class Push(Verdict):
         said = self.git_push("--follow-tags")
         self.assertIn("this push removes the Workload bell, which was in apps/a/bell.yaml", said)
         self.assertIn(f"covey: ready: commit {commit[:10]}", said)
+
+    def test_5_a_workload_with_data_that_its_pi_no_longer_suits(self):
+        def notes(**spec):
+            return {WORKER: worker(f"touch $HOME/notes; {GOOD}", data="keep", **spec)}
+
+        self.good(notes())
+        eventually(lambda: "data" in self.pi2.status(), "pi2 knows where the folder is")
+        self.flock.write(notes(resources={"requests": {"memory": "1Ti"}}))
+        said = self.git_push()
+        self.assertIn("failed: worker does not fit pi1, which has its data", said)
+        self.flock.write(notes(nodeSelector={"covey.dev/node": "pi2"}))
+        self.assertRegex(
+            self.git_push(), "warning: worker.0 stays with its data on pi1.*agentctl data move"
+        )
+
+    def test_6_a_changed_cron_is_named(self):
+        def nightly(program):
+            job = workload("nightly", [program], kind="CronWorkload", schedule="0 3 * * *")
+            return {"apps/c/c.yaml": job}
+
+        self.good(nightly("true"))
+        self.flock.write(nightly("false"))
+        self.assertIn("changes the CronWorkload nightly, and does not try it", self.git_push())
 
 
 class Early(Verdict):

@@ -311,7 +311,7 @@ static int post_receive(const struct context *context)
 {
     char commit[COMMIT_TEXT] = "";
     long seconds;
-    bool follow = read_push_options(&seconds);
+    bool follow = read_push_options(&seconds), has_commit = read_pushed_commit(commit);
     json_t *document = NULL;
     char unsupported[2 + KUBE_CHECK_COUNT_TEXT] = "; ";
     struct err err;
@@ -322,10 +322,14 @@ static int post_receive(const struct context *context)
         unsupported[0] = '\0';
     if (client_request(context, "POST", "/v1/sync", NULL, &document, NULL, &err) != ERR_NONE)
         fprintf(stderr, "covey: accepted, but not applied yet: %s%s\n", err.text, unsupported);
+    else if (has_commit && member_string(document, "commit")[0] != '\0' &&
+             !member_is(document, "commit", commit)) /* it may have failed already */
+        fprintf(stderr, "covey: accepted here; still at %.10s: see agentctl events%s\n",
+                member_string(document, "commit"), unsupported);
     else
         fprintf(stderr, "covey: accepted here; %s%s\n", member_string(document, "message"),
                 unsupported);
-    if (follow && member_string(document, "commit")[0] != '\0' && read_pushed_commit(commit))
+    if (follow && member_string(document, "commit")[0] != '\0' && has_commit)
         progress_follow(context, commit, seconds);
     json_decref(document);
     return 0;

@@ -191,7 +191,8 @@ static void print_exceptions(const json_t *status)
     }
 }
 
-/* Those about certificates may leave the health as it is, or be hidden by a worse one. */
+/* Those about certificates, and about data on an excluded node, may leave the health as it is, or
+ * be hidden by a worse one. */
 static void print_warnings(const json_t *status)
 {
     const char *self = member_string(json_object_get(status, "self"), "name");
@@ -209,6 +210,12 @@ static void print_warnings(const json_t *status)
             (member_is(item, "subject", "certificate") || member_is(item, "subject", "https") ||
              member_is(item, "subject", "renewal")))
             fprintf(stderr, VERDICT_PREFIX "warning: %s\n", member_string(item, "what"));
+    }
+    json_array_foreach(json_object_get(status, "data"), i, item)
+    {
+        if (member_is(item, "problem", "misplaced") &&
+            strstr(headline, member_string(item, "message")) == NULL)
+            fprintf(stderr, VERDICT_PREFIX "warning: %s\n", member_string(item, "message"));
     }
 }
 
