@@ -162,12 +162,14 @@ static uint64_t add_source(uint64_t hash, const char *name, const char *commit)
     return hash64_mix(hash64_mix(hash, hash64_string(name)), hash64_string(commit));
 }
 
+/* Inverted, because an app that is suspended at a commit must not look like one that is held there:
+ * only the held one is in the names of struct held_apps. */
 static uint64_t hash_suspended(const struct holds *holds)
 {
     uint64_t hash = 0;
 
     for (size_t i = 0; i < holds->suspended_count; i++)
-        hash = add_source(hash, holds->suspended[i].app, holds->suspended[i].commit);
+        hash = ~add_source(hash, holds->suspended[i].app, holds->suspended[i].commit);
     return hash;
 }
 
