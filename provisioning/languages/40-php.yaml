@@ -1,5 +1,7 @@
 name: PHP
-detect: [{files: [composer.json, index.php, public/index.php, web/index.php]}]
+detect:
+  - {files: [composer.json, index.php, public/index.php, web/index.php]}
+  - {files: [Procfile], pattern: '^web: *(vendor/bin/)?heroku-php-'}
 build:
   - - {packages: "apache2-bin, media-types, libapache2-mod-php, php-cli, php-curl, php-mbstring, php-sqlite3, php-xml"}
   - - files: [composer.json]

@@ -2,8 +2,10 @@
 lab.readme does the same over a real ssh."""
 
 import os
+import re
 import shlex
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import flock
@@ -134,6 +136,7 @@ class Apps(flock.FlockTest):
         self.assertIn("HEAD:main", self.push("site", None, "main:other", succeeds=False))
         for app, file, reason in (("My_App", "index.html", "not a valid name"),
                                   ("welcome", "index.html", "Choose another name"),
+                                  ("pi2", "index.html", "the name of a Pi"),
                                   ("flok", "cluster.yaml", "push it to flock.git")):
             self.assertIn(reason, self.push(app, {file: flock.CLUSTER}, succeeds=False))
         limited = {**os.environ, "FORCED": "push-only site"}
@@ -151,9 +154,12 @@ class Apps(flock.FlockTest):
         self.expect("shop", "/TOKEN", "v1 sesame")
         self.assertNotIn("sesame", self.in_cluster("log", "-p", "main"))
         self.assertNotEqual(self.config("shop", "set", "PORT=1", check=False).returncode, 0)
+        self.assertIn("write ${self:home}", self.config("shop", "set", "DB=$HOME/db").stderr)
 
         said = self.push("shop", {"Procfile": "web: exit 1\n"}, succeeds=False)
         self.assertIn("rolled back", said)
+        self.assertIn("the change stays in the settings",
+                      self.config("shop", "unset", "DB", check=False).stderr)
         # The failure of one app is none of another's.
         self.assertIn("runs these files", self.push("site", None, "HEAD~1:refs/heads/master"))
         self.expect("shop", "/TOKEN", "v1 sesame")
@@ -169,6 +175,32 @@ class Apps(flock.FlockTest):
         said = self.push("shop", {"Procfile": PROCFILE.replace("cat", "head")})
         self.assertRegex(said, r"(?s)stays as it is.*\+ .*head")
         self.assertEqual(self.in_cluster("show", "main:apps/shop/shop.yaml"), edited)
+        self.assertNotIn("stays as it is", self.push("shop", {"Procfile": PROCFILE}))
+
+    def test_5_pushes_at_the_same_time(self) -> None:
+        folder = self.commit("slow", {"Makefile": "a: a.c\n\tsleep 1d\n", "a.c": ""})
+        with ThreadPoolExecutor() as pool:
+            first = pool.submit(self.flock.git, "push", "covey@pi1:slow.git", "main", folder=folder,
+                                check=False)
+            eventually(lambda: self.pi1.commit().get("next"), "it is not accepted")
+            self.push("slow", {"Makefile": "a: a.c\n\tfalse\n"}, "HEAD:master", succeeds=False)
+        self.assertRegex(first.result().stderr, "(?s)a later push.*failed to build")
+        self.assertNotEqual(first.result().returncode, 0)
+
+        self.flock.cut()
+        self.push("left", {"index.html": "left"}, "-o", "no-wait", "main")
+        self.push("right", {"index.html": "right"}, "-o", "no-wait", "main", pi="pi2")
+        self.flock.heal()
+        eventually(lambda: (self.pi1.member("pi2") or {})["commit"]["state"] == "diverged",
+                   self.pi1.headline)
+        said = self.push("left", {"index.html": "two"}, succeeds=False)
+        commands = re.findall(r"covey:   (git .*)", said.replace(".local:", ":"))
+        self.assertEqual(len(commands), 2, said)
+        run("sh", "-ec", "\n".join(commands), cwd=self.flock.folder / "own", env={
+            **os.environ, **{f"GIT_{who}_{what}": "lab" for who in ("AUTHOR", "COMMITTER")
+                             for what in ("NAME", "EMAIL")}})
+        self.expect("left", "/", "two")
+        self.expect("right", "/", "right")
 
     def test_6_submodules_need_an_import(self) -> None:
         theme = self.commit("theme", {"style.css": "blue"})

@@ -8,6 +8,7 @@
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/manifest.h"
 #include "tools/agentctl/deploy/secret_file.h"
+#include "tools/agentctl/deploy/verdict.h"
 
 #define SECRET_KEY "value"
 #define INSTEAD "Change the app's env in a clone of the cluster's repository, and push that."
@@ -101,6 +102,11 @@ static int change_setting(const struct context *context, struct settings *s, con
                                        "twice: 'GREETING=\"good morning\"'"
                                      : "give only the name; seal reads the value from standard "
                                        "input, where other users of the Pi cannot see it");
+    if (value != NULL && (strstr(value, "$HOME") != NULL || strstr(value, "${HOME}") != NULL))
+        fprintf(stderr,
+                VERDICT_PREFIX "warning: $HOME is not expanded in %s. For the app's data folder, "
+                               "write ${self:home}\n",
+                name);
     name_secret(s->app, name, secret, path);
     if (strcmp(verb, "seal") == 0) {
         rc = secret_seal_input(context, secret, SECRET_KEY, &document, err);
@@ -138,6 +144,11 @@ static int change_settings(const struct context *context, struct settings *s, in
         printf("Nothing has changed: the env of %s is like that already.\n", s->app);
     else
         status = apps_commit_files(context, s->before, s->files, subject.data, s->app);
+    if (rc == ERR_NONE && status == err_exit_status(ERR_DEGRADED))
+        fprintf(stderr,
+                VERDICT_PREFIX "the change stays in the settings, so the next push or setting of "
+                               "%s has it too. To take it back: config %s set, or unset\n",
+                s->app, s->app);
     text_free(&subject);
     json_decref(repository);
     return status;
@@ -179,8 +190,9 @@ const struct command config_command = {
     .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME]",
     .summary = "show or change the variables and secrets of an app",
     .help = "Each change is a commit to spec.env of all workloads in apps/APP, and is rolled\n"
-            "back if they fail with it. A value that you set is plain text in Git. seal reads\n"
-            "it from standard input and encrypts it for the nodes.\n\n"
+            "back if they fail with it; the next change or push tries it again. A value that\n"
+            "you set is plain text in Git. seal reads it from standard input and encrypts it\n"
+            "for the nodes.\n\n"
             "A key that may push can run this as: ssh covey@PI config APP ...\n",
     .examples = "  agentctl config shop set LOG_LEVEL=debug\n"
                 "  openssl rand -hex 32 | agentctl config shop seal SECRET_KEY\n",

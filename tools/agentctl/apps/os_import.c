@@ -157,11 +157,15 @@ static int write_first(const struct git_repo *repo, const char *head, const stru
                        struct version *next, struct import_changes *changes, struct err *err)
 {
     struct desired *desired = git_load_desired(repo, head);
+    bool is_node = desired != NULL && desired_node(desired, import->name) != NULL;
     bool is_taken = false;
 
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
         is_taken = is_taken || strcmp(desired->workloads[i].app, import->name) == 0;
     desired_free(desired);
+    if (is_node)
+        return err_set(err, ERR_EXISTS, "%s.local is the name of a Pi. Choose another name",
+                       import->name);
     if (is_taken)
         return err_set(err, ERR_EXISTS,
                        "the cluster has an app %s that is not built from %s. Choose another name, "
@@ -179,16 +183,19 @@ static int write_first(const struct git_repo *repo, const char *head, const stru
     return ERR_NONE;
 }
 
-/* Prints the lines of @next that @old lacks, and the other way round. */
-static void print_difference(const char *old, const char *next)
+/* Lists the lines of @next that @old lacks, and the other way round, unless the manifest @current
+ * has that change already. */
+static void list_difference(struct text *out, const char *old, const char *next,
+                            const char *current)
 {
     for (int side = 0; side < 2; side++) {
         const char *line = side == 0 ? old : next, *other = side == 0 ? next : old;
 
         for (size_t length; *line != '\0'; line += length + 1) {
             length = strcspn(line, "\n");
-            if (memmem(other, strlen(other), line, length + 1) == NULL)
-                fprintf(stderr, VERDICT_PREFIX "  %c %.*s\n", "-+"[side], (int)length, line);
+            if (memmem(other, strlen(other), line, length + 1) == NULL &&
+                (memmem(current, strlen(current), line, length + 1) != NULL) == (side == 0))
+                text_put(out, "  %c %.*s\n", "-+"[side], (int)length, line);
         }
     }
 }
@@ -214,11 +221,16 @@ static int update_manifest(const char *current, struct version *old, struct vers
               strcmp(expected.data, current) == 0;
     text_free(&expected);
     if (!follows) {
-        fprintf(stderr,
-                VERDICT_PREFIX "warning: the app's Procfile or toolchain has changed, but %s is "
-                               "yours and stays as it is. These lines would change:\n",
-                changes->manifest_path);
-        print_difference(old->manifest.data, next->manifest.data);
+        struct text lines = {0};
+
+        list_difference(&lines, old->manifest.data, next->manifest.data, current);
+        if (lines.size > 0 || lines.failed)
+            fprintf(stderr,
+                    VERDICT_PREFIX "warning: the app's Procfile or toolchain has changed, but %s "
+                                   "is yours and stays as it is. These lines would change:\n",
+                    changes->manifest_path);
+        print_lines(lines.data);
+        text_free(&lines);
         return ERR_NONE;
     }
     rc = manifest_copy_variables(&next->manifest, old->manifest.data, current, err);

@@ -19,8 +19,9 @@
 struct progress {
     const struct context *context;
     const char *commit;
-    json_t *seen;    /* subject: its text at the previous look */
-    json_t *printed; /* the lines that were printed, as keys */
+    char successor[COMMIT_TEXT]; /* .commit, once a later push has taken this one along */
+    json_t *seen;                /* subject: its text at the previous look */
+    json_t *printed;             /* the lines that were printed, as keys */
     json_t *changed; /* the names of the workloads that the commit has changed, as keys */
     mono_t start, printed_at, applied_at;
     unsigned awaited_looks; /* in a row at which find_awaited had a reason */
@@ -311,6 +312,15 @@ static bool look(struct progress *p, const json_t *status, bool *held)
         member_string(own, "commit")[0] == '\0')
         p->applied_at = os_clock_now();
     if (mono_diff(os_clock_now(), p->applied_at) >= REPLACED_MS) {
+        if (verdict_find_successor(p->context, p->commit, p->successor)) {
+            p->commit = p->successor;
+            p->applied_at = os_clock_now();
+            fprintf(stderr,
+                    VERDICT_PREFIX "a later push, %.10s, contains this one: they pass or fail "
+                                   "together\n",
+                    p->commit);
+            return false;
+        }
         fprintf(stderr,
                 VERDICT_PREFIX VERDICT_PENDING_TEXT
                 "commit %.10s has replaced this one on %s. To wait for it: agentctl wait healthy\n",

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "agent/git/os_git.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/deploy/builds.h"
 #include "tools/agentctl/lib/failed_data.h"
@@ -219,6 +220,31 @@ bool verdict_is_undone(const struct context *context, const char *commit)
     return undone;
 }
 
+bool verdict_find_successor(const struct context *context, const char *commit,
+                            char successor[COMMIT_TEXT])
+{
+    json_t *deployments = read_deployments(context), *repository = NULL;
+    /* The history lacks a commit that was overtaken during its build. */
+    const json_t *entry = json_array_get(deployments, find_deployment(deployments, commit));
+    char head[COMMIT_TEXT];
+    bool found = false;
+
+    if (!member_is(entry, "result", "ready") && !member_is(entry, "result", "failed") &&
+        client_request(context, "GET", "/v1/repository", NULL, &repository, NULL, NULL) ==
+            ERR_NONE) {
+        const struct git_repo repo = {.path = member_string(repository, "path"),
+                                      .branch = member_string(repository, "branch")};
+
+        if (git_head(&repo, head, NULL) == ERR_NONE && strcmp(head, commit) != 0)
+            (void)git_is_ancestor(&repo, commit, head, &found, NULL);
+    }
+    if (found)
+        memcpy(successor, head, COMMIT_TEXT);
+    json_decref(deployments);
+    json_decref(repository);
+    return found;
+}
+
 /* Names the pushes before @commit that the rollback has undone too. If the same workload failed in
  * the push before, its fault may still be in the repository. */
 static void print_earlier(const struct context *context, const char *commit, const char *cause,
@@ -305,6 +331,19 @@ static void print_outcome(const json_t *status, const char *commit, enum verdict
                 member_string(restored, "subject"), undone, undone[0] != '\0' ? ". " : "");
 }
 
+/* Somebody who pushes only an app has no clone of the cluster's repository. */
+static void print_merge(const json_t *status, const char *other, const char *prefix)
+{
+    const char *self = member_string(json_object_get(status, "self"), "name");
+
+    if (strcmp(self, other) != 0)
+        fprintf(stderr,
+                "%s%s and %s have each accepted another push, and run different commits until you "
+                "merge them:\n%s  git clone covey@%s.local:flock.git && cd flock\n"
+                "%s  git pull --no-rebase --no-edit covey@%s.local:flock.git && git push\n",
+                prefix, self, other, prefix, self, prefix, other);
+}
+
 void verdict_print_failure(const struct context *context, const json_t *status, const char *commit,
                            const char *prefix)
 {
@@ -316,6 +355,8 @@ void verdict_print_failure(const struct context *context, const json_t *status, 
     if (verdict == VERDICT_REFUSED) {
         fprintf(stderr, "%s" VERDICT_FAILED_TEXT "%s has not applied commit %s\n", prefix,
                 member_string(node, "name"), member_string(verdict_state(node), "reason"));
+        if (member_is(verdict_state(node), "state", "diverged"))
+            print_merge(status, member_string(node, "name"), prefix);
         return;
     }
     last = verdict == VERDICT_ROLLED_BACK ? await_return(context, status, commit)

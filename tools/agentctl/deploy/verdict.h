@@ -31,6 +31,11 @@ const char *verdict_replaced(const json_t *status, const char *commit);
 /* Whether the rollback of a later commit has undone @commit. It asks for the history. */
 bool verdict_is_undone(const struct context *context, const char *commit);
 
+/* Sets @successor, which may share @commit's buffer, to the head of the branch. False: no later
+ * commit contains @commit, or @commit has had a verdict of its own. */
+bool verdict_find_successor(const struct context *context, const char *commit,
+                            char successor[COMMIT_TEXT]);
+
 /* Prints to standard error the last lines that the process @log wrote on @node from @since to
  * @until, in microseconds since 1970. False: there are none. */
 bool verdict_print_log(const struct context *context, const char *log, const char *node,
