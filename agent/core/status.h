@@ -136,6 +136,8 @@ struct status_app {
     const char *pending;                   /* why some of its replicas run nowhere; else NULL */
     char *vote_wait;         /* the same text, if it is a singleton that lacks a vote; else NULL */
     const char *no_failover; /* why this singleton would stop with either Pi; else NULL */
+    bool challenged;         /* a singleton: the router is to decide whether it starts here */
+    bool defended;           /* and a node that this one does not reach answers the router for it */
     struct status_run *runs; /* newest first, as many as historyLimit says; NULL: none */
     size_t run_count;
     size_t first; /* instances[first … first + count) */

@@ -306,6 +306,8 @@ json_t *status_json_apps(const struct status *status)
             a->pending != NULL ? text(a->pending) : json_null(), "instances", instances);
         if (a->changed)
             json_object_set_new(item, "changed", json_true());
+        if (a->challenged)
+            json_object_set_new(item, a->defended ? "defended" : "challenged", json_true());
         if (a->untried)
             json_object_set_new(item, "untried", json_true());
         if (a->run_count > 0)

@@ -43,7 +43,12 @@ class OnePiOff(DataTest):
 
         self.flock.cut()
         eventually(lambda: other.has_event("is not responding"), other.events)
-        eventually(lambda: "its vote or for the router" in other.headline(), other.headline)
+        eventually(lambda: "waits for its vote" in other.headline(), other.headline)
+        for command in ("data new nothing", f"node replace {home.name}"):
+            refused = other.ctl(*command.split(), timeout=60)
+            self.assertEqual(refused.status, 6, command)
+            self.assertIn("answers the router for mailer", refused.stderr)
+        self.assertIn("Do not revoke it", other.headline())
         self.flock.heal()
         self.flock.settle()
         self.assertEqual((home.processes(), other.processes()), (before, []))

@@ -210,6 +210,9 @@ bool tie_breakers_may_move(const struct addresses *addresses);
 /* The address by which the router decides about the singleton's @lease. NULL: none is usable. */
 const struct held_vip *tie_breaker_of(const struct addresses *addresses, uint64_t lease);
 enum lease_mode tie_breaker_mode(const struct addresses *addresses, uint64_t lease);
+/* Whether the other of two voters is absent and this node asks the router for a singleton's @lease.
+ * *@defended: the absent node still runs, and holds it. */
+bool tie_breaker_is_asked(const struct addresses *addresses, uint64_t lease, bool *defended);
 /* Why the router cannot decide about @lease, as a clause for people. NULL: nothing is known. */
 const char *tie_breaker_find_problem(const struct addresses *addresses, uint64_t lease);
 

@@ -105,6 +105,17 @@ enum lease_mode tie_breaker_mode(const struct addresses *addresses, uint64_t lea
                : LEASE_STRICT;
 }
 
+bool tie_breaker_is_asked(const struct addresses *addresses, uint64_t lease, bool *defended)
+{
+    struct lease_view view;
+    bool asked = !tie_breakers_may_move(addresses) && tie_breaker_of(addresses, lease) != NULL &&
+                 leases_get(addresses->leases, addresses->core->now, lease, &view) && view.wanted &&
+                 view.mode == LEASE_SOLO && view.state != LEASE_HELD;
+
+    *defended = asked && view.defended;
+    return asked;
+}
+
 const char *tie_breaker_find_problem(const struct addresses *addresses, uint64_t lease)
 {
     const struct held_vip *vip = find_address(addresses, lease);

@@ -135,8 +135,13 @@ static void advise_two_voters(const struct work *work, const struct desired_work
                               size_t size)
 {
     const char *problem = singleton_find_risk(work, w);
+    bool defended;
 
-    if (!work->core->desired->singleton_failover)
+    if (tie_breaker_is_asked(work->addresses, singleton_lease(w->name), &defended) && defended)
+        snprintf(text, size,
+                 ". That node still runs it and reaches the router. Do not revoke it; check the "
+                 "WiFi for client isolation");
+    else if (!work->core->desired->singleton_failover)
         snprintf(text, size,
                  ". To run it on one Pi, set defaults.singletonFailover: true in "
                  "cluster.yaml or add a witness");

@@ -21,28 +21,37 @@ static bool is_overruled(const struct context *context, const char *question)
     return false;
 }
 
-/* What the virtual IPs of @status show. One that nobody here holds will soon be taken over, or turn
- * out to be defended. */
+static enum evidence report_cut_off(const char *what, bool warns)
+{
+    if (warns)
+        fprintf(stderr,
+                "agentctl: the node that is not responding is still running: it answers the router "
+                "for %s. Switch it off first, or its virtual IPs and workloads will exist twice\n",
+                what);
+    return EVIDENCE_CUT_OFF;
+}
+
+/* What the virtual IPs and singletons of @status show. One that nobody here holds will soon be
+ * taken over, or turn out to be defended. */
 static enum evidence ask_router(const json_t *status, bool warns)
 {
     enum evidence evidence = EVIDENCE_NONE;
-    const json_t *vip;
+    const json_t *vip, *app;
     size_t i;
 
     json_array_foreach(json_object_get(status, "vips"), i, vip)
     {
-        if (member_true(vip, "defended")) {
-            if (warns)
-                fprintf(
-                    stderr,
-                    "agentctl: the node that is not responding is still running: it answers the "
-                    "router for %s. Switch it off first, or its virtual IPs and workloads will "
-                    "exist twice\n",
-                    member_string(vip, "address"));
-            return EVIDENCE_CUT_OFF;
-        }
+        if (member_true(vip, "defended"))
+            return report_cut_off(member_string(vip, "address"), warns);
         if (member_is(vip, "gatewayRegister", "kept") && member_is(vip, "owner", "") &&
             member_is(vip, "foreignMac", "") && !member_true(vip, "pair"))
+            evidence = EVIDENCE_PENDING;
+    }
+    json_array_foreach(json_object_get(status, "apps"), i, app)
+    {
+        if (member_true(app, "defended"))
+            return report_cut_off(member_string(app, "name"), warns);
+        if (member_true(app, "challenged"))
             evidence = EVIDENCE_PENDING;
     }
     return evidence;
@@ -111,12 +120,20 @@ static const json_t *find_member(const json_t *nodes, const char *wanted)
 
 bool confirm_node_is_gone(const struct context *context)
 {
-    json_t *status = NULL;
+    json_t *first = NULL, *status = NULL;
+    const json_t *node;
     bool runs;
+    size_t i;
 
-    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
-    runs = ask_router(status, true) == EVIDENCE_CUT_OFF;
+    (void)client_request(context, "GET", "/v1/status", NULL, &first, NULL, NULL);
+    json_array_foreach(json_object_get(first, "nodes"), i, node)
+    {
+        if (status == NULL && member_is(node, "state", "dead"))
+            (void)await_evidence(context, member_string(node, "id"), &status);
+    }
+    runs = ask_router(status != NULL ? status : first, true) == EVIDENCE_CUT_OFF;
     json_decref(status);
+    json_decref(first);
     return !runs || is_overruled(context, "Go on anyway?");
 }
 
