@@ -33,13 +33,32 @@ static struct side find_leading(const struct work *work, const char *workload)
     return best;
 }
 
-static void describe_waiting(const struct side *own, const struct peer *other,
+/* Whether an absent node answers the router for a virtual IP or a singleton. */
+static bool is_any_defended(const struct status *status)
+{
+    bool defended = false;
+
+    for (size_t i = 0; i < status->vip_count; i++)
+        defended = defended || status->vips[i].defended;
+    for (size_t i = 0; i < status->app_count; i++)
+        defended = defended || status->apps[i].defended;
+    return defended;
+}
+
+static void describe_waiting(const struct side *own, const struct peer *other, bool is_cut_off,
                              struct status_pair *out)
 {
     const char *name = own->peer->head.name;
     bool is_off = other != NULL && !flock_present(other);
     int used;
 
+    if (is_off && is_cut_off) {
+        snprintf(out->text, sizeof out->text,
+                 "%s is not responding but still reaches the router, so %s waits. Do not promote "
+                 "the copy on %s; check the WiFi for client isolation",
+                 other->head.name, out->name, name);
+        return;
+    }
     if (!own->value.filled)
         used = snprintf(out->text, sizeof out->text, "%s waits: %s has no complete copy yet. ",
                         out->name, name);
@@ -59,23 +78,25 @@ static void describe_waiting(const struct side *own, const struct peer *other,
 
 static void describe_alone(const struct side *other, struct status_pair *out)
 {
-    int used = snprintf(out->text, sizeof out->text, "%s runs alone on %s, which has its only copy",
+    bool is_off = other->peer != NULL && !flock_present(other->peer);
+    int used = snprintf(out->text, sizeof out->text, "%s%s%s runs alone on %s, which has its only copy",
+                        is_off ? other->peer->head.name : "", is_off ? " is not responding, and " : "",
                         out->name, out->primary);
     char *rest = out->text + used;
     size_t size = sizeof out->text - (size_t)used;
 
+    if (is_off)
+        return;
     if (other->peer == NULL)
         snprintf(rest, size,
                  ": no other node can be its standby. Check labels, secrets and drained nodes");
-    else if (!flock_present(other->peer))
-        snprintf(rest, size, ": %s is not responding", other->peer->head.name);
     else if (other->value.detail[0] != '\0')
         snprintf(rest, size, ". The standby on %s %s", other->peer->head.name, other->value.detail);
     else
         snprintf(rest, size, ", until %s has become its standby", other->peer->head.name);
 }
 
-static void describe_pair(const struct side *own, const struct side *other, struct status_pair *out)
+static void describe_pair(const struct status *status, const struct side *own, const struct side *other, struct status_pair *out)
 {
     const char *detail = own->value.detail;
     const char *colon = detail[0] != '\0' ? ": " : "";
@@ -96,7 +117,7 @@ static void describe_pair(const struct side *own, const struct side *other, stru
                  out->name, out->primary, out->standby, colon, detail);
         break;
     case PAIR_WAITING:
-        describe_waiting(own, other->peer, out);
+        describe_waiting(own, other->peer, is_any_defended(status), out);
         break;
     case PAIR_SPLIT:
         snprintf(out->text, sizeof out->text,
@@ -105,8 +126,8 @@ static void describe_pair(const struct side *own, const struct side *other, stru
                  out->name, out->name);
         break;
     default:
-        snprintf(out->text, sizeof out->text, "%s is %s on %s%s%s", out->name,
-                 own->value.serves ? "waiting for its standby" : "starting or changing roles",
+        snprintf(out->text, sizeof out->text, "%s %s on %s%s%s", out->name,
+                 own->value.serves ? "waits for its standby, and has its primary" : "is starting or changing roles",
                  own->peer->head.name, colon, detail);
         break;
     }
@@ -125,7 +146,7 @@ static int read_percent(const char *line)
                                                                                   : -1;
 }
 
-static void fill_pair(const struct work *work, struct status_pair *out)
+static void fill_pair(const struct work *work, const struct status *status, struct status_pair *out)
 {
     struct side own = find_leading(work, out->name), other = {0};
 
@@ -150,7 +171,7 @@ static void fill_pair(const struct work *work, struct status_pair *out)
         out->state = PAIR_ALONE;
     if (out->state == PAIR_COPYING)
         out->copied_percent = read_percent(own.value.detail);
-    describe_pair(&own, &other, out);
+    describe_pair(status, &own, &other, out);
 }
 
 static bool is_stuck(const struct status_pair *pair)
@@ -206,7 +227,7 @@ int status_fill_pairs(const struct work *work, struct status *status)
         for (size_t k = 0; k < status->vip_count; k++)
             if (status->vips[k].is_pair && strcmp(status->vips[k].name, w->name) == 0)
                 pair.address = status->vips[k].address;
-        fill_pair(work, &pair);
+        fill_pair(work, status, &pair);
         if (w->pair == NULL && !is_stuck(&pair)) /* a former pair shows only if it cannot end */
             continue;
         grown = realloc(status->pairs, (status->pair_count + 1) * sizeof *grown);

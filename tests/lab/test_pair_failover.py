@@ -24,7 +24,7 @@ class Failover(PairTest):
         # The primary dies. The standby takes over, and no client is restarted.
         self.lose(first)
         self.write()
-        self.expect("alone", f"{first.name} is not responding")
+        self.expect("alone", f"{first.name} is not responding, and ledger runs alone")
         self.assertEqual(second.ctl("status").status, 3)
         self.assertLessEqual(clients, set(second.processes()))
         self.refused("no current standby", "data", "switchover", "ledger")
