@@ -116,6 +116,7 @@ class Dhcp(pair_lab.PairTest):
         self.assertEqual(doctor["pool"]["fix"], fix)
         for wrong, why in (("10.77.0.50-10.77.0.70", "this Pi's network"),
                            ("10.78.5.210-10.78.5.255", "this Pi's network"),
+                           ("10.78.5.1-10.78.5.30", "contains the router, 10.78.5.1"),
                            ("10.78.5.210-10.78.5.211", "outside the pool"), ("soon", "a range")):
             self.assertIn(why, self.pi1.ctl("pool", wrong).stderr)
         self.assertIn("10.77.0.215 is now 10.78.5.215",

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/net/os_netlink.h"
 #include "agent/web/flock_json.h"
 
 /* ---- nodes ---- */
@@ -231,10 +232,23 @@ static json_t *outdated_json(const struct api *api)
     return list;
 }
 
+/* Leaves @text as it is if @interface has no default route. */
+static void find_router(const char *interface, char text[INET_ADDRSTRLEN])
+{
+    struct os_netlink *netlink = NULL;
+    struct ipv4 router;
+    struct err err;
+
+    if (os_netlink_open(&netlink, &err) == ERR_NONE &&
+        os_gateway_get(netlink, if_nametoindex(interface), &router, &err) == ERR_NONE)
+        inet_ntop(AF_INET, &router, text, INET_ADDRSTRLEN);
+    os_netlink_close(netlink);
+}
+
 void api_get_network(struct api *api, struct http_request *request)
 {
     const char *interface = api->self->config->interface;
-    char address[INET_ADDRSTRLEN] = "";
+    char address[INET_ADDRSTRLEN] = "", router[INET_ADDRSTRLEN] = "";
     struct ifaddrs *list = NULL;
     int prefix = 0;
 
@@ -250,9 +264,10 @@ void api_get_network(struct api *api, struct http_request *request)
             prefix = prefix_of(entry);
         }
     freeifaddrs(list);
+    find_router(interface, router);
     api_reply_json(request,
-                   json_pack("{s:s, s:s, s:s, s:s, s:i, s:i, s:i, s:o}", "apiVersion", API_VERSION,
+                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:i, s:o}", "apiVersion", API_VERSION,
                              "kind", "Network", "interface", interface, "address", address,
-                             "prefix", prefix, "nodes", count_nodes(api), "schema", SCHEMA_CURRENT,
+                             "router", router, "prefix", prefix, "nodes", count_nodes(api), "schema", SCHEMA_CURRENT,
                              "outdated", outdated_json(api)));
 }

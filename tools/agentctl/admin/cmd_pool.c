@@ -46,7 +46,9 @@ static int check_result(const struct context *context, json_t *document,
 {
     struct desired *next = NULL;
     json_t *network = NULL;
-    struct addr own = {0};
+    struct addr own = {0}, router = {0};
+    uint32_t first = addr_ipv4_number(&move->first);
+    uint32_t span = addr_ipv4_number(&move->last) - first;
     int rc = client_request(context, "GET", "/v1/network", NULL, &network, NULL, err);
     unsigned prefix = (unsigned)member_integer(network, "prefix");
 
@@ -56,8 +58,18 @@ static int check_result(const struct context *context, json_t *document,
                      "that range is not among the host addresses of this Pi's network, %s/%u. "
                      "agentctl status suggests one",
                      member_string(network, "address"), prefix);
+    if (rc == ERR_NONE && format_read_ipv4(member_string(network, "router"), &router) &&
+        addr_ipv4_number(&router) - first <= span)
+        rc = err_set(err, ERR_INVALID,
+                     "that range contains the router, %s. Choose addresses that no host uses",
+                     member_string(network, "router"));
     if (rc == ERR_NONE)
         rc = parse_commit_files(document, NULL, NULL, &next, err);
+    if (rc == ERR_NONE && next->vip_count > (uint64_t)span + 1)
+        rc = err_set(err, ERR_INVALID,
+                     "that range is too small for the %zu virtual IPs. Give its first and its last "
+                     "address, as FIRST-LAST",
+                     next->vip_count);
     if (rc == ERR_NONE && (!addr_equal(&next->pool_first, &move->first) ||
                            !addr_equal(&next->pool_last, &move->last)))
         rc = err_set(err, ERR_INVALID,
