@@ -88,7 +88,7 @@ static void report_router(struct addresses *addresses)
     else
         shorten_format(text, sizeof text,
                        "its router is new. It becomes the tie-breaker by itself once both Pis are "
-                       "on and reach it");
+                       "on and reach it, and the pool is in its network");
     if (concerned && is_one_of_two(addresses) && addresses->register_used == REGISTER_UNTESTED &&
         (addresses->router_is_new || other != NULL))
         trouble.what = text;

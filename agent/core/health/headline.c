@@ -52,6 +52,13 @@ static void append_note(void *context, const struct finding *finding)
         snprintf(headline + used, STATUS_HEADLINE_MAX - used, "; but %.400s", finding->headline);
 }
 
+static void find_cause(void *context, const struct finding *finding)
+{
+    bool *found = context;
+
+    *found = *found || finding->condition->is_cause;
+}
+
 static void find_note(void *context, const struct finding *finding)
 {
     bool *found = context;
@@ -62,8 +69,13 @@ static void find_note(void *context, const struct finding *finding)
 static void append_notes(struct status *status)
 {
     struct notes notes = {.status = status};
+    bool has_cause = false;
     size_t used;
 
+    /* A cause ends in the command to type, and most notes follow from it. */
+    conditions_check(status, find_cause, &has_cause);
+    if (has_cause)
+        return;
     conditions_check(status, append_note, &notes);
     used = strlen(status->headline);
     if (notes.count > 1)

@@ -262,6 +262,19 @@ static void a_trouble_of_two_nodes_is_named_once(void **state)
     assert_null(strstr(w->status.headline, "more"));
 }
 
+static void nothing_follows_the_command_of_a_cause(void **state)
+{
+    struct status_trouble troubles[] = {
+        {.subject = "network", .node_name = "pi1", .value.what = "Run: agentctl pool A-B"},
+        {.subject = "router", .node_name = "pi1", .value.what = "its router is new"}};
+
+    (void)state;
+    w->status.troubles = troubles;
+    w->status.trouble_count = 2;
+    expect_status(STATUS_FAILED, "pool");
+    assert_string_equal(w->status.headline, "pi1: Run: agentctl pool A-B");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
@@ -283,6 +296,7 @@ int main(void)
         TEST(a_replica_is_missing),
         TEST(a_node_has_trouble),
         TEST(a_trouble_of_two_nodes_is_named_once),
+        TEST(nothing_follows_the_command_of_a_cause),
         TEST(the_crashing_dependency_is_named_first),
         TEST(something_was_changed_by_hand),
     };
