@@ -125,6 +125,8 @@ const char *tie_breaker_find_problem(const struct addresses *addresses, uint64_t
         return "no router responds";
     if (strcmp(result, "lost") == 0)
         return "the router cannot act as tie-breaker";
+    if (vip == NULL && !tie_breakers_may_move(addresses))
+        return "it gets the tie-breaker's address from the pool only while both Pis run";
     if (vip == NULL && !addresses->pool_waits)
         return "it has no address from spec.pool in cluster.yaml, which the tie-breaker needs";
     if (vip != NULL && is_in_use(vip))

@@ -215,14 +215,17 @@ static bool is_start_allowed(struct work *work, struct process *process)
     char discarded[VALUE_REASON_MAX]; /* a running process shows no wait reason */
     char *reason = supervise_alive(&process->machine) ? discarded : process->reason;
     const struct pair_copy *copy = pairs_find(work, process->instance->workload);
+    static const char behind[] = "waits until this node has its peers' commit";
 
+    if (strcmp(process->reason, behind) == 0) /* a singleton may go on waiting, for its lease */
+        process->reason[0] = '\0';
     if (handover_blocks_start(process)) {
         snprintf(reason, sizeof discarded, "waits for its previous process to stop");
         return false;
     }
     if (trial_is_outdated(work, process->instance->workload) ||
         (work->commits->is_uninformed && !supervise_alive(&process->machine))) {
-        snprintf(reason, sizeof discarded, "waits until this node has its peers' commit");
+        snprintf(reason, sizeof discarded, "%s", behind);
         return false;
     }
     /* The mark of a pair's copy decides instead of the claim, which may lag behind it. */
