@@ -217,8 +217,9 @@ static void fill_singleton(const struct work *work, const struct desired_workloa
     char text[SINGLETON_TEXT_MAX];
 
     app->no_failover = singleton_find_risk(work, w);
-    app->challenged = w->singleton && tie_breaker_is_asked(work->addresses, singleton_lease(w->name),
-                                                           &app->defended);
+    app->challenged =
+        w->singleton &&
+        tie_breaker_is_asked(work->addresses, singleton_lease(w->name), &app->defended);
     for (size_t i = app->first; i < app->first + app->count; i++)
         if (status->instances[i].node_alive && status->instances[i].value.state != VALUE_WAITING)
             return;

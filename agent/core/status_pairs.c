@@ -79,9 +79,10 @@ static void describe_waiting(const struct side *own, const struct peer *other, b
 static void describe_alone(const struct side *other, struct status_pair *out)
 {
     bool is_off = other->peer != NULL && !flock_present(other->peer);
-    int used = snprintf(out->text, sizeof out->text, "%s%s%s runs alone on %s, which has its only copy",
-                        is_off ? other->peer->head.name : "", is_off ? " is not responding, and " : "",
-                        out->name, out->primary);
+    int used =
+        snprintf(out->text, sizeof out->text, "%s%s%s runs alone on %s, which has its only copy",
+                 is_off ? other->peer->head.name : "", is_off ? " is not responding, and " : "",
+                 out->name, out->primary);
     char *rest = out->text + used;
     size_t size = sizeof out->text - (size_t)used;
 
@@ -96,7 +97,8 @@ static void describe_alone(const struct side *other, struct status_pair *out)
         snprintf(rest, size, ", until %s has become its standby", other->peer->head.name);
 }
 
-static void describe_pair(const struct status *status, const struct side *own, const struct side *other, struct status_pair *out)
+static void describe_pair(const struct status *status, const struct side *own,
+                          const struct side *other, struct status_pair *out)
 {
     const char *detail = own->value.detail;
     const char *colon = detail[0] != '\0' ? ": " : "";
@@ -127,7 +129,8 @@ static void describe_pair(const struct status *status, const struct side *own, c
         break;
     default:
         snprintf(out->text, sizeof out->text, "%s %s on %s%s%s", out->name,
-                 own->value.serves ? "waits for its standby, and has its primary" : "is starting or changing roles",
+                 own->value.serves ? "waits for its standby, and has its primary"
+                                   : "is starting or changing roles",
                  own->peer->head.name, colon, detail);
         break;
     }

@@ -31,6 +31,7 @@ class OnePiOff(DataTest):
         self.await_votes()
         home = self.home_of("mailer.0")
         other, before = self.flock.other(home), home.processes()
+        eventually(lambda: "peers' commit" not in other.ctl("apps").stdout, other.instances)
         folder = home.state / "instances/mailer.0"
 
         self.power_off(other)

@@ -54,6 +54,13 @@ class Stale(PairTest):
         aside = primary.state.glob("data/aside/ledger.0/*/ledger")
         self.assertIn([*self.acknowledged[:-1], lost], [file.read_text().split() for file in aside])
 
+        # No promotion is advised while the primary is known to run.
+        primary, standby = self.paired()
+        self.flock.apply({"apps/edge/front.yaml": flock.VIP})
+        self.flock.hand_to(primary)
+        self.flock.cut()
+        eventually(lambda: "Do not promote" in standby.headline(), standby.headline, 60)
+
 
 if __name__ == "__main__":
     flock.main()

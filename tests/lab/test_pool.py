@@ -41,6 +41,8 @@ class Pool(flock.FlockTest):
         self.held(m=210, a=211)
         apply({PATH.format("z"): vip("z")})
         self.held(m=210, a=211, z=212)
+        self.assertIn("too small for the 3 virtual IPs",
+                      self.pi1.ctl("pool", "10.77.0.220").stderr)
         self.exhausted()
         self.lost()
         # It leaves, and its address is free; another one is waiting for it and gets it.

@@ -266,8 +266,8 @@ void api_get_network(struct api *api, struct http_request *request)
     freeifaddrs(list);
     find_router(interface, router);
     api_reply_json(request,
-                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:i, s:o}", "apiVersion", API_VERSION,
-                             "kind", "Network", "interface", interface, "address", address,
-                             "router", router, "prefix", prefix, "nodes", count_nodes(api), "schema", SCHEMA_CURRENT,
-                             "outdated", outdated_json(api)));
+                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:i, s:o}", "apiVersion",
+                             API_VERSION, "kind", "Network", "interface", interface, "address",
+                             address, "router", router, "prefix", prefix, "nodes", count_nodes(api),
+                             "schema", SCHEMA_CURRENT, "outdated", outdated_json(api)));
 }
