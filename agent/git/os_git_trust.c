@@ -106,9 +106,14 @@ static int ssh_command(const struct git_repo *repo, const struct git_remote *rem
                : err_set(err, ERR_LIMIT, "the paths of the remote's keys are too long");
 }
 
-/* ssh frames what matters with a banner that fills every message. */
-static int fetch_failed(const struct child_result *result, struct err *err)
+/* ssh frames what matters with a banner that fills every message, and Git ends each failure of ssh
+ * with the same advice. */
+static int fetch_failed(struct child_result *result, struct err *err)
 {
+    char *advice = strstr(result->errors, "fatal: Could not read from remote repository");
+
+    if (advice != NULL && advice != result->errors)
+        *advice = '\0';
     if (strstr(result->errors, "Host key verification failed") != NULL)
         return err_set(err, ERR_UNREACHABLE,
                        "fetch: Host key verification failed: the remote's host key is missing from "
