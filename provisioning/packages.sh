@@ -27,7 +27,7 @@ packages_of() {
         echo libcmocka-dev python3-jsonschema python3-yaml python3-pika python3-prometheus-client \
             python3-aiosmtpd python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server e2fsprogs systemd restic \
-            lego pebble busybox-static
+            lego pebble busybox-static nginx
         ;;
     recipes) # what provisioning/recipes names, and the clients that its test uses
         sed -n 's/^  packages: \[\(.*\)\].*/\1/p' "$(dirname "${BASH_SOURCE[0]}")"/recipes/*/*.yaml | tr -d ,
