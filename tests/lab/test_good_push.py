@@ -84,6 +84,7 @@ class GoodPush(flock.FlockTest):
         cls.flock.apply({"cluster.yaml": CLUSTER, "apps/front/vip.yaml": flock.VIP})
         cls.flock.owner()
         cls.address = cls.pi1.vip()["address"].partition("/")[0]
+        cls.flock.hand_to(cls.flock.other(cls.flock.owner()))  # after a manual move, it stays
 
     def connect(self, port, source=""):
         link = self.flock.socket("client", socket.AF_INET, socket.SOCK_STREAM)
@@ -162,7 +163,7 @@ class GoodPush(flock.FlockTest):
         self.assertRegex(said, 'web is stopped before its new version starts.*"data: scratch"')
         self.assertRegex(self.exchange(idle), "^200 2 ")
 
-    def test_a_drain_leaves_a_program_with_what_it_saves(self):
+    def test_z2_a_drain_leaves_a_program_with_what_it_saves(self):
         self.deploy(counter("drained", 8083, 1), 8083)
         name = self.pi1.instances("drained")["drained.0"]["node"]
         pi = next(pi for pi in self.flock.pis if pi.name == name)
@@ -203,7 +204,8 @@ class GoodPush(flock.FlockTest):
         websocket.sendall(b"?")
         self.assertEqual(websocket.recv(1), b"1")
 
-    def test_a_drained_pi_keeps_its_address_for_an_open_request(self):
+    # The drains run last: 30 s after one, the address goes back and ends its connections.
+    def test_z1_a_drained_pi_keeps_its_address_for_an_open_request(self):
         self.deploy(counter("moved", 8088, 1, data="scratch"), 8088)
         holder = self.flock.owner()
         other = self.flock.other(holder)

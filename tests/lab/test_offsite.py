@@ -186,6 +186,7 @@ class Offsite(offsite_lab.OffsiteTest):
                 run("dd", "if=/dev/zero", f"of={self.disk}/filler", "bs=4k", "oflag=append",
                     "conv=notrunc", check=False)
 
+        self.must("offsite", "backup")  # ends the retries, whose failure would make room
         run("mount", "-o", "remount,size=64m", self.stick)
         fill()
         self.refused("no space left", "offsite", "backup")
