@@ -430,8 +430,8 @@ static void describe_exit(struct process *process, const struct node_event_insta
                        more);
         break;
     case SUPERVISE_EXIT_FAILED:
-        shorten_format(process->reason, sizeof process->reason, "could not be started: %s",
-                       event->reason != NULL ? event->reason : strerror(event->exit.value));
+        snprintf(process->reason, sizeof process->reason, "could not be started: %.137s",
+                 event->reason != NULL ? event->reason : strerror(event->exit.value));
         break;
     case SUPERVISE_EXIT_LEASE:
         snprintf(process->reason, sizeof process->reason, "was stopped because its lease expired");
