@@ -84,7 +84,6 @@ class GoodPush(flock.FlockTest):
         cls.flock.apply({"cluster.yaml": CLUSTER, "apps/front/vip.yaml": flock.VIP})
         cls.flock.owner()
         cls.address = cls.pi1.vip()["address"].partition("/")[0]
-        cls.flock.hand_to(cls.flock.other(cls.flock.owner()))  # after a manual move, it stays
 
     def connect(self, port, source=""):
         link = self.flock.socket("client", socket.AF_INET, socket.SOCK_STREAM)
@@ -119,6 +118,7 @@ class GoodPush(flock.FlockTest):
         self.assertIn("covey: ready:", self.push(files))
         for port in ports:
             self.await_version(port, 1)
+        self.flock.hand_to(self.flock.other(self.flock.owner()))  # or it could move at any time
 
     def post_during(self, ports, action):
         """Posts to each port while @action runs. Each post must be answered, and counted once."""
@@ -163,7 +163,7 @@ class GoodPush(flock.FlockTest):
         self.assertRegex(said, 'web is stopped before its new version starts.*"data: scratch"')
         self.assertRegex(self.exchange(idle), "^200 2 ")
 
-    def test_z2_a_drain_leaves_a_program_with_what_it_saves(self):
+    def test_a_drain_leaves_a_program_with_what_it_saves(self):
         self.deploy(counter("drained", 8083, 1), 8083)
         name = self.pi1.instances("drained")["drained.0"]["node"]
         pi = next(pi for pi in self.flock.pis if pi.name == name)
@@ -204,8 +204,7 @@ class GoodPush(flock.FlockTest):
         websocket.sendall(b"?")
         self.assertEqual(websocket.recv(1), b"1")
 
-    # The drains run last: 30 s after one, the address goes back and ends its connections.
-    def test_z1_a_drained_pi_keeps_its_address_for_an_open_request(self):
+    def test_a_drained_pi_keeps_its_address_for_an_open_request(self):
         self.deploy(counter("moved", 8088, 1, data="scratch"), 8088)
         holder = self.flock.owner()
         other = self.flock.other(holder)
