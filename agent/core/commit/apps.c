@@ -334,7 +334,7 @@ static void send_holds(struct commits *commits)
     }
     /* The failures that have ended get the room that is left. */
     for (size_t i = 0; i < 2 * all->count && holds->count < HOLDS_MAX; i++) {
-        const struct standing *item = &all->items[i % all->count];
+        const struct standing *item = &all->items[i < all->count ? i : i - all->count];
 
         if (item->value.held_at[0] != '\0' &&
             (i < all->count ? has_failed(item) : item->value.ended_at > good_place))
