@@ -74,6 +74,20 @@ static uint64_t count_pool(const struct pool_requests *requests)
     return requests->first.family == 4 ? (uint64_t)difference + 1 : 0;
 }
 
+/* A peer counts as present for a moment after it is cut off. Its record with our commit proves that
+ * it knows why a singleton's address changes. */
+static bool voters_share_commit(const struct addresses *addresses)
+{
+    for (int i = 0; addresses->adopted.count == 2 && i < 2; i++) {
+        const struct peer *voter = flock_find(addresses->flock, addresses->adopted.voters[i]);
+
+        if (voter != NULL && !voter->self &&
+            strcmp(voter->commit.commit, addresses->commits->own.commit) != 0)
+            return false;
+    }
+    return true;
+}
+
 struct pool_requests addresses_pool_requests(const struct addresses *addresses,
                                              struct pool_request list[DESIRED_VIPS_MAX])
 {
@@ -101,7 +115,8 @@ struct pool_requests addresses_pool_requests(const struct addresses *addresses,
          i++)
         list[requests.count++] = (struct pool_request){.name = addresses->tie_breakers[i].name,
                                                        .by_name = true,
-                                                       .stays = !tie_breakers_may_move(addresses)};
+                                                       .stays = !tie_breakers_may_move(addresses) ||
+                                                                !voters_share_commit(addresses)};
     return requests;
 }
 
@@ -203,6 +218,9 @@ static bool assign_addresses(struct addresses *addresses)
 
         same = same && addr_equal(&address, had);
         waiting += address.family == 0;
+        if (address.family == 0 && tie_breakers_may_move(addresses) &&
+            !voters_share_commit(addresses))
+            addresses->pool_dirty = true; /* until the peer has the commit */
         *had = address;
     }
     if (!addresses->pool_waits) {

@@ -265,12 +265,10 @@ void pool_assign(struct pool *pool, const struct pool_requests *requests, int64_
         const struct pool_request *wish = &requests->list[i];
         const struct pool_entry *entry = pool_find(pool, wish->name);
         uint32_t number = number_of(wish->address.ip);
-        if (is_pinned(wish) && (entry == NULL || number_of(entry->value.ip) != number))
-            enter(&g, i, number);
-        else if (!wish->if_free && addresses[i].family == 0 && fresh &&
-                 (entry == NULL || !wish->stays) &&
-                 ((wish->by_name && find_by_name(&g, wish->name, &number)) ||
-                  find_free(&g, &number)))
+        if ((is_pinned(wish) && (entry == NULL || number_of(entry->value.ip) != number)) ||
+            (!wish->if_free && addresses[i].family == 0 && fresh &&
+             (entry == NULL || !wish->stays) &&
+             ((wish->by_name && find_by_name(&g, wish->name, &number)) || find_free(&g, &number))))
             enter(&g, i, number);
     }
 }
