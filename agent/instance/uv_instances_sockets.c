@@ -93,7 +93,8 @@ static bool was_given(const struct run *run, uint16_t port)
 void uv_instances_port(struct uv_instances *instances, const struct effect_port *effect)
 {
     struct addr address = listen_address(instances, effect->workload);
-    struct node_event event = {.type = NODE_PORT, .port = {effect->instance, effect->port}};
+    struct node_event event = {.type = NODE_PORT,
+                               .port = {.instance = effect->instance, .port = effect->port}};
 
     event.port.free = was_given(uv_instances_run(instances, effect->instance), effect->port)
                           ? !os_port_served(effect->port)

@@ -93,9 +93,9 @@ void vip_scan_host_addresses(struct uv_vip *vip)
     memcpy(own.router, vip->own.router, sizeof own.router);
     collect_addresses(vip, list, count, &own.addresses);
     collect_subnets(vip, list, count, &own.subnets);
-    if (memcmp(&own, &vip->own, sizeof own) == 0)
+    if (memcmp((const uint8_t *)&own, (const uint8_t *)&vip->own, sizeof own) == 0)
         return;
-    vip->own = own;
+    memcpy(&vip->own, &own, sizeof own); /* with its padding, which is zero */
     uv_vip_report_host(vip);
 }
 
