@@ -188,6 +188,8 @@ unsigned cluster_app_serves(const struct cluster *c, size_t app);
 unsigned cluster_app_runs_on(const struct cluster *cluster, size_t node, size_t app); /* revision */
 /* Restarts the agent of @node as release 0.3, which knows no standings, or as this release. */
 void cluster_set_release(struct cluster *cluster, size_t node, bool is_older);
+/* Whether "APP/WORKLOAD" was untried in a good commit, and has failed since. */
+bool cluster_has_failed_late(const struct cluster *c, const char *name);
 void cluster_check_waivers(struct cluster *c);
 
 /* Workloads. */

@@ -196,3 +196,14 @@ void cluster_check_waivers(struct cluster *c)
                               m->index + 1, w->name);
         }
 }
+
+bool cluster_has_failed_late(const struct cluster *c, const char *name)
+{
+    for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++) {
+        const struct standing *known = standings_find(&m->standings, name);
+
+        if (known != NULL && known->value.failed[0].inputs != 0)
+            return true;
+    }
+    return false;
+}

@@ -56,7 +56,9 @@ void play_rollout(struct scenario_run *run)
         spec.revision++;
         spec.fails = true;
         rollout_of_a_bad_one(c, &spec, rng_below(rng, 3) == 0);
-        if (!cluster_settle(c, 120000))
+        /* The commit then stays, and the workload goes back alone. The simulated repository can
+         * mix only the apps of the scenario "apps", which checks that. */
+        if (cluster_has_failed_late(c, "web/rest-api") || !cluster_settle(c, 120000))
             return;
     }
 }
