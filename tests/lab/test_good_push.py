@@ -272,7 +272,7 @@ class GoodPush(flock.FlockTest):
         other = "pi1" if self.pi1.instances("patient")["patient.0"]["node"] == "pi2" else "pi2"
         self.post_during((8093,), lambda: self.flock.must(
             self.pi1, "--timeout", "90", "data", "move", "patient", other))
-        self.assertRaises(ConnectionError, read_answer, upload)
+        self.assertIn(upload.recv(12), (b"", b"HTTP/1.1 502"))  # by HAProxy 2.6, and by 3.0
 
     def test_a_renamed_workload_fails_no_request(self):
         def ask_until(done):
