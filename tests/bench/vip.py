@@ -23,7 +23,7 @@ COVEY = ("covey2", "covey3")
 TWO = ("covey2",)
 PEERS = ("keepalived", "keepalived-fast", "ucarp")
 WRITE_MUCH = 'while dd if=/dev/zero of="$1" bs=1M count=200 conv=fsync 2>/dev/null; do :; done'
-CLIENTS_S = 2  # a holder notes and passes on its clients once a second (docs/design/failover.md), and tells nobody
+CLIENTS_S = 2  # a holder notes and passes on its clients once a second (docs/design/addresses.md), and tells nobody
 
 
 def say(text):
