@@ -190,13 +190,6 @@ struct desired_hook {
     uint32_t timeout_s;
 };
 
-/* A field of a workload's spec in which something is set that parse/added_fields.c hashes. */
-struct desired_field {
-    const char *name;
-    uint64_t hash;
-    uint64_t restart_hash; /* of the part whose change restarts the process; 0: none */
-};
-
 #define DESIRED_VERIFY_SCHEDULE "30 4 * * 0" /* the default of backup.verify.schedule */
 
 struct desired_backup {
@@ -231,6 +224,7 @@ struct desired_workload {
     const char *name; /* unique in the whole repository */
     const char *file; /* where it stands, for people */
     int line;
+    const struct kind_workload *spec; /* as it is written: kinds.h */
     uint64_t generation; /* hash of all that a restart is needed for; equal on every node */
     uint64_t digest;     /* hash of all that may make a difference to whether it is ready */
     struct desired_map labels;
@@ -290,8 +284,6 @@ struct desired_workload {
     uint64_t log_bytes;       /* kept per instance; 0: the agent's default */
     uint32_t log_age_s;       /* a file is rotated at this age; 0: never for its age */
     uint32_t max_unavailable; /* replicas away at a time while they are replaced */
-    const struct desired_field *added_fields;
-    size_t added_field_count;
 };
 
 /* A port of a virtual address, as somebody wants it. */
@@ -307,6 +299,7 @@ struct desired_vip_port {
 struct desired_vip {
     const char *app, *name, *file;
     int line;
+    const struct kind_vip *spec;
     struct addr address; /* as the document names it; family 0: one of the pool */
     bool strict;         /* mode: strict (never solo) instead of solo */
     bool pair;           /* it was made for the pair of the same name, and follows its primary */
@@ -332,6 +325,7 @@ struct desired_forward {
 struct desired_route {
     const char *app, *name, *file;
     int line;
+    const struct kind_route *spec;
     const char *const *hosts; /* NULL-terminated, lower case; at least one; "*.a.lan" too */
     const char *path;         /* prefix, begins with '/' */
     const char *workload;     /* behind it */
@@ -353,6 +347,7 @@ struct desired_route {
 struct desired_k3s {
     const char *app, *name, *file;
     int line;
+    const struct kind_k3s *spec;
     uint64_t generation;
     const char *const *servers; /* NULL-terminated names of nodes; at least one */
     struct desired_map agents;  /* labels of the nodes that are agents; empty: all others */
@@ -374,6 +369,7 @@ struct desired_recipient {
 struct desired_secret {
     const char *app, *name, *file;
     int line;
+    const struct kind_secret *spec;
     uint64_t digest; /* of the ciphertexts: changes when a value or a recipient does */
     const struct desired_recipient *recipients;
     size_t recipient_count;
@@ -434,6 +430,7 @@ struct desired_use {
 
 struct desired {
     char commit[COMMIT_TEXT];
+    const struct kind_cluster *spec;   /* of cluster.yaml, or the defaults */
     size_t file_count;                 /* that were read: cluster.yaml and those below apps/ */
     bool for_flux;                     /* it has Kustomizations of Flux */
     const char *cluster_name;          /* "flock" where there is no cluster.yaml */
@@ -587,9 +584,9 @@ const char *desired_map_get(const struct desired_map *map, const char *name);
 /* The document number @index of .foreign says more than its files here: @hash tells that. */
 void desired_mix_foreign(struct desired *desired, size_t index, uint64_t hash);
 
-/* What changed from @old (NULL: nothing was there) to @new, one line each for people:
+/* What changed between @from (NULL: nothing) and @new, one line each for people:
  * "+ Workload rest-api", "~ Workload metrics-app (env)", "- VirtualIP front". Freed by the caller;
  * NULL only when memory ran out. */
-char *desired_diff(const struct desired *old, const struct desired *new);
+char *desired_diff(const struct desired *from, const struct desired *new);
 
 #endif

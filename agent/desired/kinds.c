@@ -140,6 +140,7 @@ static const struct schema_field sync_fields[] = {
      .type = SCHEMA_LIST,
      .high = DESIRED_APPS_MAX,
      .table = &sync_app_table,
+     .unordered = true,
      .offset = offsetof(struct kind_sync, apps),
      .help = "apps with their own drift policy"},
     {.name = "applier",
@@ -156,6 +157,7 @@ static const struct schema_table sync_table = {
     .help = "how commits are applied",
     .size = sizeof(struct kind_sync),
     .fields = sync_fields,
+    .implied = true,
 };
 
 static const char *const data_choices[] = {"keep", "scratch", NULL}; /* desired_data */
@@ -193,6 +195,7 @@ static const struct schema_table defaults_table = {
     .help = "default settings for all workloads",
     .size = sizeof(struct kind_defaults),
     .fields = defaults_fields,
+    .implied = true,
 };
 
 static const struct schema_field cluster_spec_fields[] = {
@@ -242,6 +245,7 @@ static const struct schema_field cluster_spec_fields[] = {
      .high = DESIRED_ALLOW_MAX,
      .format = &format_network,
      .since = SCHEMA_0_3,
+     .unordered = true,
      .offset = offsetof(struct kind_cluster, proxies),
      .help = "addresses or networks of your own reverse proxies, whose X-Forwarded-For is kept"},
     {.name = "certificates",
@@ -255,6 +259,7 @@ static const struct schema_field cluster_spec_fields[] = {
      .high = DESIRED_VARIABLES_MAX,
      .keys = &format_env_name,
      .format = &format_env_value,
+     .no_diff = true,
      .offset = offsetof(struct kind_cluster, variables),
      .help = "values of ${var:NAME} in every workload"},
     {.name = NULL},

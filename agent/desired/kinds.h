@@ -1,5 +1,5 @@
 /* The native kinds as they are written: one table each, and the structs that the tables fill.
- * workload.c and cluster.c turn them into the objects of desired.h. */
+ * Each object of desired.h has one as its .spec. */
 #ifndef COVEY_DESIRED_KINDS_H
 #define COVEY_DESIRED_KINDS_H
 
@@ -28,7 +28,7 @@ struct kind_metadata {
 /* Every document. */
 struct kind_document {
     const struct kind_metadata *metadata;
-    const void *spec; /* struct kind_cluster, kind_workload, …; NULL where not given */
+    const void *spec; /* struct kind_cluster, kind_workload, … */
 };
 
 struct kind_cluster_node {

@@ -37,6 +37,7 @@ static const struct schema_table limits_table = {
     .help = "the most that an instance may use",
     .size = sizeof(struct kind_limits),
     .fields = limits_fields,
+    .implied = true,
 };
 
 static const struct schema_field requests_fields[] = {
@@ -57,6 +58,7 @@ static const struct schema_table requests_table = {
     .help = "memory and CPU reserved for an instance",
     .size = sizeof(struct kind_requests),
     .fields = requests_fields,
+    .implied = true,
 };
 
 static const struct schema_field resources_fields[] = {
@@ -79,6 +81,7 @@ const struct schema_table kind_resources_table = {
     .help = "resource requests and limits of an instance",
     .size = sizeof(struct kind_resources),
     .fields = resources_fields,
+    .implied = true,
 };
 
 static const struct schema_field capabilities_fields[] = {
@@ -86,6 +89,7 @@ static const struct schema_field capabilities_fields[] = {
      .type = SCHEMA_TEXTS,
      .high = 41,
      .format = &format_capability,
+     .unordered = true,
      .offset = offsetof(struct kind_capabilities, add),
      .help = "capabilities that the program keeps, such as NET_BIND_SERVICE; default: none"},
     {.name = NULL},
@@ -95,6 +99,7 @@ static const struct schema_table capabilities_table = {
     .help = "Linux capabilities",
     .size = sizeof(struct kind_capabilities),
     .fields = capabilities_fields,
+    .implied = true,
 };
 
 static const char *const seccomp_types[] = {"RuntimeDefault", "Unconfined", NULL};
@@ -112,6 +117,7 @@ static const struct schema_table seccomp_table = {
     .help = "seccomp filter for the program's system calls",
     .size = sizeof(struct kind_seccomp),
     .fields = seccomp_fields,
+    .implied = true,
 };
 
 static const struct schema_field security_fields[] = {
@@ -159,6 +165,7 @@ const struct schema_table kind_security_table = {
     .help = "sandbox settings and privileges of the program",
     .size = sizeof(struct kind_security),
     .fields = security_fields,
+    .implied = true,
 };
 
 static const struct schema_field hook_exec_fields[] = {
@@ -235,6 +242,7 @@ const struct schema_table kind_lifecycle_table = {
     .help = "hooks that run before the program starts and after it exits",
     .size = sizeof(struct kind_lifecycle),
     .fields = lifecycle_fields,
+    .implied = true,
 };
 
 static const struct schema_field logs_fields[] = {
@@ -256,6 +264,7 @@ const struct schema_table kind_logs_table = {
     .help = "log rotation and retention",
     .size = sizeof(struct kind_logs),
     .fields = logs_fields,
+    .implied = true,
 };
 
 static const char *const order_choices[] = {"StartFirst", "StopFirst", NULL}; /* desired_order */
@@ -290,4 +299,5 @@ const struct schema_table kind_strategy_table = {
     .help = "how a new version replaces the old one",
     .size = sizeof(struct kind_strategy),
     .fields = strategy_fields,
+    .implied = true,
 };

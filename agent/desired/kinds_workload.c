@@ -7,9 +7,6 @@
 #define STARTING_DEADLINE_NORMAL_S 3600
 #define WEEK_S (7 * 24 * 3600)
 
-/* A field that is added to these tables shows in the diff, and a change of its value restarts the
- * process unless it has no_restart: see parse/added_fields.c. */
-
 /* Workload */
 
 static const char *const app_protocols[] = {"auto", "http", "https", "h2c", "grpc", NULL};
@@ -18,6 +15,7 @@ static const struct schema_field port_fields[] = {
     {.name = "name",
      .type = SCHEMA_TEXT,
      .format = &format_port_name,
+     .same_as = "http",
      .offset = offsetof(struct kind_port, name),
      .help = "name of the port; default: \"http\" if there is only one port"},
     {.name = "port",
@@ -58,6 +56,7 @@ static const struct schema_field http_fields[] = {
     {.name = "path",
      .type = SCHEMA_TEXT,
      .format = &format_url_path,
+     .same_as = "/",
      .offset = offsetof(struct kind_http, path),
      .help = "path to request; default: /"},
     {.name = "port",

@@ -54,6 +54,7 @@ static const struct schema_field offsite_fields[] = {
     {.name = "schedule",
      .type = SCHEMA_TEXT,
      .format = &format_not_empty,
+     .same_as = OFFSITE_SCHEDULE,
      .offset = offsetof(struct desired_offsite, schedule),
      .help = "five cron fields; default: at 03:30"},
     {.name = "timeZone",

@@ -79,7 +79,6 @@ struct build {
     struct arena *arena;  /* of the result */
     struct arena scratch; /* of everything that ends with the parse */
     struct report report;
-    struct desired_map variables;              /* of the cluster */
     const struct desired_file *const *sources; /* files that workloads may take in, by path */
     size_t source_count;
     int cluster_line; /* of the Cluster document; 0: none yet */
@@ -267,11 +266,6 @@ int results_finish(struct build *build);
 /* After secrets_finish: which nodes can open all the secrets that @item names, its generation and
  * its digest with the sealed values in them. */
 int workload_secrets(struct build *build, struct workload_item *item);
-
-/* Hashes what is set in @spec, a struct of @table, and was added after release 0041352. Writes one
- * entry for each top-level field that contains such a value, and returns their number. */
-size_t added_fields_hash(bool cron, const struct schema_table *table, const void *spec,
-                         struct desired_field fields[SCHEMA_FIELDS_MAX]);
 
 /* Hash of the generation and of what needs no restart. */
 uint64_t workload_digest(const struct desired_workload *workload);

@@ -115,17 +115,16 @@ int offsite_finish(struct build *build)
 
 int cluster_read(const struct object *object)
 {
-    static const struct kind_cluster nothing = {.hold_down_s = DESIRED_HOLD_DOWN_S};
-    int rc;
-    const struct kind_cluster *spec =
-        object->document->spec != NULL ? object->document->spec : &nothing;
+    const struct kind_cluster *spec = object->document->spec;
     const struct tree_node *hold_down = tree_get(tree_get(object->root, "spec"), "holdDownSeconds");
     struct build *build = object->build;
+    int rc;
 
     if (build->cluster_line != 0)
         return object_error(object, "kind", "there is already a Cluster on line %d: remove one",
                             build->cluster_line);
     build->cluster_line = object_line(object);
+    build->desired->spec = spec;
     build->desired->cluster_name = object->document->metadata->name;
     build->desired->hold_down_s = spec->hold_down_s;
     build->desired->has_hold_down = hold_down != NULL && !tree_is_null(hold_down);
@@ -136,7 +135,6 @@ int cluster_read(const struct object *object)
     }
     if (spec->pool != NULL)
         format_read_pool(spec->pool, &build->desired->pool_first, &build->desired->pool_last);
-    build->variables = spec->variables;
     build->desired->logs_to = spec->logs_to;
     build->desired->certificates = spec->certificates;
     rc = access_read_networks(build, spec->proxies, &build->desired->proxies,
@@ -161,10 +159,11 @@ int vip_read(const struct object *object)
         .name = object->document->metadata->name,
         .file = object->file,
         .line = object_line(object),
-        .strict = spec != NULL && spec->mode == 1,
+        .spec = spec,
+        .strict = spec->mode == 1,
     };
     item->address_line = tree_line(object->root, "spec.address");
-    if (spec != NULL && spec->address != NULL)
+    if (spec->address != NULL)
         format_read_ipv4(spec->address, &item->vip.address);
     item->next = build->vip_items;
     build->vip_items = item;

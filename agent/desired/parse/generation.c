@@ -1,5 +1,5 @@
 /* The recipes for the released fields are frozen, because a different hash restarts the workload
- * on an upgrade. Newer fields need no code here: added_fields.c finds them in the field tables. */
+ * on an upgrade. Newer fields need no code here: schema_mix_added finds them in the tables. */
 
 #include "agent/desired/parse/build.h"
 #include "proto/base/id.h"
@@ -52,14 +52,10 @@ static uint64_t add_process(uint64_t hash, const struct desired_workload *w)
     return hash64_mix(hash, w->hand_over);
 }
 
-/* A sum, so that the order of the field table does not matter. */
 static uint64_t add_fields(uint64_t hash, const struct desired_workload *w, bool restart_only)
 {
-    uint64_t sum = 0;
-
-    for (size_t i = 0; i < w->added_field_count; i++)
-        sum += restart_only ? w->added_fields[i].restart_hash : w->added_fields[i].hash;
-    return sum != 0 ? hash64_mix(hash, sum) : hash;
+    return schema_mix_added(hash, w->cron ? &kind_cron_table : &kind_workload_table, w->spec,
+                            restart_only);
 }
 
 uint64_t workload_generation(const struct desired_workload *w)

@@ -1,6 +1,5 @@
 /* desired_parse: documents of a commit, and what each of them is. */
 #include <assert.h>
-#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -169,6 +168,11 @@ static int read_object(struct build *build, const char *file, const struct tree_
         rc = schema_read(&reader, root, kinds[kind].table, &document);
     if (rc != 0)
         return rc;
+    if (document.spec == NULL) /* the other kinds require one */
+        document.spec =
+            schema_new(build->arena, kind == KIND_CLUSTER ? &kind_cluster_table : &kind_vip_table);
+    if (document.spec == NULL)
+        return report_no_memory(&build->report);
     switch (kind) {
     case KIND_CLUSTER:
         return cluster_read(&object);
@@ -466,7 +470,11 @@ int desired_parse(const char *commit, const struct desired_file *files, size_t c
     owner->desired.hold_down_s = DESIRED_HOLD_DOWN_S;
     owner->desired.sync =
         (struct desired_sync){.health_timeout_s = DESIRED_HEALTH_TIMEOUT_S, .rollback = true};
-    read_all(&build, files, count);
+    owner->desired.spec = schema_new(build.arena, &kind_cluster_table);
+    if (owner->desired.spec != NULL)
+        read_all(&build, files, count);
+    else
+        report_no_memory(&build.report);
     arena_free(&build.scratch);
     rc = report_finish(&build.report, report, err);
     if (rc != 0)

@@ -36,8 +36,8 @@ static int read_target(const struct object *object, const struct kind_vip_port *
 int vip_read_ports(const struct object *object, struct vip_item *item)
 {
     const struct kind_vip *spec = object->document->spec;
-    const struct kind_vip_port *written = spec != NULL ? spec->ports.items : NULL;
-    size_t count = spec != NULL ? spec->ports.count : 0;
+    const struct kind_vip_port *written = spec->ports.items;
+    size_t count = spec->ports.count;
     struct desired_vip_port *ports = arena_array(object->build->arena, count, sizeof *ports);
 
     if (ports == NULL)

@@ -332,21 +332,6 @@ static int read_probes(const struct object *object, const struct kind_workload *
     return startup != 0 ? startup : readiness != 0 ? readiness : liveness;
 }
 
-static int read_added_fields(const struct object *object, const struct kind_workload *spec,
-                             struct desired_workload *w)
-{
-    struct desired_field found[SCHEMA_FIELDS_MAX], *fields;
-    size_t count =
-        added_fields_hash(w->cron, w->cron ? &kind_cron_table : &kind_workload_table, spec, found);
-
-    fields = arena_array(object->build->arena, count, sizeof *fields);
-    if (fields == NULL)
-        return no_memory(object);
-    w->added_fields = memcpy(fields, found, count * sizeof *fields);
-    w->added_field_count = count;
-    return 0;
-}
-
 /* Every part is read, so that every error is reported; the code of one of them is returned. */
 static int read_parts(const struct object *object, const struct kind_workload *spec,
                       struct workload_item *item)
@@ -385,8 +370,6 @@ static int read_parts(const struct object *object, const struct kind_workload *s
     rc = rc != 0 ? rc : part;
     part = workload_read_results(object, spec, item);
     rc = rc != 0 ? rc : part;
-    part = read_added_fields(object, spec, w);
-    rc = rc != 0 ? rc : part;
     part = read_depends(object, spec, item);
     return rc != 0 ? rc : part;
 }
@@ -404,6 +387,7 @@ int workload_read(const struct object *object, bool cron)
         .name = object->document->metadata->name,
         .file = object->file,
         .line = object_line(object),
+        .spec = spec,
         .labels = object->document->metadata->labels,
         .replicas = spec->replicas,
         .singleton = spec->singleton,

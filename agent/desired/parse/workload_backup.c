@@ -139,43 +139,42 @@ static const char *format_backup_name(const struct object *object)
 int workload_backup(const struct object *object)
 {
     const struct kind_workload *spec = object->document->spec;
-    struct kind_workload cron = {0};
+    struct kind_workload *cron = schema_new(object->build->arena, &kind_cron_table);
     const char **needs = arena_array(object->build->arena, 2, sizeof *needs);
     struct kind_metadata metadata = *object->document->metadata;
-    struct kind_document document = {.metadata = &metadata, .spec = &cron};
+    struct kind_document document = {.metadata = &metadata, .spec = cron};
     struct object copy = *object;
 
     metadata.name = format_backup_name(object);
-    if (metadata.name == NULL || needs == NULL)
+    if (metadata.name == NULL || cron == NULL || needs == NULL)
         return report_no_memory(&object->build->report);
     if (!name_valid(metadata.name))
         return object_error(object, "spec.backup", "the name %s is too long", metadata.name);
-    schema_set_defaults(&kind_cron_table, &cron);
-    cron.command = spec->backup->exec->command;
-    cron.env = spec->env;
-    cron.env_from = spec->env_from;
-    cron.resources = spec->resources;
-    cron.files = spec->files;
-    cron.packages = spec->packages;
-    cron.build_from = spec->build != NULL ? object->document->metadata->name : spec->build_from;
-    cron.downloads = spec->downloads;
-    cron.variables = spec->variables;
-    cron.restart = DESIRED_RESTART_ON_FAILURE;
-    cron.stop_grace_s = spec->stop_grace_s;
-    cron.security = spec->security;
-    cron.logs = spec->logs;
-    cron.replicas = 1;
-    cron.schedule = spec->backup->schedule != NULL ? spec->backup->schedule : NIGHTLY;
-    cron.time_zone = spec->backup->time_zone;
-    cron.concurrency = DESIRED_FORBID;
-    cron.starting_deadline_s = DEADLINE_S;
-    cron.suspend = spec->replicas == 0;
-    cron.retry_lost = spec->backup->restore != NULL; /* a second dump is just another copy */
-    cron.history_limit = HISTORY;
-    cron.apart_from = object->document->metadata->name;
-    needs[0] = cron.apart_from;
+    cron->command = spec->backup->exec->command;
+    cron->env = spec->env;
+    cron->env_from = spec->env_from;
+    cron->resources = spec->resources;
+    cron->files = spec->files;
+    cron->packages = spec->packages;
+    cron->build_from = spec->build != NULL ? object->document->metadata->name : spec->build_from;
+    cron->downloads = spec->downloads;
+    cron->variables = spec->variables;
+    cron->restart = DESIRED_RESTART_ON_FAILURE;
+    cron->stop_grace_s = spec->stop_grace_s;
+    cron->security = spec->security;
+    cron->logs = spec->logs;
+    cron->replicas = 1;
+    cron->schedule = spec->backup->schedule != NULL ? spec->backup->schedule : NIGHTLY;
+    cron->time_zone = spec->backup->time_zone;
+    cron->concurrency = DESIRED_FORBID;
+    cron->starting_deadline_s = DEADLINE_S;
+    cron->suspend = spec->replicas == 0;
+    cron->retry_lost = spec->backup->restore != NULL; /* a second dump is just another copy */
+    cron->history_limit = HISTORY;
+    cron->apart_from = object->document->metadata->name;
+    needs[0] = cron->apart_from;
     needs[1] = NULL;
-    cron.depends_on = needs;
+    cron->depends_on = needs;
     copy.document = &document;
     object->build->objects++; /* graph_finish sizes its arrays by this count */
     return workload_read(&copy, true);

@@ -44,14 +44,16 @@ static int add_address(const struct object *object, const struct kind_pair *writ
                        const struct desired_workload *w)
 {
     struct kind_vip_port *ports = arena_array(object->build->arena, w->port_count, sizeof *ports);
-    struct kind_vip vip = {.address = written->address, .ports = {ports, w->port_count}};
-    struct kind_document document = {.metadata = object->document->metadata, .spec = &vip};
+    struct kind_vip *vip = schema_new(object->build->arena, &kind_vip_table);
+    struct kind_document document = {.metadata = object->document->metadata, .spec = vip};
     struct object copy = *object;
     struct vip_item *item;
     int rc;
 
-    if (ports == NULL)
+    if (ports == NULL || vip == NULL)
         return report_no_memory(&object->build->report);
+    vip->address = written->address;
+    vip->ports = (struct schema_list){ports, w->port_count};
     for (size_t i = 0; i < w->port_count; i++)
         ports[i] = (struct kind_vip_port){
             .port = w->ports[i].port, .workload = w->name, .target = w->ports[i].name};

@@ -155,7 +155,7 @@ static bool put_reference(const struct object *object, const struct kind_workloa
         return false;
     value = desired_map_get(&spec->variables, r->key);
     if (value == NULL)
-        value = desired_map_get(&object->build->variables, r->key);
+        value = desired_map_get(&object->build->desired->spec->variables, r->key);
     if (value != NULL)
         text_put(out, "%s", value);
     return value != NULL;

@@ -15,7 +15,7 @@ static int no_memory(const struct object *object)
 static const char *variable(const struct object *object, const struct kind_workload *spec,
                             const char *path, const char *name)
 {
-    const struct desired_map *maps[] = {&spec->variables, &object->build->variables};
+    const struct desired_map *maps[] = {&spec->variables, &object->build->desired->spec->variables};
     const char *value = desired_map_get(maps[0], name);
     const char **names;
     const char *close = NULL;

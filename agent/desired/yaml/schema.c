@@ -490,16 +490,12 @@ int schema_read(struct schema_reader *reader, const struct tree_node *node,
     return first_rc;
 }
 
-void schema_set_defaults(const struct schema_table *table, void *target)
+void *schema_new(struct arena *arena, const struct schema_table *table)
 {
+    char *target = arena_alloc(arena, table->size);
     const struct schema_field *field;
 
-    for (size_t i = 0; (field = schema_field(table, i)) != NULL; i++) {
-        void *value = (char *)target + field->offset;
-
-        if (field->type == SCHEMA_BOOLEAN)
-            *(bool *)value = field->normal != 0;
-        else if (field->type == SCHEMA_INTEGER || field->type == SCHEMA_CHOICE)
-            *(uint32_t *)value = field->normal;
-    }
+    for (size_t i = 0; target != NULL && (field = schema_field(table, i)) != NULL; i++)
+        set_normal(field, target + field->offset);
+    return target;
 }

@@ -1,7 +1,7 @@
 /* Tables that describe the fields of a document, and the reader that follows them.
  *
- * One table serves three: the reader below, the JSON Schemas for editors (schema_json.h), and the
- * help that people ask for. */
+ * One table serves the reader below, the diff, the digests, the JSON Schemas for editors, and the
+ * help that people ask for. CONTRIBUTING.md says how to add a field. */
 #ifndef COVEY_DESIRED_YAML_SCHEMA_H
 #define COVEY_DESIRED_YAML_SCHEMA_H
 
@@ -45,9 +45,12 @@ struct schema_field {
     bool required;
     bool verbatim;      /* TEXT: a plain null is the text "null", not a field left out */
     bool no_restart;    /* of a workload: a change here or below keeps the process running */
+    bool unordered;     /* TEXTS, LIST: the order of the entries means nothing */
+    bool no_diff;       /* the diff shows only the fields that change with it */
     size_t offset;      /* in the table's struct */
     uint32_t low, high; /* INTEGER: value; TEXTS, MAP, LIST: number of entries */
     uint32_t normal;    /* INTEGER, BOOLEAN, CHOICE: the value where nothing is said */
+    const char *same_as;                /* TEXT, for the diff: leaving it out means this text */
     const char *const *choices;         /* ends with NULL */
     const struct schema_format *format; /* TEXT, TEXTS, values of MAP; NULL: any text */
     const struct schema_format *keys;   /* of MAP */
@@ -67,6 +70,7 @@ struct schema_table {
     size_t size;                       /* of the struct that it fills */
     const struct schema_table *base;   /* its fields belong here too, in the same struct; or NULL */
     const struct schema_field *fields; /* ends with a field without a name */
+    bool implied;                      /* leaving the object out means the defaults of its fields */
 };
 
 struct schema_list {
@@ -94,8 +98,26 @@ int schema_read(struct schema_reader *reader, const struct tree_node *node,
 /* The @index-th field of @table, those of its base first; NULL behind the last. */
 const struct schema_field *schema_field(const struct schema_table *table, size_t index);
 
-/* Gives the integers, booleans and choices of @target their default values. */
-void schema_set_defaults(const struct schema_table *table, void *target);
+/* A struct of @table in which every field has its default. NULL: there is no memory. */
+void *schema_new(struct arena *arena, const struct schema_table *table);
+
+struct schema_hasher {
+    unsigned since;    /* only fields of this schema version and later ones count */
+    bool restart_only; /* fields with no_restart do not count */
+    /* The hash of @text, which may be NULL; 0: it is not set. NULL: texts count as written. */
+    uint64_t (*hash_text)(const void *context, const struct schema_field *field, const char *text);
+    const void *context;
+};
+
+/* Hashes @field of the struct @owner and all below it. 0: all has its default, or @owner is NULL.
+ */
+uint64_t schema_hash_field(const struct schema_hasher *hasher, const struct schema_field *field,
+                           const void *owner);
+
+/* Mixes into @hash the fields of @spec that were added after release 0041352, as written. One that
+ * has its default changes nothing, so that an upgrade restarts nothing. */
+uint64_t schema_mix_added(uint64_t hash, const struct schema_table *table, const void *spec,
+                          bool restart_only);
 
 /* "0 to 256" and the like: what @field takes, for messages. */
 void schema_expected(const struct schema_field *field, char *text, size_t size);

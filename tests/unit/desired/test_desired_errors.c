@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "agent/desired/yaml/tree.h"
+#include "agent/desired/kinds.h"
 #include "tests/unit/desired_fixture.h"
 
 #define OPEN "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[["
@@ -82,18 +83,30 @@ static void values_of_the_wrong_type_name_field_and_range(void **state)
                  NULL);
 }
 
+/* The message names the first 17 fields of @table, and counts the others. */
+static const char *no_such_field(const char *place, const struct schema_table *table)
+{
+    static char text[512];
+    size_t more = 0;
+
+    while (schema_field(table, 17 + more) != NULL)
+        more++;
+    snprintf(text, sizeof text,
+             "%s: no such field; known here: command, args, env, envFrom, files, variables, "
+             "reloadSignal, workingDir, user, resources, nodeSelector, dependsOn, "
+             "terminationGracePeriodSeconds, stopSignal, oomScoreAdjust, securityContext, "
+             "lifecycle and %zu more: see agentctl explain",
+             place, more);
+    return text;
+}
+
 static void unknown_and_missing_fields_are_named(void **state)
 {
     (void)state;
     spec_refused("  command: [w]\n  replcas: 2\n",
                  LINE("6: spec.replcas: no such field; did you mean \"replicas\"?"), NULL);
     spec_refused("  command: [w]\n  image: nginx\n",
-                 LINE("6: spec.image: no such field; known here: command, args, env, envFrom, "
-                      "files, variables, reloadSignal, workingDir, "
-                      "user, resources, nodeSelector, dependsOn, terminationGracePeriodSeconds, "
-                      "stopSignal, oomScoreAdjust, securityContext, lifecycle and "
-                      "20 more: see agentctl explain"),
-                 NULL);
+                 no_such_field(LINE("6: spec.image"), &kind_workload_table), NULL);
     spec_refused("  replicas: 1\n",
                  LINE("4: spec.command: is missing: the program, looked up in PATH, and its first "
                       "arguments"),
@@ -215,11 +228,7 @@ static void cron_schedules_are_checked(void **state)
                      "kind: CronWorkload\n"
                      "metadata: {name: w}\n"
                      "spec: {command: [w], schedule: '@daily', replicas: 2}\n",
-                     LINE("4: spec.replicas: no such field; known here: command, args, env, "
-                          "envFrom, files, variables, reloadSignal, "
-                          "workingDir, user, resources, nodeSelector, dependsOn, "
-                          "terminationGracePeriodSeconds, stopSignal, oomScoreAdjust, "
-                          "securityContext, lifecycle and 15 more: see agentctl explain"));
+                     no_such_field(LINE("4: spec.replicas"), &kind_cron_table));
 }
 
 static void names_are_unique_in_the_whole_repository(void **state)

@@ -1,6 +1,7 @@
 /* Generation hashes: those of released fields never change, and added fields cannot be forgotten.
  */
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "agent/desired/parse/build.h"
@@ -114,7 +115,10 @@ struct later_spec {
 
 static const struct schema_field port_fields[] = {
     {.name = "name", .type = SCHEMA_TEXT, .offset = offsetof(struct later_port, name)},
-    {.name = "protocol", .type = SCHEMA_TEXT, .offset = offsetof(struct later_port, protocol)},
+    {.name = "protocol",
+     .type = SCHEMA_TEXT,
+     .since = SCHEMA_CURRENT,
+     .offset = offsetof(struct later_port, protocol)},
     {.name = NULL},
 };
 static const struct schema_table port_table = {.size = sizeof(struct later_port),
@@ -123,10 +127,12 @@ static const struct schema_field later_fields[] = {
     {.name = "nice",
      .type = SCHEMA_INTEGER,
      .normal = 10,
+     .since = SCHEMA_CURRENT,
      .offset = offsetof(struct later_spec, nice)},
     {.name = "pinned",
      .type = SCHEMA_BOOLEAN,
      .no_restart = true,
+     .since = SCHEMA_CURRENT,
      .offset = offsetof(struct later_spec, pinned)},
     {.name = "ports",
      .type = SCHEMA_LIST,
@@ -137,28 +143,10 @@ static const struct schema_field later_fields[] = {
 static const struct schema_table later_table = {.size = sizeof(struct later_spec),
                                                 .fields = later_fields};
 
-/* Adds @spec to a workload, and checks the diff in both directions and the hashes. */
-static void check_change(const struct later_spec *spec, const char *expected, bool restarts)
+static void check_added(const struct later_spec *spec, bool counts, bool restarts)
 {
-    struct desired *parsed = parse_documents(), before = *parsed, after;
-    struct desired_workload changed = *desired_workload(parsed, "plain");
-    struct desired_field fields[SCHEMA_FIELDS_MAX];
-
-    before.workloads = desired_workload(parsed, "plain");
-    before.workload_count = 1;
-    after = before;
-    after.workloads = &changed;
-    changed.added_fields = fields;
-    changed.added_field_count = added_fields_hash(false, &later_table, spec, fields);
-    assert_int_equal(workload_generation(&changed) != changed.generation, restarts);
-    assert_int_equal(workload_digest(&changed) != changed.digest, expected[0] != '\0');
-    for (int reverse = 0; reverse < 2; reverse++) {
-        char *diff = reverse ? desired_diff(&after, &before) : desired_diff(&before, &after);
-
-        assert_string_equal(diff, expected);
-        free(diff);
-    }
-    desired_free(parsed);
+    assert_int_equal(schema_mix_added(1, &later_table, spec, false) != 1, counts);
+    assert_int_equal(schema_mix_added(1, &later_table, spec, true) != 1, restarts);
 }
 
 static void added_field_counts_only_when_set(void **state)
@@ -166,12 +154,70 @@ static void added_field_counts_only_when_set(void **state)
     const struct later_port ports[] = {{"http", NULL}, {"dns", "UDP"}};
 
     (void)state;
-    check_change(&(struct later_spec){.nice = 10, .ports = {ports, 1}}, "", false);
-    check_change(&(struct later_spec){.nice = 0}, "~ Workload plain (nice)\n", true);
-    check_change(&(struct later_spec){.nice = 10, .pinned = true}, "~ Workload plain (pinned)\n",
-                 false);
-    check_change(&(struct later_spec){.nice = 10, .pinned = true, .ports = {ports, 2}},
-                 "~ Workload plain (pinned, ports)\n", true);
+    check_added(&(struct later_spec){.nice = 10, .ports = {ports, 1}}, false, false);
+    check_added(&(struct later_spec){.nice = 0}, true, true);
+    check_added(&(struct later_spec){.nice = 10, .pinned = true}, true, false);
+    check_added(&(struct later_spec){.nice = 10, .ports = {ports, 2}}, true, true);
+}
+
+static struct desired *parse_spec(const char *spec)
+{
+    char text[1024];
+
+    snprintf(text, sizeof text, HEAD("Workload", "w") "  {command: [x], %s}\n", spec);
+    return accepted(FILES(FILE_OF("apps/x/w.yaml", text)));
+}
+
+static void diff_lists_changes_and_no_spellings(void **state)
+{
+    static const struct {
+        const char *old, *new, *fields;
+    } cases[] = {
+        {"", "args: [a], ports: [{port: 80}], replicas: 2", "replicas, command, ports"},
+        {"", "backup: {}", "backup"},
+        {"backup: {}", "backup: {schedule: '@daily'}", "backup"},
+        {"env: [{name: A, value: a}, {name: B}]", "env: [{name: A}, {name: B, value: a}]", "env"},
+        {"variables: {V: a}, lifecycle: {preReload: {exec: {command: ['${var:V}']}}}",
+         "variables: {V: b}, lifecycle: {preReload: {exec: {command: ['${var:V}']}}}", "lifecycle"},
+        {"ports: [{port: 80}], livenessProbe: {httpGet: {}}",
+         "ports: [{port: 80}], livenessProbe: {tcpSocket: {}}", "livenessProbe"},
+        {"ports: [{port: 80}], livenessProbe: {httpGet: {}}",
+         "ports: [{name: http, port: 80}], livenessProbe: {httpGet: {path: /, port: 80}}", NULL},
+        {"", "variables: {V: a}, securityContext: {privateTmp: true}, stopSignal: TERM", NULL},
+        {"resources: {limits: {memory: 1Gi}}", "resources: {limits: {memory: 1024Mi}}", NULL},
+        {"env: [{name: A, value: a}, {name: B}]",
+         "variables: {V: a}, env: [{name: B, value: ''}, {name: A, value: '${var:V}'}]", NULL},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct desired *a = parse_spec(cases[i].old), *b = parse_spec(cases[i].new);
+        char *forward = desired_diff(a, b), *back = desired_diff(b, a), expected[128] = "";
+
+        if (cases[i].fields != NULL)
+            snprintf(expected, sizeof expected, "~ Workload w (%s)\n", cases[i].fields);
+        assert_string_equal(forward, expected);
+        assert_string_equal(back, expected);
+        free(forward);
+        free(back);
+        desired_free(a);
+        desired_free(b);
+    }
+}
+
+/* The same holds for the fields that releases 0.2 and 0.3 have added. */
+static void added_hashes_do_not_change(void **state)
+{
+    struct desired *desired = parse_spec(
+        "data: keep, packages: [], requiredMounts: [/media/usb], updateStrategy: {order: "
+        "StopFirst},"
+        "ports: [{name: a, protocol: UDP}, {name: b, appProtocol: grpc}], backup: {stop: true, "
+        "verify: {}, maxSize: 1Gi}, securityContext: {supplementalGroups: [dialout, video]}");
+
+    (void)state;
+    assert_int_equal(desired->workloads[0].generation, UINT64_C(0x141bead28015113d));
+    assert_int_equal(desired->workloads[0].digest, UINT64_C(0xc8095ea96f537073));
+    desired_free(desired);
 }
 
 int main(void)
@@ -179,6 +225,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(released_hashes_do_not_change),
         cmocka_unit_test(added_field_counts_only_when_set),
+        cmocka_unit_test(added_hashes_do_not_change),
+        cmocka_unit_test(diff_lists_changes_and_no_spellings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
