@@ -72,28 +72,30 @@ class Monitoring(unittest.TestCase):
     def test_to_its_end(self) -> None:
         command = [DEMO, "--monitoring", "--name", NAME, "--port", str(free_port(3)),
                    "--build", BUILD]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              start_new_session=True) as process:
-            self.addCleanup(subprocess.run, [DEMO, "--name", NAME, "down"], check=False)
-            signal.signal(signal.SIGALRM, lambda *_: process.send_signal(signal.SIGINT))
-            signal.alarm(BEGIN_S)
-            said = ""
-            assert process.stdout is not None
-            while "Ctrl-C ends" not in said:
-                line = process.stdout.readline()
-                self.assertTrue(line, said)
-                said += line
-            signal.alarm(0)
-            self.assertRegex(said, r"(?m)^\W*pi2 +\w")  # the status, as it was at that moment
-            eventually(lambda: "All good: 2 nodes" in demo("ctl", "pi1", "status", check=False),
-                       lambda: demo("ctl", "pi1", "status", check=False), FILL_S)
-            self.every_target_answers(
-                re.search(r"Prometheus +(http://127\.0\.0\.1:\d+)/targets", said)[1])
-            eventually(lambda: not empty_panels(), empty_panels, FILL_S, pause=FILL_PAUSE_S)
-            self.orders_survive_a_power_cut()
-            self.assertIn("Stopping the demo", demo("down"))
-            process.stdout.read()
-            self.assertEqual(process.wait(), 130)
+        process = self.enterContext(subprocess.Popen(
+            command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            start_new_session=True))
+        # This runs first. The demo never ends by itself, so a failure would look like a hang.
+        self.addCleanup(subprocess.run, [DEMO, "--name", NAME, "down"], check=False)
+        signal.signal(signal.SIGALRM, lambda *_: process.send_signal(signal.SIGINT))
+        signal.alarm(BEGIN_S)
+        said = ""
+        assert process.stdout is not None
+        while "Ctrl-C ends" not in said:
+            line = process.stdout.readline()
+            self.assertTrue(line, said)
+            said += line
+        signal.alarm(0)
+        self.assertRegex(said, r"(?m)^\W*pi2 +\w")  # the status, as it was at that moment
+        eventually(lambda: "All good: 2 nodes" in demo("ctl", "pi1", "status", check=False),
+                   lambda: demo("ctl", "pi1", "status", check=False), FILL_S)
+        self.every_target_answers(
+            re.search(r"Prometheus +(http://127\.0\.0\.1:\d+)/targets", said)[1])
+        eventually(lambda: not empty_panels(), empty_panels, FILL_S, pause=FILL_PAUSE_S)
+        self.orders_survive_a_power_cut()
+        self.assertIn("Stopping the demo", demo("down"))
+        process.stdout.read()
+        self.assertEqual(process.wait(), 130)
         spaces = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True, check=True)
         self.assertNotIn(NAME, spaces.stdout)
 

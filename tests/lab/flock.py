@@ -248,7 +248,8 @@ class Pi:
         return [a["local"] for a in link["addr_info"] if a["family"] == "inet"]
 
     def processes(self):
-        """The processes of workloads as the kernel knows them: a list of (instance, pid)."""
+        """The processes of workloads as the kernel knows them: a list of (instance, pid).
+        Exec probes are the agent's own children, and are left out."""
         home = f"HOME={self.state}/instances/".encode()
         found = {}
         for pid in filter(str.isdigit, os.listdir("/proc")):
@@ -264,7 +265,9 @@ class Pi:
             instance = next((v[9:] for v in environment if v.startswith(b"INSTANCE=")), None)
             if instance and any(v.startswith(home) for v in environment):
                 found[int(pid)] = (instance.decode(), int(parent))
-        return sorted((name, pid) for pid, (name, parent) in found.items() if parent not in found)
+        agent = self.process and self.process.pid
+        return sorted((name, pid) for pid, (name, parent) in found.items()
+                      if parent not in found and parent != agent)
 
     def log_tail(self, lines=LOG_LINES):
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
