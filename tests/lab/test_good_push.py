@@ -6,6 +6,7 @@ import re
 import selectors
 import socket
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import flock
@@ -109,10 +110,17 @@ class GoodPush(flock.FlockTest):
         eventually(lambda: self.ask(port).startswith(f"200 {version} "), lambda: self.ask(port),
                    2 * WAIT_S)
 
-    def push(self, files):
+    def push(self, files, to=None):
         """Returns what git push prints, which ends with the verdict."""
         self.flock.write(files)
-        return self.flock.git("push", self.pi1.repository, "HEAD:main", check=False).stderr
+        return self.flock.git("push", (to or self.pi1).repository, "HEAD:main", check=False).stderr
+
+    def leave_address_to_other(self, app):
+        """Returns the Pi that runs @app. The other one then holds the address."""
+        name = self.pi1.instances(app)[f"{app}.0"]["node"]
+        pi = next(pi for pi in self.flock.pis if pi.name == name)
+        self.flock.hand_to(self.flock.other(pi))
+        return pi
 
     def deploy(self, files, *ports):
         self.assertIn("covey: ready:", self.push(files))
@@ -165,13 +173,11 @@ class GoodPush(flock.FlockTest):
 
     def test_a_drain_leaves_a_program_with_what_it_saves(self):
         self.deploy(counter("drained", 8083, 1), 8083)
-        name = self.pi1.instances("drained")["drained.0"]["node"]
-        pi = next(pi for pi in self.flock.pis if pi.name == name)
-        self.flock.hand_to(self.flock.other(pi))
-        self.addCleanup(self.flock.must, pi, "undrain", name)
+        pi = self.leave_address_to_other("drained")
+        self.addCleanup(self.flock.must, pi, "undrain", pi.name)
 
         def drain():
-            self.flock.must(pi, "drain", name)
+            self.flock.must(pi, "drain", pi.name)
             eventually(lambda: pi.has_event("drained.0 exited"), pi.events)
 
         self.post_during((8083,), drain)
@@ -257,6 +263,9 @@ class GoodPush(flock.FlockTest):
         self.deploy({**notes(1), **diary(1)}, 8086, 8091)
         self.flock.must(self.pi1, "restart", "diary")  # it saves, so it is copied while it runs
         earlier = eventually(lambda: list_copies("diary.0"), "no first copy", 2 * WAIT_S)
+        # Times have whole seconds. If a copy may have begun after the push, that older one is named.
+        eventually(lambda: time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time() - 2))
+                   > max(earlier), "the clock stands still")
         extra = counter("extra", 8087, 1, data="scratch")  # its rollback replaces HAProxy
         self.addCleanup(self.flock.write, {**notes(1), **diary(1), **dict.fromkeys(extra)})
         said = self.post_during(
@@ -279,10 +288,13 @@ class GoodPush(flock.FlockTest):
             return {self.ask(8092)[:3] for _ in iter(lambda: done.wait(0.02), True)}
 
         self.deploy(counter("ann", 8092, 1, data="scratch"), 8092)
+        first = self.leave_address_to_other("ann")  # so the proxy gets the commit later
+        self.await_version(8092, 1)
         done = threading.Event()
         with ThreadPoolExecutor() as pool:
             answers = pool.submit(ask_until, done)
-            said = self.push({"apps/ann/ann.yaml": None, **counter("bob", 8092, 1, data="scratch")})
+            said = self.push({"apps/ann/ann.yaml": None, **counter("bob", 8092, 1, data="scratch")},
+                             first)
             done.set()
         self.assertIn("covey: ready:", said)
         self.assertEqual(answers.result(), {"200"})

@@ -65,6 +65,19 @@ bool draining_is_needed(const struct work *work, const struct process *process)
            !writes_astray(work, process) && is_proxied(work, process);
 }
 
+/* Each proxy drops a removed workload when its node applies that commit. Until then it has nothing
+ * else to use, and does not know of a renamed successor. */
+bool draining_serves(const struct work *work, const struct process *process)
+{
+    uint32_t replica;
+
+    if (process->machine.state != SUPERVISE_STOPPING || !process->machine.untold)
+        return false;
+    return process->lingers ||
+           (work->shutdown.phase == SHUTDOWN_NONE &&
+            data_workload(work->data, process->instance->name, &replica) == NULL);
+}
+
 /* Whether new requests wait for @process to exit, because nothing else can serve them. */
 static bool blocks_requests(const struct work *work, const struct process *process)
 {
@@ -115,8 +128,9 @@ void draining_check(struct work *work, struct process *process)
         snprintf(process->reason, sizeof process->reason, REASON);
         process->lingers = !process->lingers;
         process->linger_since = now;
-        process_publish(work, process);
     }
+    if ((process->shown == VALUE_READY) != draining_serves(work, process))
+        process_publish(work, process);
     if (placement_is_here(process->instance->placement)) /* not the next version's fault */
         process->instance->placed_at = now;
     supervise_extend_notice(&process->machine, mono_add(now, DRAINING_CHECK_MS));

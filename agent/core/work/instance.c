@@ -83,7 +83,7 @@ struct instance *instance_find(const struct work *work, const char *name)
 
 /* ---- the published record ---- */
 
-static uint8_t map_state(const struct process *process)
+static uint8_t map_state(const struct work *work, const struct process *process)
 {
     static const uint8_t shown[SUPERVISE_STATES] = {
         [SUPERVISE_STOPPED] = VALUE_WAITING,     [SUPERVISE_WAITING] = VALUE_WAITING,
@@ -96,7 +96,7 @@ static uint8_t map_state(const struct process *process)
 
     if (process->stranded && process->machine.state == SUPERVISE_READY)
         return VALUE_RUNNING;
-    if (process->lingers && process->machine.state == SUPERVISE_STOPPING && process->machine.untold)
+    if (draining_serves(work, process))
         return VALUE_READY;
     if (process->machine.state == SUPERVISE_COMPLETED &&
         (exit->kind != SUPERVISE_EXIT_CODE || exit->value != 0))
@@ -127,7 +127,7 @@ static void format_reason(const struct process *process, char text[VALUE_REASON_
 void instance_publish(struct work *work, struct instance *instance)
 {
     const struct process *process = instance->process;
-    struct value_instance value = {.state = map_state(process)};
+    struct value_instance value = {.state = map_state(work, process)};
     uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
     size_t len;
@@ -164,7 +164,7 @@ bool instance_read(const struct work *work, node_id node, const char *name,
 void process_publish(struct work *work, struct process *process)
 {
     struct instance *instance = process->instance;
-    uint8_t state = map_state(process);
+    uint8_t state = map_state(work, process);
 
     if (state != process->shown) {
         process->shown = state;

@@ -484,6 +484,9 @@ void draining_publish(struct work *work, const struct proxied *proxied); /* NODE
 /* Whether @process, if it is to stop now, must first wait for the proxies. */
 bool draining_is_needed(const struct work *work, const struct process *process);
 
+/* Whether @process, which is to stop, is still published as ready. */
+bool draining_serves(const struct work *work, const struct process *process);
+
 /* Call when the notice of @process ends. Extends it as long as needed. */
 void draining_check(struct work *work, struct process *process);
 

@@ -167,11 +167,12 @@ static bool has_endpoint(const struct door_row *row)
     return false;
 }
 
-/* Whether a service of @before had a replica and is not in @slots, as after a rename. */
+/* Whether a service of @before had or awaited a replica and is not in @slots, as after a rename. */
 static bool has_lost_service(const struct door_slots *slots, const struct door_slots *before)
 {
     for (size_t i = 0; i < before->count; i++)
-        if (has_endpoint(&before->rows[i]) && find_row(slots, before->rows[i].name, i) == NULL)
+        if ((has_endpoint(&before->rows[i]) || before->rows[i].holds) &&
+            find_row(slots, before->rows[i].name, i) == NULL)
             return true;
     return false;
 }
