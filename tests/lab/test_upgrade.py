@@ -91,7 +91,9 @@ class Upgrade(flock.FlockTest):
             (home / "hold").write_text(state)
             self.pi1.start()
             flock.eventually((home / f"held-{state}").exists, self.pi1.events)
-            self.assertEqual(self.pi1.instances()["probed.0"]["state"], state)
+            # A probe of the killed agent may have made that file, before this one lists anything.
+            first = flock.eventually(lambda: self.pi1.instances().get("probed.0"), self.pi1.events)
+            self.assertEqual(first["state"], state)
             (home / "unready").touch()
             (home / "hold").unlink()
         (home / "unready").unlink()
