@@ -4,7 +4,7 @@ pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 #
 # tests/run.sh gives ctest five slots per core, or three with --all. A test that mostly waits takes
 # one slot, and a test that keeps a core busy takes four. The seconds are its usual duration; long
-# tests start first.
+# tests start first. From 40 slot-seconds on, a test is a journey, which only --all runs.
 function(covey_schedule)
   cmake_parse_arguments(ARG "" SLOTS TESTS ${ARGN})
   foreach(entry IN LISTS ARG_TESTS)
@@ -14,6 +14,9 @@ function(covey_schedule)
     # ctest fills each free slot at once, so a wide test that does not start early starts last.
     math(EXPR cost "${seconds} * ${ARG_SLOTS}")
     set_tests_properties(${test} PROPERTIES PROCESSORS ${ARG_SLOTS} COST ${cost})
+    if(cost GREATER_EQUAL 40)
+      set_property(TEST ${test} APPEND PROPERTY LABELS journey)
+    endif()
   endforeach()
 endfunction()
 
@@ -69,7 +72,7 @@ foreach(subject IN ITEMS setup software first_boot readme)
             ${CMAKE_BINARY_DIR})
   set_tests_properties(lab.${subject} PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
 endforeach()
-covey_schedule(SLOTS 1 TESTS lab.setup=70 lab.first_boot=60 lab.software=60)
+covey_schedule(SLOTS 1 TESTS lab.setup=70 lab.first_boot=60 lab.software=45)
 covey_schedule(SLOTS 2 TESTS lab.readme=50)
 
 add_test(NAME unit.dashboards
@@ -87,7 +90,7 @@ string(SUBSTRING ${build_name} 0 8 build_name)
 add_test(NAME e2e.demo COMMAND ${CMAKE_SOURCE_DIR}/provisioning/demo.sh --check
   --name e2e-${build_name} --build ${CMAKE_BINARY_DIR})
 # It runs alone because it checks how soon clients are answered after a power cut.
-set_tests_properties(e2e.demo PROPERTIES LABELS e2e TIMEOUT 240 RUN_SERIAL TRUE)
+set_tests_properties(e2e.demo PROPERTIES LABELS "e2e;journey" TIMEOUT 240 RUN_SERIAL TRUE)
 add_subdirectory(e2e)
 add_subdirectory(bench)
 add_subdirectory(systemd)

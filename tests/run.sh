@@ -8,7 +8,7 @@ results=$root/build/results
 cores=$(nproc)
 # Most tests wait for real agents, so ctest's "processor" is a fifth of a core (see covey_schedule).
 slots=$((cores < 8 ? 5 * cores : 40))
-ONLY_WITH_ALL='^(k3s|long|bench|lint|package)$' # labels
+ONLY_WITH_ALL='^(journey|k3s|long|bench|lint|package)$' # labels
 LONG_SIMULATIONS='^sim\..*\.long$'
 # CI starts from a new clone in another folder each time, and most files are as they were.
 CACHED_COMPILER="-DCMAKE_C_COMPILER_LAUNCHER=env;CCACHE_BASEDIR=$root;CCACHE_NOHASHDIR=1;ccache"
@@ -27,13 +27,15 @@ ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forwa
 
 usage() {
     cat <<'TEXT'
-usage: tests/run.sh                   unit, simulation, lab, shop, pipeline and browser tests
-       tests/run.sh --all             also linters, sanitizers, long simulations, benchmarks' smoke
-                                      tests, the Debian packages and their installation, armhf
-                                      under qemu, Kubernetes (needs micromamba) and VictoriaLogs.
+usage: tests/run.sh                   unit tests, simulations and the short lab tests
+       tests/run.sh --all             also the long lab, shop and browser tests, linters,
+                                      sanitizers, long simulations, benchmarks' smoke tests, the
+                                      Debian packages and their installation, armhf under qemu,
+                                      Kubernetes (needs micromamba) and VictoriaLogs.
                                       The lab tests run on a 32-bit Debian 12, some on Debian 13.
        tests/run.sh --build           only installs and builds
        tests/run.sh NAME...           only these tests: lab.door, 'unit.*'
+       tests/run.sh FOLDER            the unit tests of agent/door, and all tests named after it
        tests/run.sh -L LABEL ...      options go to ctest
 
 It needs Debian 12 or 13, a network, and root or sudo. With CI=true a skipped test is a failure.
@@ -151,6 +153,17 @@ long_simulations() {
         --output-on-failure --output-junit "$results/long.xml"
 }
 
+# folder_tests FOLDER: prints a pattern for its tests. A folder without unit tests of its own has
+# those of the folder above.
+folder_tests() {
+    local folder=${1%/} units
+    local pattern="(^|[.])${folder##*/}([._-]|\$)"
+    while [[ $folder == */* && ! -d $root/tests/unit/${folder##*/} ]]; do folder=${folder%/*}; done
+    units=$(compgen -G "$root/tests/unit/${folder##*/}/test_*.c" |
+        sed 's,.*/test_\(.*\)\.c,|^unit[.]\1$,' | tr -d '\n') || true
+    echo "$pattern$units"
+}
+
 # Prints the package groups that the selected tests need.
 package_groups() {
     echo build test release
@@ -164,8 +177,8 @@ package_groups() {
 
 # A download that fails here fails again in the tests that need it, and is counted there.
 fetch_programs() {
-    (($(getconf LONG_BIT) == 32)) || tests/e2e/playwright.sh >/dev/null || true
     if $all; then
+        (($(getconf LONG_BIT) == 32)) || tests/e2e/playwright.sh >/dev/null || true
         tests/k3s/programs.sh >/dev/null || true
         tests/lab/victorialogs.sh >/dev/null || true
         # shellcheck source=/etc/os-release disable=SC1091
@@ -183,7 +196,12 @@ case ${1:-} in
     ;;
 '' | --build) selection=() ;;
 -*) selection=("$@") ;;
-*) selection=(-R "^($(IFS='|' && echo "$*"))\$") ;;
+*)
+    selection=(-R "^($(IFS='|' && echo "$*"))\$")
+    if (($# == 1)) && [[ -d $root/$1 && $1 != docs ]]; then
+        selection=(-R "$(folder_tests "$1")" -LE '^(long|bench)$')
+    fi
+    ;;
 esac
 
 if ((EUID != 0)); then

@@ -32,7 +32,7 @@ covey_schedule(SLOTS 1 TESTS
   lab.paths=55 lab.people=45 lab.points=45 lab.pool=40 lab.push=75 lab.remote=65
   lab.remotes=50 lab.replace=55 lab.smartbiz=90)
 covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130)
-covey_schedule(SLOTS 1 TESTS lab.dhcp=50)
+covey_schedule(SLOTS 1 TESTS lab.dhcp=50 lab.one_pi_off=40 lab.data_default=40)
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
 covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
 covey_schedule(SLOTS 1 TESTS lab.apps=80)
@@ -46,6 +46,7 @@ covey_schedule(SLOTS 2 TESTS lab.offsite_faults=200 lab.offsite_servers=90)
 covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 lab.faults=60
   lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=150 lab.serving=45)
 set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RUN_SERIAL TRUE)
+set_tests_properties(lab.notice lab.pair_witness PROPERTIES LABELS "lab;journey")
 # It needs PHP, MariaDB and more: the package group "recipes".
 set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long")
 # Its server has to be built with Go first.
