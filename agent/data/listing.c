@@ -1,37 +1,70 @@
 #include "agent/data/listing.h"
 
+#include <stdio.h>
 #include <string.h>
 
-#include "proto/base/rfc3339.h"
+#include "proto/base/id.h"
 
-json_t *listing_time(int64_t seconds)
+static bool same(const char *a, const char *b)
 {
-    char text[RFC3339_TEXT] = "";
-
-    if (seconds >= 0 && seconds <= RFC3339_MAX / RFC3339_SECOND)
-        rfc3339_format(seconds * RFC3339_SECOND, 0, text);
-    return json_string(text);
+    return strcmp(a, b) == 0;
 }
 
-json_t *listing_copy_entry(const struct listing_copy *copy)
+struct listing_item listing_find(const struct listing *list, const char *name)
 {
-    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:I, s:b}", "name", copy->name, "from",
-                     copy->from, "kind", copy->kind, "id", copy->id, "folder", copy->folder, "path",
-                     json_sprintf("data/copies/%s/%s/%s", copy->name, copy->folder, copy->id),
-                     "time", listing_time(copy->time), "bytes", (json_int_t)copy->bytes, "damaged",
-                     copy->damaged);
+    for (size_t i = 0; i < list->count; i++)
+        if (same(list->items[i].name, name))
+            return list->items[i];
+    return listing_new_item(name);
 }
+
+const struct listing_entry *listing_next(const struct listing_item *item,
+                                         const struct listing_entry *entry)
+{
+    if (entry == NULL)
+        return item->copies != NULL ? item->copies : item->others;
+    return item->copies != NULL && entry == &item->copies[item->copy_count - 1] ? item->others
+                                                                                : entry->next;
+}
+
+bool listing_lacks(const struct listing *list, const char *node)
+{
+    const struct listing_entry *problem = list->problems;
+
+    while (problem != NULL && !same(problem->node, node))
+        problem = problem->next;
+    return problem != NULL;
+}
+
+const struct listing_entry *listing_newest_copy(const struct listing_item *item, const char *except)
+{
+    for (const struct listing_entry *copy = item->copies; copy != NULL; copy = copy->next)
+        if (same(copy->folder, item->folder) && !copy->damaged &&
+            (except == NULL || !same(copy->node, except)))
+            return copy;
+    return NULL;
+}
+
+const struct listing_entry *listing_newer_folder(const struct listing_item *item)
+{
+    const struct listing_entry *copy = listing_newest_copy(item, NULL);
+
+    if (copy == NULL || copy->kind != LISTING_DUMP)
+        return NULL;
+    for (const struct listing_entry *other = item->others; other != NULL; other = other->next)
+        if (same(other->folder, item->folder) && !other->emptied &&
+            strcmp(other->time, copy->time) > 0)
+            return other;
+    return NULL;
+}
+
+/* ---- the nodes' answers ---- */
 
 static const char *text_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
 
     return text != NULL ? text : "";
-}
-
-static bool is(const json_t *object, const char *name, const char *value)
-{
-    return strcmp(text_of(object, name), value) == 0;
 }
 
 /* Keeps @array sorted by the string @key; @order is 1 for ascending and -1 for descending. */
@@ -50,181 +83,173 @@ static void insert_sorted(json_t *array, json_t *value, const char *key, int ord
 /* Returns the item (borrowed) of @items, an object by name, and adds it if it is missing. */
 static json_t *find_item(json_t *items, const char *name)
 {
-    if (json_object_get(items, name) == NULL)
-        json_object_set_new(items, name,
-                            json_pack("{s:s, s:s, s:n, s:s, s:s, s:s, s:s, s:[], s:[]}", "name",
-                                      name, "kind", "Workload", "workload", "data", "unset",
-                                      "backup", "none", "node", "", "folder", "", "copies",
-                                      "others"));
+    if (json_object_get(items, name) == NULL) {
+        struct listing_item item = listing_new_item(name);
+
+        json_object_set_new(items, name, listing_write_item(&item));
+    }
     return json_object_get(items, name);
 }
 
-static void copy_size(json_t *item, const json_t *entry)
+/* An item lacks its JSON only if memory has run out. */
+static void store(const struct listing_item *item)
 {
-    json_object_set(item, "bytes", json_object_get(entry, "bytes"));
-    json_object_set(item, "partial", json_object_get(entry, "partial"));
+    if (item->json != NULL)
+        listing_write_item(item);
 }
 
-/* A new card has the old one's name, so a claim is compared by the node's id. */
-static bool is_in_use(const json_t *item, const json_t *entry, const char *node_id)
+/* A new card has the old one's name, so a claim is compared with the id of the @answering node. */
+static bool is_in_use(const struct listing_item *item, const struct listing_entry *entry,
+                      const char *answering)
 {
-    const json_t *claim = json_object_get(item, "claim");
-
-    if (!is(entry, "kind", "folder") || is(item, "workload", ""))
+    if (entry->kind != LISTING_FOLDER || item->workload[0] == '\0')
         return false;
-    if (claim == NULL)
-        return is(item, "node", text_of(entry, "node"));
-    return is(claim, "nodeId", node_id) && !json_is_true(json_object_get(entry, "emptied")) &&
-           (is(entry, "folder", text_of(item, "folder")) ||
-            (is(entry, "folder", "") && !json_is_true(json_object_get(entry, "empty"))));
+    if (!item->claim.exists)
+        return same(item->node, entry->node);
+    return same(item->claim.node_id, answering) && !entry->emptied &&
+           (same(entry->folder, item->folder) || (entry->folder[0] == '\0' && !entry->empty));
 }
 
-static void add_entry(json_t *items, json_t *entry, const char *node_id)
+static void add_entry(json_t *items, const struct listing_entry *entry, const char *answering)
 {
-    json_t *item = find_item(items, text_of(entry, "name"));
-    bool foreign = !is(entry, "kind", "folder") && !is(entry, "kind", "aside");
+    struct listing_item item = listing_read_item(find_item(items, entry->name));
+    bool foreign = entry->kind != LISTING_FOLDER && entry->kind != LISTING_ASIDE;
 
-    if (is(entry, "kind", "files") || is(entry, "kind", "dump")) {
-        insert_sorted(json_object_get(item, "copies"), entry, "time", -1);
-    } else if (foreign || is_in_use(item, entry, node_id)) {
-        copy_size(item, entry);
-        json_object_set_new(item, "state", json_string("in use"));
-        json_object_set(item, "node", json_object_get(entry, "node"));
-        if (json_object_get(item, "claim") == NULL)
-            json_object_set(item, "folder", json_object_get(entry, "folder"));
-        if (foreign)
-            json_object_set(item, "kind", json_object_get(entry, "kind"));
-        if (json_is_true(json_object_get(entry, "empty")))
-            json_object_set_new(item, "empty", json_true());
-    } else if (is(entry, "kind", "folder") && is(item, "standby", text_of(entry, "node"))) {
-        json_object_set(item, "standbyBytes", json_object_get(entry, "bytes"));
-    } else if (!json_is_true(json_object_get(entry, "empty")) || is(entry, "kind", "aside")) {
-        insert_sorted(json_object_get(item, "others"), entry, "time", -1);
+    if (entry->kind == LISTING_FILES || entry->kind == LISTING_DUMP) {
+        insert_sorted(json_object_get(item.json, "copies"), entry->json, "time", -1);
+    } else if (foreign || is_in_use(&item, entry, answering)) {
+        item.size = entry->size;
+        item.state = LISTING_IN_USE;
+        item.node = entry->node;
+        item.folder = item.claim.exists ? item.folder : entry->folder;
+        item.kind_name = foreign ? entry->kind_name : item.kind_name;
+        item.empty = entry->empty;
+    } else if (entry->kind == LISTING_FOLDER && item.standby != NULL &&
+               same(item.standby, entry->node)) {
+        item.standby_size = entry->size;
+    } else if (!entry->empty || entry->kind == LISTING_ASIDE) {
+        insert_sorted(json_object_get(item.json, "others"), entry->json, "time", -1);
     }
+    store(&item);
 }
 
 static void add_answer(json_t *items, const char *node, const json_t *answer)
 {
+    char id[sizeof "folder-on-" + NODE_NAME_MAX];
     json_t *value;
     size_t i;
 
+    snprintf(id, sizeof id, "folder-on-%.*s", NODE_NAME_MAX, node);
     json_array_foreach(json_object_get(answer, "entries"), i, value)
     {
-        json_t *entry = json_copy(value);
-        json_object_set_new(entry, "node", json_string(node));
-        if (is(entry, "kind", "folder"))
-            json_object_set_new(entry, "id", json_sprintf("folder-on-%s", node));
-        add_entry(items, entry, text_of(answer, "nodeId"));
-        json_decref(entry);
+        struct listing_entry entry = listing_read_entry(json_copy(value));
+
+        entry.node = node;
+        entry.id = entry.kind == LISTING_FOLDER ? id : entry.id;
+        listing_write_entry(&entry);
+        add_entry(items, &entry, text_of(answer, "nodeId"));
+        json_decref(entry.json);
     }
     json_array_foreach(json_object_get(answer, "operations"), i, value)
     {
-        json_object_set(find_item(items, text_of(value, "name")), "operation", value);
+        struct listing_item item = listing_read_item(find_item(items, text_of(value, "name")));
+
+        item.operation = value;
+        store(&item);
     }
 }
 
-const json_t *listing_newest_copy(const json_t *item, const char *except)
+/* Between its runs a CronWorkload is on no node, but its newest folder is still its own. A backup
+ * job's folders are needed while its workload has no copy, as in release 0.1. */
+static void claim_job_folders(struct listing_item item, const json_t *items)
 {
-    const json_t *copy;
-    size_t i;
+    json_t *owner = item.dumps_of != NULL ? json_object_get(items, item.dumps_of) : NULL;
+    bool has_only = owner != NULL && listing_read_item(owner).copy_count == 0;
+    json_t *others = json_object_get(item.json, "others");
 
-    json_array_foreach(json_object_get(item, "copies"), i, copy)
-    {
-        if (is(copy, "folder", text_of(item, "folder")) &&
-            !json_is_true(json_object_get(copy, "damaged")) &&
-            (except == NULL || !is(copy, "node", except)))
-            return copy;
+    for (size_t i = 0; i < json_array_size(others); i++) {
+        struct listing_entry entry = listing_read_entry(json_array_get(others, i));
+
+        if (entry.kind != LISTING_FOLDER)
+            continue;
+        item.needed |= has_only;
+        entry.needed = has_only;
+        listing_write_entry(&entry);
+        if (item.state == LISTING_IN_USE)
+            continue;
+        item.size = entry.size;
+        item.state = LISTING_IN_USE;
+        item.node = entry.node;
+        item = listing_read_item(listing_write_item(&item)); /* it borrows from the entry no more */
+        json_array_remove(others, i--);
     }
-    return NULL;
+    item.needed |= has_only && item.state == LISTING_IN_USE && !item.empty;
+    store(&item);
 }
 
-const json_t *listing_newer_folder(const json_t *item)
-{
-    const json_t *copy = listing_newest_copy(item, NULL);
-    const json_t *folder;
-    size_t i;
-
-    json_array_foreach(json_object_get(item, "others"), i, folder)
-    {
-        if (is(copy, "kind", "dump") && is(folder, "folder", text_of(item, "folder")) &&
-            !json_is_true(json_object_get(folder, "emptied")) &&
-            strcmp(text_of(folder, "time"), text_of(copy, "time")) > 0)
-            return folder;
-    }
-    return NULL;
-}
+/* ---- states and notes ---- */
 
 /* Each node reports its last test restore with its newest copy, which may be a later one. */
-static void mark_failed_copies(json_t *copies)
+static void mark_failed_copies(const struct listing_entry *copies)
 {
-    json_t *newest, *copy;
-    size_t i, k;
+    for (const struct listing_entry *newest = copies; newest != NULL; newest = newest->next)
+        for (const struct listing_entry *copy = copies;
+             copy != NULL && newest->verification.problem[0] != '\0'; copy = copy->next)
+            if (same(copy->id, newest->verification.copy) && same(copy->node, newest->node) &&
+                same(copy->folder, newest->folder)) {
+                struct listing_entry failed = *copy;
 
-    json_array_foreach(copies, i, newest)
-    {
-        const json_t *verification = json_object_get(newest, "verification");
-
-        if (is(verification, "problem", ""))
-            continue;
-        json_array_foreach(copies, k, copy)
-        {
-            if (is(copy, "id", text_of(verification, "copy")) &&
-                is(copy, "node", text_of(newest, "node")) &&
-                is(copy, "folder", text_of(newest, "folder")))
-                json_object_set(copy, "problem", json_object_get(verification, "problem"));
-        }
-    }
+                failed.problem = newest->verification.problem;
+                listing_write_entry(&failed);
+            }
 }
 
 /* Several nodes may have copies of the folder. The latest verification counts. */
-static void add_backup_times(json_t *item)
+static void add_backup_times(struct listing_item *item)
 {
-    const json_t *newest = listing_newest_copy(item, NULL), *latest = NULL, *copy;
-    size_t i;
+    const struct listing_entry *newest = listing_newest_copy(item, NULL), *latest = NULL;
+    json_t *problem = NULL;
 
-    json_array_foreach(json_object_get(item, "copies"), i, copy)
-    {
-        const json_t *verification = json_object_get(copy, "verification");
-
-        if (is(copy, "folder", text_of(item, "folder")) &&
-            strcmp(text_of(verification, "time"), text_of(latest, "time")) > 0)
-            latest = verification;
-    }
+    for (const struct listing_entry *copy = item->copies; copy != NULL; copy = copy->next)
+        if (same(copy->folder, item->folder) &&
+            strcmp(copy->verification.time, latest != NULL ? latest->verification.time : "") > 0)
+            latest = copy;
     if (newest != NULL)
-        json_object_set(item, "lastBackup", json_object_get(newest, "time"));
-    if (latest != NULL && is(latest, "problem", ""))
-        json_object_set(item, "lastVerified", json_object_get(latest, "time"));
+        item->last_backup = newest->time;
+    if (latest != NULL && latest->verification.problem[0] == '\0')
+        item->last_verified = latest->verification.time;
     else if (latest != NULL)
-        json_object_set_new(item, "verificationProblem",
-                            json_sprintf("the copy %s does not restore: %s",
-                                         text_of(latest, "copy"), text_of(latest, "problem")));
+        problem = json_sprintf("the copy %s does not restore: %s", latest->verification.copy,
+                               latest->verification.problem);
+    item->verification_problem = json_string_value(problem);
+    item->verification_problem = listing_read_item(listing_write_item(item)).verification_problem;
+    json_decref(problem);
 }
 
 /* @is_complete: every node has answered. */
-static json_t *note_in_use(const json_t *item, bool is_complete)
+static json_t *note_in_use(const struct listing_item *item, bool is_complete)
 {
-    const json_t *newest = json_array_get(json_object_get(item, "copies"), 0);
-    const char *node = text_of(item, "node");
+    const struct listing_entry *newest = item->copies;
 
-    if (is(item, "data", "scratch") || json_object_get(item, "empty") != NULL)
+    if (item->data == LISTING_SCRATCH || item->empty)
         return json_string("");
-    if (is(item, "kind", "Workload") && is(item, "data", "unset"))
+    if (item->kind == LISTING_WORKLOAD && item->data == LISTING_UNSET)
         return json_string("it may be started elsewhere without its files: add data: keep or "
                            "data: scratch to its spec");
-    if (newest != NULL && json_is_true(json_object_get(newest, "damaged")))
-        return json_sprintf("its newest copy, on %s, is damaged", text_of(newest, "node"));
-    if (json_object_get(item, "verificationProblem") != NULL)
-        return json_string(text_of(item, "verificationProblem"));
-    if (json_object_get(item, "backupOverdue") != NULL)
+    if (newest != NULL && newest->damaged)
+        return json_sprintf("its newest copy, on %s, is damaged", newest->node);
+    if (item->verification_problem != NULL)
+        return json_string(item->verification_problem);
+    if (item->backup_overdue)
         return json_sprintf("its backup is overdue. To see why: agentctl data backup %s",
-                            text_of(item, "name"));
-    if (listing_newest_copy(item, node) != NULL || is(item, "kind", "CronWorkload"))
+                            item->name);
+    if (listing_newest_copy(item, item->node) != NULL || item->kind == LISTING_CRON_WORKLOAD)
         return json_string("");
     if (listing_newest_copy(item, NULL) != NULL)
-        return json_sprintf("its copies are only on %s, the same SD card as the data", node);
-    if (is(item, "kind", "Workload") && is(item, "backup", "none"))
+        return json_sprintf("its copies are only on %s, the same SD card as the data", item->node);
+    if (item->kind == LISTING_WORKLOAD && item->backup == LISTING_BACKUP_NONE)
         return json_string("it has no copy: add backup: {} to its spec");
-    if (is(item, "kind", "Volume") && newest == NULL)
+    if (item->kind == LISTING_VOLUME && newest == NULL)
         return json_string(
             "it has no copy: annotate its claim with covey.dev/backup=stop (a database) or =files");
     if (!is_complete)
@@ -232,149 +257,137 @@ static json_t *note_in_use(const json_t *item, bool is_complete)
     return json_string(newest != NULL ? "this folder has no copy yet" : "it has no copy yet");
 }
 
-/* Sets the state of an item whose folder was not found, and returns its note. */
-static json_t *describe_missing(json_t *item)
+static json_t *note_waiting(const struct listing_item *item)
 {
-    const json_t *folder = json_array_get(json_object_get(item, "others"), 0);
-    const char *name = text_of(item, "name");
-    bool owned = !is(item, "workload", "");
+    const struct listing_entry *newer = listing_newer_folder(item);
+    const char *name = item->name, *reason = item->reason;
 
-    if (json_object_get(item, "standbyBytes") != NULL) {
-        json_object_set_new(item, "state", json_string("waiting"));
-        return json_sprintf("%s. Its standby's folder is on %s", text_of(item, "reason"),
-                            text_of(item, "standby"));
+    if (item->standby_size.known && item->standby != NULL)
+        return json_sprintf("%s. Its standby's folder is on %s", reason, item->standby);
+    if (newer != NULL)
+        return json_sprintf("%s. A folder is newer than its dumps: agentctl data restore %s %s",
+                            reason, name, newer->id);
+    if (item->claim.renamed)
+        return json_sprintf("%s. To restore its data: agentctl data restore %s. To start empty: "
+                            "agentctl data new %s",
+                            reason, name, name);
+    if (item->others != NULL || listing_newest_copy(item, NULL) != NULL)
+        return json_sprintf("%s. To restore its data: agentctl data restore %s", reason, name);
+    if (item->offsite)
+        return json_sprintf("%s. To restore its data: sudo agentctl offsite restore", reason);
+    return json_sprintf("%s. No copy was found. To start empty: agentctl data new %s", reason,
+                        name);
+}
+
+/* Sets the state of an item whose folder was not found. */
+static void describe_missing(struct listing_item *item)
+{
+    bool owned = item->workload[0] != '\0';
+
+    if (item->standby_size.known || (owned && item->claim.exists)) {
+        item->state = LISTING_WAITING;
+        return;
     }
-    if (owned && json_object_get(item, "claim") != NULL) {
-        bool renamed = json_is_true(json_object_get(json_object_get(item, "claim"), "renamed"));
-        json_object_set_new(item, "state", json_string("waiting"));
-        if (listing_newer_folder(item) != NULL)
-            return json_sprintf("%s. A folder is newer than its dumps: agentctl data restore %s %s",
-                                text_of(item, "reason"), name,
-                                text_of(listing_newer_folder(item), "id"));
-        if (renamed)
-            return json_sprintf("%s. To restore its data: agentctl data restore %s. To start "
-                                "empty: agentctl data new %s",
-                                text_of(item, "reason"), name, name);
-        if (folder != NULL || listing_newest_copy(item, NULL) != NULL)
-            return json_sprintf("%s. To restore its data: agentctl data restore %s",
-                                text_of(item, "reason"), name);
-        if (json_object_get(item, "offsite") != NULL)
-            return json_sprintf("%s. To restore its data: sudo agentctl offsite restore",
-                                text_of(item, "reason"));
-        return json_sprintf("%s. No copy was found. To start empty: agentctl data new %s",
-                            text_of(item, "reason"), name);
-    }
-    if (folder != NULL && is(item, "node", ""))
-        json_object_set(item, "node", json_object_get(folder, "node"));
-    if (is(item, "node", text_of(folder, "node")))
-        copy_size(item, folder);
+    if (item->others != NULL && item->node[0] == '\0')
+        item->node = item->others->node;
+    if (item->others != NULL && same(item->node, item->others->node))
+        item->size = item->others->size;
     /* The name of an instance has a dot and no underscore; the others are k3s'. */
-    if (owned || strchr(name, '.') == NULL || strchr(name, '_') != NULL) {
-        json_object_set_new(item, "state", json_string("unused"));
-        if (owned || json_array_size(json_object_get(item, "copies")) == 0)
-            return json_string("");
+    if (owned || strchr(item->name, '.') == NULL || strchr(item->name, '_') != NULL) {
+        item->state = LISTING_UNUSED;
+    } else {
+        item->state = LISTING_ORPHANED;
+        item->data = LISTING_NO_OWNER;
+    }
+}
+
+static json_t *make_note(const struct listing_item *item, bool is_complete)
+{
+    if (item->operation != NULL)
+        return json_sprintf("agentctl data %.*s is running on %s",
+                            (int)strcspn(item->operation_type, "-"), item->operation_type,
+                            item->operation_node);
+    if (item->dumps_of != NULL && item->needed)
+        return json_sprintf("it holds the only dumps of %s. To save them: agentctl data export %s",
+                            item->dumps_of, item->name);
+    if (item->state == LISTING_IN_USE)
+        return note_in_use(item, is_complete);
+    if (item->state == LISTING_WAITING)
+        return note_waiting(item);
+    if (item->state == LISTING_UNUSED && (item->workload[0] != '\0' || item->copies == NULL))
+        return json_string("");
+    if (item->state == LISTING_UNUSED)
         return json_sprintf("no responding node has it. To restore it: agentctl data restore %s",
-                            name);
-    }
-    json_object_set_new(item, "state", json_string("orphaned"));
-    json_object_set_new(item, "data", json_string("-"));
-    if (!is(item, "awaitedBy", ""))
-        return json_sprintf("%s waits for it: agentctl data restore %s", text_of(item, "awaitedBy"),
-                            text_of(item, "awaitedBy"));
-    return json_sprintf("no workload owns it. To delete it: agentctl data remove %s", name);
-}
-
-/* Between its runs a CronWorkload is on no node, but its newest folder is still its own. A backup
- * job's folders are needed while its workload has no copy, as in release 0.1. */
-static void claim_job_folders(json_t *item, const json_t *items)
-{
-    const json_t *owner = json_object_get(items, text_of(item, "dumpsOf"));
-    bool has_only = owner != NULL && json_array_size(json_object_get(owner, "copies")) == 0;
-    json_t *others = json_object_get(item, "others");
-
-    for (size_t i = 0; i < json_array_size(others); i++) {
-        json_t *entry = json_array_get(others, i);
-
-        if (!is(entry, "kind", "folder"))
-            continue;
-        if (has_only) {
-            json_object_set_new(item, "needed", json_true());
-            json_object_set_new(entry, "needed", json_true());
-        }
-        if (is(item, "state", "in use"))
-            continue;
-        copy_size(item, entry);
-        json_object_set_new(item, "state", json_string("in use"));
-        json_object_set(item, "node", json_object_get(entry, "node"));
-        json_array_remove(others, i--);
-    }
-    if (has_only && is(item, "state", "in use") && json_object_get(item, "empty") == NULL)
-        json_object_set_new(item, "needed", json_true());
-}
-
-static json_t *describe(json_t *item, bool is_complete)
-{
-    const json_t *operation = json_object_get(item, "operation");
-    json_t *note =
-        is(item, "state", "in use") ? note_in_use(item, is_complete) : describe_missing(item);
-
-    json_object_del(item, "reason");
-    if (!is(item, "dumpsOf", "") && json_object_get(item, "needed") != NULL) {
-        json_decref(note);
-        note = json_sprintf("it holds the only dumps of %s. To save them: agentctl data export %s",
-                            text_of(item, "dumpsOf"), text_of(item, "name"));
-    }
-    if (operation == NULL)
-        return note;
-    json_decref(note);
-    return json_sprintf("agentctl data %.*s is running on %s",
-                        (int)strcspn(text_of(operation, "type"), "-"), text_of(operation, "type"),
-                        text_of(operation, "node"));
+                            item->name);
+    if (item->awaited_by != NULL)
+        return json_sprintf("%s waits for it: agentctl data restore %s", item->awaited_by,
+                            item->awaited_by);
+    return json_sprintf("no workload owns it. To delete it: agentctl data remove %s", item->name);
 }
 
 /* Most workloads store nothing, and are left out. */
-static bool has_data(const json_t *item)
+static bool has_data(const struct listing_item *item)
 {
-    return json_object_get(item, "claim") != NULL || json_object_get(item, "filesOn") != NULL ||
-           json_object_get(item, "operation") != NULL ||
-           (is(item, "state", "in use") && json_object_get(item, "empty") == NULL) ||
-           json_array_size(json_object_get(item, "copies")) > 0 ||
-           json_array_size(json_object_get(item, "others")) > 0;
+    return item->claim.exists || item->files_on != NULL || item->operation != NULL ||
+           (item->state == LISTING_IN_USE && !item->empty) || item->copies != NULL ||
+           item->others != NULL;
+}
+
+static bool describe_items(json_t *json, bool all)
+{
+    struct listing list;
+
+    if (json == NULL || !listing_read(json, &list))
+        return false;
+    for (size_t i = list.count; i-- > 0;) {
+        struct listing_item *item = &list.items[i];
+
+        if (!all && !has_data(item)) {
+            listing_remove(&list, i);
+            continue;
+        }
+        mark_failed_copies(item->copies);
+        add_backup_times(item);
+        if (item->state != LISTING_IN_USE)
+            describe_missing(item);
+        listing_write_item(item);
+        listing_write_note(item, make_note(item, list.problems == NULL));
+    }
+    listing_free(&list);
+    return true;
 }
 
 json_t *listing_make(const json_t *expected, const json_t *answers, bool all)
 {
+    json_t *list = json_pack("{s:[], s:[], s:[]}", "items", "nodes", "problems");
     json_t *by_name = json_object();
-    json_t *items = json_array();
-    json_t *problems = json_array();
-    json_t *nodes = json_array();
     const char *name;
     json_t *value;
     size_t i;
 
     json_array_foreach(expected, i, value)
     {
-        json_object_update(find_item(by_name, text_of(value, "name")), value);
+        json_object_update_new(find_item(by_name, text_of(value, "name")), json_deep_copy(value));
     }
     json_array_foreach(answers, i, value)
     {
         if (json_object_get(value, "problem") != NULL)
-            json_array_append(problems, value);
+            json_array_append(json_object_get(list, "problems"), value);
         else
-            json_array_append(nodes, json_object_get(value, "node"));
+            json_array_append(json_object_get(list, "nodes"), json_object_get(value, "node"));
         add_answer(by_name, text_of(value, "node"), json_object_get(value, "answer"));
     }
     json_object_foreach(by_name, name, value)
     {
-        if (is(value, "kind", "CronWorkload"))
-            claim_job_folders(value, by_name);
-        if (!all && !has_data(value))
-            continue;
-        mark_failed_copies(json_object_get(value, "copies"));
-        add_backup_times(value);
-        json_object_set_new(value, "note", describe(value, json_array_size(problems) == 0));
-        insert_sorted(items, value, "name", 1);
+        struct listing_item item = listing_read_item(value);
+
+        if (item.kind == LISTING_CRON_WORKLOAD)
+            claim_job_folders(item, by_name);
+        insert_sorted(json_object_get(list, "items"), value, "name", 1);
     }
     json_decref(by_name);
-    return json_pack("{s:o, s:o, s:o}", "items", items, "nodes", nodes, "problems", problems);
+    if (describe_items(list, all))
+        return list;
+    json_decref(list);
+    return NULL;
 }

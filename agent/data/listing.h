@@ -1,42 +1,142 @@
-/* The list of all data folders and their copies, for agentctl data and the status page. Pure.
+/* The list of all data folders and their copies: GET /v1/data, for agentctl and the status page.
+ * listing.c makes it, and listing_json.c reads and writes its JSON. Pure.
  *
- * Each node reports what is on its disk (os_inventory.h):
- *
- *   {"nodeId": ID, "entries": [ENTRY], "operations": [{"name", "type", "step", ...}]}
- *   ENTRY = {"name": INSTANCE, "kind", "id", "path", "folder": ID, "time", "bytes",
- *            "partial": true if it has more bytes, "damaged", "empty": it has no files,
- *            "emptied": it had some,
- *            "verification": {"time", "copy", "problem"}, on the newest copy of a folder,
- *            "file": {"type": "file" | "dir" | "symlink", "bytes", "modified"}, if one was asked
- * for}
- *
- * "kind" is "folder" (STATE/instances), "aside", or "files" or "dump" for a copy. Any other kind,
- * such as a volume of k3s, is a folder in use that belongs to something other than a workload.
- *
- * The list has one item for each name:
- *
- *   {"name", "kind", "workload", "data": "keep" | "scratch" | "unset" | "-",
- *    "backup": "none" | "files" | "stop" | "dump", "node", "folder", "bytes", "partial",
- *    "state": "in use" | "waiting" | "unused" | "orphaned", "note": what to do, or "",
- *    "claim": {"nodeId", "epoch", "renamed"}, "nodes": [where it may run now], "off",
- *    "filesOn": the node that last had files of an instance without a claim, "operation",
- *    "dumpNode": where backup.exec runs, "backupOverdue", "lastBackup": a time,
- *    "lastVerified": a time, or "verificationProblem" if the last test restore has failed,
- *    "copies": [ENTRY], "others": [ENTRY]}
- *
- * An item may also have "offsite" (the cluster has off-site backups), "dumpsOf" (the instance that
- * this job backs up), "awaitedBy" (a renamed instance) and "needed" (its folders must not be
- * deleted), and "beforeUpdate" as in its manifest.
- * Its claim has "unpinned" if the manifest would let it run on another node.
- *
- * "others" are the folders that are not in use. Both arrays are sorted newest first, and their
- * entries also have "node". A copy whose test restore has failed has "problem". */
+ * The structs borrow their texts from their .json, which also keeps the members that only a newer
+ * node knows. A text that is missing is "", unless its comment says NULL. Times are RFC 3339. */
 #ifndef COVEY_DATA_LISTING_H
 #define COVEY_DATA_LISTING_H
 
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+/* The first value of each enum also stands for names that this version does not know. */
+enum listing_kind {
+    LISTING_OTHER, /* like a volume: a folder in use that belongs to no workload */
+    LISTING_VOLUME,
+    LISTING_WORKLOAD, /* only of items, like the next */
+    LISTING_CRON_WORKLOAD,
+    LISTING_FOLDER, /* only of entries, like the rest. It is in STATE/instances */
+    LISTING_ASIDE,
+    LISTING_FILES, /* a copy, like the next */
+    LISTING_DUMP,
+};
+enum listing_state {
+    LISTING_UNKNOWN,
+    LISTING_IN_USE,
+    LISTING_WAITING,
+    LISTING_UNUSED,
+    LISTING_ORPHANED,
+};
+enum listing_data { LISTING_NO_OWNER, LISTING_UNSET, LISTING_KEEP, LISTING_SCRATCH };
+enum listing_backup {
+    LISTING_BACKUP_OTHER,
+    LISTING_BACKUP_NONE,
+    LISTING_BACKUP_FILES,
+    LISTING_BACKUP_STOP,
+    LISTING_BACKUP_DUMP,
+};
+
+extern const char *const listing_kind_names[], *const listing_state_names[],
+                                                   *const listing_data_names[];
+
+struct listing_size {
+    int64_t bytes;
+    bool known;
+    bool partial; /* it has more bytes */
+};
+
+/* A folder or a copy on one node's disk, as that node reports it (os_inventory.h). */
+struct listing_entry {
+    json_t *json;
+    const struct listing_entry *next; /* the next older one */
+    enum listing_kind kind;
+    const char *kind_name;
+    const char *name, *id, *node, *path, *time;
+    int64_t time_us;    /* since 1970; 0: it has no time */
+    const char *folder; /* the identity of the folder, or of the one that was copied */
+    const char *from;   /* of a copy: the node that had the folder */
+    struct listing_size size;
+    bool damaged;
+    bool empty, emptied; /* it has no files; it had some */
+    bool needed;         /* it must not be deleted */
+    const char *problem; /* of a copy whose test restore has failed */
+    struct {
+        const char *time, *copy, *problem;
+    } verification; /* the node's last test restore, on its newest copy of the folder */
+    json_t *file;   /* {"type", "bytes", "modified"} of the file that was asked for, or NULL */
+};
+
+/* All that is known of one instance, or of one name of k3s. */
+struct listing_item {
+    json_t *json;
+    enum listing_kind kind;
+    enum listing_state state;
+    enum listing_data data;
+    enum listing_backup backup;
+    const char *kind_name;
+    const char *name, *workload;
+    const char *node; /* of its claim, or else where it runs */
+    const char *folder;
+    const char *reason; /* why it does not run; the note replaces it */
+    const char *note;   /* what to do */
+    struct listing_size size, standby_size;
+    struct listing_claim {
+        bool exists, renamed;
+        bool unpinned; /* the manifest would let it run on another node */
+        const char *node_id;
+        int64_t epoch;
+    } claim;
+    json_t *nodes; /* the names of those where it may run now, or NULL */
+    bool off, empty, before_update, backup_overdue;
+    bool offsite; /* the cluster has off-site backups */
+    bool needed;  /* its folders must not be deleted */
+
+    /* Each of these may be NULL. */
+    const char *awaited_by; /* a renamed instance */
+    const char *dumps_of;   /* the instance that this job backs up */
+    const char *files_on;   /* the node that last had files of an instance without a claim */
+    const char *standby;    /* of a pair: the node, or "" */
+    const char *dump_node;  /* where backup.exec runs */
+    const char *last_backup, *last_verified, *verification_problem;
+    json_t *operation;                  /* the DataOperation that is running on it */
+    const struct listing_entry *copies; /* newest first */
+    const struct listing_entry *others; /* likewise: the folders that are not in use */
+
+    size_t copy_count;
+    const char *operation_type, *operation_node;
+};
+
+struct listing {
+    json_t *json;
+    struct listing_item *items; /* sorted by name */
+    size_t count;
+    const json_t *nodes;                  /* the names of those that have answered */
+    const struct listing_entry *problems; /* the others, with only .node and .problem; or NULL */
+};
+
+/* ---- listing_json.c ---- */
+
+/* Reads the list @json, which may be NULL, and keeps a reference to it. False: there is no memory,
+ * and @list is empty. */
+bool listing_read(json_t *json, struct listing *list);
+void listing_free(struct listing *list);                 /* leaves it empty */
+void listing_remove(struct listing *list, size_t index); /* also from its JSON */
+
+/* These allocate nothing, so the item has no .copies and .others. @json may be NULL. */
+struct listing_entry listing_read_entry(json_t *json);
+struct listing_item listing_read_item(json_t *json);
+
+/* An item of which only the name is known. It has no .json yet. */
+struct listing_item listing_new_item(const char *name);
+
+/* Adds to the .json of @item what is set or has changed, and returns that; if it has none, a new
+ * object. Members stay in the order in which they became known. */
+json_t *listing_write_item(const struct listing_item *item);
+void listing_write_note(struct listing_item *item, json_t *note); /* takes @note over */
+
+/* The same for what the list adds to a node's entry: .node, .id, .problem and .needed. */
+void listing_write_entry(const struct listing_entry *entry);
 
 struct listing_copy {
     const char *name, *from, *kind, *id, *folder;
@@ -45,23 +145,34 @@ struct listing_copy {
     bool damaged;
 };
 
-/* The ENTRY of a copy, and a "time". NULL: out of memory. */
+/* The entry of a copy, and a time. NULL: out of memory. */
 json_t *listing_copy_entry(const struct listing_copy *copy);
 json_t *listing_time(int64_t seconds);
 
-/* @expected has one item for each instance that the desired state or a claim names, with the
- * members up to "folder", "claim", "nodes", "off" and "reason" (why it does not run); "node" is
- * that of the claim, or else where the instance runs. @answers is [{node, answer} or {node,
- * problem}]. Instances without data are left out unless @all is set. Returns {"items": [...],
- * "nodes": [that have answered], "problems": [{node, problem}]}, or NULL without memory. */
+/* ---- listing.c ---- */
+
+/* @expected has one item for each instance that the desired state or a claim names. @answers is
+ * [{node, answer: {nodeId, entries, operations}} or {node, problem}]. Instances without data are
+ * left out unless @all is set. Returns {items, nodes, problems}, or NULL without memory. */
 json_t *listing_make(const json_t *expected, const json_t *answers, bool all);
 
-/* Returns the newest undamaged copy of the folder that @item uses (borrowed), or NULL. Copies on
- * the node @except do not count; it may be NULL. */
-const json_t *listing_newest_copy(const json_t *item, const char *except);
+/* The item that is called exactly @name, or else a new one. */
+struct listing_item listing_find(const struct listing *list, const char *name);
 
-/* Returns the newest of "others" that is a version of @item's folder and is newer than its newest
- * copy, if that copy is a dump (borrowed); or NULL. */
-const json_t *listing_newer_folder(const json_t *item);
+/* The entry after @entry, or with NULL the first: the copies of @item, then the others. */
+const struct listing_entry *listing_next(const struct listing_item *item,
+                                         const struct listing_entry *entry);
+
+/* Whether the data on @node is missing from @list. */
+bool listing_lacks(const struct listing *list, const char *node);
+
+/* The newest undamaged copy of the folder that @item uses, or NULL. Copies on the node @except do
+ * not count; it may be NULL. */
+const struct listing_entry *listing_newest_copy(const struct listing_item *item,
+                                                const char *except);
+
+/* The newest of .others that is a version of @item's folder and is newer than its newest copy, if
+ * that copy is a dump; or NULL. */
+const struct listing_entry *listing_newer_folder(const struct listing_item *item);
 
 #endif

@@ -177,10 +177,10 @@ void os_inventory_find(const char *state_dir, json_t *entries, const char *name,
 
     json_array_foreach(entries, i, entry)
     {
-        const char *own = json_string_value(json_object_get(entry, "name"));
-        const char *source = json_string_value(json_object_get(entry, "path"));
+        const struct listing_entry found = listing_read_entry(entry);
+        const char *source = found.path;
 
-        if (own != NULL && strcmp(own, name) == 0 && source != NULL && copy_source_shared(source) &&
+        if (strcmp(found.name, name) == 0 && copy_source_shared(source) &&
             os_path_format(top, NULL, "%s/%s%s", state_dir, source,
                            copy_source_is_copy(source) ? "/files" : "") == ERR_NONE &&
             os_tree_stat(top, path, &info))

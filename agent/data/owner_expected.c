@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/data/lineage.h"
+#include "agent/data/listing.h"
 #include "agent/data/owner.h"
 
 /* Whether only the claim keeps its instance on its node, and the manifest does not. */
@@ -38,20 +39,20 @@ const struct data_claim *data_find_unpinned(const struct self *self)
 
 /* ---- the items of the list ---- */
 
-static const char *backup_name(const struct desired_backup *backup)
+static enum listing_backup backup_of(const struct desired_backup *backup)
 {
     if (backup->schedule == NULL)
-        return "none";
+        return LISTING_BACKUP_NONE;
     if (!backup->folder)
-        return "dump";
-    return backup->stop ? "stop" : "files";
+        return LISTING_BACKUP_DUMP;
+    return backup->stop ? LISTING_BACKUP_STOP : LISTING_BACKUP_FILES;
 }
 
-static const char *setting_name(const struct desired_workload *workload)
+static enum listing_data data_of(const struct desired_workload *workload)
 {
     if (workload->data == DESIRED_DATA_UNSET)
-        return "unset";
-    return workload->data == DESIRED_DATA_SCRATCH ? "scratch" : "keep";
+        return LISTING_UNSET;
+    return workload->data == DESIRED_DATA_SCRATCH ? LISTING_SCRATCH : LISTING_KEEP;
 }
 
 static json_t *allowed_nodes(const struct self *self, const struct status *status,
@@ -88,21 +89,9 @@ static json_t *describe_waiting(const struct status *status, const struct data_c
     return json_sprintf("its folder was on the old card of %s", node);
 }
 
-static void add_claim(json_t *item, const struct status *status, const struct data_claim *claim)
-{
-    char folder[DATA_FOLDER_TEXT], node[NODE_ID_TEXT];
-
-    data_folder_format(claim->folder, folder);
-    node_id_format(claim->node, node);
-    json_object_update_new(item,
-                           json_pack("{s:s, s:s, s:o, s:{s:s, s:I, s:b}}", "node", claim->node_name,
-                                     "folder", folder, "reason", describe_waiting(status, claim),
-                                     "claim", "nodeId", node, "epoch", (json_int_t)claim->epoch,
-                                     "renamed", claim->state == DATA_RENAMED));
-}
-
 /* A folder that is to be handed back is the only current one of the instance that waits for it. */
-static void add_awaiting(json_t *item, const struct self *self, const struct data_claim *orphan)
+static void add_awaiting(struct listing_item *item, const struct self *self,
+                         const struct data_claim *orphan)
 {
     size_t count;
     const struct data_claim *claims = node_claims(self->node, &count);
@@ -111,27 +100,42 @@ static void add_awaiting(json_t *item, const struct self *self, const struct dat
         if (claim->state != DATA_RENAMED || claim->folder != orphan->folder ||
             data_owning_workload(self->node, claim->instance) == NULL)
             continue;
-        json_object_set_new(item, "awaitedBy", json_string(claim->instance));
-        if (lineage_is_from(claim->folder, claim->instance))
-            json_object_set_new(item, "needed", json_true());
+        item->awaited_by = claim->instance;
+        item->needed |= lineage_is_from(claim->folder, claim->instance);
     }
 }
 
-static void add_backup(json_t *item, const struct self *self, const struct status *status,
-                       const struct desired_workload *workload)
+static void add_backup(struct listing_item *item, const struct self *self,
+                       const struct status *status, const struct desired_workload *workload)
 {
     char job[INSTANCE_MAX];
     const char *node;
 
     snprintf(job, sizeof job, "%.100s-backup", workload->name);
     if (!workload->backup.folder && node_cron_owner(self->node, job, &node, NULL) == ERR_NONE)
-        json_object_set_new(item, "dumpNode", json_string(node));
-    if (workload->backup.before_update)
-        json_object_set_new(item, "beforeUpdate", json_true());
+        item->dump_node = node;
+    item->before_update = workload->backup.before_update;
     for (size_t i = 0; i < status->app_count; i++)
         if (status->apps[i].backup_overdue != 0 && !workload->cron &&
             strcmp(status->apps[i].name, workload->name) == 0)
-            json_object_set_new(item, "backupOverdue", json_true());
+            item->backup_overdue = true;
+}
+
+static void add_workload(struct listing_item *item, const struct self *self,
+                         const struct status *status, const struct desired_workload *workload)
+{
+    item->workload = workload->name;
+    item->kind = workload->cron ? LISTING_CRON_WORKLOAD : LISTING_WORKLOAD;
+    item->kind_name = listing_kind_names[item->kind];
+    item->data = item->claim.exists ? LISTING_KEEP : data_of(workload);
+    item->backup = backup_of(&workload->backup);
+    item->off = workload->replicas == 0;
+    item->offsite = item->claim.exists && node_desired(self->node)->offsite != NULL;
+    for (size_t i = 0; i < status->pair_count; i++)
+        if (strcmp(status->pairs[i].name, workload->name) == 0)
+            item->standby = status->pairs[i].standby;
+    if (workload->backup.schedule != NULL)
+        add_backup(item, self, status, workload);
 }
 
 static json_t *describe_instance(const struct self *self, const struct status *status,
@@ -140,36 +144,41 @@ static json_t *describe_instance(const struct self *self, const struct status *s
     const struct desired_workload *workload = data_owning_workload(self->node, name);
     const struct data_claim *claim = data_kept_claim(self->node, name);
     const struct data_claim *noted = node_claim(self->node, name);
-    json_t *item = json_pack("{s:s}", "name", name);
+    char folder[DATA_FOLDER_TEXT], node[NODE_ID_TEXT], dumps_of[INSTANCE_MAX];
+    json_t *reason = claim != NULL ? describe_waiting(status, claim) : NULL, *json;
+    struct listing_item item = listing_new_item(name);
 
     for (size_t i = 0; i < status->instance_count; i++)
         if (status->instances[i].node_alive && strcmp(status->instances[i].name, name) == 0)
-            json_object_set_new(item, "node", json_string(status->instances[i].node_name));
-    if (claim != NULL)
-        add_claim(item, status, claim);
-    if (claim != NULL && is_unpinned(self, status, claim))
-        json_object_set_new(json_object_get(item, "claim"), "unpinned", json_true());
+            item.node = status->instances[i].node_name;
+    if (claim != NULL) {
+        data_folder_format(claim->folder, folder);
+        node_id_format(claim->node, node);
+        item.node = claim->node_name;
+        item.folder = folder;
+        item.reason = reason != NULL ? json_string_value(reason) : "";
+        item.claim = (struct listing_claim){.exists = true,
+                                            .renamed = claim->state == DATA_RENAMED,
+                                            .unpinned = is_unpinned(self, status, claim),
+                                            .node_id = node,
+                                            .epoch = (int64_t)claim->epoch};
+    }
     if (claim != NULL && workload == NULL)
-        add_awaiting(item, self, claim);
-    if (claim != NULL && workload != NULL && node_desired(self->node)->offsite != NULL)
-        json_object_set_new(item, "offsite", json_true());
-    if (workload != NULL && workload->cron && workload->apart_from != NULL)
-        json_object_set_new(item, "dumpsOf", json_sprintf("%s.0", workload->apart_from));
+        add_awaiting(&item, self, claim);
     if (noted != NULL && noted->state == DATA_NOTED)
-        json_object_set_new(item, "filesOn", json_string(noted->node_name));
-    for (size_t i = 0; workload != NULL && i < status->pair_count; i++)
-        if (strcmp(status->pairs[i].name, workload->name) == 0)
-            json_object_set_new(item, "standby", json_string(status->pairs[i].standby));
-    if (workload != NULL && workload->backup.schedule != NULL)
-        add_backup(item, self, status, workload);
-    if (workload != NULL)
-        json_object_update_new(
-            item, json_pack("{s:s, s:s, s:s, s:s, s:b, s:o}", "workload", workload->name, "kind",
-                            workload->cron ? "CronWorkload" : "Workload", "data",
-                            claim != NULL ? "keep" : setting_name(workload), "backup",
-                            backup_name(&workload->backup), "off", workload->replicas == 0, "nodes",
-                            allowed_nodes(self, status, workload, claim)));
-    return item;
+        item.files_on = noted->node_name;
+    if (workload != NULL) {
+        add_workload(&item, self, status, workload);
+        item.nodes = allowed_nodes(self, status, workload, claim);
+    }
+    if (workload != NULL && workload->cron && workload->apart_from != NULL) {
+        snprintf(dumps_of, sizeof dumps_of, "%s.0", workload->apart_from);
+        item.dumps_of = dumps_of;
+    }
+    json = listing_write_item(&item);
+    json_decref(item.nodes);
+    json_decref(reason);
+    return json;
 }
 
 json_t *data_expected(const struct self *self)

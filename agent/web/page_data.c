@@ -26,82 +26,77 @@ static void begin_cell(struct html *html, const char *label)
 }
 
 /* Writes the name, the node and the size, and leaves the last cell open. */
-static void begin_row(struct html *html, const json_t *object)
+static void begin_row(struct html *html, const char *name, const char *node, const char *id,
+                      struct listing_size size)
 {
-    const json_t *bytes = json_object_get(object, "bytes");
-    const char *name = page_json_text(object, "name");
-    const char *node = page_json_text(object, "node");
-    char size[SIZE_TEXT];
+    char text[SIZE_TEXT];
 
     html_put(html,
              "<tr role=\"row\" data-key=\"data-%s-%s-%s\"><th role=\"rowheader\" scope=\"row\">%s"
              "</th><td role=\"cell\" data-label=\"Node\">%s",
-             name, node, page_json_text(object, "id"), name, node);
+             name, node, id, name, node);
     begin_cell(html, "Size");
-    if (bytes != NULL)
-        html_put(html, "%s%s", json_is_true(json_object_get(object, "partial")) ? "over " : "",
-                 size_format((uint64_t)json_integer_value(bytes), size));
+    if (size.known)
+        html_put(html, "%s%s", size.partial ? "over " : "",
+                 size_format((uint64_t)size.bytes, text));
 }
 
-static void put_time(struct html *html, const struct status *status, const json_t *entry,
-                     const char *member)
+/* @text may be NULL. */
+static void put_time(struct html *html, const struct status *status, const char *text)
 {
-    const char *text = page_json_text(entry, member);
     int64_t us = 0;
+    bool is_valid = text != NULL && rfc3339_parse(text, strlen(text), &us);
 
-    html_time(html, status->now, rfc3339_parse(text, strlen(text), &us) ? us / RFC3339_SECOND : 0,
-              "none");
+    html_time(html, status->now, is_valid ? us / RFC3339_SECOND : 0, "none");
 }
 
-static void put_item(struct html *html, const struct status *status, const json_t *item)
+static void put_item(struct html *html, const struct status *status,
+                     const struct listing_item *item)
 {
-    const json_t *newest = listing_newest_copy(item, NULL);
-    const char *state = page_json_text(item, "state");
-    const char *tone = strcmp(state, "in use") == 0    ? "ok"
-                       : strcmp(state, "waiting") == 0 ? "bad"
-                                                       : "idle";
-    bool workload = strcmp(page_json_text(item, "kind"), "Workload") == 0;
+    const struct listing_entry *newest = listing_newest_copy(item, NULL);
+    const char *tone = item->state == LISTING_IN_USE    ? "ok"
+                       : item->state == LISTING_WAITING ? "bad"
+                                                        : "idle";
 
-    begin_row(html, item);
+    begin_row(html, item->name, item->node, "", item->size);
     begin_cell(html, "Data");
-    html_put(html, "%s", page_json_text(item, workload ? "data" : "kind"));
+    html_put(html, "%s",
+             item->kind == LISTING_WORKLOAD ? listing_data_names[item->data] : item->kind_name);
     begin_cell(html, "Copies");
-    html_put(html, "%zu", json_array_size(json_object_get(item, "copies")));
+    html_put(html, "%zu", item->copy_count);
     begin_cell(html, "Last backup");
     html_raw(html, "<span>"); /* on a phone, each child of a cell gets its own place in a grid */
-    put_time(html, status, newest, "time");
+    put_time(html, status, newest != NULL ? newest->time : NULL);
     if (newest != NULL)
-        html_put(html, " on %s", page_json_text(newest, "node"));
+        html_put(html, " on %s", newest->node);
     html_raw(html, "</span>");
     begin_cell(html, "Last verified");
-    if (json_object_get(item, "verificationProblem") != NULL)
+    if (item->verification_problem != NULL)
         html_badge(html, "bad", "bad", "failed");
     else
-        put_time(html, status, item, "lastVerified");
+        put_time(html, status, item->last_verified);
     begin_cell(html, "State");
-    html_badge(html, tone, tone, state);
-    if (page_json_text(item, "note")[0] != '\0')
-        html_put(html, "<p class=\"quiet\">%s</p>", page_json_text(item, "note"));
+    html_badge(html, tone, tone, listing_state_names[item->state]);
+    if (item->note[0] != '\0')
+        html_put(html, "<p class=\"quiet\">%s</p>", item->note);
     html_raw(html, "</td></tr>\n");
 }
 
-static void put_others(struct html *html, const struct status *status, const json_t *items)
+static void put_others(struct html *html, const struct status *status, const struct listing *list)
 {
     static const char *const columns[] = {"Name", "Node", "Size", "Since", "Copy", NULL};
-    const json_t *item, *entry;
-    size_t i, k, count = 0;
+    size_t count = 0;
 
-    json_array_foreach(items, i, item)
-    {
-        json_array_foreach(json_object_get(item, "others"), k, entry)
-        {
+    for (size_t i = 0; i < list->count; i++) {
+        for (const struct listing_entry *entry = list->items[i].others; entry != NULL;
+             entry = entry->next) {
             if (count++ == 0)
                 begin_table(html, "unused", "Folders that are not in use", columns);
-            begin_row(html, entry);
+            begin_row(html, entry->name, entry->node, entry->id, entry->size);
             begin_cell(html, "Since");
-            put_time(html, status, entry, "time");
+            put_time(html, status, entry->time);
             begin_cell(html, "Copy");
-            html_put(html, "<code>%s</code></td></tr>\n", page_json_text(entry, "id"));
+            html_put(html, "<code>%s</code></td></tr>\n", entry->id);
         }
     }
     if (count > 0)
@@ -140,27 +135,25 @@ void page_data(struct html *html, const struct page *page)
 {
     static const char *const columns[] = {"Name",        "Node",          "Size",  "Data", "Copies",
                                           "Last backup", "Last verified", "State", NULL};
-    const json_t *items = json_object_get(page->data, "items");
-    const json_t *value;
-    size_t i;
+    struct listing list;
+    bool is_known = listing_read((json_t *)page->data, &list) && page->data != NULL;
 
     put_pairs(html, page->status);
-    if (json_array_size(items) == 0) {
+    if (list.count == 0) {
         html_put(html,
                  "<section class=\"card\" aria-labelledby=\"data\"><h2 id=\"data\">Data folders"
                  "</h2><p class=\"empty\">%s</p>",
-                 page->data != NULL ? "No workload has stored any data."
-                                    : "The folders are being measured.");
+                 is_known ? "No workload has stored any data." : "The folders are being measured.");
     } else {
         begin_table(html, "data", "Data folders", columns);
-        json_array_foreach(items, i, value) put_item(html, page->status, value);
+        for (size_t i = 0; i < list.count; i++)
+            put_item(html, page->status, &list.items[i]);
         html_raw(html, "</tbody></table>");
     }
-    json_array_foreach(json_object_get(page->data, "problems"), i, value)
-    {
-        html_put(html, "<p>The folders and copies on %s are not listed: %s.</p>",
-                 page_json_text(value, "node"), page_json_text(value, "problem"));
-    }
+    for (const struct listing_entry *silent = list.problems; silent != NULL; silent = silent->next)
+        html_put(html, "<p>The folders and copies on %s are not listed: %s.</p>", silent->node,
+                 silent->problem);
     html_raw(html, "</section>\n");
-    put_others(html, page->status, items);
+    put_others(html, page->status, &list);
+    listing_free(&list);
 }

@@ -22,13 +22,6 @@
 #define NODE(name, id, entries)                                                                    \
     "{'node':'" name "','answer':{'nodeId':'" id "','entries':[" entries "]}}"
 
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text != NULL ? text : "";
-}
-
 static json_t *parse(const char *text)
 {
     char *copy = strdup(text);
@@ -44,20 +37,24 @@ static json_t *parse(const char *text)
 }
 
 /* Makes the list, which stays in *@state, and returns its first item. */
-static const json_t *list(void **state, const char *expected, const char *answers)
+static const struct listing_item *list(void **state, const char *expected, const char *answers)
 {
+    static struct listing made;
     json_t *known = parse(expected), *found = parse(answers);
+    json_t *json = listing_make(known, found, false);
 
-    json_decref(*state);
-    *state = listing_make(known, found, false);
+    listing_free(&made);
+    assert_true(listing_read(json, &made));
+    json_decref(json);
     json_decref(known);
     json_decref(found);
-    return json_array_get(json_object_get(*state, "items"), 0);
+    *state = &made;
+    return &made.items[0];
 }
 
 static int free_list(void **state)
 {
-    json_decref(*state);
+    listing_free(*state);
     return 0;
 }
 
@@ -69,25 +66,27 @@ static void assert_contains(const char *text, const char *part)
 
 static void test_folder_in_use(void **state)
 {
-    const json_t *item = list(state, "[" DB "]", "[" NODE("pi2", "2", FOLDER("db.0", "F")) "]");
+    const struct listing_item *item =
+        list(state, "[" DB "]", "[" NODE("pi2", "2", FOLDER("db.0", "F")) "]");
 
-    assert_string_equal(text_of(item, "state"), "in use");
-    assert_int_equal(json_integer_value(json_object_get(item, "bytes")), 7);
-    assert_contains(text_of(item, "note"), "no copy");
+    assert_int_equal(item->state, LISTING_IN_USE);
+    assert_int_equal(item->size.bytes, 7);
+    assert_contains(item->note, "no copy");
     item = list(state, "[" DB "]",
                 "[{'node':'pi1','problem':'off'}," NODE("pi2", "2", FOLDER("db.0", "F")) "]");
-    assert_contains(text_of(item, "note"), "no responding node");
+    assert_contains(item->note, "no responding node");
     item = list(state, "[" DB "]",
                 "[" NODE("pi2", "2", FOLDER("db.0", "F") "," COPY("F", "1", "")) "]");
-    assert_contains(text_of(item, "note"), "only on pi2");
+    assert_contains(item->note, "only on pi2");
 }
 
 static void test_new_card_of_the_same_name_is_another_node(void **state)
 {
-    const json_t *item = list(state, "[" DB "]", "[" NODE("pi2", "3", FOLDER("db.0", "F")) "]");
+    const struct listing_item *item =
+        list(state, "[" DB "]", "[" NODE("pi2", "3", FOLDER("db.0", "F")) "]");
     struct err err;
 
-    assert_string_equal(text_of(item, "state"), "waiting");
+    assert_int_equal(item->state, LISTING_WAITING);
     assert_non_null(choose_entry(item, "folder-on-pi2", &err));
     assert_string_equal(choose_node(item, NULL, "pi1", &err), "pi2");
     assert_null(choose_node(item, "pi3", NULL, &err));
@@ -95,19 +94,19 @@ static void test_new_card_of_the_same_name_is_another_node(void **state)
 
 static void test_orphans_are_listed_and_empty_folders_are_not(void **state)
 {
-    const json_t *item = list(
+    const struct listing_item *item = list(
         state, "[{'name':'api.0','workload':'api','node':'pi1'}]",
         "[{'node':'pi2','problem':'no answer'}," NODE(
             "pi1", "1", "{'name':'api.0','kind':'folder','empty':true}," FOLDER("old.0", "G")) "]");
     struct err err;
 
-    assert_int_equal(json_array_size(json_object_get(*state, "items")), 1);
-    assert_int_equal(json_array_size(json_object_get(*state, "problems")), 1);
-    assert_string_equal(text_of(item, "state"), "orphaned");
+    assert_int_equal(((struct listing *)*state)->count, 1);
+    assert_true(listing_lacks(*state, "pi2") && !listing_lacks(*state, "pi1"));
+    assert_int_equal(item->state, LISTING_ORPHANED);
     assert_ptr_equal(choose_item(*state, "old", &err), item);
     assert_null(choose_item(*state, "ol", &err));
-    assert_string_equal(text_of(choose_source(*state, NULL, "old", &err), "folder"), "G");
-    assert_string_equal(text_of(choose_source(*state, NULL, "G", &err), "name"), "old.0");
+    assert_string_equal(choose_source(*state, NULL, "old", &err)->folder, "G");
+    assert_string_equal(choose_source(*state, NULL, "G", &err)->name, "old.0");
 }
 
 /* old.0 was renamed. Its claim names the folder F on pi2, and pi1 has an outdated one. */
@@ -119,8 +118,8 @@ static void test_rename_takes_the_claimed_folder(void **state)
 
     list(state, OLD,
          "[" NODE("pi1", "1", FOLDER("old.0", "F")) "," NODE("pi2", "2", FOLDER("old.0", "F")) "]");
-    assert_string_equal(text_of(choose_source(*state, NULL, "old", &err), "node"), "pi2");
-    assert_string_equal(text_of(choose_source(*state, NULL, "F", &err), "node"), "pi2");
+    assert_string_equal(choose_source(*state, NULL, "old", &err)->node, "pi2");
+    assert_string_equal(choose_source(*state, NULL, "F", &err)->node, "pi2");
     list(state, OLD, "[" NODE("pi1", "1", FOLDER("old.0", "F")) "]");
     assert_null(choose_source(*state, NULL, "old", &err));
     assert_non_null(choose_source(*state, NULL, "old/folder-on-pi1", &err));
@@ -128,22 +127,22 @@ static void test_rename_takes_the_claimed_folder(void **state)
 
 static void test_restore_takes_the_newest_undamaged_copy(void **state)
 {
-    const json_t *item = list(
+    const struct listing_item *item = list(
         state, "[" DB "]",
         "[" NODE("pi1", "1", COPY("F", "1", "") "," COPY("F", "3", ",'damaged':true")) "," NODE(
             "pi3", "3", COPY("F", "1", "") "," COPY("F", "2", "") "," COPY("NEW", "4", "")) "]");
     struct err err;
 
-    assert_string_equal(text_of(choose_source(*state, item, NULL, &err), "id"), "2");
+    assert_string_equal(choose_source(*state, item, NULL, &err)->id, "2");
     assert_null(choose_source(*state, item, "1", &err));
     assert_contains(err.text, "several nodes");
-    assert_string_equal(text_of(choose_source(*state, item, "1@pi3", &err), "node"), "pi3");
+    assert_string_equal(choose_source(*state, item, "1@pi3", &err)->node, "pi3");
 }
 
 static void test_a_copy_that_failed_its_verification_is_no_default(void **state)
 {
 #define FAILED(id) ",'verification':{'time':'9','copy':'" id "','problem':'it is corrupt'}"
-    const json_t *item =
+    const struct listing_item *item =
         list(state, "[" DB "]",
              "[" NODE("pi1", "1",
                       COPY("F", "1", "") "," COPY("F", "2", ",'damaged':true") "," COPY(
@@ -156,7 +155,7 @@ static void test_a_copy_that_failed_its_verification_is_no_default(void **state)
     item = list(state, "[" DB "]",
                 "[" NODE("pi1", "1", COPY("F", "1", "") "," COPY("F", "2", FAILED("1"))) "]");
     assert_true(choose_is_default(item, choose_source(*state, item, NULL, &err), &err));
-    assert_string_equal(text_of(choose_entry(item, "1", &err), "problem"), "it is corrupt");
+    assert_string_equal(choose_entry(item, "1", &err)->problem, "it is corrupt");
     /* There is no other to choose. */
     item = list(state, "[" DB "]", "[" NODE("pi1", "1", COPY("F", "1", FAILED("1"))) "]");
     assert_true(choose_is_default(item, choose_source(*state, item, NULL, &err), &err));
@@ -164,7 +163,7 @@ static void test_a_copy_that_failed_its_verification_is_no_default(void **state)
 
 static void test_copies_of_a_later_folder_are_no_default(void **state)
 {
-    const json_t *item =
+    const struct listing_item *item =
         list(state, "[" DB "]",
              "[" NODE("pi1", "1",
                       COPY("OLD", "1", "") "," COPY("OLD", "2", "") "," COPY("F", "3", "")) "]");
@@ -178,19 +177,48 @@ static void test_a_dump_is_no_default_beside_a_newer_folder(void **state)
 {
 #define DUMP(time) "{'name':'db.0','kind':'dump','folder':'F','id':'" time "','time':'" time "'}"
 #define ASIDE "{'name':'db.0','kind':'aside','folder':'F','id':'aside-2','time':'2'}"
-    const json_t *item = list(state, "[" DB "]", "[" NODE("pi1", "1", DUMP("1") "," ASIDE) "]");
+    const struct listing_item *item =
+        list(state, "[" DB "]", "[" NODE("pi1", "1", DUMP("1") "," ASIDE) "]");
     struct err err;
 
-    assert_contains(text_of(item, "note"), "agentctl data restore db.0 aside-2");
+    assert_contains(item->note, "agentctl data restore db.0 aside-2");
     assert_null(choose_source(*state, item, NULL, &err));
     assert_contains(err.text, "To use it: agentctl data restore db.0 aside-2.");
-    assert_string_equal(text_of(choose_source(*state, item, "1", &err), "kind"), "dump");
+    assert_int_equal(choose_source(*state, item, "1", &err)->kind, LISTING_DUMP);
     item = list(state, "[" DB "]", "[" NODE("pi1", "1", DUMP("3") "," ASIDE) "]");
-    assert_string_equal(text_of(choose_source(*state, item, NULL, &err), "kind"), "dump");
+    assert_int_equal(choose_source(*state, item, NULL, &err)->kind, LISTING_DUMP);
     item = list(state, "[{'name':'db.0','workload':'db','folder':'F','claim':{},'standby':'pi1'}]",
                 "[" NODE("pi1", "1", DUMP("3") "," FOLDER("db.0", "F")) "]");
     assert_null(choose_source(*state, item, NULL, &err));
     assert_contains(err.text, "agentctl data promote db --accept-loss");
+}
+
+/* Scripts read this text, and a newer node's members and kinds must reach them. */
+static void test_json_keeps_its_order_and_unknown_members(void **state)
+{
+    const struct listing_item *item = list(
+        state, "[" DB "]",
+        "[" NODE("pi2", "2",
+                 FOLDER("db.0", "F") "," COPY(
+                     "F", "1",
+                     ",'later':[1]") ",{'name':'x','kind':'Bucket','folder':'B','bytes':1}") "]");
+    json_t *expected = parse(
+        "{'name':'db.0','kind':'Workload','workload':'db','data':'keep','backup':'files','node':'"
+        "pi2',"
+        "'folder':'F','copies':[" COPY(
+            "F", "1", ",'later':[1],'node':'pi2'") "],'others':[],"
+                                                   "'claim':{'nodeId':'2'},'nodes':['pi1','pi2'],'"
+                                                   "off':false,'bytes':7,'state':'in use',"
+                                                   "'lastBackup':'1','note':'its copies are only "
+                                                   "on pi2, the same SD card as the data'}");
+    char *want = json_dumps(expected, 0), *have = json_dumps(item->json, 0);
+
+    assert_string_equal(have, want);
+    assert_string_equal(item[1].kind_name, "Bucket");
+    assert_int_equal(item[1].state, LISTING_IN_USE);
+    free(want);
+    free(have);
+    json_decref(expected);
 }
 
 static void test_sizes(void **state)
@@ -216,6 +244,7 @@ int main(void)
                                   free_list),
         cmocka_unit_test_teardown(test_copies_of_a_later_folder_are_no_default, free_list),
         cmocka_unit_test_teardown(test_a_dump_is_no_default_beside_a_newer_folder, free_list),
+        cmocka_unit_test_teardown(test_json_keeps_its_order_and_unknown_members, free_list),
         cmocka_unit_test(test_sizes),
     };
 

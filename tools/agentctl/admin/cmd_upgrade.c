@@ -99,19 +99,17 @@ static int follow(const struct context *context, const json_t *before)
 
 static int check_claims(const struct context *context, const char *version, struct err *err)
 {
-    json_t *list = NULL;
-    const json_t *item;
-    size_t i;
+    struct listing list = {0};
     int rc = ERR_NONE;
 
-    (void)client_request(context, "GET", "/v1/data", NULL, &list, NULL, NULL); /* 0.1 lacks it */
-    json_array_foreach(json_object_get(list, "items"), i, item)
-    {
-        if (rc == ERR_NONE && member_true(json_object_get(item, "claim"), "unpinned"))
-            rc = versions_check_claim(member_string(item, "name"), member_string(item, "node"),
-                                      version, err);
+    (void)client_get_data(context, "/v1/data", &list, NULL); /* 0.1 lacks it */
+    for (size_t i = 0; i < list.count; i++) {
+        const struct listing_item *item = &list.items[i];
+
+        if (rc == ERR_NONE && item->claim.unpinned)
+            rc = versions_check_claim(item->name, item->node, version, err);
     }
-    json_decref(list);
+    listing_free(&list);
     return rc;
 }
 

@@ -79,7 +79,15 @@ static int run_tar(const struct context *context, const char *const *argv, int f
 
 /* ---- export ---- */
 
-int data_describe_export(const json_t *source, const char *folder, bool munged, struct err *err)
+struct listing_entry data_own_folder(const struct listing_item *item, char path[DATA_PATH_MAX])
+{
+    snprintf(path, DATA_PATH_MAX, "instances/%s", item->name);
+    return (struct listing_entry){
+        .kind = LISTING_FOLDER, .name = item->name, .node = item->node, .path = path, .time = ""};
+}
+
+int data_describe_export(const struct listing_entry *source, const char *folder, bool munged,
+                         struct err *err)
 {
     char path[PATH_MAX], now[RFC3339_TEXT];
     json_t *description;
@@ -88,8 +96,8 @@ int data_describe_export(const json_t *source, const char *folder, bool munged, 
     rfc3339_format(os_clock_wall_ms() * 1000, 0, now);
     description =
         json_pack("{s:s, s:s, s:s, s:b, s:s}", "apiVersion", "covey.dev/v1", "kind", "DataExport",
-                  "name", member_string(source, "name"), "dump", member_is(source, "kind", "dump"),
-                  "time", member_is(source, "time", "") ? now : member_string(source, "time"));
+                  "name", source->name, "dump", source->kind == LISTING_DUMP, "time",
+                  source->time[0] == '\0' ? now : source->time);
     if (munged)
         json_object_set_new(description, "mungedLinks", json_true());
     if (rc == ERR_NONE && json_dump_file(description, path, JSON_INDENT(2)) != 0)
@@ -98,8 +106,8 @@ int data_describe_export(const json_t *source, const char *folder, bool munged, 
     return rc;
 }
 
-static int pack(const struct context *context, const struct staging *staging, const json_t *source,
-                int fd, json_t **operation, struct err *err)
+static int pack(const struct context *context, const struct staging *staging,
+                const struct listing_entry *source, int fd, json_t **operation, struct err *err)
 {
     const char *const argv[] = {"tar",
                                 "-cf",
@@ -121,24 +129,25 @@ static int pack(const struct context *context, const struct staging *staging, co
 }
 
 /* Has the agent stage @source, and offer it until *@operation is cancelled. */
-static int stage(const struct context *context, const struct staging *staging, const json_t *item,
-                 const json_t *source, const char *only, json_t **operation, struct err *err)
+static int stage(const struct context *context, const struct staging *staging,
+                 const struct listing_item *item, const struct listing_entry *source,
+                 const char *only, json_t **operation, struct err *err)
 {
     return data_perform(context,
                         json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*}", "type", "export", "name",
-                                  member_string(item, "name"), "node", staging->node, "sourceNode",
-                                  member_string(source, "node"), "source",
-                                  member_string(source, "path"), "only", only),
+                                  item->name, "node", staging->node, "sourceNode", source->node,
+                                  "source", source->path, "only", only),
                         operation, err);
 }
 
-int data_export_folder(const struct context *context, const json_t *item, const json_t *source,
-                       const char *only, const char *to, struct err *err)
+int data_export_folder(const struct context *context, const struct listing_item *item,
+                       const struct listing_entry *source, const char *only, const char *to,
+                       struct err *err)
 {
     json_t *operation = NULL;
     struct staging staging;
     char files[PATH_MAX];
-    int rc = find_staging(context, "export", member_string(item, "name"), &staging, err);
+    int rc = find_staging(context, "export", item->name, &staging, err);
 
     if (rc == ERR_NONE)
         rc = os_path_format(files, err, "%s/files", staging.path);
@@ -154,7 +163,8 @@ int data_export_folder(const struct context *context, const json_t *item, const 
 }
 
 static int export_to(const struct context *context, const struct staging *staging,
-                     const json_t *item, const json_t *source, int fd, struct err *err)
+                     const struct listing_item *item, const struct listing_entry *source, int fd,
+                     struct err *err)
 {
     json_t *operation;
     int rc = stage(context, staging, item, source, NULL, &operation, err);
@@ -186,10 +196,10 @@ static int name_file(const char *to, const char *name, char path[PATH_MAX], stru
     return rc;
 }
 
-int data_export(const struct context *context, const json_t *item, const json_t *source,
-                const char *to, struct err *err)
+int data_export(const struct context *context, const struct listing_item *item,
+                const struct listing_entry *source, const char *to, struct err *err)
 {
-    const char *name = member_string(item, "name");
+    const char *name = item->name;
     char path[PATH_MAX], size[SIZE_TEXT];
     struct os_replacement file;
     struct staging staging;
@@ -284,17 +294,18 @@ static int check_unpacked(const struct staging *staging, const char *from, bool 
     return rc;
 }
 
-int data_import(const struct context *context, const json_t *item, const char *from, json_t **copy,
-                struct err *err)
+int data_import(const struct context *context, const struct listing_item *item, const char *from,
+                struct listing_entry *copy, struct err *err)
 {
     return data_import_with(context, item, unpack_archive, &(struct archive){context, from}, from,
                             copy, err);
 }
 
-int data_import_with(const struct context *context, const json_t *item, data_unpacker *unpack,
-                     void *unpack_context, const char *from, json_t **copy, struct err *err)
+int data_import_with(const struct context *context, const struct listing_item *item,
+                     data_unpacker *unpack, void *unpack_context, const char *from,
+                     struct listing_entry *copy, struct err *err)
 {
-    const char *name = member_string(item, "name");
+    const char *name = item->name;
     json_t *operation = NULL;
     struct staging staging;
     bool dump = false;
@@ -316,7 +327,7 @@ int data_import_with(const struct context *context, const json_t *item, data_unp
                           json_pack("{s:s, s:s, s:s, s:b}", "type", "import", "name", name, "node",
                                     staging.node, "dump", dump),
                           &operation, err);
-    *copy = json_incref(json_object_get(operation, "copy"));
+    *copy = listing_read_entry(json_incref(json_object_get(operation, "copy")));
     json_decref(operation);
     return rc;
 }

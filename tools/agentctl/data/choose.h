@@ -3,37 +3,40 @@
 #ifndef COVEY_AGENTCTL_DATA_CHOOSE_H
 #define COVEY_AGENTCTL_DATA_CHOOSE_H
 
-#include <jansson.h>
-#include <stdbool.h>
-
+#include "agent/data/listing.h"
 #include "proto/base/err.h"
 
 /* Whether @name is the instance of @item or its workload. */
-bool item_has_name(const json_t *item, const char *name);
+bool item_has_name(const struct listing_item *item, const char *name);
 
 /* The item of the instance @name, or of the workload @name if it has only one. */
-const json_t *choose_item(const json_t *list, const char *name, struct err *err);
+const struct listing_item *choose_item(const struct listing *list, const char *name,
+                                       struct err *err);
 
 /* The copy or unused folder @id of @item. @id may end in "@NODE". */
-const json_t *choose_entry(const json_t *item, const char *id, struct err *err);
+const struct listing_entry *choose_entry(const struct listing_item *item, const char *id,
+                                         struct err *err);
 
 /* What data restore takes: @id is an entry of @item, the name of another item, "NAME/ID" or the
  * identity of a folder. If it
  * is NULL, the newest copy of the folder in use, unless that may not be what the owner wants. */
-const json_t *choose_source(const json_t *list, const json_t *item, const char *id,
-                            struct err *err);
+const struct listing_entry *choose_source(const struct listing *list,
+                                          const struct listing_item *item, const char *id,
+                                          struct err *err);
 
 /* Whether a restore that names no copy may take @source. It may not if its test restore has failed
  * and there is an earlier copy, because only the owner can choose between them. */
-bool choose_is_default(const json_t *item, const json_t *source, struct err *err);
+bool choose_is_default(const struct listing_item *item, const struct listing_entry *source,
+                       struct err *err);
 
 /* Whether the choice of a node may be better in a moment: the workload of a new name is not known
- * yet, no node may run it, or the card that has replaced its own may not run it yet. */
-bool item_is_unsettled(const json_t *list, const json_t *item);
+ * yet, no node may run it, or the card that has replaced its own may not run it yet. @item may
+ * be NULL. */
+bool item_is_unsettled(const struct listing *list, const struct listing_item *item);
 
 /* The node on which @item is to run: @wanted if that is not NULL, else its own node or the card
  * that has replaced it, else @preferred (may be NULL), else any that may run it. */
-const char *choose_node(const json_t *item, const char *wanted, const char *preferred,
+const char *choose_node(const struct listing_item *item, const char *wanted, const char *preferred,
                         struct err *err);
 
 #endif

@@ -3,7 +3,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/data/listing.h"
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
@@ -11,8 +10,8 @@
 
 struct call {
     const struct context *context;
-    const json_t *list;
-    const json_t *item;
+    const struct listing *list;
+    const struct listing_item *item;
     const char *name;     /* of its instance */
     const char *argument; /* after NAME, or NULL */
 };
@@ -21,31 +20,32 @@ struct call {
 
 static int require_kept(const struct call *call, struct err *err)
 {
-    if (member_is(call->item, "workload", ""))
+    if (call->item->workload[0] == '\0')
         return err_set(err, ERR_CONFLICT,
                        "no workload owns %s. To give its data to a workload: agentctl data restore "
                        "WORKLOAD %s",
                        call->name, call->name);
-    if (!member_is(call->item, "data", "keep"))
+    if (call->item->data != LISTING_KEEP)
         return err_set(err, ERR_CONFLICT,
                        "%s does not stay with its data. Add data: keep to the spec of %s and push, "
                        "then run this again",
-                       call->name, member_string(call->item, "workload"));
+                       call->name, call->item->workload);
     return ERR_NONE;
 }
 
 /* The epoch makes the agent refuse the request if the claim has changed since the list was made. */
 static json_t *make_request(const struct call *call, const char *type, const char *node)
 {
-    return json_pack("{s:s, s:s, s:s, s:O*}", "type", type, "name", call->name, "node", node,
-                     "epoch", json_object_get(json_object_get(call->item, "claim"), "epoch"));
+    return json_pack("{s:s, s:s, s:s, s:o*}", "type", type, "name", call->name, "node", node,
+                     "epoch",
+                     call->item->claim.exists ? json_integer(call->item->claim.epoch) : NULL);
 }
 
 /* Performs @request, waits for the instance, and prints "NAME @outcome". */
 static int install(const struct call *call, json_t *request, const char *outcome, struct err *err)
 {
     const struct context *context = call->context;
-    bool off = member_true(call->item, "off");
+    bool off = call->item->off;
     json_t *operation;
     int rc = data_perform(context, request, &operation, err);
     const char *node = member_string(operation, "node");
@@ -59,9 +59,9 @@ static int install(const struct call *call, json_t *request, const char *outcome
     } else if (rc == ERR_NONE && !context->quiet) {
         printf("%s %s and %s %s.\n", call->name, outcome,
                off ? "is switched off. It will run on" : "is ready on", node);
-        if (member_is(call->item, "state", "in use") && !json_object_get(call->item, "empty"))
-            printf("Its previous folder is kept on %s: agentctl data list %s\n",
-                   member_string(call->item, "node"), call->name);
+        if (call->item->state == LISTING_IN_USE && !call->item->empty)
+            printf("Its previous folder is kept on %s: agentctl data list %s\n", call->item->node,
+                   call->name);
     }
     json_decref(operation);
     return rc;
@@ -71,14 +71,14 @@ static int run_move(const struct call *call, struct err *err)
 {
     if (require_kept(call, err) != ERR_NONE)
         return err->code;
-    if (json_object_get(call->item, "claim") == NULL)
+    if (!call->item->claim.exists)
         return err_set(err, ERR_CONFLICT, "%s has no data to move yet", call->name);
-    if (!member_is(call->item, "state", "in use"))
+    if (call->item->state != LISTING_IN_USE)
         return err_set(err, ERR_CONFLICT,
                        "the folder of %s on %s is not available. To use its newest copy: agentctl "
                        "data restore %s --node %s",
-                       call->name, member_string(call->item, "node"), call->name, call->argument);
-    if (member_is(call->item, "node", call->argument)) {
+                       call->name, call->item->node, call->name, call->argument);
+    if (strcmp(call->item->node, call->argument) == 0) {
         if (call->context->json)
             print_member(call->context, "DataOperation", "node", call->argument);
         else if (!call->context->quiet)
@@ -90,24 +90,24 @@ static int run_move(const struct call *call, struct err *err)
     return install(call, make_request(call, "move", call->argument), "was moved", err);
 }
 
-static json_t *make_restore_request(const struct call *call, const json_t *source, const char *node)
+static json_t *make_restore_request(const struct call *call, const struct listing_entry *source,
+                                    const char *node)
 {
     json_t *request =
-        make_request(call, member_is(source, "kind", "dump") ? "restore-dump" : "restore", node);
+        make_request(call, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
 
-    json_object_set(request, "sourceNode", json_object_get(source, "node"));
-    json_object_set(request, "source", json_object_get(source, "path"));
+    json_object_set_new(request, "sourceNode", json_string(source->node));
+    json_object_set_new(request, "source", json_string(source->path));
     /* The folder keeps its identity, and with it its copies. Another instance's gets a new one. */
-    if (member_is(source, "name", call->name))
-        json_object_set(request, "folder", json_object_get(source, "folder"));
+    if (strcmp(source->name, call->name) == 0)
+        json_object_set_new(request, "folder", json_string(source->folder));
     return request;
 }
 
-int data_install(const struct context *context, const json_t *item, const json_t *source,
-                 const char *node, struct err *err)
+int data_install(const struct context *context, const struct listing_item *item,
+                 const struct listing_entry *source, const char *node, struct err *err)
 {
-    const struct call call = {
-        .context = context, .item = item, .name = member_string(item, "name")};
+    const struct call call = {.context = context, .item = item, .name = item->name};
     json_t *operation;
     int rc = data_perform(context,
                           source != NULL ? make_restore_request(&call, source, node)
@@ -118,10 +118,11 @@ int data_install(const struct context *context, const json_t *item, const json_t
     return rc;
 }
 
-static int restore_from(const struct call *call, const json_t *source, struct err *err)
+static int restore_from(const struct call *call, const struct listing_entry *source,
+                        struct err *err)
 {
-    const char *node = choose_node(call->item, option_value(call->context, "--node"),
-                                   member_string(source, "node"), err);
+    const char *node =
+        choose_node(call->item, option_value(call->context, "--node"), source->node, err);
     char outcome[ERR_TEXT_MAX], text[24];
 
     if (node == NULL)
@@ -129,17 +130,16 @@ static int restore_from(const struct call *call, const json_t *source, struct er
     if (option_given(call->context, "--from"))
         snprintf(outcome, sizeof outcome, "was restored from the export");
     else
-        snprintf(outcome, sizeof outcome, "was restored from %s (%s old)",
-                 member_string(source, "id"),
-                 age(json_object_get(source, "time"), text, sizeof text));
+        snprintf(outcome, sizeof outcome, "was restored from %s (%s old)", source->id,
+                 age_of(source->time, text, sizeof text));
     return install(call, make_restore_request(call, source, node), outcome, err);
 }
 
 static int run_restore(const struct call *call, struct err *err)
 {
     const char *from = option_value(call->context, "--from");
-    const json_t *source;
-    json_t *imported = NULL;
+    const struct listing_entry *source;
+    struct listing_entry imported;
     int rc;
 
     if (require_kept(call, err) != ERR_NONE)
@@ -156,8 +156,8 @@ static int run_restore(const struct call *call, struct err *err)
     }
     rc = data_import(call->context, call->item, from, &imported, err);
     if (rc == ERR_NONE)
-        rc = restore_from(call, imported, err);
-    json_decref(imported);
+        rc = restore_from(call, &imported, err);
+    json_decref(imported.json);
     return rc;
 }
 
@@ -175,12 +175,11 @@ static int run_new(const struct call *call, struct err *err)
 
 /* ---- the other verbs ---- */
 
-int data_back_up(const struct context *context, const json_t *item, json_t **operation,
+int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
                  struct err *err)
 {
-    const struct call call = {
-        .context = context, .item = item, .name = member_string(item, "name")};
-    const char *node = member_string(item, json_object_get(item, "dumpNode") ? "dumpNode" : "node");
+    const struct call call = {.context = context, .item = item, .name = item->name};
+    const char *node = item->dump_node != NULL ? item->dump_node : item->node;
 
     return data_perform(context, make_request(&call, "backup", node), operation, err);
 }
@@ -190,10 +189,10 @@ static int run_backup(const struct call *call, struct err *err)
     json_t *operation;
     int rc;
 
-    if (member_is(call->item, "backup", "none"))
+    if (call->item->backup == LISTING_BACKUP_NONE)
         return err_set(err, ERR_CONFLICT, "%s has no backup. Add backup: {} to its spec and push",
                        call->name);
-    if (!member_is(call->item, "state", "in use"))
+    if (call->item->state != LISTING_IN_USE)
         return err_set(err, ERR_CONFLICT, "the folder of %s is not in use: see agentctl data",
                        call->name);
     rc = data_back_up(call->context, call->item, &operation, err);
@@ -208,22 +207,17 @@ static int run_backup(const struct call *call, struct err *err)
 
 static int run_verify(const struct call *call, struct err *err)
 {
-    const json_t *copy = NULL;
+    const struct listing_entry *copy = call->item->copies;
     json_t *operation;
-    size_t i;
     int rc;
 
-    json_array_foreach(json_object_get(call->item, "copies"), i, copy)
-    {
-        if (member_is(copy, "folder", member_string(call->item, "folder")))
-            break;
-    }
-    if (i == json_array_size(json_object_get(call->item, "copies")))
+    while (copy != NULL && strcmp(copy->folder, call->item->folder) != 0)
+        copy = copy->next;
+    if (copy == NULL)
         return err_set(err, ERR_NOTFOUND,
                        "no reachable Pi has a copy of %s. To make one: agentctl data backup %s",
                        call->name, call->name);
-    rc = data_perform(call->context, make_request(call, "verify", member_string(copy, "node")),
-                      &operation, err);
+    rc = data_perform(call->context, make_request(call, "verify", copy->node), &operation, err);
     if (rc == ERR_NONE && call->context->json)
         print_json(call->context, operation);
     else if (rc == ERR_NONE && !call->context->quiet)
@@ -237,31 +231,28 @@ static int run_verify(const struct call *call, struct err *err)
 static int run_export(const struct call *call, struct err *err)
 {
     const char *to = option_value(call->context, "--to");
-    bool live = call->argument == NULL && member_is(call->item, "state", "in use") &&
-                !member_is(call->item, "backup", "dump") &&
-                !member_is(call->item, "backup", "stop");
-    json_t *folder = json_pack("{s:s, s:s, s:s+}", "name", call->name, "node",
-                               member_string(call->item, "node"), "path", "instances/", call->name);
-    const json_t *source = folder, *newest = listing_newest_copy(call->item, NULL);
+    bool live = call->argument == NULL && call->item->state == LISTING_IN_USE &&
+                call->item->backup != LISTING_BACKUP_DUMP &&
+                call->item->backup != LISTING_BACKUP_STOP;
+    char path[DATA_PATH_MAX];
+    const struct listing_entry folder = data_own_folder(call->item, path);
+    const struct listing_entry *source = &folder, *newest = listing_newest_copy(call->item, NULL);
     char text[24];
-    int rc;
 
     live = live && !storage_is_name(call->name);
     if (storage_is_name(call->name))
         source = data_k3s_copy(call->item, call->argument, err);
-    else if (!live && call->argument == NULL && member_is(call->item, "state", "orphaned"))
+    else if (!live && call->argument == NULL && call->item->state == LISTING_ORPHANED)
         source = choose_source(call->list, NULL, call->name, err);
     else if (!live && call->argument == NULL && newest != NULL &&
-             member_is(call->item, "state", "in use"))
+             call->item->state == LISTING_IN_USE)
         source = newest;
     else if (!live)
         source = choose_source(call->list, call->item, call->argument, err);
     if (source != NULL && !live && !call->context->quiet)
-        fprintf(stderr, "Exporting %s, which is %s old\n", member_string(source, "id"),
-                age(json_object_get(source, "time"), text, sizeof text));
-    rc = source != NULL ? data_export(call->context, call->item, source, to, err) : err->code;
-    json_decref(folder);
-    return rc;
+        fprintf(stderr, "Exporting %s, which is %s old\n", source->id,
+                age_of(source->time, text, sizeof text));
+    return source != NULL ? data_export(call->context, call->item, source, to, err) : err->code;
 }
 
 static int remove_entry(const struct call *call, const char *node, const char *path,
@@ -277,39 +268,37 @@ static int remove_entry(const struct call *call, const char *node, const char *p
     return rc;
 }
 
-static bool confirm_removal(const struct call *call, const json_t *entries, struct err *err)
+/* @only is the entry to delete; NULL: all are. */
+static bool confirm_removal(const struct call *call, const struct listing_entry *only,
+                            struct err *err)
 {
-    const json_t *entry;
     char size[SIZE_TEXT];
-    size_t i;
 
     if (option_given(call->context, "--yes"))
         return true;
-    json_array_foreach(entries, i, entry)
-    {
-        fprintf(stderr, "%s of %s on %s (%s)\n", member_string(entry, "id"), call->name,
-                member_string(entry, "node"),
-                size_format((uint64_t)member_integer(entry, "bytes"), size));
+    for (const struct listing_entry *entry = listing_next(call->item, NULL); entry != NULL;
+         entry = listing_next(call->item, entry)) {
+        if (only == NULL || entry == only)
+            fprintf(stderr, "%s of %s on %s (%s)\n", entry->id, call->name, entry->node,
+                    size_format((uint64_t)entry->size.bytes, size));
     }
     err_set(err, ERR_USAGE, "nothing was deleted. Add --yes to delete without being asked");
     return confirm("Delete permanently?");
 }
 
-static int remove_entries(const struct call *call, const json_t *entries, struct err *err)
+static int remove_entries(const struct call *call, const struct listing_entry *only,
+                          struct err *err)
 {
-    const json_t *entry;
     json_t *body;
-    size_t i;
     int rc = ERR_NONE;
 
-    if (!confirm_removal(call, entries, err))
+    if (!confirm_removal(call, only, err))
         return err->code;
-    json_array_foreach(entries, i, entry)
-    {
-        const char *path = member_string(entry, "path");
-
-        rc = path[0] == '/' ? data_k3s_remove(call->context, entry, err)
-                            : remove_entry(call, member_string(entry, "node"), path, err);
+    for (const struct listing_entry *entry = listing_next(call->item, NULL); entry != NULL;
+         entry = listing_next(call->item, entry)) {
+        if (only == NULL || entry == only)
+            rc = entry->path[0] == '/' ? data_k3s_remove(call->context, entry, err)
+                                       : remove_entry(call, entry->node, entry->path, err);
         if (rc != ERR_NONE)
             return rc;
     }
@@ -328,37 +317,27 @@ static int remove_entries(const struct call *call, const json_t *entries, struct
 
 static int run_remove(const struct call *call, struct err *err)
 {
-    const json_t *entry = NULL;
-    json_t *entries;
-    int rc;
+    const struct listing_entry *entry = NULL;
 
-    if (call->argument == NULL && !member_is(call->item, "state", "orphaned"))
+    if (call->argument == NULL && call->item->state != LISTING_ORPHANED)
         return err_set(err, ERR_CONFLICT,
                        "%s still has an owner, so name what to delete: agentctl data remove %s "
                        "COPY. agentctl data list %s shows its copies",
                        call->name, call->name, call->name);
-    if (member_true(call->item, "needed") &&
-        (call->argument == NULL ||
-         strncmp(call->argument, "folder-on-", strlen("folder-on-")) == 0))
+    if (call->item->needed && (call->argument == NULL ||
+                               strncmp(call->argument, "folder-on-", strlen("folder-on-")) == 0))
         return err_set(err, ERR_CONFLICT, "nothing was deleted. %s: %s", call->name,
-                       member_string(call->item, "note"));
+                       call->item->note);
     if (call->argument != NULL)
         entry = choose_entry(call->item, call->argument, err);
     if (call->argument != NULL && entry == NULL)
         return err->code;
-    entries = json_pack("[O*]", entry);
-    if (entry == NULL) {
-        json_array_extend(entries, json_object_get(call->item, "copies"));
-        json_array_extend(entries, json_object_get(call->item, "others"));
-    }
-    rc = remove_entries(call, entries, err);
-    json_decref(entries);
-    return rc;
+    return remove_entries(call, entry, err);
 }
 
 static int run_cancel(const struct call *call, struct err *err)
 {
-    const json_t *operation = json_object_get(call->item, "operation");
+    const json_t *operation = call->item->operation;
 
     if (operation == NULL)
         return err_set(err, ERR_NOTFOUND, "no operation on %s is running", call->name);
@@ -391,29 +370,24 @@ static const struct verb {
 
 /* Fetches the list. A restore usually follows a join or a push at once, so it waits for those. */
 static int fetch_list(const struct context *context, const struct verb *verb, const char *name,
-                      json_t **list, struct err *err)
+                      struct listing *list, struct err *err)
 {
     int64_t end_ms = os_clock_now().ms + DATA_SETTLE_MS;
     bool waits = verb->run == run_restore || verb->run == run_new;
     int rc;
 
-    while ((rc = client_request(context, "GET", "/v1/data?all=1", NULL, list, NULL, err)) == 0 &&
-           waits && item_is_unsettled(*list, choose_item(*list, name, err)) &&
-           os_clock_now().ms < end_ms) {
-        json_decref(*list);
-        *list = NULL;
+    while ((rc = client_get_data(context, "/v1/data?all=1", list, err)) == 0 && waits &&
+           item_is_unsettled(list, choose_item(list, name, err)) && os_clock_now().ms < end_ms)
         sleep(1);
-    }
     return rc;
 }
 
 /* A backup and a verification cannot be cancelled. */
 static int refuse_busy(const struct call *call, struct err *err)
 {
-    const json_t *operation = json_object_get(call->item, "operation");
-    const char *note = member_string(call->item, "note");
+    const char *type = call->item->operation_type, *note = call->item->note;
 
-    if (member_is(operation, "type", "backup") || member_is(operation, "type", "verify"))
+    if (strcmp(type, "backup") == 0 || strcmp(type, "verify") == 0)
         return err_set(err, ERR_BUSY, "%s: %s. Wait for it", call->name, note);
     return err_set(err, ERR_BUSY, "%s: %s. Wait for it, or: agentctl data cancel %s", call->name,
                    note, call->name);
@@ -422,27 +396,27 @@ static int refuse_busy(const struct call *call, struct err *err)
 static int run_verb(const struct context *context, const struct verb *verb, char **argv)
 {
     struct call call = {.context = context, .argument = argv[1]};
-    json_t *list = NULL;
+    struct listing list = {0};
     struct err err;
     int rc = fetch_list(context, verb, argv[0], &list, &err);
 
-    call.list = list;
+    call.list = &list;
     if (rc == ERR_NONE && storage_is_name(argv[0]) && verb->run != run_export &&
         verb->run != run_remove && verb->run != run_cancel && verb->run != run_verify) {
-        rc = data_k3s(context, list, verb->name, argv[0], argv[1], &err);
-        json_decref(list);
+        rc = data_k3s(context, &list, verb->name, argv[0], argv[1], &err);
+        listing_free(&list);
         return rc == ERR_NONE ? 0 : fail(&err);
     }
     if (rc == ERR_NONE)
-        call.item = choose_item(list, argv[0], &err);
-    call.name = member_string(call.item, "name");
+        call.item = choose_item(&list, argv[0], &err);
+    call.name = call.item != NULL ? call.item->name : "";
     if (call.item == NULL)
         rc = err.code;
-    else if (json_object_get(call.item, "operation") != NULL && verb->run != run_cancel)
+    else if (call.item->operation != NULL && verb->run != run_cancel)
         rc = refuse_busy(&call, &err);
     else
         rc = verb->run(&call, &err);
-    json_decref(list);
+    listing_free(&list);
     return rc == ERR_NONE ? 0 : fail(&err);
 }
 

@@ -16,10 +16,10 @@
 int data_list(const struct context *context, const char *name);
 
 /* Prints to stderr the nodes that are missing from @list. */
-void data_warn_incomplete(const json_t *list);
+void data_warn_incomplete(const struct listing *list);
 
 /* Prints a warning if the test restore of @copy has failed. @copy may be NULL. */
-void data_warn_failed(const json_t *copy);
+void data_warn_failed(const struct listing_entry *copy);
 
 /* Prints to stderr the data that would be lost with @node. Returns how many folders those are. */
 size_t data_warn_only_on(const struct context *context, const char *node);
@@ -30,13 +30,13 @@ void data_warn_downtime(const struct context *context);
 /* ---- cmd_data.c ---- */
 
 /* Makes a copy or a dump of @item now. *@operation is as in data_perform. */
-int data_back_up(const struct context *context, const json_t *item, json_t **operation,
+int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
                  struct err *err);
 
 /* Gives @item a folder on @node, from the entry @source or, if that is NULL, an empty one. It does
  * not wait for the workload to start. */
-int data_install(const struct context *context, const json_t *item, const json_t *source,
-                 const char *node, struct err *err);
+int data_install(const struct context *context, const struct listing_item *item,
+                 const struct listing_entry *source, const char *node, struct err *err);
 
 /* ---- follow.c ---- */
 
@@ -65,15 +65,17 @@ int data_change_roles(const struct context *context, bool promote, const char *n
 /* ---- k3s.c: for k3s' datastore and volumes ---- */
 
 /* Performs @verb (backup, restore or new) on the item @name of @list. @id may be NULL. */
-int data_k3s(const struct context *context, const json_t *list, const char *verb, const char *name,
-             const char *id, struct err *err);
+int data_k3s(const struct context *context, const struct listing *list, const char *verb,
+             const char *name, const char *id, struct err *err);
 
 /* The entry @id of @item. Without an id, its newest undamaged copy, unless the copies are of
  * several folders: the newer folder may be one that began empty. */
-const json_t *data_k3s_copy(const json_t *item, const char *id, struct err *err);
+const struct listing_entry *data_k3s_copy(const struct listing_item *item, const char *id,
+                                          struct err *err);
 
 /* Deletes a directory that a restore has set aside. */
-int data_k3s_remove(const struct context *context, const json_t *entry, struct err *err);
+int data_k3s_remove(const struct context *context, const struct listing_entry *entry,
+                    struct err *err);
 
 /* Has a server delete the Node of the replaced @node, and says on standard error how that went.
  * @status is from before the node was revoked, and may be NULL. */
@@ -81,29 +83,36 @@ void data_k3s_delete_node(const struct context *context, const json_t *status, c
 
 /* ---- archive.c: these need root, and run on the Pi whose agent they ask ---- */
 
+#define DATA_PATH_MAX (sizeof "instances/" + INSTANCE_MAX)
 #define DATA_DESCRIPTION "covey-export.json" /* beside the directory "files" of an export */
 
 /* Writes DATA_DESCRIPTION of the entry @source into @folder. @munged: the links of its files are
  * those of a stored copy (agent/data/copy/os_copies.h). */
-int data_describe_export(const json_t *source, const char *folder, bool munged, struct err *err);
+int data_describe_export(const struct listing_entry *source, const char *folder, bool munged,
+                         struct err *err);
+
+/* The folder that the instance @item has in use, as a source. It borrows @path. */
+struct listing_entry data_own_folder(const struct listing_item *item, char path[DATA_PATH_MAX]);
 
 /* Copies @source, an entry of @item, to the new directory @to in the state directory. @only,
  * unless it is NULL, is the one path that is needed. */
-int data_export_folder(const struct context *context, const json_t *item, const json_t *source,
-                       const char *only, const char *to, struct err *err);
+int data_export_folder(const struct context *context, const struct listing_item *item,
+                       const struct listing_entry *source, const char *only, const char *to,
+                       struct err *err);
 
 /* Writes @source, an entry of @item, to the file or directory @to; NULL: standard output. */
-int data_export(const struct context *context, const json_t *item, const json_t *source,
-                const char *to, struct err *err);
+int data_export(const struct context *context, const struct listing_item *item,
+                const struct listing_entry *source, const char *to, struct err *err);
 
 /* Stores the export in the file @from ("-": standard input) as a copy of @item on this node.
- * *@copy describes it as the list would. */
-int data_import(const struct context *context, const json_t *item, const char *from, json_t **copy,
-                struct err *err);
+ * @copy describes it as the list would; the caller frees its .json. */
+int data_import(const struct context *context, const struct listing_item *item, const char *from,
+                struct listing_entry *copy, struct err *err);
 
 /* The same for an export that @unpack writes into the empty @folder. Messages call it @from. */
 typedef int data_unpacker(void *context, const char *folder, struct err *err);
-int data_import_with(const struct context *context, const json_t *item, data_unpacker *unpack,
-                     void *unpack_context, const char *from, json_t **copy, struct err *err);
+int data_import_with(const struct context *context, const struct listing_item *item,
+                     data_unpacker *unpack, void *unpack_context, const char *from,
+                     struct listing_entry *copy, struct err *err);
 
 #endif

@@ -33,7 +33,8 @@ static void show_progress(const struct context *context, const char *text, char 
 
 /* Writes the message of a successful job to @done. */
 static int await_job(const struct context *context, const char *node, const char *verb,
-                     const char *name, const json_t *entry, char done[MESSAGE_MAX], struct err *err)
+                     const char *name, const struct listing_entry *entry, char done[MESSAGE_MAX],
+                     struct err *err)
 {
     json_t *body = json_pack("{s:s, s:s, s:s}", "node", node, "verb", verb, "name", name);
     char shown[ERR_TEXT_MAX] = "";
@@ -42,9 +43,7 @@ static int await_job(const struct context *context, const char *node, const char
     int rc;
 
     if (entry != NULL)
-        json_object_set_new(
-            body, "copy",
-            json_sprintf("%s@%s", member_string(entry, "id"), member_string(entry, "node")));
+        json_object_set_new(body, "copy", json_sprintf("%s@%s", entry->id, entry->node));
     rc = poll_job(context, body, &job, err);
     for (int polls = 0; rc == ERR_NONE && member_is(job, "state", "busy"); polls++) {
         if (polls == QUIET_POLLS)
@@ -69,7 +68,7 @@ static int await_job(const struct context *context, const char *node, const char
 }
 
 static int run_job(const struct context *context, const char *node, const char *verb,
-                   const char *name, const json_t *entry, struct err *err)
+                   const char *name, const struct listing_entry *entry, struct err *err)
 {
     char done[MESSAGE_MAX];
     int rc = await_job(context, node, verb, name, entry, done, err);
@@ -106,24 +105,23 @@ static int find_server(const struct context *context, char node[NODE_NAME_MAX + 
     return rc;
 }
 
-const json_t *data_k3s_copy(const json_t *item, const char *id, struct err *err)
+const struct listing_entry *data_k3s_copy(const struct listing_item *item, const char *id,
+                                          struct err *err)
 {
-    const json_t *copies = json_object_get(item, "copies"), *newest = NULL, *copy;
-    const char *name = member_string(item, "name");
-    size_t i;
+    const struct listing_entry *newest = NULL;
+    const char *name = item->name;
 
     if (id != NULL)
         return choose_entry(item, id, err);
-    json_array_foreach(copies, i, copy)
-    {
-        if (!member_is(copy, "folder", member_string(json_array_get(copies, 0), "folder"))) {
+    for (const struct listing_entry *copy = item->copies; copy != NULL; copy = copy->next) {
+        if (strcmp(copy->folder, item->copies->folder) != 0) {
             err_set(err, ERR_CONFLICT,
                     "%s has copies of an earlier folder, so name the one that you mean. The newest "
                     "of the earlier folder is %s; agentctl data list %s shows all",
-                    name, member_string(copy, "id"), name);
+                    name, copy->id, name);
             return NULL;
         }
-        if (newest == NULL && !json_is_true(json_object_get(copy, "damaged")))
+        if (newest == NULL && !copy->damaged)
             newest = copy;
     }
     if (newest == NULL)
@@ -131,13 +129,13 @@ const json_t *data_k3s_copy(const json_t *item, const char *id, struct err *err)
     return newest;
 }
 
-int data_k3s(const struct context *context, const json_t *list, const char *verb, const char *name,
-             const char *id, struct err *err)
+int data_k3s(const struct context *context, const struct listing *list, const char *verb,
+             const char *name, const char *id, struct err *err)
 {
-    const json_t *item = choose_item(list, name, err);
+    const struct listing_item *item = choose_item(list, name, err);
     const char *wanted = option_value(context, "--node");
     bool datastore = strcmp(name, K3S_DATASTORE_NAME) == 0, restore = strcmp(verb, "restore") == 0;
-    const json_t *entry = NULL;
+    const struct listing_entry *entry = NULL;
     char node[NODE_NAME_MAX + 1];
 
     if (option_given(context, "--from") ||
@@ -155,10 +153,11 @@ int data_k3s(const struct context *context, const json_t *list, const char *verb
     data_warn_failed(entry);
     /* A new card has the name of the one that the copy came from. */
     snprintf(node, sizeof node, "%s",
-             wanted != NULL                       ? wanted
-             : member_is(item, "state", "in use") ? member_string(item, "node")
-             : member_is(entry, "kind", "aside")  ? member_string(entry, "node")
-                                                  : member_string(entry, "from"));
+             wanted != NULL                                  ? wanted
+             : item != NULL && item->state == LISTING_IN_USE ? item->node
+             : entry == NULL                                 ? ""
+             : entry->kind == LISTING_ASIDE                  ? entry->node
+                                                             : entry->from);
     if (datastore && find_server(context, node, err) != ERR_NONE)
         return err->code;
     if (node[0] == '\0')
@@ -166,14 +165,14 @@ int data_k3s(const struct context *context, const json_t *list, const char *verb
     return run_job(context, node, verb, name, entry, err);
 }
 
-int data_k3s_remove(const struct context *context, const json_t *entry, struct err *err)
+int data_k3s_remove(const struct context *context, const struct listing_entry *entry,
+                    struct err *err)
 {
     struct context quiet = *context;
 
     quiet.quiet = true;
     quiet.json = false;
-    return run_job(&quiet, member_string(entry, "node"), "remove", member_string(entry, "name"),
-                   entry, err);
+    return run_job(&quiet, entry->node, "remove", entry->name, entry, err);
 }
 
 void data_k3s_delete_node(const struct context *context, const json_t *status, const char *node)

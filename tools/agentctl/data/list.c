@@ -2,111 +2,96 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/data/listing.h"
 #include "proto/base/encoding.h"
 #include "tools/agentctl/data/data.h"
 
 #define AGE_TEXT 24
 
-static void add_size(struct table *table, const json_t *object)
+static void add_size(struct table *table, struct listing_size size)
 {
-    const json_t *bytes = json_object_get(object, "bytes");
-    char size[SIZE_TEXT];
+    char text[SIZE_TEXT];
 
-    table_cell(table, TABLE_PLAIN, "%s%s", member_true(object, "partial") ? "over " : "",
-               bytes != NULL ? size_format((uint64_t)json_integer_value(bytes), size) : "-");
+    table_cell(table, TABLE_PLAIN, "%s%s", size.partial ? "over " : "",
+               size.known ? size_format((uint64_t)size.bytes, text) : "-");
 }
 
-static void add_item(struct table *table, const json_t *item)
+static void add_item(struct table *table, const struct listing_item *item)
 {
-    size_t copies = json_array_size(json_object_get(item, "copies"));
-    const json_t *newest = listing_newest_copy(item, NULL);
-    const char *node = member_string(item, "node");
-    const char *state = member_string(item, "state");
+    const struct listing_entry *newest = listing_newest_copy(item, NULL);
+    const char *node = item->node;
     char text[AGE_TEXT];
 
-    table_cell(table, TABLE_PLAIN, "%s", member_string(item, "name"));
+    table_cell(table, TABLE_PLAIN, "%s", item->name);
     table_cell(table, TABLE_PLAIN, "%s", node[0] != '\0' ? node : "-");
-    add_size(table, item);
+    add_size(table, item->size);
     table_cell(table, TABLE_PLAIN, "%s",
-               member_is(item, "kind", "Workload") ? member_string(item, "data")
-                                                   : member_string(item, "kind"));
+               item->kind == LISTING_WORKLOAD ? listing_data_names[item->data] : item->kind_name);
     table_cell(table,
-               strcmp(state, "in use") == 0    ? TABLE_GOOD
-               : strcmp(state, "waiting") == 0 ? TABLE_BAD
-                                               : TABLE_WARNING,
-               "%s", state);
-    table_cell(table, TABLE_PLAIN, "%zu", copies);
+               item->state == LISTING_IN_USE    ? TABLE_GOOD
+               : item->state == LISTING_WAITING ? TABLE_BAD
+                                                : TABLE_WARNING,
+               "%s", listing_state_names[item->state]);
+    table_cell(table, TABLE_PLAIN, "%zu", item->copy_count);
     if (newest != NULL)
-        table_cell(table, TABLE_PLAIN, "%s ago on %s",
-                   age(json_object_get(newest, "time"), text, sizeof text),
-                   member_string(newest, "node"));
+        table_cell(table, TABLE_PLAIN, "%s ago on %s", age_of(newest->time, text, sizeof text),
+                   newest->node);
     else
         table_cell(table, TABLE_PLAIN, "-");
-    if (json_object_get(item, "verificationProblem") != NULL)
+    if (item->verification_problem != NULL)
         table_cell(table, TABLE_BAD, "failed");
-    else if (json_object_get(item, "lastVerified") != NULL)
-        table_cell(table, TABLE_PLAIN, "%s ago",
-                   age(json_object_get(item, "lastVerified"), text, sizeof text));
+    else if (item->last_verified != NULL)
+        table_cell(table, TABLE_PLAIN, "%s ago", age_of(item->last_verified, text, sizeof text));
     else
         table_cell(table, TABLE_PLAIN, newest != NULL ? "not yet" : "-");
 }
 
-static const char *describe_entry(const json_t *item, const json_t *entry)
+static const char *describe_entry(const struct listing_item *item,
+                                  const struct listing_entry *entry)
 {
-    bool earlier = !member_is(entry, "folder", member_string(item, "folder"));
+    bool earlier = strcmp(entry->folder, item->folder) != 0;
 
-    if (member_true(entry, "damaged"))
+    if (entry->damaged)
         return "damaged";
-    if (!member_is(entry, "problem", ""))
+    if (entry->problem[0] != '\0')
         return "failed its verification";
-    if (member_is(entry, "kind", "aside"))
+    if (entry->kind == LISTING_ASIDE)
         return "folder that was set aside";
-    if (member_true(entry, "needed"))
+    if (entry->needed)
         return "folder with dumps";
-    if (member_is(entry, "kind", "folder"))
+    if (entry->kind == LISTING_FOLDER)
         return "folder that is not in use";
-    if (member_is(entry, "kind", "dump"))
+    if (entry->kind == LISTING_DUMP)
         return earlier ? "dump of another folder" : "dump";
     return earlier ? "copy of another folder" : "copy";
 }
 
-static void add_entries(struct table *table, const json_t *item, const char *array)
+static void add_entry(struct table *table, const struct listing_item *item,
+                      const struct listing_entry *entry)
 {
-    const json_t *entry;
-    size_t i;
+    char text[AGE_TEXT];
 
-    json_array_foreach(json_object_get(item, array), i, entry)
-    {
-        table_cell(table, TABLE_PLAIN, "%s", member_string(item, "name"));
-        table_cell(table, TABLE_PLAIN, "%s", member_string(entry, "id"));
-        table_cell(table, TABLE_PLAIN, "%s", member_string(entry, "node"));
-        add_size(table, entry);
-        table_age(table, json_object_get(entry, "time"));
-        table_cell(table,
-                   member_true(entry, "damaged") || !member_is(entry, "problem", "") ? TABLE_BAD
-                                                                                     : TABLE_PLAIN,
-                   "%s", describe_entry(item, entry));
-    }
+    table_cell(table, TABLE_PLAIN, "%s", item->name);
+    table_cell(table, TABLE_PLAIN, "%s", entry->id);
+    table_cell(table, TABLE_PLAIN, "%s", entry->node);
+    add_size(table, entry->size);
+    table_cell(table, TABLE_PLAIN, "%s", age_of(entry->time, text, sizeof text));
+    table_cell(table, entry->damaged || entry->problem[0] != '\0' ? TABLE_BAD : TABLE_PLAIN, "%s",
+               describe_entry(item, entry));
 }
 
-static void print_entries(const struct context *context, const json_t *items, bool copies)
+static void print_entries(const struct context *context, const struct listing *list, bool copies)
 {
     static const char *const columns[] = {"NAME", "COPY", "NODE", "SIZE", "AGE", "WHAT", NULL};
     struct table *table = NULL;
-    const json_t *item;
-    size_t i;
 
-    json_array_foreach(items, i, item)
-    {
-        if (json_array_size(json_object_get(item, "others")) == 0 &&
-            (!copies || json_array_size(json_object_get(item, "copies")) == 0))
-            continue;
-        if (table == NULL)
+    for (size_t i = 0; i < list->count; i++) {
+        const struct listing_item *item = &list->items[i];
+        const struct listing_entry *entry = copies ? listing_next(item, NULL) : item->others;
+
+        if (table == NULL && entry != NULL)
             table = table_new(context, columns);
-        if (copies)
-            add_entries(table, item, "copies");
-        add_entries(table, item, "others");
+        for (; entry != NULL; entry = listing_next(item, entry))
+            add_entry(table, item, entry);
     }
     if (table == NULL)
         return;
@@ -117,112 +102,97 @@ static void print_entries(const struct context *context, const json_t *items, bo
              "NAME COPY");
 }
 
-static void print_notes(const json_t *items)
+static void print_notes(const struct listing *list)
 {
     const char *separator = "\n";
     char line[2 * ERR_TEXT_MAX];
-    const json_t *item;
-    size_t i;
 
-    json_array_foreach(items, i, item)
-    {
-        if (member_is(item, "note", ""))
+    for (size_t i = 0; i < list->count; i++) {
+        const struct listing_item *item = &list->items[i];
+
+        if (item->note[0] == '\0')
             continue;
-        snprintf(line, sizeof line, "%s: %s", member_string(item, "name"),
-                 member_string(item, "note"));
+        snprintf(line, sizeof line, "%s: %s", item->name, item->note);
         printf("%s%s\n", separator, harmless(line));
         separator = "";
     }
 }
 
-void data_warn_incomplete(const json_t *list)
+void data_warn_incomplete(const struct listing *list)
 {
-    const json_t *problem;
-    size_t i;
-
-    json_array_foreach(json_object_get(list, "problems"), i, problem)
-    {
-        fprintf(stderr, "The folders and copies on %s are not known: %s\n",
-                member_string(problem, "node"), member_string(problem, "problem"));
-    }
+    for (const struct listing_entry *silent = list->problems; silent != NULL; silent = silent->next)
+        fprintf(stderr, "The folders and copies on %s are not known: %s\n", silent->node,
+                silent->problem);
 }
 
-void data_warn_failed(const json_t *copy)
+void data_warn_failed(const struct listing_entry *copy)
 {
     char line[2 * ERR_TEXT_MAX];
 
-    if (member_is(copy, "problem", ""))
+    if (copy == NULL || copy->problem[0] == '\0')
         return;
-    snprintf(line, sizeof line, "Warning: the copy %s has failed its verification: %s",
-             member_string(copy, "id"), member_string(copy, "problem"));
+    snprintf(line, sizeof line, "Warning: the copy %s has failed its verification: %s", copy->id,
+             copy->problem);
     fprintf(stderr, "%s\n", harmless(line));
 }
 
-static void print_list(const struct context *context, const json_t *list, bool copies)
+static void print_list(const struct context *context, const struct listing *list, bool copies)
 {
     static const char *const columns[] = {"NAME",   "NODE",        "SIZE",          "DATA", "STATE",
                                           "COPIES", "LAST BACKUP", "LAST VERIFIED", NULL};
-    const json_t *items = json_object_get(list, "items");
-    struct table *table = json_array_size(items) > 0 ? table_new(context, columns) : NULL;
-    const json_t *value;
-    size_t i;
+    struct table *table = list->count > 0 ? table_new(context, columns) : NULL;
 
-    json_array_foreach(items, i, value) add_item(table, value);
+    for (size_t i = 0; i < list->count; i++)
+        add_item(table, &list->items[i]);
     table_print(table);
-    if (json_array_size(items) == 0)
+    if (list->count == 0)
         puts("No workload has stored any data.");
-    data_print_pairs(context, json_object_get(list, "pairs"));
-    print_notes(items);
-    print_entries(context, items, copies);
+    data_print_pairs(context, json_object_get(list->json, "pairs"));
+    print_notes(list);
+    print_entries(context, list, copies);
     fflush(stdout);
     data_warn_incomplete(list);
 }
 
 int data_list(const struct context *context, const char *name)
 {
-    json_t *list = NULL;
-    json_t *items, *pairs;
+    struct listing list = {0};
     struct err err;
+    json_t *pairs;
     int status = 0;
 
-    if (client_request(context, "GET", "/v1/data", NULL, &list, NULL, &err) != ERR_NONE)
+    if (client_get_data(context, "/v1/data", &list, &err) != ERR_NONE)
         return fail(&err);
-    items = json_object_get(list, "items");
-    for (size_t i = json_array_size(items); name != NULL && i-- > 0;)
-        if (!item_has_name(json_array_get(items, i), name))
-            json_array_remove(items, i);
-    pairs = json_object_get(list, "pairs");
+    for (size_t i = list.count; name != NULL && i-- > 0;)
+        if (!item_has_name(&list.items[i], name))
+            listing_remove(&list, i);
+    pairs = json_object_get(list.json, "pairs");
     for (size_t i = json_array_size(pairs); name != NULL && !context->json && i-- > 0;)
-        if (!member_is(json_array_get(items, 0), "workload",
-                       member_string(json_array_get(pairs, i), "name")))
+        if (list.count == 0 || !member_is(json_array_get(pairs, i), "name", list.items[0].workload))
             json_array_remove(pairs, i);
-    if (name != NULL && json_array_size(items) == 0 && choose_item(list, name, &err) == NULL)
+    if (name != NULL && list.count == 0 && choose_item(&list, name, &err) == NULL)
         status = fail(&err);
     else if (context->json)
-        print_json(context, list);
+        print_json(context, list.json);
     else
-        print_list(context, list, name != NULL || context->form == FORM_WIDE);
-    json_decref(list);
+        print_list(context, &list, name != NULL || context->form == FORM_WIDE);
+    listing_free(&list);
     return status;
 }
 
 /* ---- for other commands ---- */
 
 /* Whether all that is known of @item is on @node. */
-static bool is_only_on(const json_t *item, const char *node)
+static bool is_only_on(const struct listing_item *item, const char *node)
 {
-    const json_t *other;
-    size_t i;
-
-    if (member_is(item, "data", "scratch") || listing_newest_copy(item, node) != NULL ||
-        json_object_get(item, "standbyBytes") != NULL)
+    if (item->data == LISTING_SCRATCH || listing_newest_copy(item, node) != NULL ||
+        item->standby_size.known)
         return false;
-    if (member_is(item, "filesOn", node) ||
-        (member_is(item, "node", node) && !member_is(item, "state", "unused")))
+    if ((item->files_on != NULL && strcmp(item->files_on, node) == 0) ||
+        (strcmp(item->node, node) == 0 && item->state != LISTING_UNUSED))
         return true;
-    json_array_foreach(json_object_get(item, "others"), i, other)
-    {
-        if (member_is(other, "kind", "folder") && member_is(other, "node", node))
+    for (const struct listing_entry *other = item->others; other != NULL; other = other->next) {
+        if (other->kind == LISTING_FOLDER && strcmp(other->node, node) == 0)
             return true;
     }
     return false;
@@ -230,65 +200,60 @@ static bool is_only_on(const json_t *item, const char *node)
 
 size_t data_warn_only_on(const struct context *context, const char *node)
 {
-    json_t *list = NULL;
-    const json_t *item;
+    struct listing list = {0};
     char text[AGE_TEXT];
-    size_t i, count = 0;
+    size_t count = 0;
 
-    client_request(context, "GET", "/v1/data", NULL, &list, NULL, NULL); /* older agents lack it */
-    json_array_foreach(json_object_get(list, "items"), i, item)
-    {
-        const json_t *copy = listing_newest_copy(item, node);
-        const char *name = member_string(item, "name");
+    client_get_data(context, "/v1/data", &list, NULL); /* older agents lack it */
+    for (size_t i = 0; i < list.count; i++) {
+        const struct listing_item *item = &list.items[i];
+        const struct listing_entry *copy = listing_newest_copy(item, node);
+        const char *name = item->name;
         if (is_only_on(item, node)) {
             fprintf(stderr, "%s: its data on %s has no copy on another node.", name, node);
             count++;
-        } else if (copy != NULL && member_is(item, "node", node)) {
+        } else if (copy != NULL && strcmp(item->node, node) == 0) {
             fprintf(stderr, "%s: its data is on %s. The newest copy, on %s, is %s old.", name, node,
-                    member_string(copy, "node"),
-                    age(json_object_get(copy, "time"), text, sizeof text));
+                    copy->node, age_of(copy->time, text, sizeof text));
         } else {
             if (listing_newest_copy(item, NULL) != NULL && copy == NULL)
                 fprintf(stderr, "%s: all its copies are on %s.\n", name, node);
             continue;
         }
-        if (member_is(item, "state", "in use") && member_is(item, "data", "keep"))
+        if (item->state == LISTING_IN_USE && item->data == LISTING_KEEP)
             fprintf(stderr, " To keep all of it, first: agentctl data move %s NODE", name);
-        else if (member_is(item, "state", "waiting") && copy == NULL &&
-                 member_true(item, "offsite"))
+        else if (item->state == LISTING_WAITING && copy == NULL && item->offsite)
             fputs(" It waits for: sudo agentctl offsite restore", stderr);
-        else if (member_is(item, "state", "waiting"))
+        else if (item->state == LISTING_WAITING)
             fprintf(stderr, " It waits for: agentctl data %s %s", copy != NULL ? "restore" : "new",
                     name);
         fputc('\n', stderr);
     }
-    json_decref(list);
+    listing_free(&list);
     return count;
 }
 
 void data_warn_downtime(const struct context *context)
 {
-    json_t *list = NULL;
-    const json_t *item;
-    size_t i;
+    struct listing list = {0};
 
-    client_request(context, "GET", "/v1/data?all=1", NULL, &list, NULL, NULL);
-    json_array_foreach(json_object_get(list, "items"), i, item)
-    {
-        const char *name = member_string(item, "name");
-        const char *node = member_string(item, "node");
-        if (member_is(item, "workload", "") || !member_is(item, "kind", "Workload") ||
-            member_true(item, "off") || node[0] == '\0' || !member_is(item, "standby", ""))
+    client_get_data(context, "/v1/data?all=1", &list, NULL);
+    for (size_t i = 0; i < list.count; i++) {
+        const struct listing_item *item = &list.items[i];
+        const char *name = item->name;
+        const char *node = item->node;
+        if (item->workload[0] == '\0' || item->kind != LISTING_WORKLOAD || item->off ||
+            node[0] == '\0' || (item->standby != NULL && item->standby[0] != '\0'))
             continue;
-        if (json_object_get(item, "claim") != NULL)
+        if (item->claim.exists)
             printf("%s stays with its data on %s. If %s must restart, it will be down meanwhile, "
                    "and so will what depends on it.\n",
                    name, node, node);
-        else if (json_array_size(json_object_get(item, "nodes")) == 1)
+        else if (json_array_size(item->nodes) == 1)
             printf("%s can run only on %s. It will be down while %s is upgraded, and so will what "
                    "depends on it.\n",
                    name, node, node);
     }
     fflush(stdout);
-    json_decref(list);
+    listing_free(&list);
 }

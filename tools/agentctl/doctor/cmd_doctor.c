@@ -291,19 +291,19 @@ static void look_for_backup(json_t *items, const struct known *known)
 static void look_at_k3s_copies(const struct context *context, json_t *items)
 {
     struct text missing = {0};
-    json_t *list = NULL;
-    const json_t *item;
-    size_t i, count = 0;
+    struct listing list = {0};
+    size_t count = 0;
 
-    (void)client_request(context, "GET", "/v1/data", NULL, &list, NULL, NULL);
-    json_array_foreach(json_object_get(list, "items"), i, item)
-    {
-        if (!storage_is_name(member_string(item, "name")) || !member_is(item, "state", "in use"))
+    (void)client_get_data(context, "/v1/data", &list, NULL);
+    for (size_t i = 0; i < list.count; i++) {
+        const struct listing_item *item = &list.items[i];
+
+        if (!storage_is_name(item->name) || item->state != LISTING_IN_USE)
             continue;
         count++;
-        if (listing_newest_copy(item, member_string(item, "node")) == NULL)
-            text_put(&missing, "%s%s", missing.size > 0 ? ", " : "no copy on another Pi: ",
-                     member_string(item, "name"));
+        if (listing_newest_copy(item, item->node) == NULL)
+            text_put(&missing, "%s%s",
+                     missing.size > 0 ? ", " : "no copy on another Pi: ", item->name);
     }
     if (missing.data != NULL)
         add(items, "k3s-copies", DOCTOR_WARNING, "k3s data would be lost if its SD card fails",
@@ -314,7 +314,7 @@ static void look_at_k3s_copies(const struct context *context, json_t *items)
     else if (count > 0)
         add(items, "k3s-copies", DOCTOR_OK, "", "k3s' data has copies on another Pi", "");
     text_free(&missing);
-    json_decref(list);
+    listing_free(&list);
 }
 
 static void look_at_machine(json_t *items, const struct known *known)

@@ -5,7 +5,7 @@
 #include "agent/desired/exposure.h"
 #include "tools/agentctl/lib/agentctl.h"
 
-struct listing {
+struct open_list {
     json_t *items;
     const json_t *apps; /* as in GET /v1/status */
 };
@@ -39,7 +39,7 @@ static void put_other_ports(const json_t *apps, const struct exposure *e, struct
 
 static void add_exposure(void *context, const struct exposure *e)
 {
-    const struct listing *listing = context;
+    const struct open_list *listing = context;
     struct text note = {0};
     json_t *item;
 
@@ -102,7 +102,7 @@ int open_list(const struct context *context, json_t **items, struct err *err)
         rc = parse_commit_files(files, NULL, NULL, &desired, err);
     *items = rc == ERR_NONE ? json_array() : NULL;
     if (rc == ERR_NONE) {
-        struct listing listing = {.items = *items, .apps = json_object_get(status, "apps")};
+        struct open_list listing = {.items = *items, .apps = json_object_get(status, "apps")};
         exposure_visit(desired, add_exposure, &listing);
         add_k3s(*items, routes);
         add_status_page(*items, json_object_get(status, "machine"));

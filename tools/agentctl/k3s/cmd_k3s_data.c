@@ -24,12 +24,10 @@ static bool has_other_holder(const struct job *job)
 
 static bool has_volumes(const struct job *job)
 {
-    const json_t *item;
-    size_t i;
+    for (size_t i = 0; i < job->list.count; i++) {
+        const struct listing_item *item = &job->list.items[i];
 
-    json_array_foreach(json_object_get(job->list, "items"), i, item)
-    {
-        if (member_is(item, "kind", "Volume") && member_is(item, "node", job->node))
+        if (item->kind == LISTING_VOLUME && strcmp(item->node, job->node) == 0)
             return true;
     }
     return false;
@@ -75,11 +73,11 @@ static int run_new(struct job *job, struct err *err)
     return ERR_NONE;
 }
 
-static int run_remove(struct job *job, const json_t *entry, struct err *err)
+static int run_remove(struct job *job, const struct listing_entry *entry, struct err *err)
 {
-    const char *path = member_string(entry, "path");
+    const char *path = entry->path;
 
-    if (!member_is(entry, "node", job->node) || strncmp(path, K3S_DIR "/", sizeof K3S_DIR) != 0 ||
+    if (strcmp(entry->node, job->node) != 0 || strncmp(path, K3S_DIR "/", sizeof K3S_DIR) != 0 ||
         strstr(path, K3S_ASIDE) == NULL)
         return err_set(err, ERR_INVALID, "%s was not set aside on %s", path, job->node);
     text_put(&job->done, "%s was deleted", path);
@@ -89,7 +87,8 @@ static int run_remove(struct job *job, const json_t *entry, struct err *err)
 static int run_job(struct job *job, int argc, char **argv, struct err *err)
 {
     bool datastore = argc > 1 && strcmp(argv[1], K3S_DATASTORE_NAME) == 0;
-    const json_t *entry;
+    const struct listing_entry *entry;
+    struct listing_item item;
 
     if ((argc == 1 || argc == 2) && strcmp(argv[0], "nightly") == 0) {
         job->failures = argc == 2 ? (unsigned)strtoul(argv[1], NULL, 10) : 0;
@@ -105,14 +104,14 @@ static int run_job(struct job *job, int argc, char **argv, struct err *err)
         return node_delete(job, argv[1], err);
     if (argc != 3)
         return err_set(err, ERR_USAGE, "there is no such job");
-    entry = choose_entry(job_item(job, argv[1]), argv[2], err);
+    item = listing_find(&job->list, argv[1]);
+    entry = choose_entry(&item, argv[2], err);
     if (entry == NULL)
         return err->code;
     if (strcmp(argv[0], "remove") == 0)
         return run_remove(job, entry, err);
-    if (member_is(entry, "kind", "aside") && !member_is(entry, "node", job->node))
-        return err_set(err, ERR_INVALID, "%s can only be restored on %s", argv[2],
-                       member_string(entry, "node"));
+    if (entry->kind == LISTING_ASIDE && strcmp(entry->node, job->node) != 0)
+        return err_set(err, ERR_INVALID, "%s can only be restored on %s", argv[2], entry->node);
     return datastore ? datastore_restore(job, entry, err) : volumes_restore(job, entry, err);
 }
 

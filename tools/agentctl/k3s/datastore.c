@@ -231,7 +231,7 @@ static int unseal(const char *staged, const char *passphrase, struct err *err)
     return rc;
 }
 
-static int unpack_copy(struct job *job, const json_t *copy, struct err *err)
+static int unpack_copy(struct job *job, const struct listing_entry *copy, struct err *err)
 {
     char staged[PATH_MAX], passphrase[HMAC_SHA256_TEXT];
     int rc = job_fetch(job, copy, staged, err);
@@ -246,15 +246,15 @@ static int unpack_copy(struct job *job, const json_t *copy, struct err *err)
 }
 
 /* It is copied, not moved, so that a power cut cannot lose it. */
-static int duplicate_aside(const json_t *aside, struct err *err)
+static int duplicate_aside(const struct listing_entry *aside, struct err *err)
 {
     static const char target[] = PART_DIR "/server";
-    const char *const argv[] = {"cp", "-a", "-T", "--", member_string(aside, "path"), target, NULL};
+    const char *const argv[] = {"cp", "-a", "-T", "--", aside->path, target, NULL};
 
     return child_call(argv, "", JOB_LONG_MS, err);
 }
 
-int datastore_restore(struct job *job, const json_t *source, struct err *err)
+int datastore_restore(struct job *job, const struct listing_entry *source, struct err *err)
 {
     int rc;
 
@@ -266,8 +266,8 @@ int datastore_restore(struct job *job, const json_t *source, struct err *err)
     (void)mkdir(K3S_DIR, 0755);
     rc = job_empty_dir(PART_DIR, 0700, err);
     if (rc == ERR_NONE)
-        rc = member_is(source, "kind", "aside") ? duplicate_aside(source, err)
-                                                : unpack_copy(job, source, err);
+        rc = source->kind == LISTING_ASIDE ? duplicate_aside(source, err)
+                                           : unpack_copy(job, source, err);
     if (rc == ERR_NONE)
         rc = os_folder_sync(PART_DIR, err);
     if (rc == ERR_NONE && rename(PART_DIR, K3S_RESTORE_DIR) != 0)
@@ -278,7 +278,7 @@ int datastore_restore(struct job *job, const json_t *source, struct err *err)
         text_put(&job->done,
                  "The datastore of %s is on %s. k3s starts from it now; agentctl status shows when "
                  "it is ready",
-                 member_string(source, "id"), job->node);
+                 source->id, job->node);
     (void)os_folder_remove(PART_DIR, NULL);
     return rc;
 }
@@ -287,21 +287,13 @@ int datastore_restore(struct job *job, const json_t *source, struct err *err)
 
 static bool has_answered(const struct job *job, const json_t *node)
 {
-    const json_t *problem;
-    size_t i;
-
-    json_array_foreach(json_object_get(job->list, "problems"), i, problem)
-    {
-        if (member_is(problem, "node", member_string(node, "name")))
-            return false;
-    }
-    return member_is(node, "state", "alive");
+    return !listing_lacks(&job->list, member_string(node, "name")) &&
+           member_is(node, "state", "alive");
 }
 
 int datastore_check_fresh(const struct job *job, struct err *err)
 {
-    const json_t *copy =
-        json_array_get(json_object_get(job_item(job, K3S_DATASTORE_NAME), "copies"), 0);
+    const struct listing_entry *copy = listing_find(&job->list, K3S_DATASTORE_NAME).copies;
     const json_t *node;
     char text[24];
     size_t i;
@@ -310,8 +302,7 @@ int datastore_check_fresh(const struct job *job, struct err *err)
         return err_set(err, ERR_CONFLICT,
                        "k3s has no datastore here; %s has a copy, %s old: agentctl data restore "
                        "k3s. To start empty: agentctl data new k3s",
-                       member_string(copy, "node"),
-                       age(json_object_get(copy, "time"), text, sizeof text));
+                       copy->node, age_of(copy->time, text, sizeof text));
     json_array_foreach(json_object_get(job->status, "nodes"), i, node)
     {
         if ((job_can_hold(job, node) || member_is(node, "version", "")) && !has_answered(job, node))

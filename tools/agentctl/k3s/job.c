@@ -45,9 +45,7 @@ int job_open(struct job *job, const struct context *context, struct err *err)
     rc = os_storage_data_dir(job->state_dir, job->dir, err);
     if (rc == ERR_NONE)
         rc = lock_jobs(job, err);
-    return rc == ERR_NONE
-               ? client_request(&job->context, "GET", "/v1/data", NULL, &job->list, NULL, err)
-               : rc;
+    return rc == ERR_NONE ? client_get_data(&job->context, "/v1/data", &job->list, err) : rc;
 }
 
 void job_close(struct job *job)
@@ -59,7 +57,7 @@ void job_close(struct job *job)
     if (job->lock >= 0)
         close(job->lock);
     json_decref(job->status);
-    json_decref(job->list);
+    listing_free(&job->list);
     text_free(&job->done);
 }
 
@@ -86,35 +84,15 @@ int job_empty_dir(const char *path, mode_t mode, struct err *err)
 
 /* ---- the list ---- */
 
-const json_t *job_item(const struct job *job, const char *name)
-{
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach(json_object_get(job->list, "items"), i, item)
-    {
-        if (member_is(item, "name", name))
-            return item;
-    }
-    return NULL;
-}
-
 /* The time of the newest undamaged copy of a folder on @node, or 0. */
 static int64_t find_newest(const struct job *job, const char *name, const char *folder,
                            const char *node)
 {
-    const json_t *copy;
-    int64_t us;
-    size_t i;
-
-    json_array_foreach(json_object_get(job_item(job, name), "copies"), i, copy)
-    {
-        const char *time = member_string(copy, "time");
-
-        if (member_is(copy, "folder", folder) && member_is(copy, "node", node) &&
-            !member_true(copy, "damaged") && rfc3339_parse(time, strlen(time), &us))
-            return us / RFC3339_SECOND;
-    }
+    for (const struct listing_entry *copy = listing_find(&job->list, name).copies; copy != NULL;
+         copy = copy->next)
+        if (strcmp(copy->folder, folder) == 0 && strcmp(copy->node, node) == 0 && !copy->damaged &&
+            copy->time_us != 0)
+            return copy->time_us / RFC3339_SECOND;
     return 0;
 }
 
@@ -209,12 +187,13 @@ int job_stage(struct job *job, const char *from, const struct copy_request *requ
     return rc == ERR_NONE ? transfer(job, from, job->node, request, err) : rc;
 }
 
-int job_fetch(struct job *job, const json_t *copy, char path[PATH_MAX], struct err *err)
+int job_fetch(struct job *job, const struct listing_entry *copy, char path[PATH_MAX],
+              struct err *err)
 {
     struct copy_request request = {.kind = COPY_STAGED_EXACT};
 
-    snprintf(request.source, sizeof request.source, "%s", member_string(copy, "path"));
-    snprintf(request.name, sizeof request.name, "%s", member_string(copy, "name"));
-    job_progress("Fetching %s from %s", member_string(copy, "id"), member_string(copy, "node"));
-    return job_stage(job, member_string(copy, "node"), &request, path, err);
+    snprintf(request.source, sizeof request.source, "%s", copy->path);
+    snprintf(request.name, sizeof request.name, "%s", copy->name);
+    job_progress("Fetching %s from %s", copy->id, copy->node);
+    return job_stage(job, copy->node, &request, path, err);
 }

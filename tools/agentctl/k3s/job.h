@@ -13,7 +13,8 @@
 
 struct job {
     struct context context;
-    json_t *status, *list; /* GET /v1/status and /v1/data, as of the job's start */
+    json_t *status;        /* GET /v1/status, as of the job's start */
+    struct listing list;   /* likewise */
     const char *node;      /* this one; borrowed from status, like the two directories */
     const char *state_dir, *run_dir;
     char dir[PATH_MAX]; /* K3S_DATA_DIR */
@@ -34,9 +35,6 @@ void job_close(struct job *job);
 
 void job_progress(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* The item @name of the list (borrowed), or NULL. */
-const json_t *job_item(const struct job *job, const char *name);
-
 /* Whether @node (an item of the status) runs a version that can hold copies, and is not this one.
  */
 bool job_can_hold(const struct job *job, const json_t *node);
@@ -55,7 +53,8 @@ int job_stage(struct job *job, const char *from, const struct copy_request *requ
               char path[PATH_MAX], struct err *err);
 
 /* Stages the @copy (an entry of the list) here, after it has been verified. */
-int job_fetch(struct job *job, const json_t *copy, char path[PATH_MAX], struct err *err);
+int job_fetch(struct job *job, const struct listing_entry *copy, char path[PATH_MAX],
+              struct err *err);
 
 /* Makes @path an empty directory. */
 int job_empty_dir(const char *path, mode_t mode, struct err *err);
@@ -89,7 +88,7 @@ int exec_run(struct job *job, const char *space, const char *pod, const struct e
 /* ---- datastore.c ---- */
 
 int datastore_backup(struct job *job, struct err *err);
-int datastore_restore(struct job *job, const json_t *source, struct err *err);
+int datastore_restore(struct job *job, const struct listing_entry *source, struct err *err);
 
 /* Succeeds if no other node has, or may have, a copy of a datastore. */
 int datastore_check_fresh(const struct job *job, struct err *err);
@@ -103,7 +102,7 @@ int node_delete(struct job *job, const char *node, struct err *err);
 
 /* Copies the volume @name, or with NULL each annotated volume of this node that is due. */
 int volumes_backup(struct job *job, const char *name, struct err *err);
-int volumes_restore(struct job *job, const json_t *source, struct err *err);
+int volumes_restore(struct job *job, const struct listing_entry *source, struct err *err);
 
 /* ---- pods.c ---- */
 

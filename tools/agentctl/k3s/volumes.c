@@ -274,10 +274,10 @@ static int load_dump(struct job *job, const struct volume *volume, const char *c
     return rc;
 }
 
-static int restore_volume(struct job *job, const struct volume *volume, const json_t *source,
-                          struct err *err)
+static int restore_volume(struct job *job, const struct volume *volume,
+                          const struct listing_entry *source, struct err *err)
 {
-    bool dump = member_is(source, "kind", "dump"), copy = !member_is(source, "kind", "aside");
+    bool dump = source->kind == LISTING_DUMP, copy = source->kind != LISTING_ASIDE;
     char staged[PATH_MAX], aside[PATH_MAX];
     const char *command = NULL;
     int rc = dump ? find_command(volume, RESTORE_COMMAND, &command, err) : ERR_NONE;
@@ -296,17 +296,15 @@ static int restore_volume(struct job *job, const struct volume *volume, const js
     if (rc == ERR_NONE && access(volume->path, F_OK) != 0)
         rc = admit_new_card(job, err);
     if (rc == ERR_NONE)
-        rc = swap_in(volume, copy ? NEW_DIR : member_string(source, "path"), aside, err);
+        rc = swap_in(volume, copy ? NEW_DIR : source->path, aside, err);
     if (rc == ERR_NONE)
         rc = pods_delete(job, &volume->claim, false, err);
     if (rc == ERR_NONE && dump)
         rc = load_dump(job, volume, command, staged, aside, err);
     if (rc == ERR_NONE && copy)
-        rc = os_storage_set_volume_id(job->state_dir, volume->directory,
-                                      member_string(source, "folder"), err);
+        rc = os_storage_set_volume_id(job->state_dir, volume->directory, source->folder, err);
     if (rc == ERR_NONE)
-        text_put(&job->done, "%s was restored on %s from %s%s", volume->name, job->node,
-                 member_string(source, "id"),
+        text_put(&job->done, "%s was restored on %s from %s%s", volume->name, job->node, source->id,
                  aside[0] != '\0' ? ". Its previous directory is set aside" : "");
     (void)os_staged_remove(job->state_dir, volume->name, NULL);
     return rc;
@@ -314,8 +312,8 @@ static int restore_volume(struct job *job, const struct volume *volume, const js
 
 /* A failed restore that leaves the previous directory in place also leaves its id. Otherwise the
  * volume's copies would count as those of an earlier folder. */
-static int restore_or_keep_id(struct job *job, const struct volume *volume, const json_t *source,
-                              struct err *err)
+static int restore_or_keep_id(struct job *job, const struct volume *volume,
+                              const struct listing_entry *source, struct err *err)
 {
     char id[K3S_ID_TEXT];
     struct stat before, after;
@@ -330,7 +328,7 @@ static int restore_or_keep_id(struct job *job, const struct volume *volume, cons
     return rc;
 }
 
-int volumes_restore(struct job *job, const json_t *source, struct err *err)
+int volumes_restore(struct job *job, const struct listing_entry *source, struct err *err)
 {
     struct volume volume;
     json_t *claims = NULL;
@@ -339,7 +337,7 @@ int volumes_restore(struct job *job, const json_t *source, struct err *err)
     int rc = list_claims(job, &claims, err);
 
     if (rc == ERR_NONE)
-        rc = find_volume(claims, member_string(source, "name"), &volume, err);
+        rc = find_volume(claims, source->name, &volume, err);
     node = rc == ERR_NONE ? member_string(volume.annotations, SELECTED_NODE) : "";
     os_node_name_read(job->node, own);
     if (node[0] != '\0' && strcmp(node, own) != 0)

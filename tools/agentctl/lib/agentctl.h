@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "agent/data/listing.h"
 #include "proto/base/err.h"
 #include "proto/join/token.h"
 #include "tools/agentctl/lib/options.h"
@@ -158,6 +159,11 @@ json_int_t duration(const char *text);
 int client_request(const struct context *context, const char *method, const char *path,
                    const json_t *body, json_t **answer, char **text, struct err *err);
 
+/* Replaces @list, which begins as {0}, by the list of data folders at @path. It is empty after a
+ * failure. Free it with listing_free. */
+int client_get_data(const struct context *context, const char *path, struct listing *list,
+                    struct err *err);
+
 /* POSTs plain @text; the answer is JSON. */
 int client_send(const struct context *context, const char *path, const char *text, json_t **answer,
                 struct err *err);
@@ -227,6 +233,7 @@ char *harmless(char *text);
 
 /* How long ago an RFC 3339 time was, such as "3min"; "-" if there is none. */
 const char *age(const json_t *time, char *buffer, size_t size);
+const char *age_of(const char *text, char *buffer, size_t size);
 enum table_color state_color(const char *state);
 const char *member_string(const json_t *object, const char *name); /* "" if it is none */
 long long member_integer(const json_t *object, const char *name);  /* 0 if it is none */

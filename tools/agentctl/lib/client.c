@@ -223,6 +223,19 @@ int client_request(const struct context *context, const char *method, const char
                    answer, text, err);
 }
 
+int client_get_data(const struct context *context, const char *path, struct listing *list,
+                    struct err *err)
+{
+    json_t *json = NULL;
+    int rc = client_request(context, "GET", path, NULL, &json, NULL, err);
+
+    listing_free(list);
+    if (rc == ERR_NONE && !listing_read(json, list))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    json_decref(json);
+    return rc;
+}
+
 int client_send(const struct context *context, const char *path, const char *text, json_t **answer,
                 struct err *err)
 {

@@ -32,7 +32,7 @@ static const json_t *find_element(const json_t *list, const char *name, const ch
 }
 
 /* Whether the instance of @folder has been started or stopped since @time. */
-static bool has_changed(const json_t *status, const json_t *folder, int64_t time)
+static bool has_changed(const json_t *status, const struct listing_item *folder, int64_t time)
 {
     const json_t *app, *instance;
     size_t i, k;
@@ -41,8 +41,7 @@ static bool has_changed(const json_t *status, const json_t *folder, int64_t time
     {
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
-            if (member_is(instance, "name", member_string(folder, "name")) &&
-                read_time(instance, "since") >= time)
+            if (member_is(instance, "name", folder->name) && read_time(instance, "since") >= time)
                 return true;
         }
     }
@@ -50,15 +49,10 @@ static bool has_changed(const json_t *status, const json_t *folder, int64_t time
 }
 
 /* The newest usable copy of @folder that began before @time, or NULL. */
-static const json_t *find_copy(const json_t *folder, int64_t time)
+static const struct listing_entry *find_copy(const struct listing_item *folder, int64_t time)
 {
-    const json_t *copy;
-    size_t i;
-
-    json_array_foreach(json_object_get(folder, "copies"), i, copy)
-    {
-        if (member_is(copy, "folder", member_string(folder, "folder")) &&
-            !member_true(copy, "damaged") && read_time(copy, "time") <= time)
+    for (const struct listing_entry *copy = folder->copies; copy != NULL; copy = copy->next) {
+        if (strcmp(copy->folder, folder->folder) == 0 && !copy->damaged && copy->time_us <= time)
             return copy;
     }
     return NULL;
@@ -66,31 +60,28 @@ static const json_t *find_copy(const json_t *folder, int64_t time)
 
 /* A time before the start of the version that was applied at @applied. With backup.beforeUpdate,
  * that version has waited for the first copy since then. */
-static int64_t estimate_start(const json_t *folder, int64_t applied)
+static int64_t estimate_start(const struct listing_item *folder, int64_t applied)
 {
     int64_t start = applied - SECOND_US;
-    const json_t *copy;
-    size_t i;
 
-    json_array_foreach(json_object_get(folder, "copies"), i, copy) /* the newest is first */
-    {
-        if (member_true(folder, "beforeUpdate") && read_time(copy, "time") >= applied - SECOND_US)
-            start = read_time(copy, "time");
+    for (const struct listing_entry *copy = folder->copies; copy != NULL; copy = copy->next) {
+        if (folder->before_update && copy->time_us >= applied - SECOND_US)
+            start = copy->time_us;
     }
     return start;
 }
 
-static void print_folder(const json_t *folder, int64_t started, const char *prefix)
+static void print_folder(const struct listing_item *folder, int64_t started, const char *prefix)
 {
-    const char *name = member_string(folder, "name");
-    const json_t *copy = find_copy(folder, started);
+    const char *name = folder->name;
+    const struct listing_entry *copy = find_copy(folder, started);
 
     fprintf(stderr, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
-            name, member_string(folder, "node"));
+            name, folder->node);
     if (copy != NULL)
         fprintf(stderr, "The newest copy from before is on %s: agentctl data restore %s %s\n",
-                member_string(copy, "node"), name, member_string(copy, "id"));
-    else if (member_true(folder, "beforeUpdate"))
+                copy->node, name, copy->id);
+    else if (folder->before_update)
         fprintf(stderr, "No copy from before is known: see agentctl data list %s\n", name);
     else
         fprintf(stderr, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
@@ -101,31 +92,31 @@ static void print_folder(const json_t *folder, int64_t started, const char *pref
 void failed_data_print(const struct context *context, const json_t *failure, const char *prefix)
 {
     const char *log = member_string(failure, "log");
-    json_t *list = NULL, *status = NULL, *history = NULL;
+    struct listing list = {0};
+    json_t *status = NULL, *history = NULL;
     char failed[INSTANCE_MAX];
-    const json_t *folder;
     int64_t applied;
-    size_t i;
 
     if (log[0] == '\0') /* the version has not run */
         return;
     snprintf(failed, sizeof failed, "%.*s", (int)strcspn(log, "_"), log);
     (void)client_request(context, "GET", "/v1/history", NULL, &history, NULL, NULL);
     (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
-    (void)client_request(context, "GET", "/v1/data", NULL, &list, NULL, NULL);
+    (void)client_get_data(context, "/v1/data", &list, NULL);
     applied = read_time(find_element(json_object_get(history, "deployments"), "commit",
                                      member_string(failure, "commit")),
                         "time");
-    json_array_foreach(json_object_get(list, "items"), i, folder)
-    {
-        if (!member_is(folder, "data", "keep") || json_object_get(folder, "claim") == NULL)
+    for (size_t i = 0; i < list.count; i++) {
+        const struct listing_item *folder = &list.items[i];
+
+        if (folder->data != LISTING_KEEP || !folder->claim.exists)
             continue;
-        if (member_is(folder, "name", failed))
+        if (strcmp(folder->name, failed) == 0)
             print_folder(folder, read_time(failure, "since") + SECOND_US, prefix);
         else if (applied != 0 && has_changed(status, folder, applied))
             print_folder(folder, estimate_start(folder, applied), prefix);
     }
     json_decref(history);
     json_decref(status);
-    json_decref(list);
+    listing_free(&list);
 }

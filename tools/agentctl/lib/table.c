@@ -227,7 +227,11 @@ const char *member_string(const json_t *object, const char *name)
 
 const char *age(const json_t *value, char *buffer, size_t size)
 {
-    const char *text = json_string_value(value);
+    return age_of(json_string_value(value), buffer, size);
+}
+
+const char *age_of(const char *text, char *buffer, size_t size)
+{
     long long seconds;
     int64_t us;
 

@@ -26,8 +26,9 @@ struct search {
     char name[INSTANCE_MAX];
     char path[COPY_ONLY_MAX];
     char stored[PATH_MAX]; /* that path in a snapshot */
-    json_t *list, *snapshots;
-    const json_t *item; /* of .list; NULL: only snapshots have the name */
+    struct listing list;
+    json_t *snapshots;
+    const struct listing_item *item; /* of .list; NULL: only snapshots have the name */
     /* Newest first: [{"id", "place", "time", "type", "bytes", "modified", "damaged", "setAside"}]
      */
     json_t *versions;
@@ -58,17 +59,15 @@ static int read_path(struct search *search, const char *path, struct err *err)
 }
 
 /* @file is taken over. Times in UTC compare as text. */
-static void add_version(struct search *search, const json_t *backup, const char *place,
-                        json_t *file)
+static void add_version(struct search *search, const struct listing_entry *backup, json_t *file)
 {
-    const char *time = member_string(backup, "time");
     size_t at = 0;
 
-    json_object_set(file, "id", json_object_get(backup, "id"));
-    json_object_set_new(file, "place", json_string(place));
-    json_object_set_new(file, "time", json_sprintf("%.19sZ", time));
-    json_object_set_new(file, "damaged", json_boolean(member_true(backup, "damaged")));
-    json_object_set_new(file, "setAside", json_boolean(member_is(backup, "kind", "aside")));
+    json_object_set_new(file, "id", json_string(backup->id));
+    json_object_set_new(file, "place", json_string(backup->node));
+    json_object_set_new(file, "time", json_sprintf("%.19sZ", backup->time));
+    json_object_set_new(file, "damaged", json_boolean(backup->damaged));
+    json_object_set_new(file, "setAside", json_boolean(backup->kind == LISTING_ASIDE));
     while (strcmp(member_string(json_array_get(search->versions, at), "time"),
                   member_string(file, "time")) >= 0 &&
            at < json_array_size(search->versions))
@@ -76,42 +75,30 @@ static void add_version(struct search *search, const json_t *backup, const char 
     json_array_insert_new(search->versions, at, file);
 }
 
-static int fetch_list(struct search *search, const char *path, struct err *err)
-{
-    json_decref(search->list);
-    search->list = NULL;
-    return client_request(search->offsite.context, "GET", path, NULL, &search->list, NULL, err);
-}
-
 /* A name that the cluster does not know may still be in a snapshot. */
 static int find_on_pis(struct search *search, const char *name, struct err *err)
 {
-    static const char *const arrays[] = {"copies", "others"};
+    const struct context *context = search->offsite.context;
     struct text query = {0};
-    const json_t *entry;
-    size_t i;
-    int rc = fetch_list(search, "/v1/data?all=1", err);
+    int rc = client_get_data(context, "/v1/data?all=1", &search->list, err);
 
-    search->item = rc == ERR_NONE ? choose_item(search->list, name, err) : NULL;
+    search->item = rc == ERR_NONE ? choose_item(&search->list, name, err) : NULL;
     snprintf(search->name, sizeof search->name, "%s",
-             search->item != NULL ? member_string(search->item, "name") : name);
+             search->item != NULL ? search->item->name : name);
     if (search->item == NULL)
         return rc == ERR_NONE && err->code == ERR_NOTFOUND ? ERR_NONE : err->code;
     text_put(&query, "/v1/data?all=1&name=%s&path=", search->name);
     for (const char *c = search->path; *c != '\0'; c++)
         text_put(&query, "%%%02x", (unsigned char)*c);
     rc = query.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
-                      : fetch_list(search, query.data, err);
+                      : client_get_data(context, query.data, &search->list, err);
     text_free(&query);
-    search->item = choose_item(search->list, search->name, NULL);
-    for (size_t a = 0; a < sizeof arrays / sizeof arrays[0]; a++)
-        json_array_foreach(json_object_get(search->item, arrays[a]), i, entry)
-        {
-            if (json_object_get(entry, "file") != NULL)
-                add_version(search, entry, member_string(entry, "node"),
-                            json_copy(json_object_get(entry, "file")));
-        }
-    data_warn_incomplete(search->list);
+    search->item = choose_item(&search->list, search->name, NULL);
+    for (const struct listing_entry *entry = NULL;
+         search->item != NULL && (entry = listing_next(search->item, entry)) != NULL;)
+        if (entry->file != NULL)
+            add_version(search, entry, json_copy(entry->file));
+    data_warn_incomplete(&search->list);
     return rc;
 }
 
@@ -134,7 +121,11 @@ static void add_match(void *context, const json_t *found)
             continue;
         (void)rfc3339_parse(time, strlen(time), &us);
         rfc3339_format(us, 0, modified);
-        add_version(search, snapshot, OUTSIDE,
+        add_version(search,
+                    &(struct listing_entry){.id = member_string(snapshot, "id"),
+                                            .node = OUTSIDE,
+                                            .time = member_string(snapshot, "time"),
+                                            .damaged = member_true(snapshot, "damaged")},
                     json_pack("{s:s, s:I, s:s}", "type", member_string(match, "type"), "bytes",
                               (json_int_t)json_number_value(json_object_get(match, "size")),
                               "modified", modified));
@@ -270,7 +261,7 @@ static int stage_version(const struct search *search, const json_t *version, con
     struct download download = {&search->offsite, snapshot_find(search->snapshots, id, NULL, NULL),
                                 search->name, .only = search->path};
     char files[PATH_MAX], place[PATH_MAX];
-    const json_t *entry;
+    const struct listing_entry *entry;
     int rc;
 
     if (download.snapshot != NULL) {
@@ -453,7 +444,7 @@ static int cmd_file(const struct context *context, int argc, char **argv)
         list_versions(&search);
     json_decref(search.versions);
     json_decref(search.snapshots);
-    json_decref(search.list);
+    listing_free(&search.list);
     offsite_close(&search.offsite);
     return rc == ERR_NONE ? 0 : fail(&err);
 }

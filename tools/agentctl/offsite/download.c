@@ -243,20 +243,18 @@ static int move_up(struct reading *reading, const char *folder, struct err *err)
 {
     const struct download *download = reading->download;
     char from[PATH_MAX], files[PATH_MAX];
-    json_t *description = NULL, *source;
-    bool is_munged;
+    struct listing_entry source = {.name = download->name, .time = ""};
+    json_t *description;
+    bool is_munged, is_dump;
     int rc = os_path_format(from, err, "%s%s/" DATA_DESCRIPTION, folder, reading->top);
 
     if (rc != ERR_NONE)
         return rc;
     description = json_load_file(from, 0, NULL);
     is_munged = description == NULL || member_true(description, "mungedLinks");
-    source = json_pack("{s:s, s:s}", "name", download->name, "kind",
-                       (description != NULL ? member_true(description, "dump") : download->is_dump)
-                           ? "dump"
-                           : "files");
-    rc = data_describe_export(source, folder, false, err);
-    json_decref(source);
+    is_dump = description != NULL ? member_true(description, "dump") : download->is_dump;
+    source.kind = is_dump ? LISTING_DUMP : LISTING_FILES;
+    rc = data_describe_export(&source, folder, false, err);
     json_decref(description);
     if (rc == ERR_NONE)
         rc = os_path_format(from, err, "%s%s/files", folder, reading->top);

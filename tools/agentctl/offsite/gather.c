@@ -7,7 +7,6 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "agent/data/listing.h"
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
@@ -49,27 +48,28 @@ static int find_sqlite(void *context, const struct tree_entry *entry, struct err
 
 /* Sets @path to the files of @source if restic can read them where they are. A SQLite database in
  * use needs the snapshot that staging takes. */
-static bool find_in_place(const struct offsite *offsite, const json_t *source, char path[PATH_MAX])
+static bool find_in_place(const struct offsite *offsite, const struct listing_entry *source,
+                          char path[PATH_MAX])
 {
-    bool is_copy = json_object_get(source, "kind") != NULL;
+    bool is_copy = source->kind != LISTING_FOLDER;
     int lock;
 
-    if (!member_is(source, "node", member_string(offsite->settings, "node")) ||
-        os_path_format(path, NULL, "%s/%s", offsite->state_dir, member_string(source, "path")) != 0)
+    if (strcmp(source->node, member_string(offsite->settings, "node")) != 0 ||
+        os_path_format(path, NULL, "%s/%s", offsite->state_dir, source->path) != 0)
         return false;
     if (!is_copy)
         return os_folder_walk_path(path, WALK_ONE_DEVICE, find_sqlite, NULL, NULL) == ERR_NONE;
     /* The lock keeps the copy from being pruned, until this process ends. */
     lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return lock >= 0 && flock(lock, LOCK_SH | LOCK_NB) == 0 &&
-           os_path_format(path, NULL, "%s/%s/files", offsite->state_dir,
-                          member_string(source, "path")) == ERR_NONE;
+           os_path_format(path, NULL, "%s/%s/files", offsite->state_dir, source->path) == ERR_NONE;
 }
 
 static int add_source(const struct offsite *offsite, const struct gathering *gathering,
-                      const json_t *item, const json_t *source, struct err *err)
+                      const struct listing_item *item, const struct listing_entry *source,
+                      struct err *err)
 {
-    const char *name = member_string(item, "name");
+    const char *name = item->name;
     char files[PATH_MAX], folder[PATH_MAX], target[PATH_MAX];
     bool in_place = find_in_place(offsite, source, files);
     int rc = os_path_format(folder, err, "%s/data/%s", gathering->root, name);
@@ -84,41 +84,40 @@ static int add_source(const struct offsite *offsite, const struct gathering *gat
         rc = os_folder_make(target, 0700, 0700, err);
     if (rc == ERR_NONE)
         rc = mount_at(files, target, err);
-    return rc == ERR_NONE
-               ? data_describe_export(source, folder,
-                                      in_place && json_object_get(source, "kind") != NULL, err)
-               : rc;
+    return rc == ERR_NONE ? data_describe_export(source, folder,
+                                                 in_place && source->kind != LISTING_FOLDER, err)
+                          : rc;
 }
 
 /* ---- what is backed up ---- */
 
 /* Whether the files of @item are consistent only in a copy or a dump. */
-static bool needs_copy(const json_t *item)
+static bool needs_copy(const struct listing_item *item)
 {
-    return member_is(item, "backup", "dump") || member_is(item, "backup", "stop") ||
-           storage_is_name(member_string(item, "name"));
+    return item->backup == LISTING_BACKUP_DUMP || item->backup == LISTING_BACKUP_STOP ||
+           storage_is_name(item->name);
 }
 
 /* A claim is made for kept data only. k3s' data is included if it is copied at all. */
-static bool is_wanted(const json_t *item)
+static bool is_wanted(const struct listing_item *item)
 {
-    if (storage_is_name(member_string(item, "name")))
-        return json_array_size(json_object_get(item, "copies")) > 0;
-    return json_object_get(item, "claim") != NULL && !member_is(item, "workload", "");
+    if (storage_is_name(item->name))
+        return item->copies != NULL;
+    return item->claim.exists && item->workload[0] != '\0';
 }
 
-static bool is_here(const struct offsite *offsite, const json_t *item)
+static bool is_here(const struct offsite *offsite, const struct listing_item *item)
 {
-    return member_is(item, "node", member_string(offsite->settings, "node"));
+    return strcmp(item->node, member_string(offsite->settings, "node")) == 0;
 }
 
 /* A scheduled run takes the copies that the workloads' own schedules have made, so that it pushes
  * none of them out. A user's run is to hold the data as it is now, but stops no workload. */
-static bool wants_new_copy(const struct offsite *offsite, const json_t *item)
+static bool wants_new_copy(const struct offsite *offsite, const struct listing_item *item)
 {
-    if (!member_is(item, "state", "in use") ||
-        !(member_is(item, "backup", "dump") ||
-          (member_is(item, "backup", "files") && !is_here(offsite, item))))
+    if (item->state != LISTING_IN_USE ||
+        !(item->backup == LISTING_BACKUP_DUMP ||
+          (item->backup == LISTING_BACKUP_FILES && !is_here(offsite, item))))
         return false;
     return !option_given(offsite->context, "--scheduled") ||
            (listing_newest_copy(item, NULL) == NULL && needs_copy(item));
@@ -131,20 +130,17 @@ static void note_missing(struct gathering *gathering, const struct err *why)
 }
 
 /* If a new copy fails, the newest one is still backed up. */
-static bool make_copies(const struct offsite *offsite, const json_t *list,
+static bool make_copies(const struct offsite *offsite, const struct listing *list,
                         struct gathering *gathering)
 {
     bool made = false;
-    const json_t *item;
     struct err err;
-    size_t i;
 
-    json_array_foreach(json_object_get(list, "items"), i, item)
-    {
+    for (size_t i = 0; i < list->count; i++) {
+        const struct listing_item *item = &list->items[i];
         json_t *operation = NULL;
 
-        if (!is_wanted(item) || !wants_new_copy(offsite, item) || member_true(item, "empty") ||
-            member_true(item, "off"))
+        if (!is_wanted(item) || !wants_new_copy(offsite, item) || item->empty || item->off)
             continue;
         made = true;
         if (data_back_up(offsite->context, item, &operation, &err) != ERR_NONE)
@@ -167,21 +163,21 @@ static int64_t read_time(const json_t *object)
  * @copy would hide that data. What cannot be read does not count, because a repair needs a backup.
  */
 static bool is_superseded(const struct offsite *offsite, struct gathering *gathering,
-                          const char *name, const json_t *copy)
+                          const char *name, const struct listing_entry *copy)
 {
     char path[PATH_MAX];
     const char *args[] = {"dump", "--no-lock", NULL, path, NULL};
     const json_t *snapshot;
     json_t *description;
     struct err ignored;
-    int64_t stored;
+    int64_t stored, copy_s = copy->time_us / RFC3339_SECOND;
     FILE *output;
 
     if (gathering->snapshots == NULL)
         (void)restic_snapshots(offsite, &gathering->snapshots, &ignored);
     snapshot = snapshot_find(gathering->snapshots, NULL, offsite->host, name);
     args[2] = member_string(snapshot, "id");
-    if (snapshot == NULL || read_time(snapshot) + CLOCK_SLACK_S <= read_time(copy) ||
+    if (snapshot == NULL || read_time(snapshot) + CLOCK_SLACK_S <= copy_s ||
         os_path_format(path, NULL, "/data/%s/" DATA_DESCRIPTION, name) != ERR_NONE ||
         restic_open_output(offsite, args, RESTIC_READ_TIMEOUT_S, &output, &ignored) != ERR_NONE)
         return false;
@@ -189,23 +185,22 @@ static bool is_superseded(const struct offsite *offsite, struct gathering *gathe
     (void)fclose(output);
     stored = read_time(description);
     json_decref(description);
-    return stored > read_time(copy) && stored <= os_clock_wall_ms() / 1000 + CLOCK_SLACK_S;
+    return stored > copy_s && stored <= os_clock_wall_ms() / 1000 + CLOCK_SLACK_S;
 }
 
-static int add_item(const struct offsite *offsite, struct gathering *gathering, const json_t *item,
-                    struct err *err)
+static int add_item(const struct offsite *offsite, struct gathering *gathering,
+                    const struct listing_item *item, struct err *err)
 {
-    const char *name = member_string(item, "name");
-    const json_t *copy = storage_is_name(name) && member_is(item, "folder", "")
-                             ? data_k3s_copy(item, NULL, NULL)
-                             : listing_newest_copy(item, NULL);
-    bool in_use = member_is(item, "state", "in use");
-    bool is_live = in_use && (member_true(item, "empty") ||
-                              (!needs_copy(item) && (is_here(offsite, item) || copy == NULL ||
-                                                     member_is(item, "backup", "none"))));
-    char text[24];
-    json_t *folder;
-    int rc;
+    const char *name = item->name;
+    const struct listing_entry *copy = storage_is_name(name) && item->folder[0] == '\0'
+                                           ? data_k3s_copy(item, NULL, NULL)
+                                           : listing_newest_copy(item, NULL);
+    bool in_use = item->state == LISTING_IN_USE;
+    bool is_live =
+        in_use && (item->empty || (!needs_copy(item) && (is_here(offsite, item) || copy == NULL ||
+                                                         item->backup == LISTING_BACKUP_NONE)));
+    char text[24], path[DATA_PATH_MAX];
+    const struct listing_entry folder = data_own_folder(item, path);
 
     if (!is_live && copy == NULL && in_use)
         return err_set(err, ERR_NOTFOUND, "%s has no copy yet: agentctl data backup %s", name,
@@ -220,45 +215,36 @@ static int add_item(const struct offsite *offsite, struct gathering *gathering, 
                        name, name);
     if (!is_live) {
         offsite_say(offsite, "Adding %s: its %s, %s old", name,
-                    member_is(copy, "kind", "dump") ? "dump" : "copy",
-                    age(json_object_get(copy, "time"), text, sizeof text));
+                    copy->kind == LISTING_DUMP ? "dump" : "copy",
+                    age_of(copy->time, text, sizeof text));
         return add_source(offsite, gathering, item, copy, err);
     }
-    offsite_say(offsite, "Adding %s: its folder on %s", name, member_string(item, "node"));
-    folder = json_pack("{s:s, s:s, s:s+}", "name", name, "node", member_string(item, "node"),
-                       "path", "instances/", name);
-    rc = add_source(offsite, gathering, item, folder, err);
-    json_decref(folder);
-    return rc;
+    offsite_say(offsite, "Adding %s: its folder on %s", name, item->node);
+    return add_source(offsite, gathering, item, &folder, err);
 }
 
 static int add_data(const struct offsite *offsite, struct gathering *gathering, struct err *err)
 {
-    json_t *list = NULL;
-    const json_t *item;
+    struct listing list = {0};
     struct err why;
-    size_t i;
-    int rc = client_request(offsite->context, "GET", "/v1/data", NULL, &list, NULL, err);
+    int rc = client_get_data(offsite->context, "/v1/data", &list, err);
 
-    if (rc == ERR_NONE && make_copies(offsite, list, gathering)) {
-        json_decref(list);
-        list = NULL;
-        rc = client_request(offsite->context, "GET", "/v1/data", NULL, &list, NULL, err);
-    }
-    json_array_foreach(json_object_get(list, "items"), i, item)
-    {
+    if (rc == ERR_NONE && make_copies(offsite, &list, gathering))
+        rc = client_get_data(offsite->context, "/v1/data", &list, err);
+    for (size_t i = 0; i < list.count; i++) {
+        const struct listing_item *item = &list.items[i];
+
         if (!is_wanted(item)) {
-            if (member_is(item, "state", "in use") && !member_is(item, "data", "scratch") &&
-                !member_is(item, "kind", "CronWorkload"))
-                offsite_say(offsite, "Leaving out %s: %s", member_string(item, "name"),
-                            member_string(item, "note"));
+            if (item->state == LISTING_IN_USE && item->data != LISTING_SCRATCH &&
+                item->kind != LISTING_CRON_WORKLOAD)
+                offsite_say(offsite, "Leaving out %s: %s", item->name, item->note);
         } else if (add_item(offsite, gathering, item, &why) == ERR_NONE) {
-            json_array_append(gathering->names, json_object_get(item, "name"));
+            json_array_append_new(gathering->names, json_string(item->name));
         } else {
             note_missing(gathering, &why);
         }
     }
-    json_decref(list);
+    listing_free(&list);
     return rc;
 }
 

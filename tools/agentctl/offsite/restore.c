@@ -4,7 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/data/listing.h"
 #include "agent/data/os_offsite.h"
 #include "agent/k3s/storage/os_storage.h"
 #include "agent/sys/os_clock.h"
@@ -108,8 +107,8 @@ static void offer_older(const json_t *snapshots, const struct download *download
 }
 
 /* A database that lacks a file may start and be wrong, so its intact files only become a copy. */
-static int install_download(const json_t *item, const json_t *copy, const char *node,
-                            const struct download *download, struct err *err)
+static int install_download(const struct listing_item *item, const struct listing_entry *copy,
+                            const char *node, const struct download *download, struct err *err)
 {
     const struct context *context = download->offsite->context;
     const char *name = download->name, *id = member_string(download->snapshot, "id");
@@ -118,11 +117,11 @@ static int install_download(const json_t *item, const json_t *copy, const char *
     char text[AGE_TEXT];
 
     if (damaged > 0 &&
-        (is_k3s || member_is(copy, "kind", "dump") || member_is(item, "backup", "stop")))
+        (is_k3s || copy->kind == LISTING_DUMP || item->backup == LISTING_BACKUP_STOP))
         return err_set(err, ERR_CORRUPT,
                        "%s was not restored, because %zu of its files are damaged. To use the "
                        "others all the same: agentctl data restore %s %s",
-                       name, damaged, name, member_string(copy, "id"));
+                       name, damaged, name, copy->id);
     if (!is_k3s &&
         data_install(context, item, download->entries > 0 ? copy : NULL, node, err) != ERR_NONE)
         return err->code;
@@ -135,22 +134,22 @@ static int install_download(const json_t *item, const json_t *copy, const char *
     if (!context->quiet && !context->json && is_k3s)
         printf("%s has a copy from snapshot %s (%s old). To use it: agentctl data restore %s %s "
                "--node NODE\n",
-               name, id, text, name, member_string(copy, "id"));
+               name, id, text, name, copy->id);
     else if (!context->quiet && !context->json)
         printf("%s was restored on %s from snapshot %s (%s old).\n", name, node, id, text);
     return ERR_NONE;
 }
 
-static int restore_item(const struct offsite *offsite, const json_t *item, const json_t *snapshots,
-                        const json_t *snapshot, struct err *err)
+static int restore_item(const struct offsite *offsite, const struct listing_item *item,
+                        const json_t *snapshots, const json_t *snapshot, struct err *err)
 {
     const struct context *context = offsite->context;
-    const char *name = member_string(item, "name");
+    const char *name = item->name;
     struct download download = {offsite, snapshot, name,
-                                .is_dump = member_is(item, "backup", "dump")};
+                                .is_dump = item->backup == LISTING_BACKUP_DUMP};
     const char *node =
         storage_is_name(name) ? "" : choose_node(item, option_value(context, "--node"), NULL, err);
-    json_t *copy = NULL;
+    struct listing_entry copy;
     int rc;
 
     if (node == NULL)
@@ -158,68 +157,55 @@ static int restore_item(const struct offsite *offsite, const json_t *item, const
     offsite_say(offsite, "Reading %s from snapshot %s", name, member_string(snapshot, "id"));
     rc = data_import_with(context, item, download_unpack, &download, "the snapshot", &copy, err);
     if (rc == ERR_NONE)
-        rc = install_download(item, copy, node, &download, err);
+        rc = install_download(item, &copy, node, &download, err);
     else
         err_wrap(err, "%s was not restored", name);
     if (rc == ERR_CORRUPT)
         offer_older(snapshots, &download);
     json_decref(download.damaged);
-    json_decref(copy);
+    json_decref(copy.json);
     return rc;
 }
 
 /* ---- which ones ---- */
 
 /* The list, once a card that has just joined may run its workloads. */
-static int fetch_settled_list(const struct context *context, json_t **list, struct err *err)
+static int fetch_settled_list(const struct context *context, struct listing *list, struct err *err)
 {
     int64_t end_ms = os_clock_now().ms + DATA_SETTLE_MS;
 
     for (;;) {
-        int rc = client_request(context, "GET", "/v1/data?all=1", NULL, list, NULL, err);
+        int rc = client_get_data(context, "/v1/data?all=1", list, err);
         bool is_settled = true;
-        const json_t *item;
-        size_t i;
 
-        if (rc != ERR_NONE)
-            return rc;
-        json_array_foreach(json_object_get(*list, "items"), i, item)
-        {
-            is_settled = is_settled && !item_is_unsettled(*list, item);
-        }
+        for (size_t i = 0; i < list->count; i++)
+            is_settled = is_settled && !item_is_unsettled(list, &list->items[i]);
         if (is_settled || os_clock_now().ms >= end_ms)
-            return ERR_NONE;
-        json_decref(*list);
-        *list = NULL;
+            return rc;
         sleep(1);
     }
 }
 
 /* The data of a member that does not answer may be newer than any snapshot. So may a copy or an
  * unused folder in the cluster. */
-static int check_is_lost(const json_t *list, const json_t *item, const json_t *snapshot,
-                         struct err *err)
+static int check_is_lost(const struct listing *list, const struct listing_item *item,
+                         const json_t *snapshot, struct err *err)
 {
-    const char *name = member_string(item, "name");
-    const json_t *copy = listing_newest_copy(item, NULL);
-    const json_t *silent;
-    size_t i;
+    const char *name = item->name;
+    const struct listing_entry *copy = listing_newest_copy(item, NULL);
 
-    if (!member_is(item, "state", "waiting"))
+    if (item->state != LISTING_WAITING)
         return err_set(
             err, ERR_CONFLICT,
             "%s has its data. To set that aside and go back to the newest snapshot: sudo "
             "agentctl offsite restore %s --snapshot %s",
             name, name, member_string(snapshot, "id"));
-    json_array_foreach(json_object_get(list, "problems"), i, silent)
-    {
-        if (member_is(silent, "node", member_string(item, "node")))
-            return err_set(err, ERR_CONFLICT,
-                           "the data of %s is on %s, which does not answer. Start that Pi, or if "
-                           "its card is gone: agentctl node replace %s",
-                           name, member_string(item, "node"), member_string(item, "node"));
-    }
-    if (copy != NULL || json_array_size(json_object_get(item, "others")) > 0)
+    if (listing_lacks(list, item->node))
+        return err_set(err, ERR_CONFLICT,
+                       "the data of %s is on %s, which does not answer. Start that Pi, or if "
+                       "its card is gone: agentctl node replace %s",
+                       name, item->node, item->node);
+    if (copy != NULL || item->others != NULL)
         return err_set(err, ERR_CONFLICT,
                        "the cluster has data of %s, which may be newer: agentctl data restore %s. "
                        "For the snapshot: sudo agentctl offsite restore %s --snapshot %s",
@@ -228,11 +214,12 @@ static int check_is_lost(const json_t *list, const json_t *item, const json_t *s
 }
 
 /* A user who names both the data and the snapshot gets them, whatever the cluster has. */
-static int restore_if_lost(const struct offsite *offsite, const json_t *list, const json_t *item,
-                           const json_t *snapshots, bool is_named, struct err *err)
+static int restore_if_lost(const struct offsite *offsite, const struct listing *list,
+                           const struct listing_item *item, const json_t *snapshots, bool is_named,
+                           struct err *err)
 {
     const char *id = option_value(offsite->context, "--snapshot");
-    const char *name = member_string(item, "name");
+    const char *name = item->name;
     const json_t *snapshot = snapshot_find(snapshots, id, id != NULL ? NULL : offsite->host, name);
 
     if (snapshot == NULL)
@@ -241,53 +228,46 @@ static int restore_if_lost(const struct offsite *offsite, const json_t *list, co
                        id != NULL ? id : "", name);
     if (storage_is_name(name))
         return restore_item(offsite, item, snapshots, snapshot, err);
-    if (!member_is(item, "data", "keep") || member_is(item, "workload", ""))
+    if (item->data != LISTING_KEEP || item->workload[0] == '\0')
         return err_set(err, ERR_CONFLICT, "no workload with data: keep owns %s", name);
     if (!(is_named && id != NULL) && check_is_lost(list, item, snapshot, err) != ERR_NONE)
         return err->code;
     return restore_item(offsite, item, snapshots, snapshot, err);
 }
 
-/* k3s' data has no claim, so the newest snapshot says what there was. */
-static json_t *list_lost(const struct offsite *offsite, const json_t *list, const json_t *snapshots)
+/* One failure does not keep the other workloads down. Returns the number of failures. */
+static size_t try_restore(const struct offsite *offsite, const struct listing *list,
+                          const struct listing_item *item, const json_t *snapshots)
 {
-    const json_t *newest = snapshot_find(snapshots, NULL, offsite->host, NULL);
-    json_t *lost = json_array();
-    json_t *value;
-    size_t i;
+    struct err err;
 
-    json_array_foreach(json_object_get(list, "items"), i, value)
-    {
-        if (member_is(value, "state", "waiting"))
-            json_array_append(lost, value);
-    }
-    json_array_foreach(json_object_get(newest, "data"), i, value)
-    {
-        const char *name = json_string_value(value);
-
-        if (storage_is_name(name) &&
-            json_array_size(json_object_get(choose_item(list, name, NULL), "copies")) == 0)
-            json_array_append_new(lost, json_pack("{s:s}", "name", name));
-    }
-    return lost;
+    if (restore_if_lost(offsite, list, item, snapshots, false, &err) == ERR_NONE)
+        return 0;
+    (void)fail(&err);
+    return 1;
 }
 
-/* One failure does not keep the other workloads down. */
-static int restore_all(const struct offsite *offsite, const json_t *list, const json_t *snapshots,
-                       struct err *err)
+/* k3s' data has no claim, so the newest snapshot says what there was. */
+static int restore_all(const struct offsite *offsite, const struct listing *list,
+                       const json_t *snapshots, struct err *err)
 {
-    json_t *lost = list_lost(offsite, list, snapshots);
-    size_t i, failures = 0, count = json_array_size(lost);
-    const json_t *item;
+    const json_t *newest = snapshot_find(snapshots, NULL, offsite->host, NULL), *name;
+    size_t i, failures = 0, count = 0;
 
-    json_array_foreach(lost, i, item)
+    for (i = 0; i < list->count; i++)
+        if (list->items[i].state == LISTING_WAITING) {
+            failures += try_restore(offsite, list, &list->items[i], snapshots);
+            count++;
+        }
+    json_array_foreach(json_object_get(newest, "data"), i, name)
     {
-        if (restore_if_lost(offsite, list, item, snapshots, false, err) == ERR_NONE)
-            continue;
-        (void)fail(err);
-        failures++;
+        struct listing_item item = listing_find(list, json_string_value(name));
+
+        if (storage_is_name(item.name) && item.copies == NULL) {
+            failures += try_restore(offsite, list, &item, snapshots);
+            count++;
+        }
     }
-    json_decref(lost);
     if (failures > 0)
         return err_set(err, ERR_IO, "%zu of %zu data folders were not restored completely",
                        failures, count);
@@ -299,8 +279,9 @@ static int restore_all(const struct offsite *offsite, const json_t *list, const 
 
 int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
 {
-    json_t *list = NULL, *snapshots = NULL;
-    const json_t *item;
+    struct listing list = {0};
+    json_t *snapshots = NULL;
+    const struct listing_item *item;
     int rc = offsite_lock(offsite, err);
 
     if (rc == ERR_NONE)
@@ -308,14 +289,14 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
     if (rc == ERR_NONE)
         rc = fetch_settled_list(offsite->context, &list, err);
     if (rc == ERR_NONE && name == NULL) {
-        rc = restore_all(offsite, list, snapshots, err);
+        rc = restore_all(offsite, &list, snapshots, err);
     } else if (rc == ERR_NONE) {
-        item = choose_item(list, name, err);
-        rc = item != NULL ? restore_if_lost(offsite, list, item, snapshots, true, err) : err->code;
+        item = choose_item(&list, name, err);
+        rc = item != NULL ? restore_if_lost(offsite, &list, item, snapshots, true, err) : err->code;
     }
     if (rc == ERR_NONE && offsite->context->json)
         print_member(offsite->context, "OffsiteRestore", "repository", offsite->repository);
-    json_decref(list);
+    listing_free(&list);
     json_decref(snapshots);
     return rc;
 }
