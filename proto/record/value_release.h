@@ -7,7 +7,6 @@
 #include <stdint.h>
 
 #define VALUE_RELEASE_DONE_MAX 32 /* versions of one workload whose step is remembered */
-#define VALUE_RELEASE_SIZE_MAX (1 + 8 + 8 * VALUE_RELEASE_DONE_MAX)
 
 enum value_release_role {
     VALUE_RELEASE_WATCHES, /* the author will not run the step of .version */
@@ -22,10 +21,8 @@ struct value_release {
     uint64_t done[VALUE_RELEASE_DONE_MAX]; /* versions whose step has succeeded, newest first */
 };
 
-/* Errors: ERR_LIMIT. */
-int value_release_encode(const struct value_release *value, uint8_t *bytes, size_t size,
-                         size_t *len);
-/* Errors: ERR_INVALID. */
-int value_release_decode(const uint8_t *bytes, size_t len, struct value_release *value);
+/* Errors: ERR_INVALID, and ERR_LIMIT if @cap is too small. */
+int value_release_encode(const struct value_release *v, uint8_t *out, size_t cap, size_t *len);
+int value_release_decode(const uint8_t *data, size_t len, struct value_release *v);
 
 #endif

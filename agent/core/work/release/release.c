@@ -49,8 +49,9 @@ static struct value_release read_peer(const struct work *work, const struct peer
     struct record_view record;
 
     snprintf(key, sizeof key, KEY "%s", workload);
-    if (records_get(work->flock->records, peer->id, key, &record) == ERR_NONE)
-        (void)value_release_decode(record.value, record.value_len, &value);
+    if (records_get(work->flock->records, peer->id, key, &record) != ERR_NONE ||
+        value_release_decode(record.value, record.value_len, &value) != ERR_NONE)
+        return (struct value_release){0};
     return value;
 }
 
@@ -241,7 +242,7 @@ static void remember(struct work *work, struct release *release, const struct de
 
 static void publish(struct work *work, const struct release *release)
 {
-    uint8_t bytes[VALUE_RELEASE_SIZE_MAX];
+    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
     size_t len;
 
