@@ -55,21 +55,21 @@ static const struct schema_field cluster_node_fields[] = {
      .type = SCHEMA_TEXT,
      .required = true,
      .format = &format_name,
-     .offset = offsetof(struct kind_cluster_node, name),
+     .offset = offsetof(struct desired_node, name),
      .help = "name of the node, as in its agent.yaml"},
     {.name = "labels",
      .type = SCHEMA_MAP,
      .high = DESIRED_LABELS_MAX,
      .keys = &format_label_key,
      .format = &format_label_value,
-     .offset = offsetof(struct kind_cluster_node, labels),
+     .offset = offsetof(struct desired_node, labels),
      .help = "labels that a nodeSelector can match"},
     {.name = NULL},
 };
 
 static const struct schema_table cluster_node_table = {
     .help = "a node and its labels",
-    .size = sizeof(struct kind_cluster_node),
+    .size = sizeof(struct desired_node),
     .fields = cluster_node_fields,
 };
 
@@ -347,154 +347,38 @@ const struct schema_table kind_vip_table = {
 
 /* The documents */
 
-static const char *const kind_names[KIND_COUNT][2] = {
-    [KIND_CLUSTER] = {"Cluster"},
-    [KIND_WORKLOAD] = {"Workload"},
-    [KIND_CRON_WORKLOAD] = {"CronWorkload"},
-    [KIND_VIRTUAL_IP] = {"VirtualIP"},
-    [KIND_ROUTE] = {"Route"},
-    [KIND_K3S] = {"K3s"},
-    [KIND_SEALED_SECRET] = {"SealedSecret"},
-};
-
-static const struct schema_field document_fields[KIND_COUNT][3] =
-    {
-        [KIND_CLUSTER] =
-            {
-                {.name = "kind",
-                 .type = SCHEMA_CONSTANT,
-                 .required = true,
-                 .choices = kind_names[KIND_CLUSTER],
-                 .help = "kind of the manifest"},
-                {.name = "spec",
-                 .type = SCHEMA_OBJECT,
-                 .table = &kind_cluster_table,
-                 .offset = offsetof(struct kind_document, spec),
-                 .help = "cluster-wide settings"},
-            },
-        [KIND_WORKLOAD] =
-            {
-                {.name = "kind",
-                 .type = SCHEMA_CONSTANT,
-                 .required = true,
-                 .choices = kind_names[KIND_WORKLOAD],
-                 .help = "kind of the manifest"},
-                {.name = "spec",
-                 .type = SCHEMA_OBJECT,
-                 .required = true,
-                 .table = &kind_workload_table,
-                 .offset = offsetof(struct kind_document, spec),
-                 .help = "the program and how to run it"},
-            },
-        [KIND_CRON_WORKLOAD] =
-            {
-                {.name = "kind",
-                 .type = SCHEMA_CONSTANT,
-                 .required = true,
-                 .choices = kind_names[KIND_CRON_WORKLOAD],
-                 .help = "kind of the manifest"},
-                {.name = "spec",
-                 .type = SCHEMA_OBJECT,
-                 .required = true,
-                 .table = &kind_cron_table,
-                 .offset = offsetof(struct kind_document, spec),
-                 .help = "the program and its schedule"},
-            },
-        [KIND_VIRTUAL_IP] =
-            {
-                {.name = "kind",
-                 .type = SCHEMA_CONSTANT,
-                 .required = true,
-                 .choices = kind_names[KIND_VIRTUAL_IP],
-                 .help = "kind of the manifest"},
-                {.name = "spec",
-                 .type = SCHEMA_OBJECT,
-                 .table = &kind_vip_table,
-                 .offset = offsetof(struct kind_document, spec),
-                 .help = "the virtual IP's address, mode and ports"},
-            },
-        [KIND_ROUTE] =
-            {
-                {.name = "kind",
-                 .type = SCHEMA_CONSTANT,
-                 .required = true,
-                 .choices = kind_names[KIND_ROUTE],
-                 .help = "kind of the manifest"},
-                {.name = "spec",
-                 .type = SCHEMA_OBJECT,
-                 .required = true,
-                 .table = &kind_route_table,
-                 .offset = offsetof(struct kind_document, spec),
-                 .help = "which requests to route, and to which workload"},
-            },
-        [KIND_K3S] =
-            {
-                {.name = "kind",
-                 .type = SCHEMA_CONSTANT,
-                 .required = true,
-                 .choices = kind_names[KIND_K3S],
-                 .help = "kind of the manifest"},
-                {.name = "spec",
-                 .type = SCHEMA_OBJECT,
-                 .required = true,
-                 .table = &kind_k3s_table,
-                 .offset = offsetof(struct kind_document, spec),
-                 .help = "which nodes run k3s, and its settings"},
-            },
-        [KIND_SEALED_SECRET] =
-            {
-                {.name = "kind",
-                 .type = SCHEMA_CONSTANT,
-                 .required = true,
-                 .choices = kind_names[KIND_SEALED_SECRET],
-                 .help = "kind of the manifest"},
-                {.name = "spec",
-                 .type = SCHEMA_OBJECT,
-                 .required = true,
-                 .table = &kind_secret_table,
-                 .offset = offsetof(struct kind_document, spec),
-                 .help = "the encrypted values and the nodes that can decrypt them"},
-            },
-};
-
-static const struct schema_table document_tables[KIND_COUNT] = {
-    [KIND_CLUSTER] = {.help = "cluster.yaml: cluster-wide settings",
-                      .size = sizeof(struct kind_document),
-                      .base = &common_table,
-                      .fields = document_fields[KIND_CLUSTER]},
-    [KIND_WORKLOAD] = {.help = "a long-running program with one or more instances",
-                       .size = sizeof(struct kind_document),
-                       .base = &common_table,
-                       .fields = document_fields[KIND_WORKLOAD]},
-    [KIND_CRON_WORKLOAD] = {.help = "a program that runs on a schedule",
-                            .size = sizeof(struct kind_document),
-                            .base = &common_table,
-                            .fields = document_fields[KIND_CRON_WORKLOAD]},
-    [KIND_VIRTUAL_IP] = {.help = "a virtual IP, which one node holds at a time",
-                         .size = sizeof(struct kind_document),
-                         .base = &common_table,
-                         .fields = document_fields[KIND_VIRTUAL_IP]},
-    [KIND_ROUTE] = {.help = "routes HTTP requests for a host name to a workload",
-                    .size = sizeof(struct kind_document),
-                    .base = &common_table,
-                    .fields = document_fields[KIND_ROUTE]},
-    [KIND_K3S] = {.help = "k3s on the cluster's nodes",
-                  .size = sizeof(struct kind_document),
-                  .base = &common_table,
-                  .fields = document_fields[KIND_K3S]},
-    [KIND_SEALED_SECRET] = {.help = "encrypted values that only selected nodes can decrypt; "
-                                    "created by agentctl secret seal",
-                            .size = sizeof(struct kind_document),
-                            .base = &common_table,
-                            .fields = document_fields[KIND_SEALED_SECRET]},
-};
+/* Documents differ only in their kind and their spec. */
+/* clang-format off */
+#define DOCUMENT(kind, about, spec_table, needs_spec, about_spec)                                  \
+    {.name = (kind), .table = &(const struct schema_table){                                        \
+        .help = (about), .size = sizeof(struct kind_document), .base = &common_table,              \
+        .fields = (const struct schema_field[]){                                                   \
+            {.name = "kind", .type = SCHEMA_CONSTANT, .required = true,                            \
+             .choices = (const char *const[]){(kind), NULL}, .help = "kind of the manifest"},      \
+            {.name = "spec", .type = SCHEMA_OBJECT, .required = (needs_spec),                      \
+             .table = (spec_table), .offset = offsetof(struct kind_document, spec),                \
+             .help = (about_spec)},                                                                \
+            {.name = NULL}}}}
+/* clang-format on */
 
 const struct kind_row kinds[KIND_COUNT] = {
-    [KIND_CLUSTER] = {.name = "Cluster", .table = &document_tables[KIND_CLUSTER]},
-    [KIND_WORKLOAD] = {.name = "Workload", .table = &document_tables[KIND_WORKLOAD]},
-    [KIND_CRON_WORKLOAD] = {.name = "CronWorkload", .table = &document_tables[KIND_CRON_WORKLOAD]},
-    [KIND_VIRTUAL_IP] = {.name = "VirtualIP", .table = &document_tables[KIND_VIRTUAL_IP]},
-    [KIND_ROUTE] = {.name = "Route", .table = &document_tables[KIND_ROUTE]},
-    [KIND_K3S] = {.name = "K3s", .table = &document_tables[KIND_K3S]},
-    [KIND_SEALED_SECRET] = {.name = "SealedSecret", .table = &document_tables[KIND_SEALED_SECRET]},
+    [KIND_CLUSTER] = DOCUMENT("Cluster", "cluster.yaml: cluster-wide settings", &kind_cluster_table,
+                              false, "cluster-wide settings"),
+    [KIND_WORKLOAD] = DOCUMENT("Workload", "a long-running program with one or more instances",
+                               &kind_workload_table, true, "the program and how to run it"),
+    [KIND_CRON_WORKLOAD] = DOCUMENT("CronWorkload", "a program that runs on a schedule",
+                                    &kind_cron_table, true, "the program and its schedule"),
+    [KIND_VIRTUAL_IP] =
+        DOCUMENT("VirtualIP", "a virtual IP, which one node holds at a time", &kind_vip_table,
+                 false, "the virtual IP's address, mode and ports"),
+    [KIND_ROUTE] =
+        DOCUMENT("Route", "routes HTTP requests for a host name to a workload", &kind_route_table,
+                 true, "which requests to route, and to which workload"),
+    [KIND_K3S] = DOCUMENT("K3s", "k3s on the cluster's nodes", &kind_k3s_table, true,
+                          "which nodes run k3s, and its settings"),
+    [KIND_SEALED_SECRET] = DOCUMENT("SealedSecret",
+                                    "encrypted values that only selected nodes can decrypt; "
+                                    "created by agentctl secret seal",
+                                    &kind_secret_table, true,
+                                    "the encrypted values and the nodes that can decrypt them"),
 };

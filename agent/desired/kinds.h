@@ -31,11 +31,6 @@ struct kind_document {
     const void *spec; /* struct kind_cluster, kind_workload, … */
 };
 
-struct kind_cluster_node {
-    const char *name;
-    struct desired_map labels;
-};
-
 struct kind_sync_app {
     const char *name;
     uint32_t drift; /* enum desired_drift */
@@ -59,7 +54,7 @@ struct kind_defaults {
 struct kind_cluster {
     const char *pool;
     uint32_t hold_down_s;
-    struct schema_list nodes; /* struct kind_cluster_node */
+    struct schema_list nodes; /* struct desired_node */
     const struct kind_sync *sync;
     const struct kind_defaults *defaults;
     struct desired_map variables;
@@ -297,12 +292,8 @@ struct kind_k3s {
     uint32_t ingress;
 };
 
-struct kind_recipient {
-    const char *node, *key;
-};
-
 struct kind_secret {
-    struct schema_list recipients; /* struct kind_recipient */
+    struct schema_list recipients; /* struct desired_recipient */
     struct desired_map data;
 };
 

@@ -441,21 +441,21 @@ static const struct schema_field recipient_fields[] = {
      .type = SCHEMA_TEXT,
      .required = true,
      .format = &format_name,
-     .offset = offsetof(struct kind_recipient, node),
+     .offset = offsetof(struct desired_recipient, node),
      .help = "name of the node"},
     {.name = "key",
      .type = SCHEMA_TEXT,
      .required = true,
      .format = &format_base64,
      .no_diff = true,
-     .offset = offsetof(struct kind_recipient, key),
+     .offset = offsetof(struct desired_recipient, key),
      .help = "the data key, encrypted for that node"},
     {.name = NULL},
 };
 
 static const struct schema_table recipient_table = {
     .help = "a node that can decrypt the values",
-    .size = sizeof(struct kind_recipient),
+    .size = sizeof(struct desired_recipient),
     .fields = recipient_fields,
 };
 

@@ -11,15 +11,10 @@
 static int read_nodes(const struct object *object, const struct kind_cluster *spec)
 {
     struct desired *desired = object->build->desired;
-    const struct kind_cluster_node *written = spec->nodes.items;
-    struct desired_node *nodes =
-        arena_array(object->build->arena, spec->nodes.count, sizeof *nodes);
+    const struct desired_node *nodes = spec->nodes.items;
     char path[SCHEMA_PATH_MAX];
 
-    if (nodes == NULL)
-        return report_no_memory(&object->build->report);
     for (size_t i = 0; i < spec->nodes.count; i++) {
-        nodes[i] = (struct desired_node){.name = written[i].name, .labels = written[i].labels};
         snprintf(path, sizeof path, "spec.nodes[%zu].name", i);
         for (size_t j = 0; j < i; j++)
             if (strcmp(nodes[j].name, nodes[i].name) == 0)

@@ -113,18 +113,16 @@ int k3s_read(const struct object *object)
 int secret_read(const struct object *object)
 {
     const struct kind_secret *spec = object->document->spec;
-    const struct kind_recipient *written = spec->recipients.items;
+    const struct desired_recipient *written = spec->recipients.items;
     size_t count = spec->recipients.count;
     struct build *build = object->build;
     struct secret_item *item = arena_alloc(&build->scratch, sizeof *item);
-    struct desired_recipient *recipients = arena_array(build->arena, count, sizeof *recipients);
     uint64_t digest = add_map(1, &spec->data);
     char path[SCHEMA_PATH_MAX];
 
-    if (item == NULL || recipients == NULL)
+    if (item == NULL)
         return report_no_memory(&build->report);
     for (size_t i = 0; i < count; i++) {
-        recipients[i] = (struct desired_recipient){written[i].node, written[i].key};
         digest = hash64_mix(digest, hash64_string(written[i].key));
         snprintf(path, sizeof path, "spec.recipients[%zu].node", i);
         for (size_t j = 0; j < i; j++)
@@ -138,7 +136,7 @@ int secret_read(const struct object *object)
         .line = object_line(object),
         .spec = spec,
         .digest = digest,
-        .recipients = recipients,
+        .recipients = written,
         .recipient_count = count,
         .data = spec->data,
     };
