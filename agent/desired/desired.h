@@ -575,9 +575,6 @@ const struct desired_secret *desired_secret(const struct desired *desired, const
 /* How drift of @app is treated. */
 enum desired_drift desired_drift(const struct desired *desired, const char *app);
 
-/* What @foreign waits for: "k3s". */
-void desired_waiting(const struct desired_foreign *foreign, char *text, size_t size);
-
 /* The value of @name in @map, or NULL. */
 const char *desired_map_get(const struct desired_map *map, const char *name);
 

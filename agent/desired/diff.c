@@ -326,10 +326,7 @@ static const struct desired_foreign **sorted_foreign(const struct desired *desir
 
 static void foreign_line(struct text *text, char sign, const struct desired_foreign *foreign)
 {
-    char waiting[128];
-
-    desired_waiting(foreign, waiting, sizeof waiting);
-    text_put(text, "%c %s %s (for %s)\n", sign, foreign->kind, foreign->name, waiting);
+    text_put(text, "%c %s %s (for k3s)\n", sign, foreign->kind, foreign->name);
 }
 
 static void diff_foreign(struct text *text, const struct desired *old, const struct desired *new)

@@ -88,12 +88,6 @@ enum desired_drift desired_drift(const struct desired *desired, const char *app)
     return desired->sync.drift;
 }
 
-void desired_waiting(const struct desired_foreign *foreign, char *text, size_t size)
-{
-    (void)foreign;
-    snprintf(text, size, "k3s");
-}
-
 bool desired_same_networks(const struct desired_route *a, const struct desired_route *b)
 {
     if (a->allow_count != b->allow_count)

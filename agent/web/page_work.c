@@ -393,19 +393,16 @@ void page_drift(struct html *html, const struct status *status)
 
 void page_waiting(struct html *html, const struct status *status)
 {
-    char waits[DESIRED_PATH_MAX];
-
     if (status->foreign_count == 0)
         return;
     html_raw(html, "<section class=\"card\" aria-labelledby=\"waiting\"><h2 id=\"waiting\">Waiting"
                    "</h2><ul class=\"plain waiting\">\n");
     for (size_t i = 0; i < status->foreign_count; i++) {
         const struct desired_foreign *f = &status->foreign[i];
-        desired_waiting(f, waits, sizeof waits);
         html_put(html, "<li><b>%s %s</b> <code>%s:%d</code> ", f->kind, f->name, f->file, f->line);
         html_raw(html, "<span class=\"badge idle\"><svg class=\"i\" aria-hidden=\"true\">"
                        "<use href=\"#i-busy\"/></svg>");
-        html_put(html, "waiting for %s</span></li>\n", waits);
+        html_raw(html, "waiting for k3s</span></li>\n");
     }
     html_raw(html, "</ul></section>\n");
 }

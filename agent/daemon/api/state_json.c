@@ -123,12 +123,9 @@ static void add_others(json_t *items, const struct desired *d, bool k3s)
     for (size_t i = 0; i < d->foreign_count; i++) {
         const struct desired_foreign *f = &d->foreign[i];
         json_t *o = object_json(f->kind, "", f->name, f->file, f->line);
-        char waits[64] = "";
 
-        if (!k3s)
-            desired_waiting(f, waits, sizeof waits);
         json_object_set_new(o, "objectApiVersion", json_string(f->api_version));
-        json_object_set_new(o, "waitingFor", json_string(waits));
+        json_object_set_new(o, "waitingFor", json_string(k3s ? "" : "k3s"));
         json_array_append_new(items, o);
     }
 }

@@ -229,7 +229,6 @@ static void a_flux_repository_is_kept_for_k3s(void **state)
         FILE_OF("apps/metrics-app/covey.yaml", WORKLOAD_HEAD("native") "  command: [x]\n"),
         FILE_OF("apps/cloudflared/files/values.yaml", "replicas: 1\n"),
         FILE_OF("apps/cloudflared/files/lost.yaml", "# kept\napiVersion: v1\nkind: Namespace\n")));
-    char waiting[64];
     (void)state;
 
     assert_int_equal(d->foreign_count, 4);
@@ -244,8 +243,6 @@ static void a_flux_repository_is_kept_for_k3s(void **state)
     assert_string_equal(d->foreign[3].kind, "Kustomization");
     assert_string_equal(d->foreign[3].name, "apps/metrics-app");
     assert_string_equal(d->foreign[3].api_version, "");
-    desired_waiting(&d->foreign[3], waiting, sizeof waiting);
-    assert_string_equal(waiting, "k3s");
     assert_int_equal(d->workload_count, 1); /* no document of Covey is lost among others */
     desired_free(d);
 }
