@@ -3,12 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/earlier.h"
 #include "store/db.h"
 
 #define COMMIT_COLUMNS "number, id, parent, subject, time, state, reason"
-/* Begins the reason of an applied commit. With a new column, no earlier release could open the
- * store. */
-#define READY_AT "ready at "
 
 static int check_commit(const struct store_commit *commit, struct err *err)
 {
@@ -54,11 +52,9 @@ static void read_history(struct query *q, void *element)
     entry->state = query_get_int(q, 5, STORE_APPLIED, STORE_FAILED) == STORE_APPLIED ? STORE_APPLIED
                                                                                      : STORE_FAILED;
     query_get_text(q, 6, entry->reason, sizeof entry->reason);
-    entry->ready_at = 0;
-    if (entry->state == STORE_APPLIED && strncmp(entry->reason, READY_AT, strlen(READY_AT)) == 0) {
-        entry->ready_at = strtoll(entry->reason + strlen(READY_AT), NULL, 10);
+    entry->ready_at = entry->state == STORE_APPLIED ? earlier_read_ready_time(entry->reason) : 0;
+    if (entry->ready_at != 0)
         entry->reason[0] = '\0';
-    }
 }
 
 /* The newest entry; of @commit unless that is NULL; applied ones only if @applied. @found tells
@@ -260,9 +256,9 @@ int store_mark_unready(struct store *store, const char *commit, struct err *err)
 
 int store_mark_ready(struct store *store, const char *commit, int64_t time, struct err *err)
 {
-    char reason[sizeof READY_AT + 20];
+    char reason[sizeof EARLIER_READY_AT + 20];
 
-    snprintf(reason, sizeof reason, READY_AT "%lld", (long long)time);
+    snprintf(reason, sizeof reason, EARLIER_READY_AT "%lld", (long long)time);
     return mark_applied(store, commit, reason, err);
 }
 

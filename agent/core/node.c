@@ -7,6 +7,7 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/node_certificates.h"
 #include "agent/core/node_parts.h"
+#include "agent/core/work/trial/fit.h"
 #include "agent/core/status_parts.h"
 #include "agent/core/work/jobs.h"
 #include "agent/core/work/pairs.h"
@@ -380,6 +381,7 @@ static void settle(struct node *node)
     commits_suspend_update(&node->commits);
     if (commits_survey(&node->commits))
         node->work.dirty = true;
+    fit_update(&node->work);
     if (follow_choice(node))
         hand_on(node);
     if (addresses_update(&node->addresses)) {

@@ -74,11 +74,6 @@ static int by_name(const void *a, const void *b)
 
 static void fill_nodes(const struct work *work, mono_t now, struct status *status)
 {
-    static const char *const holdups[] = {[HOLDUP_REFUSED] = "Refused",
-                                          [HOLDUP_BUILDING] = "Building",
-                                          [HOLDUP_WAITING] = "Waiting",
-                                          [HOLDUP_CANARY_AWAY] = "CanaryAway"};
-
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
         struct status_node *out = &status->nodes[status->node_count++];
@@ -98,7 +93,8 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                                     .commit = peer->commit,
                                     .keys = peer->keys};
         memcpy(out->public_key, peer->head.public_key, sizeof out->public_key);
-        out->holdup = holdups[commits_read_holdup(work->commits, peer, out->holdup_commit)];
+        if (!commits_read_holdup(work->commits, peer, &out->holdup))
+            out->holdup = (struct value_holdup){0};
         out->has_door = front_door_state(work->flock, peer, &out->door_open);
         flock_load_of(work->flock, peer, &out->load);
         flock_architecture(work->flock, peer, out->architecture, sizeof out->architecture);
@@ -175,6 +171,7 @@ static bool gather_instance(void *context, const struct record_view *view)
     out->node_name = peer->head.name;
     out->node_alive = flock_present(peer);
     out->placed = true;
+    out->outdated = outdated_read(gather->work, peer, out->name, &out->value);
     status->instance_count++;
     return true;
 }
@@ -247,6 +244,9 @@ static void fill_apps(const struct work *work, struct status *status, size_t roo
                                    .next_run = next_run(work, w, status->now),
                                    .first = status->instance_count};
         out->pending = work_pending(work, w->name);
+        out->waived = w->cron && w->apart_from == NULL && !w->schedule.suspend &&
+                      work->commits->previous != NULL &&
+                      desired_workload(work->commits->previous, w->name) == NULL;
         out->untried = apps_is_untried(work->commits, w);
         out->changed = (work->commits->rollout.state == ROLLOUT_WAITING ||
                         work->commits->rollout.state == ROLLOUT_UNHEALTHY) &&
@@ -272,6 +272,20 @@ static int64_t find_rollback_time(const struct work *work, mono_t now, int64_t w
     mono_t at = rollout_estimate_rollback(&work->commits->rollout, now);
 
     return mono_is_never(at) ? 0 : wall + mono_diff(at, now) / 1000;
+}
+
+static void fill_commits(const struct commits *commits, struct status *status)
+{
+    const struct commit_row *held = rows_find(&commits->table, commits->own.next);
+
+    status->failure = failure_current(commits);
+    if (status->failure == NULL || !failure_read_culprit(commits, &status->culprit))
+        status->culprit = (struct value_culprit){0};
+    if (held == NULL)
+        return;
+    memcpy(status->held.subject, held->subject, sizeof held->subject);
+    status->held.since =
+        commits->core->wall - mono_diff(commits->core->now, commits->held.since) / 1000;
 }
 
 int status_make(const struct work *work, mono_t now, int64_t wall, struct status **out)
@@ -303,7 +317,7 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
         status_free(status);
         return ERR_NOMEM;
     }
-    status->failure = failure_current(work->commits);
+    fill_commits(work->commits, status);
     status->rollback_at = find_rollback_time(work, now, status->now);
     fill_nodes(work, now, status);
     fill_paths(work, status, work->flock->peer_count * VALUE_PATHS_MAX);

@@ -14,6 +14,7 @@
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
 #include "proto/record/value_pair.h"
+#include "proto/record/value_trial.h"
 
 #define STATUS_HEADLINE_MAX 512
 #define STATUS_DATA_TEXT_MAX 400
@@ -48,8 +49,7 @@ struct status_node {
     struct value_load load;
     uint8_t public_key[32];
     char architecture[16]; /* "armhf"; "": unknown */
-    const char *holdup;    /* why it does not run .holdup_commit, as a code; NULL: not known */
-    char holdup_commit[COMMIT_TEXT];
+    struct value_holdup holdup; /* VALUE_HOLDUP_NONE: there is none, or it does not say */
 };
 
 /* Whether the node takes part in the cluster, so that its records are current. */
@@ -97,6 +97,11 @@ static inline bool status_is_service(const struct status_vip *vip)
     return strchr(vip->name, '/') != NULL;
 }
 
+struct status_held { /* the commit that waits at a gate on this node */
+    char subject[VALUE_REASON_MAX];
+    int64_t since; /* Unix seconds */
+};
+
 struct status_instance {
     char name[INSTANCE_MAX];
     node_id node;
@@ -104,6 +109,7 @@ struct status_instance {
     bool node_alive;
     bool placed; /* the present desired state knows it */
     bool kept;   /* it stays on this node with its data, also during a drain */
+    bool outdated; /* its next version is on its way */
     struct value_instance value;
 };
 
@@ -127,6 +133,7 @@ struct status_app {
     uint32_t ready;
     bool off; /* nothing of it shall run (replicas: 0; suspend: true), and nothing does */
     bool changed;                  /* by the commit that is on probation on this node */
+    bool waived;                   /* a CronWorkload that this commit adds, and does not try */
     bool untried;                  /* this version has not passed a health check yet */
     const char *const *depends_on; /* NULL-terminated names of workloads; or NULL */
     bool is_pair; /* and one of its copies reports, so that status->pairs says what is wrong */
@@ -240,6 +247,8 @@ struct status {
     const struct desired_foreign *foreign; /* waiting for k3s */
     size_t foreign_count;
     const struct value_failure *failure; /* of a rolled back or unhealthy commit; NULL: not known */
+    struct value_culprit culprit;        /* of .failure; without a commit, it is not known */
+    struct status_held held;
     int64_t
         rollback_at; /* Unix seconds: when a commit that stays unready is rolled back; 0: never */
     char secret_problem[STATUS_HEADLINE_MAX]; /* a node cannot open a secret; "": all can */

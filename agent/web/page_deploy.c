@@ -3,9 +3,8 @@
 
 #include <string.h>
 
+#include "proto/base/earlier.h"
 #include "proto/base/rfc3339.h"
-
-#define NEXT_VERSION "its next version: " /* begins the reason while the old version serves */
 
 static bool is_checking(const struct value_commit *commit)
 {
@@ -19,17 +18,6 @@ static void put_step(struct html *html, const char *name, const char *node, stru
              node[0] != '\0' ? " on " : "", node);
     html_badge(html, look.tone, look.symbol, look.word);
     html_put(html, " <span class=\"quiet\">%s</span></li>\n", detail);
-}
-
-static const char *find_subject(const struct page *page, const char *commit)
-{
-    for (size_t i = 0; i < json_array_size(page->deployments); i++) {
-        const json_t *entry = json_array_get(page->deployments, i);
-
-        if (strcmp(page_json_text(entry, "commit"), commit) == 0)
-            return page_json_text(entry, "subject");
-    }
-    return "";
 }
 
 static void begin_progress(struct html *html, const char *id, const char *title, const char *commit,
@@ -48,20 +36,21 @@ static void put_held(struct html *html, const struct page *page, const struct va
 {
     const struct status *status = page->status;
 
-    begin_progress(html, "held", "Not applied yet", own->next, find_subject(page, own->next));
+    begin_progress(html, "held", "Not applied yet", own->next, status->held.subject);
     html_raw(html,
              "<span>The previous commit keeps running.</span></p><ul class=\"plain rollout\">\n");
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *n = &status->nodes[i];
-        const char *colon = strstr(n->commit.reason, ": ");
-        const char *detail = colon != NULL ? colon + 2 : n->commit.reason;
-        bool builds = n->holdup != NULL /* a release before 0.4 has only the sentence */
-                          ? strcmp(n->holdup, "Building") == 0
-                          : strncmp(detail, "building", strlen("building")) == 0;
+        bool has_code = n->holdup.why != VALUE_HOLDUP_NONE;
+        const char *detail =
+            has_code ? n->holdup.progress : earlier_find_progress(n->commit.reason);
+        bool builds = has_code ? n->holdup.why == VALUE_HOLDUP_BUILDING
+                               : earlier_is_building(n->commit.reason);
 
         if (status_is_present(n) && strcmp(n->commit.next, own->next) == 0)
             put_step(html, n->name, "",
-                     (struct page_look){"busy", "busy", builds ? "building" : "waiting"}, detail);
+                     (struct page_look){"busy", "busy", builds ? "building" : "waiting"},
+                     detail[0] != '\0' ? detail : n->commit.reason);
     }
     html_raw(html, "</ul></section>\n");
 }
@@ -70,8 +59,7 @@ static void put_held(struct html *html, const struct page *page, const struct va
 
 static bool is_old_version(const struct status_instance *instance)
 {
-    return instance->node_alive && instance->value.state == VALUE_READY &&
-           strncmp(instance->value.reason, NEXT_VERSION, strlen(NEXT_VERSION)) == 0;
+    return instance->node_alive && instance->value.state == VALUE_READY && instance->outdated;
 }
 
 static void put_instance(struct html *html, const struct status *status,

@@ -89,12 +89,16 @@ static json_t *commit(const struct value_commit *value)
 
 static json_t *node_commit(const struct status_node *n)
 {
+    static const char *const whys[] = {[VALUE_HOLDUP_REFUSED] = "Refused",
+                                       [VALUE_HOLDUP_BUILDING] = "Building",
+                                       [VALUE_HOLDUP_WAITING] = "Waiting",
+                                       [VALUE_HOLDUP_CANARY_AWAY] = "CanaryAway"};
     json_t *state = commit(&n->commit);
 
-    if (n->holdup != NULL)
+    if (n->holdup.why != VALUE_HOLDUP_NONE)
         json_object_set_new(
             state, "holdup",
-            json_pack("{s:s, s:o}", "why", n->holdup, "commit", text(n->holdup_commit)));
+            json_pack("{s:s, s:o}", "why", whys[n->holdup.why], "commit", text(n->holdup.commit)));
     return state;
 }
 
@@ -233,6 +237,8 @@ static json_t *instance(const struct status *status, const struct status_instanc
         (json_int_t)i->value.restarts, "since", status_json_time(i->value.since), "exitCode",
         optional_int(i->value.exit_code, i->value.exit_code >= 0), "ports", ports, "generation",
         generation, "reason", text(i->value.reason), "drift", drift(status, subject, i->node_name));
+    if (item != NULL && i->outdated)
+        json_object_set_new(item, "outdated", json_true());
     if (item != NULL && i->kept)
         json_object_set_new(item, "kept", json_true());
     return item;
@@ -308,6 +314,8 @@ json_t *status_json_apps(const struct status *status)
             json_object_set_new(item, "changed", json_true());
         if (a->challenged)
             json_object_set_new(item, a->defended ? "defended" : "challenged", json_true());
+        if (a->waived)
+            json_object_set_new(item, "waived", json_true());
         if (a->untried)
             json_object_set_new(item, "untried", json_true());
         if (a->run_count > 0)
@@ -407,11 +415,23 @@ json_t *status_json_pairs(const struct status *status)
     return items;
 }
 
-static json_t *failure(const struct value_failure *f)
+static json_t *culprit(const struct value_culprit *c)
 {
-    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o}", "commit", text(f->commit), "node",
+    static const char *const stages[] = {[VALUE_CULPRIT_HEALTH] = "Health",
+                                         [VALUE_CULPRIT_FIT] = "Fit",
+                                         [VALUE_CULPRIT_BUILD] = "Build",
+                                         [VALUE_CULPRIT_START] = "Start"};
+
+    return json_pack("{s:o, s:s, s:b, s:o}", "workload", text(c->workload), "stage",
+                     stages[c->stage], "applied", (int)c->applied, "failedBefore", text(c->before));
+}
+
+static json_t *failure(const struct value_failure *f, const struct value_culprit *c)
+{
+    return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "commit", text(f->commit), "node",
                      text(f->node), "cause", text(f->cause), "log", text(f->log), "since",
-                     status_json_time(f->since), "until", status_json_time(f->until));
+                     status_json_time(f->since), "until", status_json_time(f->until), "culprit",
+                     c->commit[0] != '\0' ? culprit(c) : NULL);
 }
 
 json_t *status_json(const struct status *status)
@@ -429,7 +449,7 @@ json_t *status_json(const struct status *status)
         status_json_nodes(status), "vips", status_json_vips(status), "apps",
         status_json_apps(status), "drift", drifts(status), "waitingForK3s", foreign(status));
     if (document != NULL && status->failure != NULL)
-        json_object_set_new(document, "failure", failure(status->failure));
+        json_object_set_new(document, "failure", failure(status->failure, &status->culprit));
     if (document != NULL && status->trouble_count > 0)
         json_object_set_new(document, "troubles", troubles(status));
     if (document != NULL && status->data_count > 0)

@@ -9,6 +9,7 @@
 #include "proto/record/value_standing.h"
 #include "proto/record/value_pair.h"
 #include "proto/record/value_release.h"
+#include "proto/record/value_trial.h"
 #include "tests/fuzz/fuzz.h"
 
 #define OUT_MAX 4096 /* more than any value that is taken */
@@ -44,6 +45,8 @@ static union {
     struct value_release release;
     struct value_failure failure;
     struct value_standing standing;
+    struct value_holdup holdup;
+    struct value_culprit culprit;
     struct value_certificates certificates;
 } value;
 
@@ -158,6 +161,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 27:
         TRY(stage)
+        break;
+    case 33:
+        TRY(holdup)
+        break;
+    case 34:
+        TRY(culprit)
         break;
     case 35:
         TRY(standing)

@@ -130,7 +130,7 @@ class Push(Verdict):
         nowhere = {"nodeSelector": {"disk": "none"}}
         self.flock.write({WORKER: worker(GOOD, **nowhere)})
         said = self.git_push()
-        self.assertRegex(said, "(?s)failed: worker fits no node: .* was rolled back")
+        self.assertRegex(said, "(?s)failed: worker fits no node: .* was not applied")
         self.assertNotIn(f"applied: {self.pi2.commit()['commit'][:10]}", said)
         self.flock.write({"apps/new/new.yaml": worker(GOOD, name="new", **nowhere)})
         result = self.agentctl_push()

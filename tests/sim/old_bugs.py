@@ -54,8 +54,8 @@ BUGS = {
     ),
     "resumed-app-gets-no-trial": (
         "agent/core/commit/apps.c",
-        "ended != NULL && !ended->active",
-        "false",
+        "source[0] != '\\0' &&",
+        "false &&",
     ),
 }
 

@@ -5,6 +5,7 @@
  * - Once all Pis are back, they end on one commit, every workload serves, and no good change has
  *   been undone. A commit that was given up is not applied again, unless it is good somewhere.
  * - A version that has failed in a calm cluster fails no later push to another app.
+ * - A version that fits no node restarts nothing.
  * - A Pi that returns starts no older version than the one that its peer serves. */
 #include "tests/sim/scenario.h"
 
@@ -96,6 +97,7 @@ static void push_calmly(struct apps_run *r)
     size_t app = pick(r, CLUSTER_APPS);
     enum cluster_fault fault =
         pick(r, 2) == 0 ? APP_WORKS : (enum cluster_fault)pick(r, APP_FAULTS);
+    uint64_t starts = cluster_starts(r->cluster);
     bool is_alone;
 
     push(r, app, fault);
@@ -105,12 +107,14 @@ static void push_calmly(struct apps_run *r)
     r->known[app] = fault != APP_WORKS && r->older == SIZE_MAX;
     if (fault == APP_WORKS && r->proven[app] != r->revision)
         cluster_break(r->cluster, "a good push to app %zu does not run", app);
+    if (fault == APP_FITS_NOWHERE && cluster_starts(r->cluster) != starts)
+        cluster_break(r->cluster, "a version of app %zu that fits nowhere causes a restart", app);
 }
 
 /* Beside the previous release, an untried version cannot go back, so these pushes work then. */
 static void push_some(struct apps_run *r)
 {
-    size_t faults = r->older == SIZE_MAX ? APP_BREAKS_BUILD + 1 : 1;
+    size_t faults = r->older == SIZE_MAX ? APP_FAULTS : 1;
 
     for (size_t pushes = 1 + pick(r, 3); pushes > 0 && run(r, 1); pushes--) {
         push(r, pick(r, CLUSTER_APPS), (enum cluster_fault)pick(r, faults));

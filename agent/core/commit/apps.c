@@ -26,7 +26,7 @@ static void merge(struct commits *commits, const char *name, const struct value_
         return;
     snprintf(key, sizeof key, KEY "%.127s", name);
     flock_publish(commits->flock, key, bytes, len);
-    commits->standing_dirty = commits->holds_unsent = commits->holds_unshown = true;
+    commits->standing_dirty = true;
 }
 
 /* The standing of @app, or of its @workload unless that is NULL. */
@@ -48,16 +48,6 @@ static void put(struct commits *commits, struct standing *item)
     merge(commits, item->name, &item->value);
 }
 
-void apps_create(struct commits *commits)
-{
-    const struct standings *stored = commits->core->config.standings;
-
-    for (size_t i = 0; stored != NULL && i < stored->count; i++)
-        merge(commits, stored->items[i].name, &stored->items[i].value);
-    commits->standing_dirty = false;
-    commits->holds_unsent = true;
-}
-
 void apps_seen(struct commits *commits, const struct record_view *record)
 {
     struct value_standing value;
@@ -71,7 +61,7 @@ static bool has_failed(const struct standing *item)
     return item->value.failed[0].inputs != 0 && item->value.ended_at == 0;
 }
 
-static bool may_go_back(const struct desired *desired)
+bool apps_may_go_back(const struct desired *desired)
 {
     return desired->sync.rollback && desired->sync.health_timeout_s > 0;
 }
@@ -97,7 +87,7 @@ bool apps_is_untried(const struct commits *commits, const struct desired_workloa
         const char *slash = item->value.untried == (w->digest | 1) ? strchr(item->name, '/') : NULL;
 
         if (slash != NULL && strcmp(slash + 1, w->name) == 0)
-            return may_go_back(commits->core->desired);
+            return apps_may_go_back(commits->core->desired);
     }
     return false;
 }
@@ -130,19 +120,19 @@ static const char *find_former_source(const struct commits *commits, const char 
     return suspension != NULL ? suspension->value.commit : "";
 }
 
-/* The end of a suspension or a hold brings changes into a commit that has had its trial. */
-bool apps_reloaded(struct commits *commits, const struct desired *old, const struct commit_row *row)
+bool apps_list_resumed(struct commits *commits, const struct commit_row *row)
 {
     const struct desired *next = row->desired;
     bool is_resumed = false;
 
-    for (size_t i = 0; may_go_back(next) && i < next->workload_count; i++) {
+    for (size_t i = 0; apps_may_go_back(next) && i < next->workload_count; i++) {
         const struct desired_workload *w = &next->workloads[i];
         const char *source = find_former_source(commits, w->app);
         struct standing item = get(commits, w->app, w->name);
 
-        if (source[0] != '\0' && standing_differs(old, w) &&
-            !held_apps_contain(&row->held, w->app) && !held_apps_contain(&row->held, item.name)) {
+        if (source[0] != '\0' && standing_differs(commits->base, w) &&
+            !held_apps_contain(&row->held, w->app) && !held_apps_contain(&row->held, item.name) &&
+            !standing_holds(&item, next, row->place, false)) {
             list_untried(commits, w, source);
             is_resumed = true;
         }
@@ -168,7 +158,7 @@ void apps_pass(struct commits *commits, const struct commit_view *view)
     const struct desired *desired = row->desired;
     bool is_mixed = !commits_all_current(commits), is_first = !row->proven || is_mixed;
 
-    for (size_t i = 0; may_go_back(desired) && i < desired->workload_count; i++) {
+    for (size_t i = 0; apps_may_go_back(desired) && i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
         enum evidence_why why = summarize(view, w);
         struct standing item = get(commits, w->app, w->name);
@@ -196,11 +186,11 @@ void apps_pass(struct commits *commits, const struct commit_view *view)
 /* The last good commit may itself rest on an entry, however many failures follow. So a full list
  * loses its newest entry, and review frees the last one when a good commit has used the list. */
 static void add_failure(struct commits *commits, struct standing *item,
-                        const struct commit_row *row, const struct desired_workload *culprit,
-                        const char *cause)
+                        const struct commit_row *row, const struct evidence *cause)
 {
     struct value_failed *list = item->value.failed;
-    struct value_failed failed = {.culprit = hash64_string(culprit->app), .place = row->place};
+    struct value_failed failed = {.culprit = hash64_string(cause->workload->app),
+                                  .place = row->place};
     size_t at = 0;
 
     if (item->value.ended_at != 0)
@@ -214,56 +204,65 @@ static void add_failure(struct commits *commits, struct standing *item,
     memmove(&list[1], &list[0], at % VALUE_FAILED_MAX * sizeof failed);
     list[0] = failed;
     item->value.failed_at = row->place;
-    utf8_shorten(item->value.cause, sizeof item->value.cause, cause);
+    utf8_shorten(item->value.cause, sizeof item->value.cause, cause->text);
     put(commits, item);
 }
 
 /* Fails the apps of those workloads of @a that @b lacks, or has in another version. */
 static void fail_differing(struct commits *commits, const struct commit_row *row,
                            const struct desired *a, const struct desired *b,
-                           const struct desired_workload *culprit, const char *cause)
+                           const struct evidence *cause)
 {
     for (const struct desired_workload *w = a->workloads; w < a->workloads + a->workload_count;
          w++) {
         struct standing item = get(commits, w->app, NULL);
 
-        if ((!standing_differs(b, w) && strcmp(w->app, culprit->app) != 0) ||
+        if ((!standing_differs(b, w) && strcmp(w->app, cause->workload->app) != 0) ||
             (has_failed(&item) && item.value.failed_at == row->place))
             continue;
         if (!has_failed(&item)) { /* review sets it */
             item.value.held_at[0] = '\0';
             item.value.held_place = 0;
         }
-        add_failure(commits, &item, row, culprit, cause);
+        add_failure(commits, &item, row, cause);
     }
 }
 
-void apps_fail(struct commits *commits, const struct commit_row *row,
-               const struct desired_workload *culprit, const char *cause)
+void apps_fail(struct commits *commits, const struct commit_row *row, const struct evidence *cause)
 {
     const struct desired *old = row != commits->choice.run  ? commits->base
                                 : commits->previous != NULL ? commits->previous
                                                             : commits->choice.good->desired;
 
-    if (old == NULL || !may_go_back(row->desired) || !commits_all_current(commits))
+    if (cause->workload == NULL || old == NULL || !apps_may_go_back(row->desired) ||
+        !commits_all_current(commits))
         return;
-    fail_differing(commits, row, row->desired, old, culprit, cause);
-    fail_differing(commits, row, old, row->desired, culprit, cause);
+    fail_differing(commits, row, row->desired, old, cause);
+    fail_differing(commits, row, old, row->desired, cause);
 }
 
 bool apps_fail_late(struct commits *commits, const struct commit_row *row,
-                    const struct desired_workload *culprit, const char *cause)
+                    const struct evidence *cause)
 {
-    struct standing item = get(commits, culprit->app, culprit->name);
+    const struct desired_workload *w = cause->workload;
+    struct standing item;
 
-    if (!commits_all_current(commits))
+    if (w == NULL || !apps_is_untried(commits, w) || !commits_all_current(commits))
         return false;
+    item = get(commits, w->app, w->name);
     outbox_event(commits->outbox, EFFECT_ERROR, "commit", "%.60s has failed at its first try: %s",
-                 culprit->name, cause);
+                 w->name, cause->text);
     item.value.untried = 0;
     item.value.failed[VALUE_FAILED_MAX - 1] = (struct value_failed){0};
-    add_failure(commits, &item, row, culprit, cause);
+    add_failure(commits, &item, row, cause);
     return true;
+}
+
+/* Whether @row was loaded with the present suspensions and standings. */
+static bool is_current(const struct commits *commits, const struct commit_row *row)
+{
+    return !commits->standing_dirty && !commits->suspend_dirty &&
+           row->held.number == commits->holds_number;
 }
 
 bool apps_is_reloading(const struct commits *commits, const struct commit_row *row)
@@ -271,8 +270,7 @@ bool apps_is_reloading(const struct commits *commits, const struct commit_row *r
     const struct standings *all = &commits->standings;
 
     for (size_t i = 0; i < all->count; i++)
-        if ((commits->holds_unsent || row->held.number != commits->holds_number) &&
-            all->items[i].value.held_at[0] != '\0' &&
+        if (!is_current(commits, row) && all->items[i].value.held_at[0] != '\0' &&
             standing_holds(&all->items[i], row->desired, row->place, false))
             return true;
     return false;
@@ -283,7 +281,6 @@ static void review(struct commits *commits, const struct commit_row *row, struct
 {
     struct value_standing *value = &item.value;
     bool is_later = row->place > value->failed_at;
-    bool is_current = !commits->holds_unsent && row->held.number == commits->holds_number;
     char app[NODE_NAME_MAX + 1];
     bool of_app = standing_split(&item, app) == NULL;
 
@@ -293,7 +290,7 @@ static void review(struct commits *commits, const struct commit_row *row, struct
         value->failed[VALUE_FAILED_MAX - 1] = (struct value_failed){0};
         value->held_place = row->place; /* an earlier good commit may have rested on that entry */
     } else if (commits_suspended(commits, app) == NULL &&
-               ((is_later && is_current && !held_apps_contain(&row->held, app)) ||
+               ((is_later && is_current(commits, row) && !held_apps_contain(&row->held, app)) ||
                 (of_app && row->place >= value->failed_at &&
                  standing_holds(&item, row->desired, INT64_MAX, false)))) {
         /* Another version has passed, or this one has passed on another node. The entries stay
@@ -351,19 +348,32 @@ static void send_holds(struct commits *commits)
     outbox_defer_free(commits->outbox, holds);
 }
 
-static void show_hold(struct commits *commits, const struct commit_row *row,
-                      const struct standing *item)
+void apps_create(struct commits *commits)
 {
-    char subject[RECORD_KEY_MAX], text[3 * VALUE_REASON_MAX], what[VALUE_REASON_MAX];
-    const char *slash = strchr(item->name, '/');
-    bool is_held = held_apps_contain(&row->held, item->name);
+    const struct standings *stored = commits->core->config.standings;
 
-    snprintf(subject, sizeof subject, TROUBLE "%s", item->name);
-    snprintf(text, sizeof text, "%s is held back at %.10s, because %s",
-             slash != NULL ? slash + 1 : item->name, item->value.held_at, item->value.cause);
-    utf8_shorten(what, sizeof what, text);
-    flock_trouble(commits->flock,
-                  &(struct node_event_trouble){.subject = subject, .what = is_held ? what : NULL});
+    for (size_t i = 0; stored != NULL && i < stored->count; i++)
+        merge(commits, stored->items[i].name, &stored->items[i].value);
+    commits->standing_dirty = false;
+    send_holds(commits);
+}
+
+void apps_show_holds(struct commits *commits, const struct commit_row *row)
+{
+    char subject[RECORD_KEY_MAX], what[VALUE_REASON_MAX];
+
+    for (size_t i = 0; i < commits->standings.count; i++) {
+        const struct standing *item = &commits->standings.items[i];
+        const char *slash = strchr(item->name, '/');
+        bool is_held = held_apps_contain(&row->held, item->name);
+
+        snprintf(subject, sizeof subject, TROUBLE "%s", item->name);
+        shorten_format(what, sizeof what, "%s is held back at %.10s, because %s",
+                       slash != NULL ? slash + 1 : item->name, item->value.held_at,
+                       item->value.cause);
+        flock_trouble(commits->flock, &(struct node_event_trouble){.subject = subject,
+                                                                   .what = is_held ? what : NULL});
+    }
 }
 
 void apps_update(struct commits *commits)
@@ -377,9 +387,11 @@ void apps_update(struct commits *commits)
             review(commits, row, all->items[i]);
     if (commits->standing_dirty)
         outbox_add(commits->outbox, EFFECT_STANDINGS)->standings = all;
-    if (commits->holds_unsent)
+    if (commits->suspend_dirty)
+        outbox_add(commits->outbox, EFFECT_SUSPENDED)->suspensions = &commits->suspensions;
+    if (commits->standing_dirty || commits->suspend_dirty)
         send_holds(commits);
-    for (size_t i = 0; runs && commits->holds_unshown && i < all->count; i++)
-        show_hold(commits, row, &all->items[i]);
-    commits->standing_dirty = commits->holds_unsent = commits->holds_unshown = false;
+    if (commits->standing_dirty && runs)
+        apps_show_holds(commits, row);
+    commits->standing_dirty = commits->suspend_dirty = false;
 }

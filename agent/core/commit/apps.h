@@ -13,11 +13,13 @@
 
 void apps_create(struct commits *commits);
 void apps_seen(struct commits *commits, const struct record_view *record);
-/* The new state of @row replaces @old, which is of the same commit. True: it needs a trial. */
-bool apps_reloaded(struct commits *commits, const struct desired *old,
-                   const struct commit_row *row);
+/* Lists what the end of a suspension or a hold changes in the running @row, which was loaded again.
+ * False: that is nothing, so it needs no trial. */
+bool apps_list_resumed(struct commits *commits, const struct commit_row *row);
+void apps_show_holds(struct commits *commits, const struct commit_row *row); /* it runs */
 void apps_update(struct commits *commits); /* at the end of a step */
 
+bool apps_may_go_back(const struct desired *desired); /* its settings allow a rollback */
 /* Whether this version of @w belongs to a good commit, but has passed no health check. */
 bool apps_is_untried(const struct commits *commits, const struct desired_workload *w);
 /* Whether the state of @row has a failed version and is being loaded again, so gets no verdict. */
@@ -26,13 +28,12 @@ bool apps_is_reloading(const struct commits *commits, const struct commit_row *r
 const char *apps_find_source(const struct commits *commits, const struct commit_row *row,
                              const char *app);
 
-/* Rule 1: @culprit has failed @row, which runs or is held here. */
-void apps_fail(struct commits *commits, const struct commit_row *row,
-               const struct desired_workload *culprit, const char *cause);
+/* Rule 1: @row, which runs or is held here, has failed by @cause. */
+void apps_fail(struct commits *commits, const struct commit_row *row, const struct evidence *cause);
 /* Rule 2: the running commit is about to become good. */
 void apps_pass(struct commits *commits, const struct commit_view *view);
-/* Rule 3: the untried @culprit of @row has failed. False: it cannot go back. */
+/* Rule 3. False: @cause is about no untried workload of @row, or that cannot go back. */
 bool apps_fail_late(struct commits *commits, const struct commit_row *row,
-                    const struct desired_workload *culprit, const char *cause);
+                    const struct evidence *cause);
 
 #endif

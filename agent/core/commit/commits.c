@@ -7,16 +7,14 @@
 
 #include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
-#include "agent/core/commit/unbuilt.h"
+#include "agent/core/commit/gates.h"
 #include "agent/desired/protection.h"
 #include "proto/record/value_codec.h"
-#include "proto/wire/codec_io.h"
 
 #define HOLDUP_KEY "holdup"
 #define FLUX_NOTE "k3s was not rolled back: it keeps what Flux has applied"
 
-/* Makes *@kept a share of @desired; either may be NULL. */
-static void keep(struct desired **kept, struct desired *desired)
+void commits_keep(struct desired **kept, struct desired *desired)
 {
     struct desired *old = *kept;
 
@@ -79,7 +77,7 @@ void commits_mark_good(struct commits *commits, struct commit_row *row, bool was
     if (effect != NULL && was_tried)
         memcpy(effect->ready, row->id, sizeof effect->ready);
     commits->unproven = 0;
-    keep(&commits->previous, NULL);
+    commits_keep(&commits->previous, NULL);
 }
 
 static void set_mark(struct commits *commits, char mark[COMMIT_TEXT], const char *commit)
@@ -90,15 +88,7 @@ static void set_mark(struct commits *commits, char mark[COMMIT_TEXT], const char
     (void)emit_marks(commits);
 }
 
-/* ---- the gates ---- */
-
-void commits_enter_gates(struct commits *commits, struct commit_row *row)
-{
-    rows_set(&commits->table, row,
-             strcmp(row->id, commits->marks.passed) == 0 ? ROW_STORING
-             : unbuilt_must_hold(commits, row->desired)  ? ROW_BUILDING
-                                                         : ROW_AWAITING_CANARY);
-}
+/* ---- the switch ---- */
 
 void commits_loaded(struct commits *commits, const struct node_event_desired *event)
 {
@@ -108,7 +98,7 @@ void commits_loaded(struct commits *commits, const struct node_event_desired *ev
     bool has_run = row->state == ROW_TRYING || row == commits->choice.good;
 
     if (commits->store_failed)
-        keep(&commits->stored, NULL);
+        commits_keep(&commits->stored, NULL);
     commits->store_failed = false;
     if (!event->is_older)
         commits->table.head = row;
@@ -131,43 +121,8 @@ void commits_loaded(struct commits *commits, const struct node_event_desired *ev
     snprintf(row->subject, sizeof row->subject, "%s", event->subject != NULL ? event->subject : "");
     snprintf(row->canary, sizeof row->canary, "%s", event->canary != NULL ? event->canary : "");
     if (!has_run && row->state != ROW_FAILED && !(event->is_older && row->state == ROW_GOOD))
-        commits_enter_gates(commits, row);
+        gates_enter(commits, row);
 }
-
-static void hold(struct commits *commits, struct desired *desired)
-{
-    struct held_commit *held = &commits->held;
-
-    if (held->desired == desired)
-        return;
-    if (held->desired != NULL)
-        keep(&held->dropped, held->desired);
-    keep(&held->desired, desired);
-    held->number++;
-    held->waits_for[0] = '\0';
-    held->is_building = false;
-    held->missed_at = MONO_NEVER;
-    held->fetch_until = mono_add(commits->core->now, UNBUILT_FETCH_MS);
-    snprintf(held->progress, sizeof held->progress, "checking its builds and downloads");
-}
-
-/* unbuilt_update opens the first gate. A commit that passes all three at once is never held. */
-static void open_gates(struct commits *commits, struct commit_row *row)
-{
-    if (row == NULL || commits->held.desired != row->desired)
-        hold(commits, row != NULL && row->state < ROW_STORING &&
-                              (row->state == ROW_BUILDING || canary_list(commits, row)[0] != '\0')
-                          ? row->desired
-                          : NULL);
-    if (row != NULL && row->state == ROW_AWAITING_CANARY && !canary_is_awaited(commits, row))
-        rows_set(&commits->table, row, ROW_STORING);
-    if (row != NULL && row->state == ROW_STORING && !row->must_store) {
-        rows_set(&commits->table, row, ROW_TRYING);
-        hold(commits, NULL);
-    }
-}
-
-/* ---- the switch ---- */
 
 /* Begins the trial of @row, unless it is good, or is proven and replaces a failed commit. */
 static void begin_commit(struct commits *commits, struct commit_row *row)
@@ -190,8 +145,8 @@ static void begin_commit(struct commits *commits, struct commit_row *row)
     if (commits_is_back(commits) && commits->base != NULL)
         commits_report_rollback(commits, commits->core->desired, row->desired);
     commits->unproven = commits->rollout.state == ROLLOUT_GOOD ? 0 : commits->unproven + 1;
-    keep(&commits->previous, commits->unproven > 0 ? commits->base : NULL);
-    if (row->state == ROW_TRYING && canary_list(commits, row)[0] != '\0')
+    commits_keep(&commits->previous, commits->unproven > 0 ? commits->base : NULL);
+    if (row->state == ROW_TRYING && canary_is_other(commits, row))
         set_mark(commits, commits->marks.passed, row->id);
     if (commits->rollout.state == ROLLOUT_GOOD && row->state != ROW_GOOD)
         commits_mark_good(commits, row, false);
@@ -209,9 +164,11 @@ static struct desired *switch_to(struct commits *commits, struct commit_row *row
 {
     struct desired *guard = find_guard(&commits->choice), *state;
 
-    if (row->desired == commits->base && guard == commits->guard)
+    if (row->desired == commits->base
+            ? guard == commits->guard
+            : row == commits_running(commits) && apps_is_reloading(commits, row))
         return NULL;
-    keep(&commits->guard, guard);
+    commits_keep(&commits->guard, guard);
     state = desired_copy(row->desired);
     if (state == NULL || (guard != NULL && protection_keep(state, desired_share(guard)) != 0))
         commits->outbox->no_memory = true;
@@ -222,13 +179,13 @@ static struct desired *switch_to(struct commits *commits, struct commit_row *row
     }
     if (strcmp(row->id, commits->own.commit) != 0) {
         begin_commit(commits, row);
-    } else if (apps_reloaded(commits, commits->base, row) && !commits_on_trial(commits)) {
-        keep(&commits->previous, commits->base);
+    } else if (apps_list_resumed(commits, row) && !commits_on_trial(commits)) {
+        commits_keep(&commits->previous, commits->base);
         commits_reopen(commits);
     }
-    keep(&commits->base, row->desired);
+    commits_keep(&commits->base, row->desired);
     commits->refusal.state = 0;
-    commits->holds_unshown = true;
+    apps_show_holds(commits, row);
     return state;
 }
 
@@ -238,11 +195,11 @@ struct desired *commits_choose(struct commits *commits)
     struct commit_choice *choice = &commits->choice;
 
     *choice = rows_choose(table);
-    open_gates(commits, choice->prepare);
+    gates_open(commits, choice->prepare);
     if (choice->prepare != NULL)
         *choice = rows_choose(table);
     for (struct commit_row *row = table->rows; row < table->rows + table->count; row++)
-        if (row->state >= ROW_BUILDING && row->state <= ROW_TRYING && row != choice->run &&
+        if (row->state >= ROW_PLACING && row->state <= ROW_TRYING && row != choice->run &&
             row != choice->prepare)
             rows_set(table, row, ROW_REPLACED);
     if (choice->run == NULL || choice->run->desired == NULL)
@@ -261,7 +218,7 @@ static void store(struct commits *commits)
         row = commits->choice.run;
     if (row == NULL || row->desired == NULL || row->desired == commits->stored)
         return;
-    keep(&commits->stored, row->desired);
+    commits_keep(&commits->stored, row->desired);
     outbox_add(commits->outbox, EFFECT_STORE)->store =
         (struct effect_store){row->desired, row->parent, row->subject};
 }
@@ -276,10 +233,10 @@ static void write_reason(const struct commits *commits, struct value_commit *val
     else if (held->waits_for[0] != '\0')
         snprintf(value->reason, sizeof value->reason,
                  "%.10s waits until it is ready on the canary %s%s", value->next, held->waits_for,
-                 held->missed ? ", which is unavailable" : "");
+                 held->holdup.why == VALUE_HOLDUP_CANARY_AWAY ? ", which is unavailable" : "");
     else if (held->desired != NULL)
         snprintf(value->reason, sizeof value->reason, "%.10s is not applied yet: %.*s", value->next,
-                 UNBUILT_PROGRESS_MAX, held->progress);
+                 UNBUILT_PROGRESS_MAX, held->holdup.progress);
     else if (value->health == VALUE_HEALTH_BACK && flux)
         snprintf(value->reason, sizeof value->reason, "%.*s%s" FLUX_NOTE,
                  (int)(sizeof value->reason - sizeof ". " FLUX_NOTE), commits->undone,
@@ -300,39 +257,27 @@ static uint8_t find_health(const struct commits *commits)
                                     : rollout_health(&commits->rollout, commits->core->now);
 }
 
-enum holdup commits_read_holdup(const struct commits *commits, const struct peer *peer,
-                                char commit[COMMIT_TEXT])
+bool commits_read_holdup(const struct commits *commits, const struct peer *peer,
+                         struct value_holdup *holdup)
 {
     struct record_view record;
-    struct unpack u;
-    uint64_t why;
 
-    if (records_get(commits->flock->records, peer->id, HOLDUP_KEY, &record) != ERR_NONE)
-        return HOLDUP_NONE;
-    unpack_begin(&u, record.value, record.value_len);
-    unpack_fields(&u, 2);
-    why = unpack_uint(&u, HOLDUP_REFUSED, HOLDUP_CANARY_AWAY);
-    unpack_text(&u, commit, COMMIT_TEXT);
-    return unpack_end(&u) == WIRE_OK ? (enum holdup)why : HOLDUP_NONE;
+    return records_get(commits->flock->records, peer->id, HOLDUP_KEY, &record) == ERR_NONE &&
+           value_holdup_decode(record.value, record.value_len, holdup) == ERR_NONE;
 }
 
 /* Says in a code what write_reason says in a sentence. */
 static void publish_holdup(struct commits *commits)
 {
-    const struct held_commit *held = &commits->held;
-    bool refused = commits->refusal.state != 0;
-    uint8_t bytes[2 * COMMIT_TEXT];
-    struct pack p;
+    struct value_holdup refused = {.why = VALUE_HOLDUP_REFUSED};
+    const struct value_holdup *value =
+        commits->refusal.state != 0 ? &refused : &commits->held.holdup;
+    uint8_t bytes[RECORD_VALUE_MAX];
     size_t len;
 
-    pack_begin(&p, bytes, sizeof bytes);
-    pack_array(&p, 2);
-    pack_uint(&p, refused                                      ? HOLDUP_REFUSED
-                  : held->waits_for[0] != '\0' && held->missed ? HOLDUP_CANARY_AWAY
-                  : held->is_building                          ? HOLDUP_BUILDING
-                                                               : HOLDUP_WAITING);
-    pack_text(&p, refused ? commits->refusal.commit : commits->own.next, COMMIT_TEXT);
-    if ((refused || held->desired != NULL) && pack_end(&p, &len) == ERR_NONE)
+    memcpy(refused.commit, commits->refusal.commit, sizeof refused.commit);
+    if (value->commit[0] != '\0' &&
+        value_holdup_encode(value, bytes, sizeof bytes, &len) == ERR_NONE)
         flock_publish(commits->flock, HOLDUP_KEY, bytes, len);
     else
         flock_unpublish(commits->flock, HOLDUP_KEY);
@@ -349,9 +294,8 @@ static void publish(struct commits *commits, bool always)
                                              : VALUE_COMMIT_NONE;
     own->health = find_health(commits);
     memcpy(own->bad, failure_announced(commits), sizeof own->bad);
-    own->next[0] = own->reason[0] = '\0';
-    if (commits->held.desired != NULL)
-        memcpy(own->next, commits->held.desired->commit, sizeof own->next);
+    memcpy(own->next, commits->held.holdup.commit, sizeof own->next);
+    own->reason[0] = '\0';
     write_reason(commits, own);
     if (!always && own->state == shown->state && own->health == shown->health &&
         strcmp(own->commit, shown->commit) == 0 && strcmp(own->bad, shown->bad) == 0 &&
@@ -381,10 +325,8 @@ mono_t commits_deadline(const struct commits *commits)
     for (size_t i = 0; i < commits->table.count; i++)
         if (!mono_reached(commits->core->now, commits->table.rows[i].retry))
             next = mono_min(next, commits->table.rows[i].retry);
-    if (unbuilt_commit(commits) != NULL && commits->core->desired != NULL && !commits->core->left)
-        next = mono_min(next, commits->held.fetch_until);
     next = mono_min(next, rollout_deadline(&commits->rollout, commits->core->now));
-    return mono_min(next, commits->held.missed_at);
+    return mono_min(next, gates_deadline(commits));
 }
 
 void commits_create(struct commits *commits, const struct core *core, struct outbox *outbox,
@@ -393,7 +335,7 @@ void commits_create(struct commits *commits, const struct core *core, struct out
     commits->core = core;
     commits->outbox = outbox;
     commits->flock = flock;
-    commits->suspend_at = commits->held.missed_at = commits->listen_until = MONO_NEVER;
+    commits->suspend_at = commits->listen_until = MONO_NEVER;
     if (core->config.marks != NULL)
         commits->marks = *core->config.marks;
     rows_restore(&commits->table, &commits->marks);

@@ -7,26 +7,25 @@
 #include "agent/core/commit/standing.h"
 #include "agent/core/commit/rows.h"
 #include "agent/core/flock/flock.h"
+#include "proto/record/value_trial.h"
 
-#define COMMITS_LISTEN_MS                                                                          \
-    3000 /* after a boot, nothing starts so long while a peer is not heard                         \
-          */
+#define COMMITS_LISTEN_MS 3000 /* after a boot, nothing starts so long while a peer is unheard */
 
-struct held_commit {                   /* the prepared commit, if it has had to wait */
-    struct desired *desired;           /* NULL: no commit is held */
-    struct desired *dropped;           /* the one before; the builds may still point into it */
-    uint64_t number;                   /* grows whenever .desired changes */
+struct held_commit {         /* the prepared commit, if it has had to wait */
+    struct desired *desired; /* NULL: no commit is held */
+    struct desired *dropped; /* the one before; the builds may still point into it */
+    uint64_t number;         /* grows whenever .desired changes */
+    mono_t since;
+    struct value_holdup holdup;
     char waits_for[NODE_NAME_MAX + 1]; /* the first canary that has not reported it ready, or "" */
-    bool missed;                       /* waits_for is absent, and that was reported */
-    mono_t missed_at; /* when to report that; MONO_NEVER: present, or already reported */
-    char progress[VALUE_REASON_MAX]; /* how far its results are */
-    bool is_building;                /* this node is making one of them */
-    mono_t fetch_until;              /* peers without the commit are awaited; MONO_NEVER: no more */
-    uint64_t made_elsewhere;         /* the key of a result that fails only on this node */
+    mono_t missed_at;                  /* when its absence is reported; MONO_NEVER: it is present */
+    uint64_t made_elsewhere;           /* the key of a result that fails only on this node */
 };
 
-/* Why a node does not run a commit, as the record "holdup" says it. New codes go at the end. */
-enum holdup { HOLDUP_NONE, HOLDUP_REFUSED, HOLDUP_BUILDING, HOLDUP_WAITING, HOLDUP_CANARY_AWAY };
+struct blame { /* a failure, as the records "failure" and "culprit" say it */
+    struct value_failure failure;
+    struct value_culprit culprit;
+};
 
 struct refusal {
     uint8_t state; /* VALUE_COMMIT_FAILED or VALUE_COMMIT_DIVERGED; 0: nothing is refused */
@@ -53,7 +52,7 @@ struct commits {
     const struct commit_row *ahead; /* a peer runs it, while this node builds; or NULL */
 
     struct rollout rollout;         /* the trial of the running commit */
-    struct value_failure unready;   /* what it found last; .commit "": all was ready */
+    struct blame unready;           /* what it found last; without a commit, all was ready */
     uint64_t unfit;                 /* workloads of the last good state that fit no node, as bits */
     unsigned unproven;              /* commits that were applied since the last good one */
     char undone[VALUE_REASON_MAX];  /* what the last rollback undid; "": only the failed commit */
@@ -65,8 +64,7 @@ struct commits {
     struct standings standings;
     struct suspensions suspensions;
     uint64_t holds_number;              /* of the last EFFECT_HOLDS */
-    bool holds_unsent, holds_unshown;   /* the executor, or the status, lacks the latest */
-    bool suspend_dirty, standing_dirty; /* the store lacks the latest */
+    bool suspend_dirty, standing_dirty; /* the store and the executor lack the latest */
     mono_t suspend_at;                  /* the next expiry check; MONO_NEVER: none expires */
 };
 
@@ -87,7 +85,7 @@ void commits_result(struct commits *commits, const struct node_event_commit *eve
 mono_t commits_deadline(const struct commits *commits);
 
 /* ---- in each step, in this order ---- */
-/* Takes in the peers' records. True: .is_uninformed or .ahead has changed. */
+/* Takes in the peers' records and chooses. True: .is_uninformed or .ahead has changed. */
 bool commits_survey(struct commits *commits);
 /* Returns the state that is to run from now on, which the caller frees; NULL: nothing changes. */
 struct desired *commits_choose(struct commits *commits);
@@ -100,12 +98,9 @@ bool commits_is_back(const struct commits *commits); /* a good commit runs in pl
 bool commits_all_current(const struct commits *commits); /* no member is older than release 0.4 */
 /* Whether @peer runs a commit that has passed its health check. */
 bool commits_peer_proven(const struct peer *peer);
-/* Whether any peer, present or not, has said that of @commit. */
-bool commits_is_proven_by_peer(const struct commits *commits, const char *commit);
-
-/* Why @peer does not run a commit, which goes to @commit. A release before 0.4 does not say. */
-enum holdup commits_read_holdup(const struct commits *commits, const struct peer *peer,
-                                char commit[COMMIT_TEXT]);
+/* Why @peer does not run a commit. False: it does not say, as no release before 0.4 does. */
+bool commits_read_holdup(const struct commits *commits, const struct peer *peer,
+                         struct value_holdup *holdup);
 
 /* ---- the trial: probation.c ---- */
 bool commits_on_trial(const struct commits *commits); /* true: call commits_evaluate */
@@ -114,10 +109,12 @@ void commits_add_evidence(const struct commits *commits, struct commit_view *vie
 void commits_evaluate(struct commits *commits, struct commit_view *view);
 /* Begins a new trial of the running commit, for a workload that is untried. */
 void commits_reopen(struct commits *commits);
-/* The good state that the trial compares @w with; NULL: it is not known, or @w is proven. */
+/* The good state that @w of @row is compared with; NULL: it is not known, or @w is proven. */
 const struct desired *commits_find_before(const struct commits *commits,
+                                          const struct commit_row *row,
                                           const struct desired_workload *w);
-/* Whether @w differs from the last good state or is untried, so that it counts for the trial. */
+/* Whether @w differs from the last good state or is untried, so that it counts for the trial. A
+ * CronWorkload is waived, since its next run may be a month away, and the push says so. */
 bool commits_changed(const struct commits *commits, const struct desired_workload *w);
 /* Whether @w differs from the commit that was applied before, good or not. */
 bool commits_just_changed(const struct commits *commits, const struct desired_workload *w);
@@ -155,15 +152,10 @@ bool commits_peer_k3s(const struct flock *flock, const struct peer *peer, struct
 /* Stores the marks. @failed: the row that has just failed, or NULL; @reason: why. */
 void commits_persist(struct commits *commits, const struct commit_row *failed, const char *reason);
 void commits_mark_good(struct commits *commits, struct commit_row *row, bool was_tried);
-void commits_enter_gates(struct commits *commits, struct commit_row *row);
+void commits_keep(struct desired **kept, struct desired *desired); /* shares it; NULL is allowed */
 void commits_request(struct commits *commits);
 /* After a rollback from @old to @now: says in the commit record and an event what else it undid. */
 void commits_report_rollback(struct commits *commits, const struct desired *old,
                              const struct desired *now);
-/* The canaries of @row, unless this node is one of them; "": none. */
-const char *canary_list(const struct commits *commits, const struct commit_row *row);
-bool canary_is_awaited(struct commits *commits, const struct commit_row *row);
-/* Whether @peer holds @commit back until the canaries have tried it. */
-bool canary_holds(const struct peer *peer, const char *commit);
 
 #endif

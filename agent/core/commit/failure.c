@@ -3,7 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/commit/apps.h"
+
 #define KEY "failure"
+#define CULPRIT_KEY "culprit"
 
 /* ---- the cause ---- */
 
@@ -26,29 +29,54 @@ static bool adopt(struct commits *commits, const struct value_failure *failure)
     return true;
 }
 
-/* Offers @failure as what this node has found now. */
-static void offer(struct commits *commits, struct value_failure failure)
+struct blame failure_describe(const struct commit_row *row, const struct evidence *cause)
 {
-    const struct value_failure *known = &commits->marks.failure;
+    struct blame found = {.failure.since = cause->log_since > 0 ? cause->log_since : 0,
+                          .culprit = {.stage = cause->stage, .applied = row->state >= ROW_TRYING}};
 
-    failure.number = known->number + (strcmp(known->commit, failure.commit) != 0);
-    failure.until = commits->core->wall > 0 ? commits->core->wall : 0;
-    snprintf(failure.node, sizeof failure.node, "%s", commits->core->config.head.name);
-    (void)adopt(commits, &failure);
+    memcpy(found.failure.commit, row->id, COMMIT_TEXT);
+    memcpy(found.failure.log, cause->log, sizeof cause->log);
+    memcpy(found.failure.cause, cause->text, sizeof cause->text);
+    memcpy(found.culprit.commit, row->id, COMMIT_TEXT);
+    if (cause->workload != NULL)
+        snprintf(found.culprit.workload, NODE_NAME_MAX + 1, "%s", cause->workload->name);
+    return found;
 }
 
-void failure_prepare(struct commits *commits, const struct commit_view *view)
+bool failure_read_culprit(const struct commits *commits, struct value_culprit *culprit)
 {
-    struct value_failure *unready = &commits->unready;
+    const struct value_failure *failure = &commits->marks.failure;
+    struct record_view record;
 
-    unready->commit[0] = '\0';
-    if (view->rollout.ready)
-        return;
-    unready->waited = view->rollout.blocked;
-    unready->since = view->cause->log_since > 0 ? view->cause->log_since : 0;
-    memcpy(unready->commit, commits->own.commit, sizeof unready->commit);
-    memcpy(unready->log, view->cause->log, sizeof unready->log);
-    memcpy(unready->cause, view->cause->text, sizeof unready->cause);
+    for (size_t i = 0; i < commits->flock->peer_count; i++) {
+        const struct peer *peer = &commits->flock->peers[i];
+
+        if (strcmp(peer->head.name, failure->node) == 0 &&
+            records_get(commits->flock->records, peer->id, CULPRIT_KEY, &record) == ERR_NONE)
+            return value_culprit_decode(record.value, record.value_len, culprit) == ERR_NONE &&
+                   strcmp(culprit->commit, failure->commit) == 0;
+    }
+    return false;
+}
+
+void failure_offer(struct commits *commits, struct blame found)
+{
+    const struct value_failure *known = &commits->marks.failure;
+    bool is_new = strcmp(known->commit, found.failure.commit) != 0;
+    uint8_t bytes[RECORD_VALUE_MAX];
+    struct value_culprit last;
+    size_t len;
+
+    found.failure.number = known->number + is_new;
+    found.failure.until = commits->core->wall > 0 ? commits->core->wall : 0;
+    memcpy(found.failure.node, commits->core->config.head.name, sizeof found.failure.node);
+    if (failure_read_culprit(commits, &last) && last.workload[0] != '\0' &&
+        strcmp(last.workload, found.culprit.workload) == 0)
+        memcpy(found.culprit.before, is_new ? last.commit : last.before, COMMIT_TEXT);
+    if (value_failure_outranks(&found.failure, known) &&
+        value_culprit_encode(&found.culprit, bytes, sizeof bytes, &len) == ERR_NONE)
+        flock_publish(commits->flock, CULPRIT_KEY, bytes, len);
+    (void)adopt(commits, &found.failure);
 }
 
 void failure_seen(struct commits *commits, const struct record_view *record)
@@ -84,6 +112,7 @@ const struct value_failure *failure_current(const struct commits *commits)
 static void give_up(struct commits *commits, const char *commit, const char *node)
 {
     const struct value_failure *failure = &commits->marks.failure;
+    const struct value_failure *unready = &commits->unready.failure;
     struct commit_row *row = rows_add(&commits->table, commit, true);
     bool is_in_use = row == commits->choice.prepare || row == commits->choice.run;
     char cause[VALUE_REASON_MAX];
@@ -94,9 +123,9 @@ static void give_up(struct commits *commits, const char *commit, const char *nod
         return;
     row->quiet = row->state == ROW_AWAITING_CANARY;
     rows_set(&commits->table, row, ROW_FAILED);
-    if (strcmp(failure->commit, row->id) == 0 && failure->waited && !commits->unready.waited &&
-        strcmp(commits->unready.commit, row->id) == 0)
-        offer(commits, commits->unready); /* the peer may have waited for this instance */
+    if (strcmp(failure->commit, row->id) == 0 && failure->waited && !unready->waited &&
+        strcmp(unready->commit, row->id) == 0)
+        failure_offer(commits, commits->unready); /* the peer may have waited for this instance */
     if (strcmp(failure->commit, row->id) == 0)
         memcpy(cause, failure->cause, sizeof cause);
     else
@@ -110,23 +139,13 @@ static void give_up(struct commits *commits, const char *commit, const char *nod
                      row == commits->choice.run ? commits->marks.good[0] : commits->own.commit);
 }
 
-void failure_report(struct commits *commits, bool gives_up)
+void failure_reject(struct commits *commits, const struct commit_row *row,
+                    const struct evidence *cause)
 {
-    offer(commits, commits->unready);
-    if (gives_up)
-        give_up(commits, commits->own.commit, commits->core->config.head.name);
-}
-
-void commits_fail(struct commits *commits, const char *commit, const char *cause, const char *log,
-                  int64_t since)
-{
-    struct value_failure failure = {.since = since > 0 ? since : 0};
-
-    snprintf(failure.log, sizeof failure.log, "%s", log);
-    snprintf(failure.commit, sizeof failure.commit, "%s", commit);
-    snprintf(failure.cause, sizeof failure.cause, "%s", cause);
-    offer(commits, failure);
-    give_up(commits, commit, commits->core->config.head.name);
+    apps_fail(commits, row, cause);
+    failure_offer(commits,
+                  row == commits->choice.run ? commits->unready : failure_describe(row, cause));
+    give_up(commits, row->id, commits->core->config.head.name);
 }
 
 void failure_follow(struct commits *commits, const struct peer *peer)
@@ -147,7 +166,7 @@ void failure_update(struct commits *commits)
     const struct commit_row *row = rows_find(&commits->table, commits->marks.failure.commit);
 
     if (row == NULL || row->desired == NULL || !row->desired->sync.rollback || row->proven ||
-        commits->choice.good == NULL || row->state < ROW_BUILDING || row->state > ROW_TRYING)
+        commits->choice.good == NULL || row->state < ROW_PLACING || row->state > ROW_TRYING)
         return;
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];

@@ -4,15 +4,14 @@
 
 #include "agent/core/commit/commits.h"
 
-/* Gives up @commit, which runs or is held here, at once. @cause begins with the workload. The log
- * of the process @log, if that is not "", explains it from the Unix time @since on. */
-void commits_fail(struct commits *commits, const char *commit, const char *cause, const char *log,
-                  int64_t since);
+struct blame failure_describe(const struct commit_row *row, const struct evidence *cause);
+void failure_offer(struct commits *commits, struct blame found); /* publishes what it found now */
+/* Gives up @row, which runs or is at a gate here, and holds back the apps that it changed. */
+void failure_reject(struct commits *commits, const struct commit_row *row,
+                    const struct evidence *cause);
+/* The codes of the latest failure. False: the node that found it has restarted, or is older. */
+bool failure_read_culprit(const struct commits *commits, struct value_culprit *culprit);
 
-/* Publishes why the commit on trial has failed here. With @gives_up, it is marked as bad. */
-void failure_report(struct commits *commits, bool gives_up);
-/* Keeps the description in @view, in case a peer gives the commit up and knows less. */
-void failure_prepare(struct commits *commits, const struct commit_view *view);
 void failure_publish(struct commits *commits);
 void failure_seen(struct commits *commits, const struct record_view *record);
 void failure_follow(struct commits *commits, const struct peer *peer); /* its record "commit" */

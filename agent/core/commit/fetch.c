@@ -4,14 +4,13 @@
 #include <string.h>
 
 #include "agent/core/commit/failure.h"
+#include "agent/core/commit/gates.h"
 #include "agent/desired/versions.h"
 #include "proto/base/backoff.h"
 
 #define FETCH_RETRY_MS 2000
 #define FETCH_RETRY_MAX_MS 60000
-#define FETCH_AWAITED_MS                                                                           \
-    16000 /* once the retries are this far apart, workloads start without it                       \
-           */
+#define FETCH_AWAITED_MS 16000 /* with retries this far apart, workloads start without it */
 
 /* ---- the peers ---- */
 
@@ -35,13 +34,6 @@ bool commits_peer_proven(const struct peer *peer)
            (c->health == VALUE_HEALTH_BACK && strcmp(c->commit, c->bad) != 0);
 }
 
-bool commits_is_proven_by_peer(const struct commits *commits, const char *commit)
-{
-    const struct commit_row *row = rows_find(&commits->table, commit);
-
-    return row != NULL && row->proven;
-}
-
 /* Takes back a bad mark, because the commit has become good on @peer meanwhile. */
 static void unmark(struct commits *commits, struct commit_row *row, const struct peer *peer)
 {
@@ -52,7 +44,7 @@ static void unmark(struct commits *commits, struct commit_row *row, const struct
     if (strcmp(row->id, commits->own.commit) == 0)
         rows_set(&commits->table, row, ROW_TRYING);
     else if (row->desired != NULL)
-        commits_enter_gates(commits, row);
+        gates_enter(commits, row);
     else
         rows_set(&commits->table, row, ROW_WANTED);
     commits_persist(commits, NULL, "");
@@ -106,7 +98,7 @@ bool commits_survey(struct commits *commits)
 
     read_peers(commits);
     failure_update(commits);
-    choice = rows_choose(table);
+    commits->choice = choice = rows_choose(table);
     commits->is_uninformed = !mono_is_never(commits->listen_until);
     commits->ahead = NULL;
     for (struct commit_row *row = table->rows; row < table->rows + table->count; row++) {

@@ -40,6 +40,7 @@ enum evidence_why {
 struct evidence {
     enum evidence_why why;
     const struct desired_workload *workload; /* NULL: the item is about no single workload */
+    uint8_t stage;               /* enum value_culprit_stage, for the report of a failure */
     mono_t since;                /* TRYING: when its time began; 0 ms: with the commit */
     mono_t at;                   /* see the codes; 0 ms: none */
     char text[VALUE_REASON_MAX]; /* for people */

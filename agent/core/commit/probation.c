@@ -6,6 +6,7 @@
 
 #include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
+#include "agent/core/commit/gates.h"
 
 /* ---- what the commit changed ---- */
 
@@ -20,13 +21,14 @@ bool commits_changed(const struct commits *commits, const struct desired_workloa
 }
 
 const struct desired *commits_find_before(const struct commits *commits,
+                                          const struct commit_row *row,
                                           const struct desired_workload *w)
 {
-    const struct commit_row *row = commits->choice.run;
-
-    if (row->state == ROW_GOOD) /* only the end of a suspension is new then */
-        return apps_is_untried(commits, w) ? commits->previous : NULL;
-    return row->proven ? NULL : find_baseline(commits);
+    if (row->state != ROW_GOOD)
+        return row->proven ? NULL : find_baseline(commits);
+    if (!apps_is_untried(commits, w)) /* only the end of a suspension is new */
+        return NULL;
+    return row->desired == commits->base ? commits->previous : commits->base;
 }
 
 bool commits_just_changed(const struct commits *commits, const struct desired_workload *w)
@@ -96,7 +98,6 @@ static void give_verdict(struct commits *commits, struct commit_view *view)
     struct commit_row *row = commits->choice.run;
     const struct desired_workload *culprit = view->cause != NULL ? view->cause->workload : NULL;
     bool is_late = culprit != NULL && apps_is_untried(commits, culprit);
-    const char *why = view->cause != NULL ? view->cause->text : "";
 
     /* An untried version came with a commit that is good, so the running one is not at fault. */
     view->rollout.has_way_back = commits->choice.good != NULL && row->state != ROW_GOOD && !is_late;
@@ -110,22 +111,21 @@ static void give_verdict(struct commits *commits, struct commit_view *view)
         break;
     case ROLLOUT_BECOMES_BAD:
         assert(!view->rollout.ready && !row->proven);
-        if (culprit != NULL)
-            apps_fail(commits, row, culprit, why);
-        failure_report(commits, true);
+        failure_reject(commits, row, view->cause);
         break;
     case ROLLOUT_BECOMES_UNHEALTHY:
-        if (is_late && apps_fail_late(commits, row, culprit, why)) {
+        if (apps_fail_late(commits, row, view->cause)) {
             commits_reopen(commits); /* for the version that comes back */
             break;
         }
         outbox_event(commits->outbox, EFFECT_ERROR, "commit",
-                     "commit %.10s is not healthy: %s. It stays applied: %s", row->id, why,
+                     "commit %.10s is not healthy: %s. It stays applied: %s", row->id,
+                     view->cause->text,
                      view->rollout.peers_good     ? "it is good on other nodes"
                      : commits->rollout.roll_back ? "there is no commit to roll back to"
                                                   : "sync.rollback is false");
         if (!view->rollout.peers_good && !is_late)
-            failure_report(commits, false);
+            failure_offer(commits, commits->unready);
         break;
     }
 }
@@ -162,7 +162,9 @@ void commits_evaluate(struct commits *commits, struct commit_view *view)
     commits_view_k3s(commits, view);
     view->cause = judge_evidence(view->items, view->count, &view->rollout);
     view_peers(commits, &view->rollout);
-    failure_prepare(commits, view);
+    commits->unready = view->rollout.ready ? (struct blame){0}
+                                           : failure_describe(commits->choice.run, view->cause);
+    commits->unready.failure.waited = view->rollout.blocked;
     if (!commits->outbox->no_memory && !apps_is_reloading(commits, commits->choice.run) &&
         !commits->door_reloading)
         give_verdict(commits, view);

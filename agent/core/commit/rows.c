@@ -140,7 +140,7 @@ struct commit_choice rows_choose(const struct commit_table *table)
             choice.good = row;
         else if (row->state == ROW_TRYING)
             keep_newer(table, &choice.run, row);
-        else if (row->state >= ROW_BUILDING && row->state <= ROW_STORING)
+        else if (row->state >= ROW_PLACING && row->state <= ROW_STORING)
             keep_newer(table, &choice.prepare, row);
         else if (row->state == ROW_FAILED && row->desired != NULL)
             keep_newer(table, &choice.failed, row);

@@ -13,7 +13,8 @@ enum row_state {
     ROW_REFUSED,  /* it is invalid, or of another history */
     ROW_REPLACED, /* a newer commit has taken its place */
     ROW_FAILED,
-    ROW_BUILDING, /* the three gates, in the order in which a loaded commit passes them */
+    ROW_PLACING, /* the gates, in the order in which a loaded commit passes them */
+    ROW_BUILDING,
     ROW_AWAITING_CANARY,
     ROW_STORING,
     ROW_TRYING,

@@ -9,27 +9,21 @@
 #define KEY "suspend/"
 #define EXPIRY_CHECK_MS 60000 /* longest time between expiry checks; the wall clock may be set */
 
-static void publish_suspension(struct commits *commits, const struct suspension *item)
-{
-    uint8_t bytes[RECORD_VALUE_MAX];
-    char key[RECORD_KEY_MAX];
-    size_t len;
-
-    snprintf(key, sizeof key, KEY "%s", item->app);
-    if (value_suspend_encode(&item->value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, key, bytes, len);
-}
-
 static int merge_suspension(struct commits *commits, const char *app,
                             const struct value_suspend *value)
 {
     int rc = suspend_merge(&commits->suspensions, app, value);
+    uint8_t bytes[RECORD_VALUE_MAX];
+    char key[RECORD_KEY_MAX];
+    size_t len;
 
     if (rc == ERR_NOMEM)
         commits->outbox->no_memory = true;
     if (rc != ERR_NONE)
         return rc;
-    publish_suspension(commits, suspend_find(&commits->suspensions, app));
+    snprintf(key, sizeof key, KEY "%.63s", app);
+    if (value_suspend_encode(value, bytes, sizeof bytes, &len) == ERR_NONE)
+        flock_publish(commits->flock, key, bytes, len);
     commits->suspend_dirty = true;
     return rc;
 }
@@ -111,11 +105,6 @@ void commits_suspend_update(struct commits *commits)
         commits->suspend_dirty = true;
         report_suspension(commits, item);
     }
-    if (commits->suspend_dirty) {
-        outbox_add(commits->outbox, EFFECT_SUSPENDED)->suspensions = &commits->suspensions;
-        commits->holds_unsent = true;
-    }
-    commits->suspend_dirty = false;
     end = suspend_end(&commits->suspensions, commits->core->wall);
     assert(end > commits->core->wall); /* an expired suspension is no longer on */
     commits->suspend_at = MONO_NEVER;

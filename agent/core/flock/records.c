@@ -84,7 +84,7 @@ void flock_set_head(struct flock *flock, struct peer *peer, const struct value_h
 /* Workload records are many, so a change only sets a flag and work/ reads them on demand. */
 static bool is_for_work(const char *key)
 {
-    return strncmp(key, "instance/", strlen("instance/")) == 0 ||
+    return strncmp(key, "instance/", strlen("instance/")) == 0 || strcmp(key, "outdated") == 0 ||
            strncmp(key, "turn/", strlen("turn/")) == 0 ||
            strncmp(key, "pair/", strlen("pair/")) == 0 ||
            strncmp(key, "cron/", strlen("cron/")) == 0;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/unbuilt.h"
+#include "agent/core/commit/gates.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/trial.h"
 #include "proto/base/unicode.h"
@@ -26,16 +26,18 @@ static struct unbuilt_progress find_progress(const struct work *work, const stru
         const struct desired_workload *w = &desired->workloads[i];
 
         for (size_t k = 0; k < w->result_count; k++) {
-            struct unbuilt_progress one = {.workload = w, .key = w->results[k].key};
+            struct unbuilt_progress one = {.item = {.workload = w, .stage = VALUE_CULPRIT_BUILD},
+                                           .key = w->results[k].key};
 
             if (!prerequisites_has_result(work, &w->results[k]))
                 continue;
-            one.state =
-                prerequisites_check_result(work, &w->results[k], one.reason, sizeof one.reason);
+            one.state = prerequisites_check_result(work, &w->results[k], one.item.text,
+                                                   sizeof one.item.text);
             if (one.state == PREREQUISITE_INSTALLING &&
-                prerequisites_check_tools(work, &w->results[k], one.reason, sizeof one.reason) ==
-                    PREREQUISITE_UNKNOWN)
-                snprintf(one.reason, sizeof one.reason, "checking the packages for %s", w->name);
+                prerequisites_check_tools(work, &w->results[k], one.item.text,
+                                          sizeof one.item.text) == PREREQUISITE_UNKNOWN)
+                snprintf(one.item.text, sizeof one.item.text, "checking the packages for %s",
+                         w->name);
             if (weight[one.state] > weight[worst.state])
                 worst = one;
         }
@@ -142,8 +144,9 @@ static struct unbuilt_progress find_lack(const struct work *work)
     for (size_t i = 0; lack.state == PREREQUISITE_MET && i < work->instance_count; i++) {
         if (!placement_is_here(work->instances[i]->placement))
             continue;
-        lack.workload = work->instances[i]->workload;
-        lack.state = releases_check(work, lack.workload, lack.reason, sizeof lack.reason);
+        lack.item.workload = work->instances[i]->workload;
+        lack.state =
+            releases_check(work, lack.item.workload, lack.item.text, sizeof lack.item.text);
     }
     return lack;
 }
@@ -162,8 +165,9 @@ static void report_trouble(struct builds *builds, struct work *work)
         return;
     builds->troubled = troubled;
     if (troubled)
-        snprintf(what, sizeof what, "cannot run %.30s yet: %.*s", progress.workload->name,
-                 (int)utf8_prefix(progress.reason, strlen(progress.reason), 110), progress.reason);
+        snprintf(what, sizeof what, "cannot run %.30s yet: %.*s", progress.item.workload->name,
+                 (int)utf8_prefix(progress.item.text, strlen(progress.item.text), 110),
+                 progress.item.text);
     flock_trouble(work->flock,
                   &(struct node_event_trouble){.subject = SUBJECT, .what = troubled ? what : NULL});
 }
@@ -250,8 +254,8 @@ void builds_update(struct builds *builds, struct work *work)
                     work->release_count > 0 && may_prune(work));
     if (unbuilt != NULL) {
         progress.runs_elsewhere =
-            progress.workload != NULL &&
-            trial_runs_on_peer(work, progress.workload->name, unbuilt->commit);
+            progress.item.workload != NULL &&
+            trial_runs_on_peer(work, progress.item.workload->name, unbuilt->commit);
         if (progress.state == PREREQUISITE_MET)
             releases_find_progress(work, unbuilt, &progress);
         unbuilt_update(work->commits, &progress, is_overdue(builds, work, &progress));
@@ -266,7 +270,6 @@ void builds_update(struct builds *builds, struct work *work)
 void builds_view(const struct work *work, struct commit_view *view)
 {
     struct unbuilt_progress progress = find_progress(work, work->core->desired);
-    struct evidence item = {.why = WHY_BUILDING};
 
     if (unbuilt_peer_builds(work->commits, work->core->desired->commit))
         view->rollout.peers_trying = view->rollout.peers_wait = true; /* it may have the replicas */
@@ -274,13 +277,10 @@ void builds_view(const struct work *work, struct commit_view *view)
         releases_find_progress(work, work->core->desired, &progress);
     if (progress.state == PREREQUISITE_MET)
         return;
-    item.workload = progress.workload;
+    progress.item.why = WHY_BUILDING;
     if (progress.state == PREREQUISITE_FAILED) {
-        item.why = WHY_BUILD_FAILED;
-        item.at = work->core->now;
-        item.log_since = progress.log_since;
-        memcpy(item.log, progress.log, sizeof item.log);
+        progress.item.why = WHY_BUILD_FAILED;
+        progress.item.at = work->core->now;
     }
-    memcpy(item.text, progress.reason, sizeof item.text);
-    commits_add_evidence(work->commits, view, &item);
+    commits_add_evidence(work->commits, view, &progress.item);
 }

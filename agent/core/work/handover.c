@@ -33,6 +33,7 @@ static void swap_processes(struct work *work, struct instance *instance)
     instance->process = instance->next;
     instance->process->spare = false;
     instance->next = former;
+    instance->next_reason[0] = '\0';
     work->dirty = true;
     instance_publish(work, instance);
 }
@@ -171,8 +172,8 @@ static void cancel(struct work *work, struct instance *instance)
 {
     if (handover_under_way(instance))
         process_dismiss(work, instance->next);
-    if (strncmp(instance->process->reason, NEXT_VERSION, strlen(NEXT_VERSION)) == 0) {
-        instance->process->reason[0] = '\0';
+    if (instance->next_reason[0] != '\0') {
+        instance->next_reason[0] = '\0';
         instance_publish(work, instance);
     }
 }

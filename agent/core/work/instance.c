@@ -6,6 +6,7 @@
 
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/trial.h"
+#include "proto/base/earlier.h"
 #include "proto/base/shorten.h"
 #include "proto/record/value_codec.h"
 
@@ -64,6 +65,8 @@ void instance_remove(struct work *work, size_t index)
     process_forget(work, instance->process);
     outbox_defer_free(work->outbox, instance);
     work->instances[index] = work->instances[--work->instance_count];
+    if (instance->is_outdated)
+        outdated_publish(work);
 }
 
 void instance_free(struct instance *instance)
@@ -111,6 +114,9 @@ static void format_reason(const struct process *process, char text[VALUE_REASON_
 {
     if (process->reason[0] != '\0')
         snprintf(text, VALUE_REASON_MAX, "%s", process->reason);
+    else if (process->instance->next_reason[0] != '\0')
+        shorten_format(text, VALUE_REASON_MAX, EARLIER_NEXT_VERSION "%s",
+                       process->instance->next_reason);
     else if (process->stranded)
         snprintf(text, VALUE_REASON_MAX, "was started with an address that has changed");
     else if (process->note[0] != '\0')
@@ -128,6 +134,7 @@ void instance_publish(struct work *work, struct instance *instance)
 {
     const struct process *process = instance->process;
     struct value_instance value = {.state = map_state(work, process)};
+    bool was_outdated = instance->is_outdated;
     uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
     size_t len;
@@ -146,8 +153,15 @@ void instance_publish(struct work *work, struct instance *instance)
     format_reason(process, value.reason);
     instance->published = value;
     snprintf(key, sizeof key, "instance/%.100s", instance->name);
+    /* In this order, no peer takes an old version for the new one. */
+    instance->is_outdated = process->reason[0] == '\0' && (instance->next_reason[0] != '\0' ||
+                                                           trial_describe_next(instance) != NULL);
+    if (instance->is_outdated && !was_outdated)
+        outdated_publish(work);
     if (value_instance_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
         flock_publish(work->flock, key, bytes, len);
+    if (was_outdated && !instance->is_outdated)
+        outdated_publish(work);
 }
 
 bool instance_read(const struct work *work, node_id node, const char *name,
@@ -170,13 +184,15 @@ void process_publish(struct work *work, struct process *process)
         process->shown = state;
         if (process->machine.state == SUPERVISE_READY || state == VALUE_STARTING)
             process->reason[0] = '\0';
+        if (process == instance->process)
+            instance->next_reason[0] = '\0';
         work->dirty = true;
     }
     if (process == instance->next) { /* it is published only after it has taken over */
         if (!handover_under_way(instance) || process->reason[0] == '\0')
             return;
-        shorten_format(instance->process->reason, sizeof instance->process->reason,
-                       NEXT_VERSION "%s", process->reason);
+        memcpy(instance->next_reason, process->reason, sizeof instance->next_reason);
+        instance->process->reason[0] = '\0';
     }
     instance_publish(work, instance);
 }
@@ -295,7 +311,7 @@ void instance_end(struct work *work, struct instance *instance)
 
 /* Whether @peer is trying a commit or rolling one back, so that what is ready there may yet fail.
  * @there: its record of the instance, which can arrive before its record of the commit. */
-static bool is_unsettled(const struct work *work, const struct peer *peer,
+static bool is_unsettled(const struct work *work, const struct peer *peer, const char *name,
                          const struct value_instance *there)
 {
     return work->commits->rollout.state == ROLLOUT_WAITING ||
@@ -304,7 +320,7 @@ static bool is_unsettled(const struct work *work, const struct peer *peer,
            peer->commit.health == VALUE_HEALTH_READY ||
            (peer->commit.health == VALUE_HEALTH_BACK &&
             (strcmp(peer->commit.commit, peer->commit.bad) == 0 ||
-             strncmp(there->reason, NEXT_VERSION, strlen(NEXT_VERSION)) == 0));
+             outdated_read(work, peer, name, there)));
 }
 
 /* Whether a moving instance may stop: the new node has it ready, or the time is up. A cron run is
@@ -324,7 +340,7 @@ static bool is_move_done(struct work *work, struct instance *instance)
     if (!is_present || !instance_read(work, instance->moved_to, instance->name, &value))
         value = (struct value_instance){.state = VALUE_WAITING};
     if (is_present && process_counts(instance->process) && handover_starts_first(instance) &&
-        (is_unsettled(work, peer, &value) ||
+        (is_unsettled(work, peer, instance->name, &value) ||
          mono_before(work->core->now, work->flock->stale_until))) {
         instance->away_since = work->core->now;
         return instance_reached(work, instance, mono_add(work->core->now, MOVE_CHECK_MS));

@@ -109,11 +109,13 @@ static size_t place_nodes(struct work *work, struct place_node *nodes)
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         struct peer *peer = &work->flock->peers[i];
+        const struct desired_node *known = desired_node(work->core->desired, peer->head.name);
+
         if (peer->head.role == VALUE_ROLE_WITNESS)
             continue;
         nodes[count++] = (struct place_node){.id = peer->id,
                                              .name = peer->head.name,
-                                             .labels = peer->labels,
+                                             .labels = known != NULL ? &known->labels : NULL,
                                              .memory = (uint64_t)peer->facts.memory_mib << 20,
                                              .cpu_milli = peer->facts.cpus * 1000,
                                              .usable = flock_usable(work->flock, peer),
@@ -180,7 +182,7 @@ static void add_pending(struct work *work, struct placement *p, const struct des
     snprintf(grown->workload, sizeof grown->workload, "%s", w->name);
     if (!describe_pinned(work, p, w, grown->reason, sizeof grown->reason))
         place_why(w, nodes, count, grown->reason, sizeof grown->reason);
-    if ((before != NULL && before->replicas == replicas) || w->data_from != NULL)
+    if (p->is_plan || (before != NULL && before->replicas == replicas) || w->data_from != NULL)
         return; /* the owner of a shared folder has the warning */
     snprintf(subject, sizeof subject, "app/%s", w->name);
     outbox_event(work->outbox, EFFECT_WARNING, subject,
@@ -247,8 +249,9 @@ static void mark_excluded_nodes(const struct work *work, const struct desired_wo
     bool elsewhere = false;
 
     for (size_t i = 0; i < count; i++)
-        nodes[i].kept_off = false;
-    sealed_exclude_nodes(work, w, nodes, count);
+        nodes[i].kept_off = nodes[i].shut_out = false;
+    if (!work->placement.is_plan) /* the nodes report on the secrets that are applied */
+        sealed_exclude_nodes(work, w, nodes, count);
     for (size_t i = 0; backed_up != NULL && i < count; i++)
         elsewhere |= nodes[i].usable && place_eligible(w, &nodes[i]) &&
                      !may_have_data(backed_up, claim, &nodes[i]);
@@ -386,12 +389,12 @@ static void place_workloads(struct work *work, struct placement *p, struct place
         }
 }
 
-/* Fills work->placement; false: no memory. */
-static bool compute_placement(struct work *work)
+bool placement_compute(struct work *work)
 {
     const struct desired *d = work->core->desired;
     struct placement p = {.workload_count = d->workload_count,
-                          .number = work->core->desired_number};
+                          .number = work->core->desired_number,
+                          .is_plan = work->placement.is_plan};
     struct place_node *nodes = calloc(work->flock->peer_count + 1, sizeof *nodes);
     uint32_t *scratch = calloc(work->flock->peer_count + 1, sizeof *scratch);
     size_t replicas = 0;
@@ -440,7 +443,7 @@ int placement_owners(struct work *work, const struct desired_workload *w, struct
     *owner = calloc(DESIRED_REPLICAS_MAX, sizeof **owner);
     if (*nodes == NULL || *owner == NULL ||
         ((p->number != work->core->desired_number || p->node_count != place_nodes(work, *nodes)) &&
-         !compute_placement(work))) {
+         !placement_compute(work))) {
         free(*nodes);
         free(*owner);
         *nodes = NULL;
@@ -529,7 +532,7 @@ void placement_update(struct work *work)
 {
     struct place_node *nodes = calloc(work->flock->peer_count + 1, sizeof *nodes);
 
-    if (nodes == NULL || !compute_placement(work)) {
+    if (nodes == NULL || !placement_compute(work)) {
         work->outbox->no_memory = true;
         free(nodes);
         return;

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/gates.h"
 #include "agent/core/work/turns.h"
 #include "proto/record/value_codec.h"
 

@@ -10,7 +10,7 @@
 #define TIME_BYTES 8
 #define CHECK_MS 250
 #define FRESH_S 60 /* an older copy does not count, even if it becomes known only now */
-#define REASON NEXT_VERSION "waits for a backup of its data folder (backup.beforeUpdate)"
+#define REASON "waits for a backup of its data folder (backup.beforeUpdate)"
 
 /* @older 0 withdraws the request. */
 static void request(struct work *work, const char *instance, int64_t older)
@@ -44,8 +44,7 @@ void update_copy_cancel(struct work *work, struct instance *instance)
     if (!instance->copy.awaited)
         return;
     instance->copy.awaited = false;
-    if (strcmp(instance->process->reason, REASON) == 0)
-        instance->process->reason[0] = '\0';
+    instance->next_reason[0] = '\0';
     publish(work, instance);
 }
 
@@ -105,7 +104,8 @@ bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64
         update_copy_cancel(work, instance);
         return false;
     }
-    snprintf(process->reason, sizeof process->reason, REASON);
+    snprintf(instance->next_reason, sizeof instance->next_reason, REASON);
+    process->reason[0] = '\0';
     if (mono_diff(work->core->now, copy->since) < UPDATE_COPY_WAIT_MS)
         instance->placed_at = work->core->now;
     (void)instance_reached(work, instance, mono_add(work->core->now, CHECK_MS));

@@ -156,6 +156,8 @@ struct instance {
     uint64_t cron_generation;
     int64_t cron_due; /* Unix seconds; CRON_NEVER: none */
     struct value_instance published;
+    bool is_outdated;                   /* as published */
+    char next_reason[VALUE_REASON_MAX]; /* the latest news of its next version; "": none */
     int64_t since;   /* when its state last changed, in Unix seconds */
     bool unprovided; /* a package or a mount of its workload is missing */
     uint8_t drift;   /* the enum drift_kind last reported */
@@ -170,6 +172,7 @@ struct pending { /* replicas that run nowhere */
 /* Where all replicas of a desired state are placed, as this node sees the members. */
 struct placement {
     uint64_t number; /* of the desired state; 0: none yet */
+    bool is_plan;    /* that state is not applied, so nothing is reported */
     size_t workload_count, node_count;
     int *owner;   /* node index of each replica, -1: nowhere; workload k starts at first[k] */
     bool *pinned; /* for each of .owner: a data claim decides, and not the hash */
@@ -309,6 +312,7 @@ bool sealed_describe_problem(const struct work *work, char *text, size_t size);
 void sealed_exclude_nodes(const struct work *work, const struct desired_workload *workload,
                           struct place_node *nodes, size_t count);
 void placement_free(struct placement *placement);
+bool placement_compute(struct work *work); /* fills work->placement; false: no memory */
 /* Where each replica of @w is placed: owner[r] is an index into *@nodes, or -1. The caller frees
  * both arrays; they are NULL after ERR_NOMEM. */
 int placement_owners(struct work *work, const struct desired_workload *w, struct place_node **nodes,
@@ -415,7 +419,10 @@ void stranded_update(struct work *work); /* before any instance asks whether ano
 
 /* ---- starting the next process before the old one stops: handover.c ---- */
 
-#define NEXT_VERSION "its next version: " /* prefix of a reason that comes from that process */
+/* Whether the instance @name, whose record on @peer is @value, has a next version on its way. */
+bool outdated_read(const struct work *work, const struct peer *peer, const char *name,
+                   const struct value_instance *value);
+void outdated_publish(struct work *work); /* after .is_outdated of an instance has changed */
 /* True: the process of @instance must be left as it is, because a hand-over replaces it. Swaps the
  * two processes once the next one is ready. */
 bool handover_update(struct work *work, struct instance *instance, uint64_t generation);

@@ -1,5 +1,6 @@
 #include "agent/daemon/api/deployments.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/web/status_json.h"
@@ -85,10 +86,17 @@ static json_t *make_entry(const struct deployment *d, const char *result, bool r
 }
 
 json_t *deployments_list(const struct store_history *steps, size_t count,
-                         const struct value_commit *own, size_t limit)
+                         const struct value_commit *own, const struct status_held *held,
+                         size_t limit)
 {
+    struct store_history waiting = {.commit.applied_at = held->since};
     json_t *list = json_array();
 
+    snprintf(waiting.commit.commit, sizeof waiting.commit.commit, "%s", own->next);
+    snprintf(waiting.commit.subject, sizeof waiting.commit.subject, "%s", held->subject);
+    if (own->next[0] != '\0' && limit > 0 && collect(steps, count, own->next).first == NULL)
+        json_array_append_new(
+            list, make_entry(&(struct deployment){.first = &waiting}, "waiting", false));
     for (size_t i = 0; i < count && json_array_size(list) < limit; i++) {
         const char *commit = steps[i].commit.commit;
         struct deployment d = collect(steps, count, commit);

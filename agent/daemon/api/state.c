@@ -169,6 +169,7 @@ void api_get_objects(struct api *api, struct http_request *request)
 struct history_query {
     size_t limit;
     struct value_commit own; /* this node's record */
+    struct status_held held;
 };
 
 static struct history_query make_query(struct api *api, size_t limit)
@@ -179,6 +180,8 @@ static struct history_query make_query(struct api *api, size_t limit)
     for (size_t i = 0; status != NULL && i < status->node_count; i++)
         if (status->nodes[i].self)
             query.own = status->nodes[i].commit;
+    if (status != NULL)
+        query.held = status->held;
     status_free(status);
     return query;
 }
@@ -202,7 +205,7 @@ static json_t *run_history(struct api *api, void *value, struct store *store, st
         "HistoryList", state_json_history(list, count < query->limit ? count : query->limit,
                                           applied.commit, ready));
     json_object_set_new(document, "deployments",
-                        deployments_list(list, count, &query->own, query->limit));
+                        deployments_list(list, count, &query->own, &query->held, query->limit));
     free(list);
     return document;
 }

@@ -27,7 +27,7 @@
 
 static struct node *node;
 static struct {
-    unsigned commits, deliveries;
+    unsigned commits, deliveries, stop_count;
     uint32_t ticket; /* of the last check of files */
     bool starts, stops, asks;
     struct node_event_port port; /* how web.0 listens */
@@ -42,6 +42,7 @@ static void step_once(struct node_event event, int64_t ms)
     for (const struct effect *e = out.effects; e < out.effects + out.count; e++) {
         seen.starts = seen.starts || e->type == EFFECT_START;
         seen.stops = seen.stops || e->type == EFFECT_STOP;
+        seen.stop_count += e->type == EFFECT_STOP;
         seen.asks = seen.asks || e->type == EFFECT_PORT;
         if (e->type == EFFECT_FILES && e->files.ticket != 0)
             seen.ticket = e->files.ticket;
@@ -273,10 +274,63 @@ static void a_program_without_a_probe_must_listen(void **state)
 static void a_new_workload_must_fit_a_node(void **state)
 {
     (void)state;
-    push(SETTINGS("nodes: [{name: pi2, labels: {zone: desk}}]"), WEB("one", "a") FAR);
+    push(SETTINGS("nodes: [{name: pi2, labels: {zone: desk}}]"), WEB("two", "a") FAR);
     assert_false(has_failed(""));
     serve(6, 0, 0, 0);
     assert_true(has_failed("far fits no node"));
+    assert_int_equal(seen.stop_count, 0);
+}
+
+static void a_version_that_fits_no_node_stops_nothing(void **state)
+{
+    struct value_culprit culprit;
+
+    (void)state;
+    push(COMPARING, WEB("two", "a") REQUESTS("600Mi"));
+    assert_true(has_failed("web fits no node"));
+    push(COMPARING, WEB("three", "a") "  nodeSelector: {zone: attic}\n");
+    serve(5, 5, 0, 0);
+    assert_int_equal(seen.stop_count, 0);
+    assert_true(failure_read_culprit(&node->commits, &culprit));
+    assert_true(culprit.stage == VALUE_CULPRIT_FIT && !culprit.applied);
+    assert_string_equal(culprit.workload, "web");
+    assert_string_equal(culprit.before, "0000000000000000000000000000000000000002");
+}
+
+static void a_label_of_the_same_commit_counts(void **state)
+{
+    (void)state;
+    push(SETTINGS("nodes: [{name: pi1, labels: {zone: attic}}]"),
+         WEB("two", "a") "  nodeSelector: {zone: attic}\n");
+    serve(20, 5, 0, 0);
+    assert_true(says("All good"));
+}
+
+static void a_new_cron_is_waived(void **state)
+{
+    struct status *status;
+
+    (void)state;
+    push(COMPARING,
+         WEB("one", "a") "---\napiVersion: covey.dev/v1\nkind: CronWorkload\n"
+                         "metadata: {name: at3}\nspec: {command: [x], schedule: 0 3 * * *}\n");
+    assert_int_equal(status_make(&node->work, node->core.now, node->core.wall, &status), ERR_NONE);
+    assert_true(status->apps[0].waived && !status->apps[1].waived);
+    status_free(status);
+}
+
+static void an_instance_is_outdated_while_its_next_version_starts(void **state)
+{
+    const struct peer *self = flock_self(&node->flock);
+    const struct value_instance silent = {0};
+
+    (void)state;
+    assert_false(outdated_read(&node->work, self, "web.0", &silent));
+    push(SETTINGS("defaults: {updateOrder: StartFirst}"), WEB("two", "a"));
+    assert_true(outdated_read(&node->work, self, "web.0", &silent));
+    assert_false(outdated_read(&node->work, self, "web.1", &silent));
+    push(SETTINGS("defaults: {updateOrder: StartFirst}"), WEB("one", "a"));
+    assert_false(outdated_read(&node->work, self, "web.0", &silent));
 }
 
 static void the_workload_that_takes_the_room_is_at_fault(void **state)
@@ -325,6 +379,10 @@ int main(void)
         TEST(a_loopback_listener_fails_although_its_probe_finds_nothing),
         TEST(a_program_without_a_probe_must_listen),
         TEST(a_new_workload_must_fit_a_node),
+        TEST(a_version_that_fits_no_node_stops_nothing),
+        TEST(a_label_of_the_same_commit_counts),
+        TEST(a_new_cron_is_waived),
+        TEST(an_instance_is_outdated_while_its_next_version_starts),
         TEST(the_workload_that_takes_the_room_is_at_fault),
         TEST(it_may_wait_for_a_node_that_is_listed),
         TEST(a_route_that_is_on_needs_its_sign_in),

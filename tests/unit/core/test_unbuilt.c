@@ -1,8 +1,8 @@
-/* A commit that waits for its builds (agent/core/commit/unbuilt.c, agent/core/work/builds.c). */
+/* A commit that waits for its builds (agent/core/commit/gates.c, agent/core/work/builds.c). */
 #include <stdio.h>
 
 #include "agent/core/commit/failure.h"
-#include "agent/core/commit/unbuilt.h"
+#include "agent/core/commit/gates.h"
 #include "agent/core/node_parts.h"
 #include "tests/unit/desired_fixture.h"
 
@@ -341,7 +341,7 @@ static void a_present_peer_is_awaited_while_it_builds(void **state)
     push(2, 2, WEB(""));
     report(seen.key, PREREQUISITE_MET);
     assert_true(runs(1));
-    node->commits.held.fetch_until = node->core.now;
+    node->commits.held.since = mono_add(node->core.now, -UNBUILT_FETCH_MS);
     memcpy(peer->commit.next, id_of(2), COMMIT_TEXT);
     step((struct node_event){.type = NODE_TIMER}, 1);
     assert_true(runs(1));

@@ -31,7 +31,7 @@ static void expect(const char *story, struct value_commit own, const char *wante
                                    .reason = {kind == '!' || kind == '~' ? 'r' : '\0'},
                                    .ready_at = kind == '+' ? time + 3 : 0};
     }
-    list = deployments_list(steps, count, &own, STEPS_MAX);
+    list = deployments_list(steps, count, &own, &(struct status_held){"new", 2000}, STEPS_MAX);
     json_array_foreach(list, i, entry)
     {
         snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s %s %d; ",
@@ -71,6 +71,8 @@ static void a_build_counts_for_the_duration(void **state)
 {
     (void)state;
     expect("a+b.a.", (struct value_commit){.commit = "a", .next = "b", .health = VALUE_HEALTH_GOOD},
+           "b waiting 0; *a ready 3; ");
+    expect("a+", (struct value_commit){.commit = "a", .next = "b", .health = VALUE_HEALTH_HELD},
            "b waiting 0; *a ready 3; ");
     expect("a+b.a.b+", (struct value_commit){.commit = "b", .health = VALUE_HEALTH_GOOD},
            "*b ready 23; a ready 3; ");

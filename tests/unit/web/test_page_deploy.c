@@ -83,7 +83,7 @@ static void a_commit_on_trial_shows_each_step(void **state)
     for (size_t i = 0; i < f.status.app_count; i++)
         f.apps[i].changed = strcmp(f.apps[i].name, "rest-api") == 0;
     find_instance("rest-api.0")->value.state = VALUE_RUNNING;
-    strcpy(find_instance("rest-api.1")->value.reason, "its next version: waits for its turn");
+    find_instance("rest-api.1")->outdated = true;
     strcpy(f.nodes[0].commit.next, NEXT);
     strcpy(f.nodes[0].commit.reason, "4444444444 is not applied yet: building hello");
     render("/deployments");
@@ -92,6 +92,9 @@ static void a_commit_on_trial_shows_each_step(void **state)
     expect("old version serves</span>");
     expect("building</span> <span class=\"quiet\">building hello<");
     assert_null(strstr(html, "metrics-app"));
+    f.nodes[0].holdup = (struct value_holdup){VALUE_HOLDUP_WAITING, NEXT, "building elsewhere"};
+    render("/deployments");
+    expect("waiting</span> <span class=\"quiet\">building elsewhere<");
 }
 
 static uint64_t render_usage(int cpu, int memory)

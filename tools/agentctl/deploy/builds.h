@@ -3,9 +3,9 @@
 
 #include "tools/agentctl/lib/agentctl.h"
 
-/* If the failure @cause of a commit is that of a build or download on @node, prints the end of its
- * log to standard error, each line after @prefix. */
-void builds_print_failure(const struct context *context, const char *node, const char *cause,
+/* Prints to standard error the end of the log of the latest build or download that has failed on
+ * @node, of @workload unless that is "". Each line begins with @prefix. */
+void builds_print_failure(const struct context *context, const char *node, const char *workload,
                           const char *prefix);
 
 #endif

@@ -9,7 +9,6 @@
 
 #define FAILURE_LINES 30 /* of a log, in the output of git push */
 #define ID_PREFIX_MIN 4
-#define QUOTED_MAX 24
 
 static int fetch_list(const struct context *context, const char *node, json_t **list,
                       struct err *err)
@@ -164,16 +163,13 @@ static void print_last_lines(const char *text, const char *prefix)
     }
 }
 
-/* The cause of a commit's failure quotes the beginning of the job's own message. */
-static bool is_quoted(const json_t *item, const char *cause)
+static bool has_failed(const json_t *item, const char *workload)
 {
-    const char *message = member_string(item, "message");
-
-    return member_is(item, "state", "failed") && message[0] != '\0' &&
-           memmem(cause, strlen(cause), message, strnlen(message, QUOTED_MAX)) != NULL;
+    return member_is(item, "state", "failed") &&
+           (workload[0] == '\0' || member_is(item, "workload", workload));
 }
 
-void builds_print_failure(const struct context *context, const char *node, const char *cause,
+void builds_print_failure(const struct context *context, const char *node, const char *workload,
                           const char *prefix)
 {
     json_t *list = NULL, *log = NULL;
@@ -181,7 +177,7 @@ void builds_print_failure(const struct context *context, const char *node, const
         fetch_list(context, node, &list, NULL) == ERR_NONE ? sort_items(list) : NULL;
     size_t i = 0;
 
-    while (items != NULL && items[i] != NULL && !is_quoted(items[i], cause))
+    while (items != NULL && items[i] != NULL && !has_failed(items[i], workload))
         i++;
     if (items != NULL && items[i] != NULL && fetch_log(context, items[i], &log, NULL) == ERR_NONE) {
         print_last_lines(member_string(log, "log"), prefix);

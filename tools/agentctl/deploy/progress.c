@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/sys/os_clock.h"
-#include "proto/base/text.h"
+#include "proto/base/earlier.h"
 #include "tools/agentctl/deploy/verdict.h"
 
 #define SILENCE_MS 15000 /* a line at least so often, which also detects a client that has gone */
@@ -12,9 +12,7 @@
 #define REPLACED_MS 3000 /* this node runs another commit so long: a later push has replaced it */
 #define AWAITED_LOOKS 10 /* a commit that waits for no node is good before so many looks */
 #define LINE_SIZE 512
-#define NEXT_VERSION "its next version: "
 #define HELD "held/" /* begins the subject of the trouble of an app that is held back */
-#define LAST_RUN "last run "
 
 struct progress {
     const struct context *context;
@@ -64,9 +62,10 @@ static void report_instance(struct progress *p, const json_t *instance)
 
     snprintf(subject, sizeof subject, "%s on %s", member_string(instance, "name"),
              member_string(instance, "node"));
-    if (strcmp(state, "ready") == 0 && strncmp(reason, NEXT_VERSION, strlen(NEXT_VERSION)) == 0)
+    if (strcmp(state, "ready") == 0 && member_true(instance, "outdated"))
         state = "the old version serves";
-    else if (strcmp(state, "ready") == 0 && strncmp(reason, LAST_RUN, strlen(LAST_RUN)) == 0)
+    else if (strcmp(state, "ready") == 0 && reason[0] != '\0' &&
+             member_integer(instance, "exitCode") > 0)
         state = "restarted";
     else if (strcmp(state, "backoff") == 0)
         state = "waits for its restart";
@@ -102,6 +101,8 @@ static void report_apps(struct progress *p, const json_t *status)
     {
         if (json_object_get(app, "namespace") != NULL)
             report_object(p, app);
+        if (member_true(app, "waived"))
+            report(p, member_string(app, "name"), "untried: a CronWorkload has no health check");
         if (!member_true(app, "changed"))
             continue;
         json_object_set_new(p->changed, member_string(app, "name"), json_true());
@@ -116,13 +117,12 @@ static void report_apps(struct progress *p, const json_t *status)
     }
 }
 
-/* A release before 0.4 has no code for that. */
 static bool misses_canary(const json_t *state)
 {
     const json_t *holdup = json_object_get(state, "holdup");
 
     return holdup != NULL ? member_is(holdup, "why", "CanaryAway")
-                          : text_ends_with(member_string(state, "reason"), "is unavailable");
+                          : earlier_misses_canary(member_string(state, "reason"));
 }
 
 /* Prints why nodes hold the commit back. Returns the state of the last such node, or NULL. */

@@ -1,4 +1,3 @@
-#include "proto/base/text.h"
 #include "tools/agentctl/deploy/verdict.h"
 
 #include <stdio.h>
@@ -7,7 +6,9 @@
 #include <time.h>
 
 #include "agent/git/os_git.h"
+#include "proto/base/earlier.h"
 #include "proto/base/rfc3339.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/deploy/builds.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/repeats.h"
@@ -36,7 +37,6 @@ bool verdict_names(const json_t *state, const char *name, const char *commit)
     return strncmp(member_string(state, name), commit, strlen(commit)) == 0;
 }
 
-/* A release before 0.4 has no code. Its reason begins with ten digits of the commit. */
 static bool has_refused(const json_t *state, const char *commit)
 {
     const json_t *holdup = json_object_get(state, "holdup");
@@ -44,7 +44,7 @@ static bool has_refused(const json_t *state, const char *commit)
     if (holdup != NULL)
         return member_is(holdup, "why", "Refused") && verdict_names(holdup, "commit", commit);
     return (member_is(state, "state", "failed") || member_is(state, "state", "diverged")) &&
-           strncmp(member_string(state, "reason"), commit, strnlen(commit, 10)) == 0;
+           earlier_has_refused(member_string(state, "reason"), commit);
 }
 
 static enum verdict judge_node(const json_t *state, const char *commit)
@@ -173,15 +173,41 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
     return i > 0;
 }
 
+static bool has_failed_to_start(const json_t *failure)
+{
+    const json_t *culprit = json_object_get(failure, "culprit");
+
+    return culprit != NULL ? member_is(culprit, "stage", "Start")
+                           : earlier_has_failed_to_start(member_string(failure, "cause"));
+}
+
+static bool has_failed_to_build(const json_t *failure)
+{
+    const json_t *culprit = json_object_get(failure, "culprit");
+
+    return culprit != NULL ? member_is(culprit, "stage", "Build")
+                           : member_string(failure, "log")[0] == '\0' &&
+                                 earlier_has_failed_to_build(member_string(failure, "cause"));
+}
+
+static bool was_applied(const json_t *failure)
+{
+    const json_t *culprit = json_object_get(failure, "culprit");
+
+    return culprit != NULL ? member_true(culprit, "applied") : !has_failed_to_build(failure);
+}
+
 static void print_log(const struct context *context, const json_t *failure, const char *prefix)
 {
     const char *log = member_string(failure, "log");
-    /* No older version writes to the log of a release step after the failure. */
-    int64_t until = text_ends_with(log, ".release") ? INT64_MAX : read_time(failure, "until");
+    /* No older version writes to the log of a release step, which has ended and so has flushed. */
+    bool is_step = text_ends_with(log, ".release");
+    int64_t until = is_step ? INT64_MAX : read_time(failure, "until");
 
-    if (log[0] != '\0' && strstr(member_string(failure, "cause"), "could not be started") == NULL &&
+    if (log[0] != '\0' && !has_failed_to_start(failure) &&
         !verdict_print_log(context, log, member_string(failure, "node"),
-                           read_time(failure, "since"), until, prefix))
+                           read_time(failure, "since"), until, prefix) &&
+        !is_step)
         fprintf(stderr,
                 "%sno log lines of this version were found. If it prints any, flush standard "
                 "output after each line, or use standard error\n",
@@ -224,7 +250,7 @@ bool verdict_find_successor(const struct context *context, const char *commit,
                             char successor[COMMIT_TEXT])
 {
     json_t *deployments = read_deployments(context), *repository = NULL;
-    /* The history lacks a commit that was overtaken during its build. */
+    /* The history lacks a commit that was overtaken at a gate. */
     const json_t *entry = json_array_get(deployments, find_deployment(deployments, commit));
     char head[COMMIT_TEXT];
     bool found = false;
@@ -247,7 +273,7 @@ bool verdict_find_successor(const struct context *context, const char *commit,
 
 /* Names the pushes before @commit that the rollback has undone too. If the same workload failed in
  * the push before, its fault may still be in the repository. */
-static void print_earlier(const struct context *context, const char *commit, const char *cause,
+static void print_earlier(const struct context *context, const char *commit, const json_t *culprit,
                           const char *prefix)
 {
     json_t *deployments = read_deployments(context);
@@ -255,7 +281,7 @@ static void print_earlier(const struct context *context, const char *commit, con
     const json_t *entry = json_array_get(deployments, i);
 
     if (member_is(entry, "result", "failed") &&
-        strncmp(member_string(entry, "reason"), cause, strcspn(cause, ".") + 1) == 0)
+        member_is(entry, "commit", member_string(culprit, "failedBefore")))
         fprintf(stderr, "%sthat workload also failed in the commit before, %.10s (%s)\n", prefix,
                 member_string(entry, "commit"), member_string(entry, "subject"));
     for (; member_is(entry, "result", "undone"); entry = json_array_get(deployments, ++i))
@@ -316,8 +342,7 @@ static void print_outcome(const json_t *status, const char *commit, enum verdict
     else if (restored == NULL || member_string(restored, "commit")[0] == '\0')
         fprintf(stderr, "%scommit %.10s is being rolled back: see agentctl status\n", prefix,
                 commit);
-    else if (verdict_names(failure, "commit", commit) && member_string(failure, "log")[0] == '\0' &&
-             strstr(member_string(failure, "cause"), " failed to ") != NULL) /* build or download */
+    else if (verdict_names(failure, "commit", commit) && !was_applied(failure))
         fprintf(stderr,
                 "%scommit %.10s was not applied, and %.10s (%s) keeps running. Push a fix on top "
                 "of it\n",
@@ -365,11 +390,14 @@ void verdict_print_failure(const struct context *context, const json_t *status, 
     if (!verdict_names(failure, "commit", commit))
         failure = json_object_get(status, "failure");
     if (verdict_names(failure, "commit", commit)) {
+        const json_t *culprit = json_object_get(failure, "culprit");
+
         fprintf(stderr, "%s" VERDICT_FAILED_TEXT "%s\n", prefix, member_string(failure, "cause"));
         print_log(context, failure, prefix);
-        builds_print_failure(context, member_string(failure, "node"),
-                             member_string(failure, "cause"), prefix);
-        print_earlier(context, commit, member_string(failure, "cause"), prefix);
+        if (has_failed_to_build(failure))
+            builds_print_failure(context, member_string(failure, "node"),
+                                 member_string(culprit, "workload"), prefix);
+        print_earlier(context, commit, culprit, prefix);
         failed_data_print(context, failure, prefix);
     } else {
         fprintf(stderr,

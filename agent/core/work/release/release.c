@@ -133,7 +133,7 @@ static bool is_changing(const struct work *work, const struct desired_workload *
             if (canary_holds(peer, commit) || !instance_read(work, peer->id, name, &value) ||
                 value.state != VALUE_READY)
                 continue;
-            if (strncmp(value.reason, NEXT_VERSION, strlen(NEXT_VERSION)) == 0 ||
+            if (outdated_read(work, peer, name, &value) ||
                 (!peer->self && strcmp(peer->commit.commit, commit) != 0 &&
                  commits_just_changed(work->commits, w)) ||
                 (!w->references && w->pair == NULL && value.generation != w->generation))
@@ -409,12 +409,11 @@ void releases_find_progress(const struct work *work, const struct desired *desir
             continue;
         *progress = (struct unbuilt_progress){.state = has_failed ? PREREQUISITE_FAILED
                                                                   : PREREQUISITE_INSTALLING,
-                                              .workload = w,
-                                              .key = version,
-                                              .log_since = release->since};
-        memcpy(progress->reason, has_failed ? release->failure : release->reason,
-               sizeof progress->reason);
-        snprintf(progress->log, sizeof progress->log, "%s" RELEASE_SUFFIX, w->name);
+                                              .item = {.workload = w, .log_since = release->since},
+                                              .key = version};
+        memcpy(progress->item.text, has_failed ? release->failure : release->reason,
+               sizeof progress->item.text);
+        snprintf(progress->item.log, sizeof progress->item.log, "%s" RELEASE_SUFFIX, w->name);
     }
 }
 

@@ -1,5 +1,5 @@
-/* Faults that keep a workload from serving although no probe fails: it fits no node, it listens
- * where no client can reach it, or it crashes again and again after its trial. */
+/* Faults that keep a workload from serving although no probe fails: it listens where no client can
+ * reach it, or it crashes again and again after its trial. */
 #ifndef COVEY_CORE_WORK_SERVING_H
 #define COVEY_CORE_WORK_SERVING_H
 
@@ -8,10 +8,6 @@
 #define SERVING_CRASHES 3         /* so many crashes in a row are a problem of the cluster, */
 #define SERVING_RUN_MAX_MS 300000 /* unless a run between them has lasted this long */
 #define SERVING_ASK_MS 1000       /* between checks of where a new version listens */
-
-/* Remembers the workloads of the good state that fit no node; they cannot fail a commit by that. */
-void serving_note_unfit(struct work *work);
-void serving_view_unfit(const struct work *work, struct commit_view *view);
 
 void serving_ask_listeners(struct work *work); /* of the changed workloads, during a trial */
 /* Corrects @item if the newest process of @instance listens only at loopback, or not at all. */

@@ -4,14 +4,16 @@
 #include <string.h>
 
 #include "agent/core/commit/apps.h"
-#include "agent/core/commit/failure.h"
+#include "agent/core/commit/gates.h"
 #include "agent/core/work/builds.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/release/release.h"
+#include "agent/core/work/trial/fit.h"
 #include "agent/core/work/trial/requests.h"
 #include "agent/core/work/trial/serving.h"
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/turns.h"
+#include "proto/base/earlier.h"
 #include "proto/record/value_codec.h"
 
 /* ---- exits ---- */
@@ -32,7 +34,8 @@ static bool survey_instance(void *context, const struct record_view *record)
 {
     struct survey *survey = context;
     const struct peer *peer = flock_find(survey->work->flock, record->author);
-    const struct instance *own = instance_find(survey->work, record->key + strlen("instance/"));
+    const char *name = record->key + strlen("instance/");
+    const struct instance *own = instance_find(survey->work, name);
     uint32_t replica = (uint32_t)strtoul(strrchr(record->key, '.') + 1, NULL, 10);
     struct value_instance value;
     bool placed;
@@ -51,7 +54,7 @@ static bool survey_instance(void *context, const struct record_view *record)
     survey->served |= !peer->self && value.state == VALUE_READY &&
                       strcmp(peer->commit.commit, survey->commit) == 0;
     survey->starting |= value.state == VALUE_STARTING || value.state == VALUE_RUNNING;
-    survey->outdated |= strncmp(value.reason, NEXT_VERSION, strlen(NEXT_VERSION)) == 0;
+    survey->outdated |= outdated_read(survey->work, peer, name, &value);
     return true;
 }
 
@@ -263,7 +266,7 @@ static mono_t find_failover_time(const struct work *work)
  * does not know it yet would not wait for its verdict. 0 ms: no such workload has changed. */
 static mono_t find_known_time(const struct work *work)
 {
-    mono_t until = find_time_after_peers(work, true, TRIAL_KNOWN_MS);
+    mono_t until = find_time_after_peers(work, true, GATES_KNOWN_MS);
 
     return mono_before(work->core->now, until) && has_strict_workload(work) ? until : (mono_t){0};
 }
@@ -339,24 +342,30 @@ static const char *describe_start(const struct process *process)
                                                    : "is starting";
 }
 
-void trial_describe(const struct instance *instance, char text[VALUE_REASON_MAX])
+const char *trial_describe_next(const struct instance *instance)
 {
     const struct process *newest = instance_newest(instance);
-    const char *activity;
 
     if (instance->workload == NULL || instance->workload->cron)
-        return;
-    activity = describe_start(newest);
+        return NULL;
     if (newest != instance->process)
-        snprintf(text, VALUE_REASON_MAX, NEXT_VERSION "%s",
-                 activity[0] != '\0' ? activity : "is starting");
-    else if (instance->placement == PLACEMENT_WAITING)
-        snprintf(text, VALUE_REASON_MAX, NEXT_VERSION "waits for its turn");
-    else if (instance->placement == PLACEMENT_RENEWING &&
-             newest->machine.run_generation != newest->rendering.generation)
-        snprintf(text, VALUE_REASON_MAX, NEXT_VERSION "waits for an earlier process to stop");
-    else
-        snprintf(text, VALUE_REASON_MAX, "%s", activity);
+        return describe_start(newest)[0] != '\0' ? describe_start(newest) : "is starting";
+    if (instance->placement == PLACEMENT_WAITING)
+        return "waits for its turn";
+    return instance->placement == PLACEMENT_RENEWING &&
+                   newest->machine.run_generation != newest->rendering.generation
+               ? "waits for an earlier process to stop"
+               : NULL;
+}
+
+void trial_describe(const struct instance *instance, char text[VALUE_REASON_MAX])
+{
+    const char *next = trial_describe_next(instance);
+
+    if (next != NULL)
+        snprintf(text, VALUE_REASON_MAX, EARLIER_NEXT_VERSION "%s", next);
+    else if (instance->workload != NULL && !instance->workload->cron)
+        snprintf(text, VALUE_REASON_MAX, "%s", describe_start(instance->process));
 }
 
 /* Why the standby of a pair's primary does not run, which the primary waits for; "": not known. */
@@ -388,6 +397,8 @@ static void describe_unready(const struct work *work, const struct instance *ins
     char standby[VALUE_REASON_MAX];
     size_t used;
 
+    if (reason[0] == '\0' && process == instance->process && instance->next_reason[0] != '\0')
+        reason = instance->published.reason;
     if (reason[0] == '\0')
         reason = describe_standby(work, instance, standby);
     if (reason[0] == '\0' && has_run &&
@@ -408,6 +419,10 @@ static void describe_unready(const struct work *work, const struct instance *ins
     snprintf(item->text + used, sizeof item->text - used, " (%s)",
              reason[0] != '\0' ? reason : "no reason known");
     snprintf(item->log, sizeof item->log, "%s", has_run ? process->name : "");
+    if (!supervise_alive(&process->machine) || process->machine.state == SUPERVISE_STARTING)
+        item->stage = process->machine.last_exit.kind == SUPERVISE_EXIT_FAILED
+                          ? VALUE_CULPRIT_START
+                          : VALUE_CULPRIT_HEALTH;
     item->log_since = exits != NULL ? exits->since : wall_at(work, process->machine.started_at) - 1;
 }
 
@@ -541,7 +556,7 @@ void work_judge(struct work *work)
     /* Workloads that a shutdown stops say nothing about the commit. */
     if (work->core->desired != NULL && work->shutdown.phase == SHUTDOWN_NONE) {
         if (!on_trial && strcmp(commits->own.commit, commits->marks.good[0]) == 0) {
-            serving_note_unfit(work);
+            fit_note_good(work);
             on_trial = can_try_now(work);
             if (on_trial)
                 commits_reopen(commits);
@@ -549,7 +564,7 @@ void work_judge(struct work *work)
         if (on_trial) {
             serving_ask_listeners(work);
             view_workloads(work, &view);
-            serving_view_unfit(work, &view);
+            fit_view(work, &view);
             builds_view(work, &view);
             commits_evaluate(commits, &view);
         }

@@ -7,7 +7,6 @@
 
 #define TRIAL_EXITS 3        /* a new version that exits so often has failed, */
 #define TRIAL_EXITS_MS 4000  /* but not sooner than this after its first exit */
-#define TRIAL_KNOWN_MS 5000  /* until gossip has told every node of a new member */
 #define TRIAL_WATCH_MS 10000 /* it must run so long if it has no probe, or has exited before */
 
 /* Counts an exit of @process against the commit. Call it before the supervisor gets the exit. */
@@ -20,6 +19,8 @@ bool trial_runs_on_peer(const struct work *work, const char *name, const char *c
 /* Whether a present peer serves a newer version of @w, for which this node is not ready yet. */
 bool trial_is_outdated(const struct work *work, const struct desired_workload *w);
 
+/* What the next version of @instance is doing while the old one runs; NULL: there is none. */
+const char *trial_describe_next(const struct instance *instance);
 /* Writes what an instance that is starting or being replaced is doing; "": neither is the case. */
 void trial_describe(const struct instance *instance, char text[VALUE_REASON_MAX]);
 

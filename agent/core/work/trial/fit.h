@@ -1,0 +1,14 @@
+/* Whether the workloads of a commit fit the nodes. That is checked before the commit is applied, so
+ * that the old version is not stopped, and again during its trial, in which the nodes may change.
+ */
+#ifndef COVEY_CORE_WORK_FIT_H
+#define COVEY_CORE_WORK_FIT_H
+
+#include "agent/core/work/work.h"
+
+/* Remembers the workloads of the good state that fit no node; they cannot fail a commit by that. */
+void fit_note_good(struct work *work);
+void fit_update(const struct work *work); /* the first gate; call it before commits_choose */
+void fit_view(const struct work *work, struct commit_view *view);
+
+#endif

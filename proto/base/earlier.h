@@ -1,0 +1,30 @@
+/* The sentences that releases up to 0.3 publish or store in place of a code. These functions are
+ * the only ones that decide about a commit by a sentence. Each is for a peer, an agent or a store
+ * that gives no code. This release keeps the wording, because those releases read it too. */
+#ifndef COVEY_BASE_EARLIER_H
+#define COVEY_BASE_EARLIER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define EARLIER_NEXT_VERSION "its next version: "
+#define EARLIER_READY_AT "ready at "
+
+/* The reason of an instance, in place of the record "outdated". */
+bool earlier_is_outdated(const char *reason);
+
+/* The reason in the record "commit", in place of the record "holdup". @commit may be a prefix. */
+bool earlier_has_refused(const char *reason, const char *commit);
+bool earlier_misses_canary(const char *reason);
+bool earlier_is_building(const char *reason);
+const char *earlier_find_progress(const char *reason); /* a part of @reason; "": it has none */
+
+/* The cause in the record "failure", in place of the record "culprit". */
+bool earlier_has_failed_to_build(const char *cause);
+bool earlier_has_failed_to_start(const char *cause);
+
+/* The reason of an applied commit in the store, as the Unix time at which it became ready; 0: it
+ * is none. With a column for that time, those releases could not open the store. */
+int64_t earlier_read_ready_time(const char *reason);
+
+#endif
