@@ -5,7 +5,7 @@
 #include "proto/base/err.h"
 #include "proto/wire/codec_io.h"
 
-#define FIELDS (7 + 3 * VALUE_FAILED_MAX)
+#define FIELDS (9 + 3 * VALUE_FAILED_MAX)
 
 static bool is_commit_or_empty(const char *text)
 {
@@ -14,7 +14,8 @@ static bool is_commit_or_empty(const char *text)
 
 static bool standing_valid(const struct value_standing *v)
 {
-    return v->number > 0 && v->number < INT64_MAX && is_commit_or_empty(v->held_at);
+    return v->number > 0 && v->number < INT64_MAX && is_commit_or_empty(v->held_at) &&
+           is_commit_or_empty(v->former_at);
 }
 
 int value_standing_encode(const struct value_standing *v, uint8_t *out, size_t cap, size_t *len)
@@ -38,6 +39,8 @@ int value_standing_encode(const struct value_standing *v, uint8_t *out, size_t c
     pack_uint(&p, v->untried);
     pack_text(&p, v->held_at, sizeof v->held_at);
     pack_uint(&p, (uint64_t)v->held_place);
+    pack_text(&p, v->former_at, sizeof v->former_at);
+    pack_uint(&p, (uint64_t)v->former_until);
     return pack_end(&p, len);
 }
 
@@ -60,6 +63,8 @@ int value_standing_decode(const uint8_t *data, size_t len, struct value_standing
     v->untried = unpack_uint(&u, 0, UINT64_MAX);
     unpack_text(&u, v->held_at, sizeof v->held_at);
     v->held_place = (int64_t)unpack_uint(&u, 0, INT64_MAX);
+    unpack_text(&u, v->former_at, sizeof v->former_at);
+    v->former_until = (int64_t)unpack_uint(&u, 0, INT64_MAX);
     return unpack_end(&u) == WIRE_OK && standing_valid(v) ? ERR_NONE : ERR_INVALID;
 }
 

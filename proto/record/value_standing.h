@@ -23,6 +23,8 @@ struct value_standing {
     uint64_t untried;          /* the digest of a workload that is untried, made odd; 0: none */
     char held_at[COMMIT_TEXT]; /* has the version that last worked; "": not known yet */
     int64_t held_place;        /* of the good commit from which that is known */
+    char former_at[COMMIT_TEXT]; /* .held_at of the hold before, for a node that is behind */
+    int64_t former_until;        /* .ended_at of that hold; 0: there was none */
 };
 
 /* Errors: ERR_INVALID, and ERR_LIMIT if @cap is too small. */

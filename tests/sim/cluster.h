@@ -84,6 +84,7 @@ struct cluster_spec {
     bool ledger;         /* there is a singleton */
     bool singleton_failover; /* it may rely on the gateway: use FAULT_NO_POWER_SAVE */
     bool strict_vip;     /* there is a second address, of mode strict */
+    bool no_vips;        /* there is no address at all, and so no lease to renew */
     unsigned vips;       /* and so many more, of mode solo, out of the pool */
     const char *cron;    /* schedule of a job; NULL: none */
     const char *overlap; /* its concurrencyPolicy */

@@ -204,7 +204,9 @@ struct desired *git_parse(struct cluster *c, int commit, const struct cluster_sp
     n += write_others(spec, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
     n += write_shop(spec, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
     write_data(&spec->data, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
-    write_vips(spec, text + 2 * DOCUMENT_MAX, DOCUMENT_MAX);
+    text[2 * DOCUMENT_MAX] = '\0';
+    if (!spec->no_vips)
+        write_vips(spec, text + 2 * DOCUMENT_MAX, DOCUMENT_MAX);
     for (size_t i = 0; i < 3; i++)
         move_pool(text + i * DOCUMENT_MAX, spec->subnet);
     snprintf(tree, sizeof tree, "%040u", spec->sources);

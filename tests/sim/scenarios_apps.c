@@ -173,7 +173,8 @@ void play_apps(struct scenario_run *scenario)
 {
     static const char *const orders[] = {NULL, "StopFirst", "StartFirst"};
     struct cluster *c = scenario->cluster;
-    struct apps_run r = {.cluster = c, .spec = {.hold_down_s = 3, .health_s = HEALTH_S}};
+    struct apps_run r = {.cluster = c,
+                         .spec = {.hold_down_s = 3, .health_s = HEALTH_S, .no_vips = true}};
     int64_t end = cluster_now(c) + (int64_t)(scenario->hours * HOUR_MS);
 
     r.spec.order = orders[pick(&r, 3)];

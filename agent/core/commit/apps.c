@@ -70,12 +70,13 @@ const char *apps_find_source(const struct commits *commits, const struct commit_
                              const char *app)
 {
     const struct suspension *suspended = commits_suspended(commits, app);
+    const struct standing *item = standings_find(&commits->standings, app);
 
     if (suspended != NULL)
         return suspended->value.commit;
     if (row == NULL || !held_apps_contain(&row->held, app))
         return row != NULL ? row->id : commits->own.commit;
-    return standings_find(&commits->standings, app)->value.held_at;
+    return row->place < item->value.former_until ? item->value.former_at : item->value.held_at;
 }
 
 /* ---- untried workloads ---- */
@@ -220,6 +221,10 @@ static void fail_differing(struct commits *commits, const struct commit_row *row
         if ((!standing_differs(b, w) && strcmp(w->app, cause->workload->app) != 0) ||
             (has_failed(&item) && item.value.failed_at == row->place))
             continue;
+        if (item.value.ended_at != 0 && item.value.held_at[0] != '\0') {
+            memcpy(item.value.former_at, item.value.held_at, COMMIT_TEXT);
+            item.value.former_until = item.value.ended_at;
+        }
         if (!has_failed(&item)) { /* review sets it */
             item.value.held_at[0] = '\0';
             item.value.held_place = 0;
@@ -308,6 +313,12 @@ static void review(struct commits *commits, const struct commit_row *row, struct
 
 /* ---- the end of a step ---- */
 
+static void add_hold(struct holds *holds, struct standing item, bool applies)
+{
+    if (applies && item.value.held_at[0] != '\0' && holds->count < HOLDS_MAX)
+        holds->items[holds->count++] = item;
+}
+
 static void send_holds(struct commits *commits)
 {
     const struct standings *all = &commits->standings;
@@ -329,13 +340,14 @@ static void send_holds(struct commits *commits)
         memcpy(source->commit, item->value.commit, sizeof source->commit);
         holds->suspended_count++;
     }
-    /* The failures that have ended get the room that is left. */
-    for (size_t i = 0; i < 2 * all->count && holds->count < HOLDS_MAX; i++) {
-        const struct standing *item = &all->items[i < all->count ? i : i - all->count];
+    for (size_t i = 0; i < all->count; i++)
+        add_hold(holds, all->items[i], has_failed(&all->items[i]));
+    /* Holds that have ended get the room that is left, if this node is behind their end. */
+    for (size_t i = 0; i < all->count; i++) {
+        const struct standing *item = &all->items[i];
 
-        if (item->value.held_at[0] != '\0' &&
-            (i < all->count ? has_failed(item) : item->value.ended_at > good_place))
-            holds->items[holds->count++] = *item;
+        add_hold(holds, *item, item->value.ended_at > good_place);
+        add_hold(holds, standing_at(item, good_place), item->value.former_until > good_place);
     }
     holds->number = holds_hash(holds, NULL, NULL, 0);
     /* A state that the change does not touch is not loaded again. */
@@ -369,8 +381,8 @@ void apps_show_holds(struct commits *commits, const struct commit_row *row)
 
         snprintf(subject, sizeof subject, TROUBLE "%s", item->name);
         shorten_format(what, sizeof what, "%s is held back at %.10s, because %s",
-                       slash != NULL ? slash + 1 : item->name, item->value.held_at,
-                       item->value.cause);
+                       slash != NULL ? slash + 1 : item->name,
+                       standing_at(item, row->place).value.held_at, item->value.cause);
         flock_trouble(commits->flock, &(struct node_event_trouble){.subject = subject,
                                                                    .what = is_held ? what : NULL});
     }

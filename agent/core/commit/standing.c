@@ -100,13 +100,25 @@ uint64_t standing_hash(const struct standing *item, const struct desired *desire
     return hash | 1;
 }
 
+struct standing standing_at(const struct standing *item, int64_t place)
+{
+    int64_t until = item->value.former_until;
+    struct standing former = {.value = {.held_place = until, .ended_at = until}};
+
+    memcpy(former.name, item->name, sizeof former.name);
+    memcpy(former.value.held_at, item->value.former_at, COMMIT_TEXT);
+    memcpy(former.value.cause, item->value.cause, sizeof former.value.cause);
+    return place < until ? former : *item;
+}
+
 /* A commit that has failed is rolled back as a whole, so an app is held only in later ones. */
 bool standing_holds(const struct standing *item, const struct desired *desired, int64_t place,
                     bool is_empty)
 {
     const struct value_failed *failed = item->value.failed;
 
-    if (item->value.ended_at != 0 && place >= item->value.ended_at)
+    if ((item->value.ended_at != 0 && place >= item->value.ended_at) ||
+        place < item->value.former_until)
         return false;
     if (place < item->value.held_place && strchr(item->name, '/') == NULL)
         return true; /* no version since held_at had worked by then */

@@ -58,6 +58,8 @@ bool standing_differs(const struct desired *desired, const struct desired_worklo
  * It covers the culprit, what that depends on, and the settings that may be at fault. */
 uint64_t standing_hash(const struct standing *item, const struct desired *desired,
                        uint64_t culprit);
+/* @item as it applies to the commit at @place, which may rest on the hold before the latest. */
+struct standing standing_at(const struct standing *item, int64_t place);
 /* Whether @desired, the commit at @place, has a version that is to be held back. */
 bool standing_holds(const struct standing *item, const struct desired *desired, int64_t place,
                     bool is_empty);
