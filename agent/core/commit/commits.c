@@ -194,14 +194,10 @@ struct desired *commits_choose(struct commits *commits)
     struct commit_table *table = &commits->table;
     struct commit_choice *choice = &commits->choice;
 
-    *choice = rows_choose(table);
+    *choice = rows_follow(table);
     gates_open(commits, choice->prepare);
     if (choice->prepare != NULL)
-        *choice = rows_choose(table);
-    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++)
-        if (row->state >= ROW_PLACING && row->state <= ROW_TRYING && row != choice->run &&
-            row != choice->prepare)
-            rows_set(table, row, ROW_REPLACED);
+        *choice = rows_follow(table);
     if (choice->run == NULL || choice->run->desired == NULL)
         return NULL;
     assert(choice->run->state == ROW_TRYING || choice->run->state == ROW_GOOD);

@@ -98,7 +98,7 @@ bool commits_survey(struct commits *commits)
 
     read_peers(commits);
     failure_update(commits);
-    commits->choice = choice = rows_choose(table);
+    commits->choice = choice = rows_follow(table);
     commits->is_uninformed = !mono_is_never(commits->listen_until);
     commits->ahead = NULL;
     for (struct commit_row *row = table->rows; row < table->rows + table->count; row++) {

@@ -153,3 +153,14 @@ struct commit_choice rows_choose(const struct commit_table *table)
     assert(choice.prepare == NULL || choice.prepare->desired != NULL);
     return choice;
 }
+
+struct commit_choice rows_follow(struct commit_table *table)
+{
+    struct commit_choice choice = rows_choose(table);
+
+    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++)
+        if (row->state >= ROW_PLACING && row->state <= ROW_TRYING && row != choice.run &&
+            row != choice.prepare)
+            rows_set(table, row, ROW_REPLACED);
+    return choice;
+}

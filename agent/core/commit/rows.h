@@ -75,5 +75,6 @@ void rows_unload(struct commit_row *row);
 bool rows_is_newer(const struct commit_table *table, const struct commit_row *a,
                    const struct commit_row *b);
 struct commit_choice rows_choose(const struct commit_table *table);
+struct commit_choice rows_follow(struct commit_table *table); /* also replaces the unchosen rows */
 
 #endif
