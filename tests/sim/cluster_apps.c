@@ -147,6 +147,13 @@ unsigned cluster_app_serves(const struct cluster *c, size_t app)
     return count == 1 ? revision : 0;
 }
 
+/* Only an entry for this very version counts, wherever its commit is in the branch. */
+static bool has_failed(struct standing item, const struct desired *desired)
+{
+    item.value.former_until = 0;
+    return standing_holds(&item, desired, 0, false);
+}
+
 /* Whether a node, running or not, has listed this version of @w as untried, or knows that it fails
  * and is about to take it back. */
 static bool is_waived(const struct cluster *c, const struct desired *desired,
@@ -160,7 +167,7 @@ static bool is_waived(const struct cluster *c, const struct desired *desired,
             standings_find(m->node != NULL ? &m->node->commits.standings : &m->standings, name);
 
         if (known != NULL &&
-            (known->value.untried == (w->digest | 1) || standing_holds(known, desired, 0, false)))
+            (known->value.untried == (w->digest | 1) || has_failed(*known, desired)))
             return true;
     }
     return false;

@@ -61,6 +61,19 @@ static bool has_failed(const struct standing *item)
     return item->value.failed[0].inputs != 0 && item->value.ended_at == 0;
 }
 
+/* Makes room for a new hold. A node that is behind may still rest on the one that has ended. */
+static void retire_hold(struct value_standing *value)
+{
+    if (value->ended_at == 0)
+        return;
+    if (value->held_at[0] != '\0') {
+        memcpy(value->former_at, value->held_at, COMMIT_TEXT);
+        value->former_until = value->ended_at;
+    }
+    memset(value->failed, 0, sizeof value->failed);
+    value->ended_at = value->held_place = 0;
+}
+
 bool apps_may_go_back(const struct desired *desired)
 {
     return desired->sync.rollback && desired->sync.health_timeout_s > 0;
@@ -102,6 +115,7 @@ static void list_untried(struct commits *commits, const struct desired_workload 
 
     if (w->cron || w->replicas == 0 || item.value.untried == (w->digest | 1))
         return;
+    retire_hold(&item.value);
     if (item.value.untried == 0 && !has_failed(&item))
         snprintf(item.value.held_at, sizeof item.value.held_at, "%s", source);
     item.value.untried = w->digest | 1;
@@ -194,9 +208,6 @@ static void add_failure(struct commits *commits, struct standing *item,
                                   .place = row->place};
     size_t at = 0;
 
-    if (item->value.ended_at != 0)
-        memset(list, 0, sizeof item->value.failed);
-    item->value.ended_at = 0;
     failed.inputs = standing_hash(item, row->desired, failed.culprit);
     while (at < VALUE_FAILED_MAX && list[at].inputs != 0 && list[at].inputs != failed.inputs)
         at++;
@@ -221,14 +232,9 @@ static void fail_differing(struct commits *commits, const struct commit_row *row
         if ((!standing_differs(b, w) && strcmp(w->app, cause->workload->app) != 0) ||
             (has_failed(&item) && item.value.failed_at == row->place))
             continue;
-        if (item.value.ended_at != 0 && item.value.held_at[0] != '\0') {
-            memcpy(item.value.former_at, item.value.held_at, COMMIT_TEXT);
-            item.value.former_until = item.value.ended_at;
-        }
-        if (!has_failed(&item)) { /* review sets it */
+        retire_hold(&item.value);
+        if (!has_failed(&item)) /* review sets it */
             item.value.held_at[0] = '\0';
-            item.value.held_place = 0;
-        }
         add_failure(commits, &item, row, cause);
     }
 }
@@ -257,6 +263,7 @@ bool apps_fail_late(struct commits *commits, const struct commit_row *row,
     item = get(commits, w->app, w->name);
     outbox_event(commits->outbox, EFFECT_ERROR, "commit", "%.60s has failed at its first try: %s",
                  w->name, cause->text);
+    retire_hold(&item.value);
     item.value.untried = 0;
     item.value.failed[VALUE_FAILED_MAX - 1] = (struct value_failed){0};
     add_failure(commits, &item, row, cause);

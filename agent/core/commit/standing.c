@@ -120,7 +120,8 @@ bool standing_holds(const struct standing *item, const struct desired *desired, 
     if ((item->value.ended_at != 0 && place >= item->value.ended_at) ||
         place < item->value.former_until)
         return false;
-    if (place < item->value.held_place && strchr(item->name, '/') == NULL)
+    if (place < item->value.held_place &&
+        (strchr(item->name, '/') == NULL || failed[0].inputs == 0))
         return true; /* no version since held_at had worked by then */
     for (size_t i = 0; i < VALUE_FAILED_MAX && failed[i].inputs != 0; i++)
         if ((place > failed[i].place ? !is_empty : strchr(item->name, '/') != NULL) &&
