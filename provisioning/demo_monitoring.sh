@@ -31,13 +31,15 @@ TEXT
 }
 
 start_forwards() {
-    local file=$dir/forwards-$1
+    local file=$dir/forwards-$1 last
     {
         printf 'defaults\n    mode tcp\n    timeout connect 2s\n    timeout client 1d\n    timeout server 1d\n'
         cat
     } >"$file"
     helper exec haproxy -db -q -f "$file"
     echo "${helpers[-1]}" >"$file.pid"
+    last=$(sed -n 's/^ *bind 127.0.0.1://p' "$file" | tail -n 1)
+    await 30 "HAProxy to listen on 127.0.0.1:$last" port_taken "$last"
 }
 
 # end_forwards FOLDER: those of a run that was killed, which are in no Pi's network.
