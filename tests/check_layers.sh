@@ -41,7 +41,7 @@ agent/core/work
 agent/core
 agent/data/listing.
 agent/runtime
-agent/web agent/instance agent/vip
+agent/web agent/instance agent/vip agent/jobs
 agent/git agent/logs agent/folders agent/prerequisites agent/k3s/storage
 agent/logs/ship agent/link agent/persist agent/builds
 agent/trust agent/data/copy agent/certificates

@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -19,8 +18,6 @@
 #define VISIBLE_MAX 5
 #define OPTIONS_MAX (8 + VISIBLE_MAX + RESULT_DOWNLOADS_MAX + RESULT_SECRETS_MAX + DESIRED_ENV_MAX)
 #define ARGS_MAX (FIXED_ARGS + 2 * OPTIONS_MAX + DESIRED_ARGS_MAX)
-
-static void on_timer(uv_timer_t *timer);
 
 /* ---- names for agentctl builds; they are optional, so errors are ignored ---- */
 
@@ -66,79 +63,28 @@ static void forget_removed(const struct builder *builder)
 
 /* ---- jobs ---- */
 
-/* Everything starts from the timer, so never within a step of the node or a job's callback. */
-static void wake(struct builder *builder, mono_t at)
-{
-    mono_t now = os_clock_now();
-
-    if (!mono_is_never(at))
-        uv_timer_start(builder->timer, on_timer,
-                       mono_reached(now, at) ? 0 : (uint64_t)mono_diff(at, now), 0);
-}
-
-static void on_line(void *context, const char *line)
+static void on_report(void *context, const struct job_report *report)
 {
     struct builder *builder = context;
+    const struct plan_item *item = (const struct plan_item *)report->job;
 
-    snprintf(builder->last_line, sizeof builder->last_line, "%s", line);
-    plan_progress(&builder->plan, line);
-    wake(builder, MONO_ZERO);
-}
-
-static void finish_job(struct builder *builder)
-{
-    const struct plan_item *item = builder->plan.running;
-
-    plan_finish(&builder->plan, os_clock_now(), builder->last_line);
-    if (item == NULL)
-        return;
-    if (item->shown.state == PREREQUISITE_MET)
+    plan_take_report(&builder->plan, report);
+    if (report->word == JOB_READY)
         journal_report(builder->journal, EFFECT_INFO, SUBJECT, "%s %s in %.1f s",
-                       item->is_download ? "downloaded" : "built", item->label,
-                       (double)mono_diff(os_clock_now(), builder->started_at) / 1000);
-    else
+                       item->job.kind == JOB_DOWNLOAD ? "downloaded" : "built", item->label,
+                       (double)mono_diff(os_clock_now(), item->started) / 1000);
+    else if (report->word != JOB_PROGRESS)
         journal_report(builder->journal, EFFECT_ERROR, SUBJECT, "%s", item->shown.reason);
 }
 
-static void on_done(void *context, const struct uv_job_result *result)
+static void start_job(void *context, struct queued_job *job)
 {
     struct builder *builder = context;
-
-    builder->job = NULL;
-    if (result->status != 0 || result->signal != 0)
-        snprintf(builder->last_line, sizeof builder->last_line, "agent-build %s", result->why);
-    if (!builder->pruning)
-        finish_job(builder);
-    else if (strcmp(builder->last_line, "ready") == 0)
-        forget_removed(builder);
-    else
-        journal_report(builder->journal, EFFECT_WARNING, SUBJECT,
-                       "old results were not removed: %.200s", builder->last_line);
-    builder->pruning = false;
-    wake(builder, MONO_ZERO);
-}
-
-static void run(struct builder *builder, const char *const *args)
-{
-    const struct uv_job_spec spec = {
-        .args = args, .line = on_line, .done = on_done, .context = builder};
-    struct err err;
-
-    builder->last_line[0] = '\0';
-    builder->started_at = os_clock_now();
-    if (uv_job_start(builder->self->loop, &spec, &builder->job, &err) == ERR_NONE)
-        return;
-    snprintf(builder->last_line, sizeof builder->last_line, "cannot run %.100s: %.100s",
-             builder->program, err.text);
-    on_done(builder, &(struct uv_job_result){0});
-}
-
-static void start_job(struct builder *builder, struct plan_item *item)
-{
+    struct plan_item *item = (struct plan_item *)job;
     const struct config *config = builder->self->config;
     const struct text *words = &item->arguments;
     const char *args[ARGS_MAX + 1] = {builder->program,
-                                      item->is_download ? "download" : "build",
+                                      job->kind == JOB_DOWNLOAD ? "download" : "build",
                                       item->id,
                                       "--state",
                                       config->state_dir,
@@ -150,6 +96,7 @@ static void start_job(struct builder *builder, struct plan_item *item)
                                       config->workload_path};
     size_t count = FIXED_ARGS;
     char folders[2 * PATH_MAX];
+    struct uv_job *process;
 
     snprintf(folders, sizeof folders, "%s:%s", builder->results, config->workload_path);
     for (char *rest = folders, *folder; (folder = strsep(&rest, ":")) != NULL;)
@@ -161,11 +108,11 @@ static void start_job(struct builder *builder, struct plan_item *item)
         args[count++] = words->data + at;
     write_workload(builder, item);
     plan_start(&builder->plan, item);
-    run(builder, args);
-    for (size_t i = 0; builder->job != NULL && i < RESULT_SECRETS_MAX && item->secrets[i] != NULL;
-         i++)
-        if (uv_job_write(builder->job, item->secrets[i], strlen(item->secrets[i]) + 1) != ERR_NONE)
-            uv_job_kill(builder->job, SIGTERM);
+    item->started = os_clock_now();
+    process = uv_jobs_spawn(builder->jobs, job, args);
+    for (size_t i = 0; process != NULL && i < RESULT_SECRETS_MAX && item->secrets[i] != NULL; i++)
+        if (uv_job_write(process, item->secrets[i], strlen(item->secrets[i]) + 1) != ERR_NONE)
+            uv_job_kill(process, SIGTERM);
 }
 
 struct keeping {
@@ -183,62 +130,53 @@ static void keep_former(void *context, const char *id, const struct result_info 
             text_put(keeping->keep, "%s,", id);
 }
 
-static void start_pruning(struct builder *builder)
+static void start_pruning(void *context, struct queued_job *job)
 {
+    struct builder *builder = context;
+    const char *state_dir = builder->self->config->state_dir;
     struct text keep = {0};
 
-    results_list(builder->self->config->state_dir, keep_former,
-                 &(struct keeping){&builder->plan, &keep});
+    results_list(state_dir, keep_former, &(struct keeping){&builder->plan, &keep});
     for (size_t i = 0; i < builder->plan.count; i++)
         text_put(&keep, "%s,", builder->plan.items[i].id);
-    if (!keep.failed) {
-        builder->plan.untidy = false;
-        builder->pruning = true;
-        run(builder, (const char *const[]){builder->program, "prune", "--state",
-                                           builder->self->config->state_dir, "--keep",
-                                           keep.size > 0 ? keep.data : ",", NULL});
-    }
+    if (!keep.failed)
+        (void)uv_jobs_spawn(builder->jobs, job,
+                            (const char *const[]){builder->program, "prune", "--state", state_dir,
+                                                  "--keep", keep.size > 0 ? keep.data : ",", NULL});
+    job->is_pending = builder->plan.untidy = false;
     text_free(&keep);
 }
 
-/* A step of the node may replace the items, so the search begins again after each event. */
-static void send_changes(struct builder *builder)
+static void on_pruned(void *context, const struct job_report *report)
 {
-    for (size_t i = 0; i < builder->plan.count;) {
-        struct plan_item *item = &builder->plan.items[i++];
+    const struct builder *builder = context;
+
+    if (report->word == JOB_READY)
+        forget_removed(builder);
+    else
+        journal_report(builder->journal, EFFECT_WARNING, SUBJECT,
+                       "old results were not removed: %.200s", report->text);
+}
+
+static bool is_on_disk(void *context, const char *id)
+{
+    return results_read(((struct builder *)context)->self->config->state_dir, id, NULL);
+}
+
+/* A step of the node may replace the items. The next survey then sends the rest. */
+static void survey(void *context, struct queued_job *job)
+{
+    struct builder *builder = context;
+
+    plan_survey(&builder->plan, is_on_disk, builder);
+    for (size_t i = 0; !job->is_pending && i < builder->plan.count; i++) {
+        struct plan_item *item = &builder->plan.items[i];
         const struct node_event event = {.type = NODE_PREREQUISITE, .prerequisite = item->shown};
 
-        if (!item->unsent || item->unchecked)
+        if (!item->unsent)
             continue;
         item->unsent = false;
         queue_submit(builder->queue, &event);
-        i = 0;
-    }
-}
-
-static void on_timer(uv_timer_t *timer)
-{
-    struct builder *builder = timer->data;
-    struct plan *plan = &builder->plan;
-    struct plan_item *next;
-
-    if (builder->pruning) /* a result that is found now may be about to be removed */
-        return;
-    for (size_t i = 0; i < plan->count; i++)
-        if (plan->items[i].unchecked)
-            plan_checked(plan, &plan->items[i],
-                         results_read(builder->self->config->state_dir, plan->items[i].id, NULL));
-    send_changes(builder);
-    if (builder->timer == NULL || builder->job != NULL || uv_is_active((uv_handle_t *)timer))
-        return;
-    next = plan_next(plan, os_clock_now());
-    if (next != NULL) {
-        start_job(builder, next);
-        wake(builder, MONO_ZERO);
-    } else if (plan->may_prune && plan->untidy) {
-        start_pruning(builder);
-    } else {
-        wake(builder, plan_deadline(plan));
     }
 }
 
@@ -246,10 +184,15 @@ static void on_timer(uv_timer_t *timer)
 
 void builder_open(struct builder *builder)
 {
+    struct job_owner *owners = builder->jobs->owners;
+
+    owners[JOB_SURVEY] = (struct job_owner){survey, NULL, builder};
+    owners[JOB_DOWNLOAD] = owners[JOB_BUILD] = (struct job_owner){start_job, on_report, builder};
+    owners[JOB_PRUNE] = (struct job_owner){start_pruning, on_pruned, builder};
     os_platform_read(&builder->platform);
     (void)results_path(builder->self->config->state_dir, "results", NULL, builder->results);
-    builder->plan = (struct plan){
-        .platform = &builder->platform, .node = builder->self->name, .results = builder->results};
+    builder->plan = (struct plan){&builder->jobs->queue, &builder->platform, builder->self->name,
+                                  .results = builder->results};
 }
 
 /* The desired state may be freed before the job starts. */
@@ -268,34 +211,12 @@ static void open_secrets(struct builder *builder, struct plan_item *item,
 
 void builder_set(struct builder *builder, const struct effect_builds *needed)
 {
-    if (builder->timer == NULL && (builder->timer = malloc(sizeof *builder->timer)) != NULL) {
-        uv_timer_init(builder->self->loop, builder->timer);
-        builder->timer->data = builder;
-    }
-    if (builder->timer == NULL || plan_set(&builder->plan, needed) != ERR_NONE) {
+    if (plan_set(&builder->plan, needed) != ERR_NONE) {
         journal_report(builder->journal, EFFECT_ERROR, SUBJECT,
                        "nothing can be built until the next commit: %s", err_text(ERR_NOMEM));
         return;
     }
     for (size_t i = 0; i < needed->count; i++)
         open_secrets(builder, &builder->plan.items[i], &needed->items[i]);
-    if (builder->job != NULL && !builder->pruning && builder->plan.running == NULL)
-        uv_job_kill(builder->job, SIGTERM); /* a newer commit has replaced its result */
-    wake(builder, MONO_ZERO);
-}
-
-static void on_timer_closed(uv_handle_t *timer)
-{
-    free(timer);
-}
-
-void builder_close(struct builder *builder)
-{
-    uv_job_close(builder->job, SIGTERM);
-    if (builder->timer != NULL)
-        uv_close((uv_handle_t *)builder->timer, on_timer_closed);
-    plan_free(&builder->plan);
-    builder->job = NULL;
-    builder->timer = NULL;
-    builder->pruning = false;
+    uv_jobs_wake(builder->jobs);
 }

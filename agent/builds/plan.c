@@ -1,13 +1,11 @@
 #include "agent/builds/plan.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/desired/placeholder.h"
-#include "proto/base/backoff.h"
 #include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
 
@@ -31,7 +29,7 @@ static void show(struct plan_item *item, enum prerequisite_state state, const ch
 
 static const char *verb_of(const struct plan_item *item)
 {
-    return item->is_download ? "download" : "build";
+    return item->job.kind == JOB_DOWNLOAD ? "download" : "build";
 }
 
 /* ---- the items ---- */
@@ -109,19 +107,21 @@ static void describe(struct plan_item *item, const struct plan *plan,
     const struct desired_result *result = needed->result;
     const struct result_file *file = result_find_file(result, plan->platform->architecture);
 
+    /* A new commit tries it again. */
     if (!needed->may_start && item->shown.state == PREREQUISITE_FAILED)
-        *item = (struct plan_item){0}; /* a new commit tries it again */
+        *item =
+            (struct plan_item){.job.is_running = item->job.is_running, .started = item->started};
     item->shown.key = result->key;
     item->may_start = needed->may_start;
-    item->is_download = result->name != NULL;
-    item->unchecked = item->unsent = true;
+    item->job.kind = result->name != NULL ? JOB_DOWNLOAD : JOB_BUILD;
+    item->unsent = true;
     result_format_id(result, plan->platform, item->id);
     snprintf(item->workload, sizeof item->workload, "%s", needed->workload);
     snprintf(item->label, sizeof item->label, "%s",
-             item->is_download ? result->name : needed->workload);
+             result->name != NULL ? result->name : needed->workload);
     item->arguments = (struct text){0};
     memset((void *)item->secrets, 0, sizeof item->secrets);
-    if (!item->is_download) {
+    if (item->job.kind == JOB_BUILD) {
         put_build(&item->arguments, plan, result);
     } else if (file != NULL) {
         put_option(&item->arguments, "--url", file->url);
@@ -139,7 +139,6 @@ static void describe(struct plan_item *item, const struct plan *plan,
 void plan_refuse(struct plan *plan, struct plan_item *item, const char *why)
 {
     text_free(&item->arguments);
-    item->arguments = (struct text){0};
     shorten_format(item->refusal, sizeof item->refusal, "%s failed to build on %s: %s", item->label,
                    plan->node, why);
 }
@@ -152,61 +151,71 @@ static const struct plan_item *find_item(const struct plan *plan, uint64_t key)
     return NULL;
 }
 
-static void free_item(struct plan_item *item)
+static void free_items(struct job_queue *queue, struct plan_item *items, size_t count)
 {
-    text_free(&item->arguments);
-    for (size_t i = 0; i < RESULT_SECRETS_MAX && item->secrets[i] != NULL; i++) {
-        explicit_bzero(item->secrets[i], strlen(item->secrets[i]));
-        free(item->secrets[i]);
+    for (size_t k = 0; k < count; k++) {
+        struct plan_item *item = &items[k];
+
+        job_queue_remove(queue, &item->job);
+        text_free(&item->arguments);
+        for (size_t i = 0; i < RESULT_SECRETS_MAX && item->secrets[i] != NULL; i++) {
+            explicit_bzero(item->secrets[i], strlen(item->secrets[i]));
+            free(item->secrets[i]);
+        }
     }
+    free(items);
 }
 
 void plan_free(struct plan *plan)
 {
-    for (size_t i = 0; i < plan->count; i++)
-        free_item(&plan->items[i]);
-    free(plan->items);
-    *plan = (struct plan){.platform = plan->platform, .node = plan->node, .results = plan->results};
+    if (plan->items == NULL)
+        return;
+    free_items(plan->queue, plan->items, plan->count);
+    job_queue_remove(plan->queue, &plan->survey);
+    job_queue_remove(plan->queue, &plan->prune);
+    *plan = (struct plan){plan->queue, plan->platform, plan->node, .results = plan->results};
 }
 
 int plan_set(struct plan *plan, const struct effect_builds *needed)
 {
-    struct plan next = {.platform = plan->platform,
-                        .node = plan->node,
-                        .results = plan->results,
-                        .items = calloc(needed->count + 1, sizeof *next.items),
-                        .may_prune = needed->may_prune};
+    struct plan_item *items = calloc(needed->count + 1, sizeof *items);
     size_t kept = 0;
 
-    if (next.items == NULL)
+    if (items == NULL)
         return ERR_NOMEM;
     for (size_t i = 0; i < needed->count; i++) {
         const struct plan_item *before = find_item(plan, needed->items[i].result->key);
-        struct plan_item *item = &next.items[next.count++];
 
         if (before != NULL) {
-            *item = *before;
-            next.running = before == plan->running ? item : next.running;
+            items[i] = *before;
             kept++;
         }
-        describe(item, plan, &needed->items[i]);
-        if (item->arguments.failed) {
-            plan_free(&next);
+        describe(&items[i], plan, &needed->items[i]);
+        job_queue_add(plan->queue, &items[i].job);
+        if (items[i].arguments.failed) {
+            free_items(plan->queue, items, i + 1);
             return ERR_NOMEM;
         }
     }
-    next.untidy = plan->untidy || kept < plan->count;
-    plan_free(plan);
-    *plan = next;
+    plan->untidy = plan->untidy || kept < plan->count;
+    free_items(plan->queue, plan->items, plan->count);
+    plan->items = items;
+    plan->count = needed->count;
+    plan->may_prune = needed->may_prune;
+    plan->is_checked = false;
+    plan->survey.is_pending = true;
+    plan->survey.kind = JOB_SURVEY;
+    plan->prune.kind = JOB_PRUNE;
+    job_queue_add(plan->queue, &plan->survey);
+    job_queue_add(plan->queue, &plan->prune);
     return ERR_NONE;
 }
 
-void plan_checked(struct plan *plan, struct plan_item *item, bool ready)
+/* ---- the jobs ---- */
+
+static void show_check(struct plan_item *item, bool is_on_disk)
 {
-    item->unchecked = false;
-    if (item == plan->running)
-        return;
-    if (ready)
+    if (is_on_disk)
         show(item, PREREQUISITE_MET, "%s", "");
     else if (item->arguments.size == 0)
         show(item, PREREQUISITE_FAILED, "%s", item->refusal);
@@ -214,86 +223,43 @@ void plan_checked(struct plan *plan, struct plan_item *item, bool ready)
         show(item, PREREQUISITE_INSTALLING, "the %s of %s is queued", verb_of(item), item->label);
 }
 
-/* ---- the jobs ---- */
-
-static bool is_pending(const struct plan_item *item)
+void plan_survey(struct plan *plan, bool (*is_on_disk)(void *context, const char *id),
+                 void *context)
 {
-    return !item->unchecked && item->may_start && item->arguments.size > 0 &&
-           item->shown.state != PREREQUISITE_MET;
-}
-
-struct plan_item *plan_next(const struct plan *plan, mono_t now)
-{
-    struct plan_item *next = NULL;
-
-    for (size_t i = 0; i < plan->count; i++) { /* first tries, which are due at 0, come first */
+    for (size_t i = 0; i < plan->count; i++) {
         struct plan_item *item = &plan->items[i];
 
-        if (is_pending(item) && mono_reached(now, item->due) &&
-            (next == NULL || item->due.ms < next->due.ms))
-            next = item;
+        if (!plan->is_checked && !item->job.is_running)
+            show_check(item, is_on_disk(context, item->id));
+        item->job.is_pending =
+            item->may_start && item->arguments.size > 0 && item->shown.state != PREREQUISITE_MET;
     }
-    return next;
-}
-
-mono_t plan_deadline(const struct plan *plan)
-{
-    mono_t next = MONO_NEVER;
-
-    for (size_t i = 0; i < plan->count; i++)
-        if (is_pending(&plan->items[i]))
-            next = mono_min(next, plan->items[i].due);
-    return next;
+    plan->is_checked = true;
+    plan->survey.is_pending = false;
+    plan->prune.is_pending = plan->may_prune && plan->untidy;
 }
 
 void plan_start(struct plan *plan, struct plan_item *item)
 {
-    assert(plan->running == NULL && is_pending(item));
-    plan->running = item;
-    plan_progress(plan, item->is_download ? "progress downloading" : "progress building");
+    const char *text = item->job.kind == JOB_DOWNLOAD ? "downloading" : "building";
+
+    plan_take_report(plan, &(struct job_report){&item->job, JOB_PROGRESS, text});
 }
 
-/* The rest of @line if it begins with @word, or NULL. */
-static const char *skip_word(const char *line, const char *word)
+void plan_take_report(struct plan *plan, const struct job_report *report)
 {
-    return strncmp(line, word, strlen(word)) == 0 ? line + strlen(word) : NULL;
-}
+    struct plan_item *item = (struct plan_item *)report->job;
 
-void plan_progress(struct plan *plan, const char *line)
-{
-    const char *text = skip_word(line, "progress ");
-
-    /* A retry keeps showing why the last try failed. */
-    if (text != NULL && plan->running != NULL && plan->running->retry_ms == 0)
-        show(plan->running, PREREQUISITE_INSTALLING, "%.80s %s", text, plan->running->label);
-}
-
-static void retry_later(struct plan_item *item, mono_t now, int64_t shortest, int64_t longest)
-{
-    item->retry_ms = backoff_next(item->retry_ms, shortest, longest);
-    item->due = mono_add(now, item->retry_ms);
-}
-
-void plan_finish(struct plan *plan, mono_t now, const char *line)
-{
-    struct plan_item *item = plan->running;
-    const char *failed = skip_word(line, "failed "), *blocked = skip_word(line, "blocked ");
-
-    plan->running = NULL;
-    plan->untidy = true;
-    if (item == NULL)
-        return;
-    if (strcmp(line, "ready") == 0) {
-        item->retry_ms = 0;
-        item->due = MONO_ZERO;
+    plan->survey.is_pending = true;
+    plan->untidy = plan->untidy || report->word != JOB_PROGRESS;
+    if (report->word == JOB_READY)
         show(item, PREREQUISITE_MET, "%s", "");
-    } else if (failed != NULL) {
-        retry_later(item, now, PLAN_FAILED_MIN_MS, PLAN_FAILED_MAX_MS);
+    else if (report->word == JOB_FAILED)
         show(item, PREREQUISITE_FAILED, "%s failed to %s on %s: %s", item->label, verb_of(item),
-             plan->node, failed);
-    } else {
-        retry_later(item, now, PLAN_BLOCKED_MIN_MS, PLAN_BLOCKED_MAX_MS);
+             plan->node, report->text);
+    else if (report->word == JOB_BLOCKED)
         show(item, PREREQUISITE_BLOCKED, "cannot %s %s: %s", verb_of(item), item->label,
-             blocked != NULL ? blocked : line);
-    }
+             report->text);
+    else if (item->job.retry_ms == 0) /* a retry keeps showing why the last try failed */
+        show(item, PREREQUISITE_INSTALLING, "%.80s %s", report->text, item->label);
 }

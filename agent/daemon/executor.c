@@ -300,7 +300,7 @@ void executor_close(struct executor *executor, bool keep)
     copier_close(executor->copier);
     uv_instances_close(executor->instances, self_closed, NULL);
     provider_close(&executor->provider);
-    builder_close(&executor->builder);
+    plan_free(&executor->builder.plan);
     names_close(executor->names);
     ship_close(executor->ship);
     k3s_close(executor->k3s);

@@ -35,6 +35,7 @@ struct executor {
     struct copier *copier;
     struct data_machine *data;
     struct folders *folders;
+    struct uv_jobs jobs; /* of the next two */
     struct provider provider;
     struct builder builder;
     const char *shim, *seccomp;   /* programs */

@@ -67,6 +67,7 @@ void agent_close(struct agent *agent)
     trust_join_cancel(&agent->trust);
     uv_sync_close(agent->repository.sync);
     wire_close(&agent->wire);
+    uv_jobs_close(&agent->executor.jobs);
     executor_close(&agent->executor, !agent->released);
     offsite_runner_close(&agent->offsite);
     folders_close(&agent->folders);

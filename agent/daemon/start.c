@@ -272,8 +272,13 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
         &a->ship,  &a->k3s,        &a->kube,  .shim = a->shim, .seccomp = a->seccomp};
     a->executor.copier = &a->copier;
     a->executor.folders = &a->folders;
-    a->executor.provider = (struct provider){self, journal, queue, .program = a->packages_program};
-    a->executor.builder = (struct builder){self, journal, queue, .program = a->build_program,
+    a->executor.provider =
+        (struct provider){self, journal, queue, &a->executor.jobs, .program = a->packages_program};
+    a->executor.builder = (struct builder){self,
+                                           journal,
+                                           queue,
+                                           &a->executor.jobs,
+                                           .program = a->build_program,
                                            .repo = &a->repository.repo};
     a->upgrade = (struct upgrade){self,           journal,        &a->persist,
                                   &a->repository, &a->executor,   .config_path = path,
@@ -308,6 +313,7 @@ int agent_run(struct config *config, const char *path, char **argv, const struct
     connect_modules(agent, path, argv, trial);
     agent->upgrade.fd_page = fd_page;
     journal_open(&agent->journal, agent->self.loop, api_changed, &agent->api);
+    uv_jobs_open(&agent->executor.jobs, agent->self.loop);
     uv_timer_init(agent->self.loop, &agent->periodic);
     uv_timer_init(agent->self.loop, &agent->leave);
     agent->periodic.data = agent->leave.data = agent;

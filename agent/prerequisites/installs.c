@@ -1,10 +1,8 @@
 #include "agent/prerequisites/installs.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/base/backoff.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
@@ -27,15 +25,18 @@ static char *join_names(const char *const *packages)
 
 void installs_free(struct installs *installs)
 {
-    for (size_t i = 0; i < installs->count; i++)
+    for (size_t i = 0; i < installs->count; i++) {
+        job_queue_remove(installs->queue, &installs->items[i].job);
         free(installs->items[i].names);
+    }
     free(installs->items);
-    *installs = (struct installs){0};
+    *installs = (struct installs){.queue = installs->queue};
 }
 
 int installs_set(struct installs *installs, const struct effect_prerequisites *needed)
 {
-    struct installs next = {.items = calloc(needed->count + 1, sizeof *next.items)};
+    struct installs next = {.queue = installs->queue,
+                            .items = calloc(needed->count + 1, sizeof *next.items)};
 
     if (next.items == NULL)
         return ERR_NOMEM;
@@ -46,11 +47,11 @@ int installs_set(struct installs *installs, const struct effect_prerequisites *n
         if (needed->items[i].packages == NULL)
             continue;
         *install = before != NULL ? *before : (struct install){.shown.key = needed->items[i].key};
-        if (before != NULL && before == installs->running)
-            next.running = install;
-        else
-            install->job = INSTALL_CHECK;
-        install->due = MONO_ZERO;
+        if (!install->job.is_running)
+            install->job.kind = JOB_CHECK;
+        install->job.is_pending = true;
+        install->job.due = MONO_ZERO;
+        job_queue_add(next.queue, &install->job);
         install->names = join_names(needed->items[i].packages);
         next.count++;
         if (install->names == NULL) {
@@ -63,40 +64,6 @@ int installs_set(struct installs *installs, const struct effect_prerequisites *n
     return ERR_NONE;
 }
 
-void installs_start(struct installs *installs, mono_t now)
-{
-    struct install *best = NULL;
-
-    if (installs->running != NULL)
-        return;
-    for (size_t i = 0; i < installs->count; i++) {
-        struct install *install = &installs->items[i];
-
-        if (install->job == INSTALL_NOTHING || !mono_reached(now, install->due))
-            continue;
-        if (best == NULL || install->job < best->job ||
-            (install->job == best->job && install->due.ms < best->due.ms))
-            best = install;
-    }
-    installs->running = best;
-}
-
-mono_t installs_deadline(const struct installs *installs)
-{
-    mono_t next = MONO_NEVER;
-
-    for (size_t i = 0; installs->running == NULL && i < installs->count; i++)
-        if (installs->items[i].job != INSTALL_NOTHING)
-            next = mono_min(next, installs->items[i].due);
-    return next;
-}
-
-/* The rest of @line if it begins with @word, or NULL. */
-static const char *skip_word(const char *line, const char *word)
-{
-    return strncmp(line, word, strlen(word)) == 0 ? line + strlen(word) : NULL;
-}
-
 static void take_progress(struct install *install, const char *text)
 {
     /* A retry does not undo PREREQUISITE_FAILED, or the commit's health timeout would never end. */
@@ -106,48 +73,28 @@ static void take_progress(struct install *install, const char *text)
                    text);
 }
 
-static void take_failure(struct install *install, mono_t now, enum prerequisite_state state,
-                         const char *text)
+const struct install *installs_take_report(const struct job_report *report)
 {
-    int64_t longest =
-        state == PREREQUISITE_FAILED ? INSTALLS_RETRY_FAILED_MS : INSTALLS_RETRY_BLOCKED_MS;
+    struct install *install = (struct install *)report->job;
+    bool has_failed = install->failure[0] != '\0';
 
-    install->retry_ms = backoff_next(install->retry_ms, INSTALLS_RETRY_MIN_MS, longest);
-    install->due = mono_add(now, install->retry_ms);
-    install->shown.state = state;
-    shorten_format(install->failure, sizeof install->failure, "%s", text);
-    memcpy(install->shown.reason, install->failure, sizeof install->shown.reason);
-}
-
-const struct install *installs_take_line(struct installs *installs, mono_t now, const char *line)
-{
-    struct install *install = installs->running;
-    const char *progress = skip_word(line, "progress ");
-    const char *blocked = skip_word(line, "blocked ");
-    const char *failed = skip_word(line, "failed ");
-
-    if (install == NULL)
-        return NULL;
-    if (progress != NULL) {
-        if (install->failure[0] == '\0' || strchr(progress, '%') != NULL)
-            take_progress(install, progress);
-        return install;
-    }
-    if (blocked != NULL) {
-        take_failure(install, now, PREREQUISITE_BLOCKED, blocked);
-    } else if (failed != NULL) {
-        take_failure(install, now, PREREQUISITE_FAILED, failed);
-    } else if (strcmp(line, "missing") == 0) {
-        install->job = INSTALL_RUN;
-        if (install->failure[0] == '\0')
+    if (report->word == JOB_PROGRESS) {
+        if (!has_failed || strchr(report->text, '%') != NULL)
+            take_progress(install, report->text);
+    } else if (report->word == JOB_MISSING) {
+        install->job.kind = JOB_INSTALL;
+        if (!has_failed)
             take_progress(install, "queued");
-    } else if (strcmp(line, "ready") == 0) {
-        *install = (struct install){.shown = {.key = install->shown.key, .state = PREREQUISITE_MET},
-                                    .names = install->names};
+    } else if (report->word == JOB_READY) {
+        install->shown =
+            (struct prerequisite){.key = install->shown.key, .state = PREREQUISITE_MET};
+        install->failure[0] = '\0';
     } else {
-        return NULL;
+        install->shown.state =
+            report->word == JOB_FAILED ? PREREQUISITE_FAILED : PREREQUISITE_BLOCKED;
+        shorten_format(install->failure, sizeof install->failure, "%s", report->text);
+        memcpy(install->shown.reason, install->failure, sizeof install->shown.reason);
     }
-    installs->running = NULL;
     return install;
 }
 

@@ -133,6 +133,14 @@ void queue_submit(struct queue *queue, const struct node_event *event)
     queue->watcher.settled(queue->watcher.context);
 }
 
+void queue_trouble(struct queue *queue, const char *subject, const char *what)
+{
+    const struct node_event event = {
+        .type = NODE_TROUBLE, .trouble = {subject, what != NULL && what[0] != '\0' ? what : NULL}};
+
+    queue_submit(queue, &event);
+}
+
 void queue_open(struct queue *queue, struct node *node, const struct queue_watcher *watcher)
 {
     assert(queue->node == NULL && node != NULL);

@@ -28,6 +28,9 @@ void queue_open(struct queue *queue, struct node *node, const struct queue_watch
  * desired state in NODE_DESIRED. NODE_MESSAGE must not be submitted from within a step. */
 void queue_submit(struct queue *queue, const struct node_event *event);
 
+/* Submits NODE_TROUBLE. If @what is NULL or "", the problem of @subject has ended. */
+void queue_trouble(struct queue *queue, const char *subject, const char *what);
+
 void queue_close(struct queue *queue); /* discards queued and future events */
 
 #endif

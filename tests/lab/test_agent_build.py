@@ -306,6 +306,29 @@ class Downloads(Case):
                 self.assertEqual(self.download(name, content), "ready")
                 self.assertEqual(run(self.results / name / "tool").stdout, "runs\n")
 
+    def test_a_build_runs_beside_a_download_that_does_not_end(self):
+        def start(command):
+            job = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
+            self.addCleanup(job.terminate)
+            return job
+
+        def has_built():
+            client.sendall(b"x" * 1000)  # or curl would give up
+            return build.poll() is not None
+
+        server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        server.settimeout(120)  # jobs run at idle priority
+        download = start(self.command("download", "slow", "--name", "tool", "--sha256", "0",
+                                      "--url", f"http://127.0.0.1:{server.getsockname()[1]}/tool"))
+        client = self.enterContext(server.accept()[0])
+        client.recv(4096)
+        client.sendall(b"HTTP/1.0 200 OK\r\n\r\n")
+        build = start(self.build_command("a", "touch made"))
+        eventually(has_built, "the build waits for the download", 120)
+        self.assertEqual(build.communicate()[0].splitlines()[-1], "ready")
+        client.shutdown(socket.SHUT_WR)
+        self.assertIn("the file's SHA-256 is", download.communicate()[0])
+
     def test_a_wrong_checksum_shows_both_values(self):
         self.assertEqual(self.download("a", b"x", "0" * 64),
                          f"failed the file's SHA-256 is {hashlib.sha256(b'x').hexdigest()}, but "

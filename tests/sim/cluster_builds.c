@@ -12,8 +12,10 @@
 
 static const struct platform platform = {"armhf", "bookworm"};
 
-static bool has_result(const struct machine *m, const char *id)
+static bool has_result(void *machine, const char *id)
 {
+    const struct machine *m = machine;
+
     for (size_t i = 0; i < m->builds.result_count; i++)
         if (strcmp(m->builds.results[i], id) == 0)
             return true;
@@ -54,11 +56,11 @@ static void prune(struct machine *m)
     builds->plan.untidy = false;
 }
 
-static void finish_job(struct machine *m)
+static void finish_job(struct machine *m, const struct plan_item *item)
 {
     struct sim_builds *builds = &m->builds;
-    const struct plan_item *item = builds->plan.running;
     const char *line = "ready";
+    struct job_report report;
 
     if (world_chance(m->cluster, BLOCKED_CHANCE))
         line = "blocked no network";
@@ -67,53 +69,58 @@ static void finish_job(struct machine *m)
     else
         memcpy(builds->results[builds->result_count++], item->id, RESULT_ID_MAX);
     world_trace(m->cluster, "pi%zu builds %s: %s", m->index + 1, item->id, line);
-    plan_finish(&builds->plan, world_local(m), line);
+    report = job_queue_take_line(&builds->queue, JOB_BUILD, world_local(m), line);
+    plan_take_report(&builds->plan, &report);
 }
 
-static void send_changes(struct machine *m)
+static void survey(struct machine *m)
 {
     struct plan *plan = &m->builds.plan;
 
-    for (size_t i = 0; m->node != NULL && i < plan->count;) {
-        struct plan_item *item = &plan->items[i++];
+    plan_survey(plan, has_result, m);
+    plan->prune.is_pending = false; /* here it takes no time, and follows when no build starts */
+    for (size_t i = 0; m->node != NULL && !plan->survey.is_pending && i < plan->count; i++) {
+        struct plan_item *item = &plan->items[i];
         const struct node_event event = {.type = NODE_PREREQUISITE, .prerequisite = item->shown};
 
-        if (!item->unsent || item->unchecked)
+        if (!item->unsent)
             continue;
         item->unsent = false;
         agent_post(m, &event);
-        i = 0;
     }
 }
 
 void builds_task(struct machine *m)
 {
     struct sim_builds *builds = &m->builds;
+    struct job_queue *queue = &builds->queue;
     struct plan *plan = &builds->plan;
-    struct plan_item *next;
+    struct queued_job *job = job_queue_find_running(queue, JOB_BUILD);
+    mono_t deadline = MONO_NEVER;
     int64_t delay_ms = -1;
 
-    if (plan->running != NULL && world_now(m->cluster) >= builds->job_ends)
-        finish_job(m);
-    for (size_t i = 0; i < plan->count; i++)
-        if (plan->items[i].unchecked)
-            plan_checked(plan, &plan->items[i], has_result(m, plan->items[i].id));
-    send_changes(m);
-    if (m->node == NULL || plan->running != NULL)
+    if (job != NULL && world_now(m->cluster) >= builds->job_ends)
+        finish_job(m, (struct plan_item *)job);
+    survey(m);
+    queue->has_process[JOB_BUILD] = job_queue_find_running(queue, JOB_BUILD) != NULL;
+    if (m->node == NULL || queue->has_process[JOB_BUILD])
         return;
-    next = plan_next(plan, world_local(m));
-    if (next != NULL) {
+    /* After a change, builds_set has asked for the next survey. */
+    job = plan->is_checked ? job_queue_next(queue, world_local(m), &deadline) : NULL;
+    if (job != NULL) {
         delay_ms = world_range(m->cluster, 200, 15000);
         builds->job_ends = world_now(m->cluster) + delay_ms;
-        plan_start(plan, next);
-    } else if (!mono_is_never(plan_deadline(plan))) {
-        delay_ms = mono_diff(plan_deadline(plan), world_local(m));
+        plan_start(plan, (struct plan_item *)job);
+        job_queue_start(queue, job);
+    } else if (!mono_is_never(deadline)) {
+        delay_ms = mono_diff(deadline, world_local(m));
     }
-    if (next == NULL && plan->may_prune && plan->untidy)
+    if (job == NULL && plan->may_prune && plan->untidy)
         prune(m);
     if (delay_ms >= 0)
         world_task(m, TASK_BUILDS, delay_ms, m->life);
-    send_changes(m);
+    if (job != NULL)
+        survey(m);
 }
 
 void builds_set(struct machine *m, const struct effect_builds *needed)
@@ -121,6 +128,7 @@ void builds_set(struct machine *m, const struct effect_builds *needed)
     struct sim_builds *builds = &m->builds;
 
     snprintf(builds->node, sizeof builds->node, "pi%zu", m->index + 1);
+    builds->plan.queue = &builds->queue;
     builds->plan.platform = &platform;
     builds->plan.node = builds->node;
     if (plan_set(&builds->plan, needed) != ERR_NONE)

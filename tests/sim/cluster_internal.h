@@ -160,7 +160,8 @@ struct card { /* what agent/folders stores */
 struct sim_builds {
     char results[COMMITS_MAX][RESULT_ID_MAX]; /* on the card */
     size_t result_count;
-    struct plan plan; /* of the agent */
+    struct job_queue queue; /* of the agent, like the plan */
+    struct plan plan;
     char node[NODE_NAME_MAX + 1];
     int64_t job_ends;                /* true time */
     struct node_release release;     /* of rest-api, in the store */

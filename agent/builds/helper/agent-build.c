@@ -185,30 +185,35 @@ static void lower_priority(void)
     (void)syscall(SYS_ioprio_set, 1, 0, IO_PRIORITY);
 }
 
-/* Returns the descriptor that holds the lock until this process ends, or -1. */
-static int lock_folder(const char *state_dir, struct err *err)
+/* The lock is held until this process ends. It is no folder, because any user could lock that. */
+static int take_lock(const char *state_dir, const char *name, struct err *err)
+{
+    char path[PATH_MAX];
+    int fd = results_path(state_dir, name, NULL, path)
+                 ? open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600)
+                 : -1;
+
+    return fd >= 0 && flock(fd, LOCK_EX) == 0 ? ERR_NONE
+                                              : err_errno(err, ERR_IO, errno, "lock %s", path);
+}
+
+/* A build and a download may run at once. Pruning waits for both. */
+static int lock_folder(const char *state_dir, const char *verb, struct err *err)
 {
     static const char *const parts[] = {"", "results", "records", "logs", "caches"};
     char path[PATH_MAX];
-    int fd;
+    int rc;
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         errno = ENAMETOOLONG;
         if (!results_path(state_dir, parts[i], NULL, path) ||
-            (mkdir(path, 0755) != 0 && errno != EEXIST)) {
-            (void)err_errno(err, ERR_IO, errno, "create the folder %s/builds", state_dir);
-            return -1;
-        }
+            (mkdir(path, 0755) != 0 && errno != EEXIST))
+            return err_errno(err, ERR_IO, errno, "create the folder %s/builds", state_dir);
     }
-    /* Not a folder, because any user could open and lock that. */
-    (void)results_path(state_dir, "lock", NULL, path);
-    fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (fd >= 0 && flock(fd, LOCK_EX) == 0)
-        return fd;
-    (void)err_errno(err, ERR_IO, errno, "lock %s", path);
-    if (fd >= 0)
-        close(fd);
-    return -1;
+    rc = strcmp(verb, "download") != 0 ? take_lock(state_dir, "lock", err) : ERR_NONE;
+    if (rc == ERR_NONE && strcmp(verb, "build") != 0)
+        rc = take_lock(state_dir, "download-lock", err);
+    return rc;
 }
 
 static int catch_signals(struct job *job, struct err *err)
@@ -305,7 +310,8 @@ static int run_job(const struct job_order *order, struct err *err)
     if (results_read(order->state_dir, order->id, NULL))
         return ERR_NONE;
     if (!results_folder(order->state_dir, order->id, job.result) ||
-        !results_path(order->state_dir, "work", NULL, job.work) ||
+        !results_path(order->state_dir, order->command != NULL ? "work" : "arriving", NULL,
+                      job.work) ||
         !results_path(order->state_dir, "caches", order->cache, job.cache))
         return err_set(err, ERR_IO, "state_dir is too long");
     /* A 32-bit Raspberry Pi OS has a 64-bit kernel, whose name would mislead build scripts. */
@@ -341,7 +347,7 @@ int main(int argc, char **argv)
     umask(022);
     lower_priority();
     if (read_secrets(&arguments.order, &err) != ERR_NONE ||
-        lock_folder(arguments.order.state_dir, &err) < 0)
+        lock_folder(arguments.order.state_dir, arguments.verb, &err) != ERR_NONE)
         rc = err.code;
     else if (strcmp(arguments.verb, "prune") == 0)
         rc = results_prune(arguments.order.state_dir,

@@ -80,7 +80,8 @@ int job_begin_sandbox(struct job *job, struct err *err)
     char base[OS_CGROUP_BASE_MAX];
     int rc;
 
-    snprintf(folder, sizeof folder, "%s/builds", job->order->run_dir);
+    snprintf(folder, sizeof folder, "%s/%s", job->order->run_dir,
+             job->order->command != NULL ? "builds" : "downloads");
     os_cgroup_base_name(folder, base);
     rc = os_cgroup_open(base, &job->cgroup, missing, err);
     if (rc != ERR_NONE)

@@ -276,6 +276,8 @@ int results_prune(const char *state_dir, const char *keep, uint64_t max_bytes, s
 {
     int rc = remove_unrecorded(state_dir, "results", keep, err);
 
+    (void)remove_part(state_dir, "work", NULL, NULL); /* a killed job may have left them */
+    (void)remove_part(state_dir, "arriving", NULL, NULL);
     if (rc == ERR_NONE)
         rc = remove_unrecorded(state_dir, "logs", keep, err);
     if (rc == ERR_NONE)

@@ -36,10 +36,10 @@ static json_t *item_json(const char *id, const char *workload, const char *state
                      "finished", status_json_time(info->finished));
 }
 
-static const char *name_state(const struct plan *plan, const struct plan_item *item)
+static const char *name_state(const struct plan_item *item)
 {
-    if (item == plan->running)
-        return item->is_download ? "downloading" : "building";
+    if (item->job.is_running)
+        return item->job.kind == JOB_DOWNLOAD ? "downloading" : "building";
     if (item->shown.state == PREREQUISITE_MET)
         return "ready";
     if (item->shown.state == PREREQUISITE_FAILED)
@@ -83,9 +83,8 @@ json_t *api_answer_builds(struct api *api, const json_t *arguments, struct err *
         if (is_listed(plan, i, item->id))
             continue;
         (void)results_read(state_dir, item->id, &info);
-        json_array_append_new(listing.items,
-                              item_json(item->id, item->workload, name_state(plan, item), true,
-                                        item->shown.reason, &info));
+        json_array_append_new(listing.items, item_json(item->id, item->workload, name_state(item),
+                                                       true, item->shown.reason, &info));
     }
     results_list(state_dir, add_unused, &listing);
     return json_pack("{s:o}", "items", listing.items);

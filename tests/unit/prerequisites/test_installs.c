@@ -19,75 +19,91 @@ static void set(struct installs *installs, size_t from, size_t count)
                      0);
 }
 
-/* The next job must be @job for @names. It prints @line, and the state after that is returned. */
-static enum prerequisite_state run(struct installs *installs, mono_t at, enum install_job job,
-                                   const char *names, const char *line)
+static struct job_queue queue;
+
+static mono_t find_deadline(mono_t at)
 {
-    installs_start(installs, at);
-    assert_non_null(installs->running);
-    assert_int_equal(installs->running->job, job);
-    assert_string_equal(installs->running->names, names);
-    return installs_take_line(installs, at, line)->shown.state;
+    mono_t deadline;
+
+    assert_null(job_queue_next(&queue, at, &deadline));
+    return deadline;
+}
+
+/* The running or next job must be of @kind, for @names. It prints @line, and the state after that
+ * is returned. */
+static enum prerequisite_state run(mono_t at, enum job_kind kind, const char *names,
+                                   const char *line)
+{
+    struct queued_job *job = job_queue_find_running(&queue, kind);
+    struct job_report report;
+    mono_t deadline;
+
+    if (job == NULL) {
+        job = job_queue_next(&queue, at, &deadline);
+        assert_non_null(job);
+        job_queue_start(&queue, job);
+    }
+    assert_int_equal(job->kind, kind);
+    assert_string_equal(((struct install *)job)->names, names);
+    report = job_queue_take_line(&queue, kind, at, line);
+    queue.has_process[kind] = job->is_running;
+    return installs_take_report(&report)->shown.state;
 }
 
 static void all_checks_come_before_an_installation(void **state)
 {
-    struct installs installs = {0};
+    struct installs installs = {.queue = &queue};
 
     (void)state;
     set(&installs, 0, 3);
-    assert_int_equal(run(&installs, now, INSTALL_CHECK, "a b", "missing"), PREREQUISITE_INSTALLING);
-    assert_int_equal(run(&installs, now, INSTALL_CHECK, "c", "ready"), PREREQUISITE_MET);
-    assert_int_equal(run(&installs, now, INSTALL_RUN, "a b", "progress unpacking 10%"),
+    assert_int_equal(run(now, JOB_CHECK, "a b", "missing"), PREREQUISITE_INSTALLING);
+    assert_int_equal(run(now, JOB_CHECK, "c", "ready"), PREREQUISITE_MET);
+    assert_int_equal(run(now, JOB_INSTALL, "a b", "progress unpacking 10%"),
                      PREREQUISITE_INSTALLING);
-    assert_string_equal(installs.running->shown.reason, "installing packages: unpacking 10%");
-    assert_null(installs_take_line(&installs, now, "something else"));
-    assert_int_equal(run(&installs, now, INSTALL_RUN, "a b", "ready"), PREREQUISITE_MET);
-    assert_true(mono_is_never(installs_deadline(&installs)));
+    assert_string_equal(installs.items[0].shown.reason, "installing packages: unpacking 10%");
+    assert_null(job_queue_take_line(&queue, JOB_INSTALL, now, "something else").job);
+    assert_int_equal(run(now, JOB_INSTALL, "a b", "ready"), PREREQUISITE_MET);
+    assert_true(mono_is_never(find_deadline(now)));
     installs_free(&installs);
 }
 
 static void a_failure_stays_visible_while_it_is_retried(void **state)
 {
-    struct installs installs = {0};
+    struct installs installs = {.queue = &queue};
     mono_t at = now;
 
     (void)state;
     set(&installs, 2, 1);
-    run(&installs, at, INSTALL_CHECK, "c", "missing");
+    run(at, JOB_CHECK, "c", "missing");
     for (int i = 0; i < 20; i++) {
-        assert_int_equal(run(&installs, at, INSTALL_RUN, "c", "failed why"), PREREQUISITE_FAILED);
-        assert_in_range(mono_diff(installs_deadline(&installs), at), INSTALLS_RETRY_MIN_MS,
-                        INSTALLS_RETRY_FAILED_MS);
-        installs_start(&installs, at);
-        assert_null(installs.running);
-        at = installs_deadline(&installs);
-        assert_int_equal(run(&installs, at, INSTALL_RUN, "c", "progress unpacking 0%"),
-                         PREREQUISITE_FAILED);
+        assert_int_equal(run(at, JOB_INSTALL, "c", "failed why"), PREREQUISITE_FAILED);
+        assert_in_range(mono_diff(find_deadline(at), at), JOB_RETRY_MS, JOB_FAILED_MAX_MS);
+        at = find_deadline(at);
+        assert_int_equal(run(at, JOB_INSTALL, "c", "progress unpacking 0%"), PREREQUISITE_FAILED);
         assert_string_equal(installs_failure(&installs), "why");
     }
-    assert_int_equal(run(&installs, at, INSTALL_RUN, "c", "blocked busy"), PREREQUISITE_BLOCKED);
-    assert_int_equal(mono_diff(installs_deadline(&installs), at), INSTALLS_RETRY_BLOCKED_MS);
+    assert_int_equal(run(at, JOB_INSTALL, "c", "blocked busy"), PREREQUISITE_BLOCKED);
+    assert_int_equal(mono_diff(find_deadline(at), at), JOB_BLOCKED_MAX_MS);
     set(&installs, 2, 1); /* a commit retries at once */
-    assert_int_equal(run(&installs, at, INSTALL_CHECK, "c", "missing"), PREREQUISITE_BLOCKED);
-    assert_int_equal(run(&installs, at, INSTALL_RUN, "c", "ready"), PREREQUISITE_MET);
+    assert_int_equal(run(at, JOB_CHECK, "c", "missing"), PREREQUISITE_BLOCKED);
+    assert_int_equal(run(at, JOB_INSTALL, "c", "ready"), PREREQUISITE_MET);
     assert_null(installs_failure(&installs));
     installs_free(&installs);
 }
 
 static void a_commit_keeps_a_job_that_is_still_needed(void **state)
 {
-    struct installs installs = {0};
+    struct installs installs = {.queue = &queue};
 
     (void)state;
     set(&installs, 2, 1);
-    run(&installs, now, INSTALL_CHECK, "c", "missing");
-    run(&installs, now, INSTALL_RUN, "c", "progress unpacking");
+    run(now, JOB_CHECK, "c", "missing");
+    run(now, JOB_INSTALL, "c", "progress unpacking");
     set(&installs, 0, 3);
-    run(&installs, now, INSTALL_RUN, "c", "progress unpacking");
+    run(now, JOB_INSTALL, "c", "progress unpacking");
     set(&installs, 0, 1);
-    assert_null(installs.running);
-    assert_null(installs_take_line(&installs, now, "ready"));
+    assert_null(job_queue_find_running(&queue, JOB_INSTALL));
+    assert_null(job_queue_take_line(&queue, JOB_INSTALL, now, "ready").job);
     installs_free(&installs);
 }
 

@@ -1,0 +1,1 @@
+covey_layer(jobs LINKS covey_runtime)

@@ -1,0 +1,64 @@
+/* Decides which of this node's background jobs starts next, which waits, and when a failed one is
+ * tried again. docs/design/builds.md has the rules. Pure. */
+#ifndef COVEY_JOBS_JOB_QUEUE_H
+#define COVEY_JOBS_JOB_QUEUE_H
+
+#include "proto/base/mono.h"
+
+#define JOB_RETRY_MS 5000        /* before the first retry; it doubles with each one */
+#define JOB_RETRY_BUILD_MS 60000 /* the same, after JOB_FAILED of a download or a build */
+#define JOB_BLOCKED_MAX_MS 300000
+#define JOB_FAILED_MAX_MS 3600000
+
+/* The most urgent first. */
+enum job_kind {
+    JOB_SURVEY, /* looks for results on the disk, and reports their states; it has no process */
+    JOB_CHECK,  /* asks whether packages are installed */
+    JOB_INSTALL,
+    JOB_DOWNLOAD,
+    JOB_BUILD,
+    JOB_PRUNE, /* removes old results */
+    JOB_KINDS
+};
+
+struct queued_job { /* the first member of its owner's item */
+    struct queued_job *next;
+    enum job_kind kind;
+    bool is_pending;  /* it is to run, now or again */
+    bool is_running;  /* from its start until its result */
+    mono_t due;       /* the earliest goes first, and first tries are due at MONO_ZERO */
+    int64_t retry_ms; /* the last delay; 0: it has not failed */
+};
+
+struct job_queue { /* starts as {0} */
+    struct queued_job *first;
+    bool has_process[JOB_KINDS]; /* the caller clears it when the process has exited */
+};
+
+/* A job prints lines "progress TEXT", and then one result: "ready", "missing" (another job must
+ * follow), "blocked TEXT" (this node is at fault) or "failed TEXT" (the commit is). */
+enum job_word { JOB_PROGRESS, JOB_READY, JOB_MISSING, JOB_BLOCKED, JOB_FAILED, JOB_WORDS };
+
+struct job_report {
+    struct queued_job *job; /* NULL: the line means nothing */
+    enum job_word word;
+    const char *text; /* the rest of the line */
+};
+
+/* Puts @job, which is borrowed, at the end. A copy of a running job takes its place. */
+void job_queue_add(struct job_queue *queue, struct queued_job *job);
+void job_queue_remove(struct job_queue *queue, const struct queued_job *job); /* if it is there */
+
+/* The job that is to start now. If there is none, *@deadline says when to ask again, unless a job
+ * changes or a process exits before. */
+struct queued_job *job_queue_next(const struct job_queue *queue, mono_t now, mono_t *deadline);
+void job_queue_start(struct job_queue *queue, struct queued_job *job);
+
+/* NULL: a process of @kind is of no use, because its job has a result or was removed. */
+struct queued_job *job_queue_find_running(const struct job_queue *queue, enum job_kind kind);
+
+/* Takes a line that the process of @kind has printed. */
+struct job_report job_queue_take_line(struct job_queue *queue, enum job_kind kind, mono_t now,
+                                      const char *line);
+
+#endif
