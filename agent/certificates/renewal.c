@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/backoff.h"
 #include "proto/base/rfc3339.h"
 #include "proto/base/shorten.h"
 
@@ -173,7 +174,7 @@ struct leaf renewal_choose_period(const struct renewal_view *view,
 
 int64_t renewal_next_order(const struct entry *order, uint64_t settings)
 {
-    int64_t delay = RENEWAL_RETRY_FIRST_S;
+    unsigned doublings;
     int64_t next;
 
     if (order == NULL)
@@ -181,10 +182,9 @@ int64_t renewal_next_order(const struct entry *order, uint64_t settings)
     next = later(order->retry, order->started[ENTRY_ORDERS - 1] + HOUR_S);
     if (order->failures == 0 || order->source != settings) /* the cause may have been fixed */
         return next;
-    for (int64_t i = 1; i < order->failures && delay < RENEWAL_RETRY_MAX_S; i++)
-        delay *= 4;
-    return later(next,
-                 order->started[0] + (delay < RENEWAL_RETRY_MAX_S ? delay : RENEWAL_RETRY_MAX_S));
+    doublings = order->failures < 32 ? 2 * ((unsigned)order->failures - 1) : 62;
+    return later(next, order->started[0] +
+                           backoff_after(RENEWAL_RETRY_FIRST_S, doublings, RENEWAL_RETRY_MAX_S));
 }
 
 /* Any push may have repaired a challenge: it may change an address, a tunnel or a DNS server. */

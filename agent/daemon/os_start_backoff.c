@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
+#include "proto/base/backoff.h"
 
 #define PAUSE_MAX_S 60 /* below the 90 s that systemd waits for a start */
 #define PATH_MAX 4096
@@ -94,7 +95,7 @@ void os_start_backoff_wait(const char *config)
     read_failure(path, &failure);
     if (failure.count < 2)
         return;
-    pause_s = failure.count < 8 ? 1 << (failure.count - 2) : PAUSE_MAX_S;
+    pause_s = (int)backoff_after(1, failure.count - 2, PAUSE_MAX_S);
     sigemptyset(&ends);
     sigaddset(&ends, SIGTERM);
     sigaddset(&ends, SIGINT);

@@ -21,6 +21,7 @@
 #include "agent/mdns/names.h"
 #include "agent/seccomp/os_seccomp.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/backoff.h"
 
 #define LINE_MAX_BYTES (NAMES_TEXT + AVAHI_ADDRESS_STR_MAX)
 #define GRACE_MS 5000      /* a shorter outage of avahi-daemon is not reported */
@@ -88,9 +89,7 @@ static void handle_refusal(struct name *name, int error)
     int64_t wait = COLLISION_LAST_MS;
 
     if (error == AVAHI_ERR_COLLISION) {
-        if (name->collisions < 7)
-            wait = COLLISION_FIRST_MS * (1 << name->collisions);
-        name->collisions++;
+        wait = backoff_after(COLLISION_FIRST_MS, name->collisions++, COLLISION_LAST_MS);
         if (name->collisions == COLLISIONS_TO_REPORT)
             print_status('-', name->text, "another machine has this name");
     } else {

@@ -17,6 +17,7 @@
 #include "agent/shim/processes.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/backoff.h"
 
 #define KILL_AGAIN_MAX_MS 2000 /* the longest pause between two SIGKILL to everything */
 #define RECORD_AGAIN_MS 5000   /* between attempts to write the exit record */
@@ -83,8 +84,7 @@ static void kill_all(struct shim *s, int64_t now)
     }
     shim_processes_signal(SIGKILL);
     s->kill_at = now + s->kill_again_ms;
-    if (s->kill_again_ms < KILL_AGAIN_MAX_MS)
-        s->kill_again_ms *= 2;
+    s->kill_again_ms = backoff_after(s->kill_again_ms, 1, KILL_AGAIN_MAX_MS);
 }
 
 /* Probes that entered the groups from outside, and what they have left there, are no descendants of

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/sys/os_file.h"
+#include "proto/base/backoff.h"
 #include "workloads/lib/http/body.h"
 
 static void read_password_file(struct broker *broker, struct env *env, const char *path)
@@ -88,12 +89,7 @@ void broker_configure(struct broker *broker, struct env *env)
 
 int64_t broker_retry_ms(const struct broker *broker, unsigned attempt)
 {
-    int64_t delay = broker->retry_delay_ms;
+    unsigned doublings = attempt > broker->retry_attempts ? attempt - broker->retry_attempts : 0;
 
-    for (unsigned i = broker->retry_attempts; i < attempt; i++) {
-        if (delay >= broker->retry_max_ms / 2)
-            return broker->retry_max_ms;
-        delay *= 2;
-    }
-    return delay;
+    return backoff_after(broker->retry_delay_ms, doublings, broker->retry_max_ms);
 }
