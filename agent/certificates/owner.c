@@ -208,13 +208,10 @@ static enum renewal_action start_job(struct certifier *certifier, struct renewal
 static void report(struct certifier *certifier, const char *subject, char *reported,
                    const char *what)
 {
-    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = subject};
-
     if (strcmp(reported, what) == 0)
         return;
     memcpy(reported, what, strlen(what) + 1);
-    event.trouble.what = what[0] != '\0' ? reported : NULL;
-    queue_submit(certifier->queue, &event);
+    queue_trouble(certifier->queue, subject, reported);
 }
 
 /* Hands the entries to the disk and the reverse proxy. */

@@ -30,9 +30,7 @@ static void publish_trouble(struct offsite_runner *runner, enum offsite_trouble 
     if (what[0] == '\0' && (runner->troubles & bit) == 0)
         return;
     runner->troubles = what[0] != '\0' ? runner->troubles | bit : runner->troubles & ~bit;
-    queue_submit(runner->queue, &(struct node_event){
-                                    .type = NODE_TROUBLE,
-                                    .trouble = {subjects[trouble], what[0] != '\0' ? what : NULL}});
+    queue_trouble(runner->queue, subjects[trouble], what);
 }
 
 /* ---- who makes the backups ---- */

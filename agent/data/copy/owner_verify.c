@@ -155,9 +155,7 @@ static void report_trouble(const struct verifier *v, const char *name, const str
         snprintf(text, sizeof text, "the backup of %.80s cannot be verified: %s", name,
                  s->obstacle);
     copy_clean_text(what, sizeof what, text);
-    queue_submit(v->copier->queue,
-                 &(struct node_event){.type = NODE_TROUBLE,
-                                      .trouble = {subject, what[0] != '\0' ? what : NULL}});
+    queue_trouble(v->copier->queue, subject, what);
 }
 
 /* Older releases know the subjects "backup/", and let them leave the cluster healthy. @s NULL: the
@@ -172,9 +170,7 @@ static void report_history(const struct verifier *v, const char *name, const str
              hours < 48 ? hours : hours / 24, hours < 48 ? "hours" : "days",
              is_instance(name) ? "raise backup.maxSize, or lower keep, keepDaily or keepWeekly"
                                : "they fill a quarter of this disk, so they need a larger one");
-    queue_submit(
-        v->copier->queue,
-        &(struct node_event){.type = NODE_TROUBLE, .trouble = {subject, s != NULL ? what : NULL}});
+    queue_trouble(v->copier->queue, subject, s != NULL ? what : NULL);
 }
 
 static bool has_short_history(const struct verifier *v, const struct subject *s)

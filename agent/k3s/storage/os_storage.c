@@ -1,11 +1,9 @@
 #include "agent/k3s/storage/os_storage.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/sys/os_clock.h"
@@ -101,17 +99,9 @@ int os_storage_set_volume_id(const char *state_dir, const char *volume, const ch
 
 int os_storage_data_dir(const char *state_dir, char path[PATH_MAX], struct err *err)
 {
-    static const char *const parts[] = {"data", K3S_DATA_DIR};
+    int rc = os_path_format(path, err, "%s/" K3S_DATA_DIR, state_dir);
 
-    for (size_t i = 0; i < 2; i++) {
-        int rc = os_path_format(path, err, "%s/%s", state_dir, parts[i]);
-
-        if (rc != ERR_NONE)
-            return rc;
-        if (mkdir(path, 0700) != 0 && errno != EEXIST)
-            return err_errno(err, ERR_IO, errno, "create %s", path);
-    }
-    return ERR_NONE;
+    return rc == ERR_NONE ? os_folder_make(path, 0700, 0700, err) : rc;
 }
 
 int64_t os_storage_backup_time(const char *state_dir)

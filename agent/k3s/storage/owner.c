@@ -13,13 +13,6 @@
 
 #define FAILURES_QUIET 2 /* the status reports more failures in a row */
 
-static void set_trouble(struct k3s_jobs *jobs, const char *subject, const char *what)
-{
-    struct node_event event = {.type = NODE_TROUBLE, .trouble = {.subject = subject, .what = what}};
-
-    queue_submit(jobs->queue, &event);
-}
-
 /* An attempt may stop pods. */
 static struct backup_plan make_plan(const struct k3s_jobs *jobs)
 {
@@ -37,7 +30,8 @@ static void finish_nightly(struct k3s_jobs *jobs, bool failed, const char *messa
     jobs->last_night = jobs->nightly.copied;
     if (message[0] != '\0' && jobs->nightly.failures <= 1)
         journal_report(jobs->journal, failed ? EFFECT_WARNING : EFFECT_INFO, "k3s", "%s", message);
-    set_trouble(jobs, "backup/k3s", jobs->nightly.failures > FAILURES_QUIET ? message : NULL);
+    queue_trouble(jobs->queue, "backup/k3s",
+                  jobs->nightly.failures > FAILURES_QUIET ? message : NULL);
 }
 
 static void finish_job(struct k3s_jobs *jobs, bool failed, const char *message)
@@ -156,7 +150,7 @@ void k3s_jobs_report_overdue(struct k3s_jobs *jobs, bool is_wanted)
     if (is_overdue == jobs->is_overdue)
         return;
     jobs->is_overdue = is_overdue;
-    set_trouble(jobs, "backup/k3s-overdue", is_overdue ? what : NULL);
+    queue_trouble(jobs->queue, "backup/k3s-overdue", is_overdue ? what : NULL);
 }
 
 /* To the scheduler, the other nodes are one holder, whose copy is the last successful job. That

@@ -197,11 +197,11 @@ static int run_job(const char *verb, const char *state_dir, const char *run_dir,
         strcmp(verb, "verify-copy") == 0)
         return run_transfer(verb, state_dir, run_dir, line);
     if (strcmp(verb, "restore-begin") == 0)
-        rc = os_restore_begin(state_dir, line, &err);
+        rc = os_restore_begin(state_dir, line, false, true, &err);
     else if (strcmp(verb, "restore-end") == 0 || strcmp(verb, "restore-abort") == 0)
         rc = os_restore_end(state_dir, line, strcmp(verb, "restore-end") == 0, &err);
     else if (strcmp(verb, "verify-files") == 0 || strcmp(verb, "verify-dump") == 0)
-        rc = os_verify_begin(state_dir, line, strcmp(verb, "verify-dump") == 0, &err);
+        rc = os_restore_begin(state_dir, line, true, strcmp(verb, "verify-dump") == 0, &err);
     else if (strcmp(verb, "verify-check") == 0 || strcmp(verb, "verify-restored") == 0)
         rc = os_verify_check(state_dir, line, strcmp(verb, "verify-restored") == 0, &err);
     else if (strcmp(verb, "verify-end") == 0)

@@ -28,8 +28,8 @@ static int find_paths(const char *state_dir, const char *name, bool is_test, str
     return rc == ERR_NONE ? os_path_format(p->home, err, "%s/" RESTORE_HOME, p->folder) : rc;
 }
 
-static int prepare_folder(const char *state_dir, const char *name, bool is_test, bool is_dump,
-                          struct err *err)
+int os_restore_begin(const char *state_dir, const char *name, bool is_test, bool is_dump,
+                     struct err *err)
 {
     char instances[PATH_MAX];
     struct paths p;
@@ -46,11 +46,6 @@ static int prepare_folder(const char *state_dir, const char *name, bool is_test,
         (is_dump && mkdir(p.home, 0750) != 0) || rename(p.staged, is_dump ? p.dump : p.home) != 0)
         return err_errno(err, ERR_IO, errno, "prepare %s", p.folder);
     return ERR_NONE;
-}
-
-int os_restore_begin(const char *state_dir, const char *instance, struct err *err)
-{
-    return prepare_folder(state_dir, instance, false, true, err);
 }
 
 static int stop_at_file(void *context, const struct tree_entry *entry, struct err *err)
@@ -97,11 +92,6 @@ int os_restore_end(const char *state_dir, const char *instance, bool succeeded, 
 }
 
 /* ---- test restores ---- */
-
-int os_verify_begin(const char *state_dir, const char *name, bool is_dump, struct err *err)
-{
-    return prepare_folder(state_dir, name, true, is_dump, err);
-}
 
 static int check_file(void *context, const struct tree_entry *entry, struct err *err)
 {

@@ -7,20 +7,18 @@
 
 #include "proto/base/err.h"
 
-/* Moves the dump that is staged as @instance into a fresh folder. Errors: ERR_IO. */
-int os_restore_begin(const char *state_dir, const char *instance, struct err *err);
+/* Moves what is staged as @name into a fresh folder: a dump to RESTORE_DUMP, else to RESTORE_HOME.
+ * A test restore takes VERIFY_STAGED, and has STATE/instances/NAME.verify. Errors: ERR_IO. */
+int os_restore_begin(const char *state_dir, const char *name, bool is_test, bool is_dump,
+                     struct err *err);
 
 /* Removes the folder. If the command has @succeeded, its HOME is synced and staged as @instance
  * first. None of the command's processes may be left. Errors: ERR_IO, ERR_INVALID (it has
  * written nothing). */
 int os_restore_end(const char *state_dir, const char *instance, bool succeeded, struct err *err);
 
-/* A test restore of a copy of @name has the same folders, below STATE/instances/NAME.verify.
- * os_verify_begin moves VERIFY_STAGED there: a dump to RESTORE_DUMP, else to RESTORE_HOME. */
-int os_verify_begin(const char *state_dir, const char *name, bool is_dump, struct err *err);
-
-/* Checks the SQLite files there. With @needs_home, backup.restore must have written a file.
- * Errors: ERR_CORRUPT, and those of os_sqlite_check. */
+/* Checks the SQLite files of a test restore. With @needs_home, backup.restore must have written a
+ * file. Errors: ERR_CORRUPT, and those of os_sqlite_check. */
 int os_verify_check(const char *state_dir, const char *name, bool needs_home, struct err *err);
 
 /* Removes the folders and what is staged. */
