@@ -274,12 +274,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->executor.folders = &a->folders;
     a->executor.provider =
         (struct provider){self, journal, queue, &a->executor.jobs, .program = a->packages_program};
-    a->executor.builder = (struct builder){self,
-                                           journal,
-                                           queue,
-                                           &a->executor.jobs,
-                                           .program = a->build_program,
-                                           .repo = &a->repository.repo};
+    a->executor.builder = (struct builder){
+        self, journal, queue, &a->executor.jobs, a->build_program, .repo = &a->repository.repo};
     a->upgrade = (struct upgrade){self,           journal,        &a->persist,
                                   &a->repository, &a->executor,   .config_path = path,
                                   .argv = argv,   .trial = *trial};

@@ -307,11 +307,6 @@ void copier_open(struct copier *copier, struct uv_instances *instances)
         (void)copier_run(copier, "sweep", "", NULL, &err);
 }
 
-bool copier_take_event(struct copier *copier, const struct node_event *event)
-{
-    return copier->instances != NULL && restores_take_event(copier, event);
-}
-
 /* TCP needs minutes to notice a dead or revoked peer, and a workload may be stopped meanwhile. */
 static void check_peer(struct copy_job *job, const struct status *status)
 {

@@ -32,8 +32,6 @@ void verifier_free(struct copier *copier);
 int copier_test_hook(struct copier *copier, const char *instance, bool is_verify, bool is_dump,
                      const struct copy_watcher *watcher, struct err *err);
 void copier_stop_test(struct copier *copier, const char *instance);
-
-bool restores_take_event(struct copier *copier, const struct node_event *event);
 void restores_free(struct copier *copier);
 
 #endif

@@ -260,14 +260,14 @@ static void judge_exit(struct restore *restore, const struct node_event_instance
     restore->failure.code = ERR_CORRUPT;
 }
 
-bool restores_take_event(struct copier *copier, const struct node_event *event)
+bool copier_take_event(struct copier *copier, const struct node_event *event)
 {
     struct effect_stop stop = {0};
     struct restore *restore;
     const char *suffix;
 
-    if (event->type != NODE_FOUND && event->type != NODE_STARTED && event->type != NODE_EXITED &&
-        event->type != NODE_NOTE)
+    if (copier->instances == NULL || (event->type != NODE_FOUND && event->type != NODE_STARTED &&
+                                      event->type != NODE_EXITED && event->type != NODE_NOTE))
         return false;
     stop.instance = event->instance.instance;
     suffix = strrchr(stop.instance, '.');
