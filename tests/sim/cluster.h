@@ -184,13 +184,14 @@ bool cluster_has_stranded_process(const struct cluster *c, size_t node, const ch
 void cluster_suspend(struct cluster *c, size_t node, size_t app, bool on);
 /* The revision of @app if exactly one process of it runs, and that works; else 0. */
 unsigned cluster_app_serves(const struct cluster *c, size_t app);
-/* Breaks the cluster if a good commit has a version that has neither run nor is listed as untried.
- */
+unsigned cluster_app_applied(const struct cluster *c, size_t app); /* the lowest of any node */
 unsigned cluster_app_runs_on(const struct cluster *cluster, size_t node, size_t app); /* revision */
 /* Restarts the agent of @node as release 0.3, which knows no standings, or as this release. */
 void cluster_set_release(struct cluster *cluster, size_t node, bool is_older);
 /* Whether "APP/WORKLOAD" was untried in a good commit, and has failed since. */
 bool cluster_has_failed_late(const struct cluster *c, const char *name);
+/* Breaks the cluster if a good commit has a version that has neither run nor is listed as untried.
+ */
 void cluster_check_waivers(struct cluster *c);
 
 /* Workloads. */

@@ -1,5 +1,6 @@
 /* Several apps in one repository: their manifests, and how agent/git/uv_sync_load.c takes a
  * suspended or failed one from an earlier commit. */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -173,6 +174,24 @@ static bool is_waived(const struct cluster *c, const struct desired *desired,
     return false;
 }
 
+static unsigned read_revision(const struct desired_workload *w)
+{
+    return (unsigned)strtoul(desired_map_get(&w->env, "REVISION"), NULL, 10);
+}
+
+unsigned cluster_app_applied(const struct cluster *c, size_t app)
+{
+    unsigned lowest = UINT_MAX;
+
+    for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++)
+        if (m->node != NULL && m->node->desired != NULL) {
+            unsigned revision = read_revision(desired_workload(m->node->desired, apps[app].name));
+
+            lowest = revision < lowest ? revision : lowest;
+        }
+    return lowest;
+}
+
 unsigned cluster_app_runs_on(const struct cluster *c, size_t node, size_t app)
 {
     const struct machine *m = &c->machines[node];
@@ -192,12 +211,12 @@ void cluster_check_waivers(struct cluster *c)
     for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++)
         for (size_t i = 0; i < CLUSTER_APPS; i++) {
             const struct desired_workload *w;
-            unsigned long revision;
+            unsigned revision;
 
             if (m->node == NULL || m->node->commits.rollout.state != ROLLOUT_GOOD || is_older(m))
                 break;
             w = desired_workload(m->node->desired, apps[i].name);
-            revision = strtoul(desired_map_get(&w->env, "REVISION"), NULL, 10);
+            revision = read_revision(w);
             if ((revision == 0 || !c->has_worked[revision]) && !is_waived(c, m->node->desired, w))
                 cluster_break(c, "pi%zu calls a commit good whose app %s nobody has tried",
                               m->index + 1, w->name);

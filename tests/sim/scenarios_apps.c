@@ -146,7 +146,9 @@ static void push_while_off(struct apps_run *r)
     push_some(r);
     for (size_t i = 0; cluster_common_commit(c) >= 0 && cluster_all_good(c) && i < CLUSTER_APPS;
          i++)
-        if (cluster_app_serves(c, i) > r->proven[i])
+        if (cluster_app_serves(c, i) >
+                r->proven[i] && /* just after a rollback, it is not applied */
+            cluster_app_serves(c, i) <= cluster_app_applied(c, i))
             r->proven[i] = cluster_app_serves(c, i);
     cluster_start(c, node);
     for (int looks = 0; looks < 100 && node != r->older && cluster_run(c, 50); looks++)
