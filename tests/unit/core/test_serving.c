@@ -297,6 +297,46 @@ static void a_version_that_fits_no_node_stops_nothing(void **state)
     assert_string_equal(culprit.before, "0000000000000000000000000000000000000002");
 }
 
+static void suspend_app(bool on)
+{
+    step((struct node_event){.type = NODE_SUSPEND, .suspend = {.app = "a", .on = on, .reason = ""}},
+         0);
+}
+
+static void a_resumed_version_that_fits_no_node_stops_nothing(void **state)
+{
+    struct node_event loaded = {.type = NODE_DESIRED};
+
+    (void)state;
+    strcpy(flock_self(&node->flock)->head.version, "0.4.0");
+    suspend_app(true);
+    suspend_app(false);
+    loaded.desired.held.number = node->commits.holds_number;
+    loaded.desired.held.recipe = 1; /* it differs from the state that runs */
+    loaded.desired.desired =
+        accepted(FILES(FILE_OF("cluster.yaml", COMPARING),
+                       FILE_OF("apps/a/a.yaml", WEB("two", "a") REQUESTS("600Mi"))));
+    memcpy(loaded.desired.desired->commit, node->desired->commit, COMMIT_TEXT);
+    step(loaded, 0);
+    serve(5, 5, 0, 0);
+    assert_int_equal(seen.stop_count, 0);
+    assert_non_null(
+        strstr(standings_find(&node->commits.standings, "a/web")->value.cause, "fits no"));
+}
+
+static void a_commit_from_before_the_latest_hold_keeps_the_former_one(void **state)
+{
+    const struct standing item = {
+        "a/web", {.held_at = "9", .former_at = "3", .former_until = 8, .failed = {{.inputs = 1}}}};
+    const struct standing former = standing_at(&item, 7);
+
+    (void)state;
+    assert_string_equal(former.value.held_at, "3");
+    assert_true(standing_holds(&former, node->desired, 7, false));
+    assert_false(standing_holds(&former, node->desired, 8, false));
+    assert_int_equal(standing_at(&item, 8).value.held_at[0], '9');
+}
+
 static void a_label_of_the_same_commit_counts(void **state)
 {
     (void)state;
@@ -380,6 +420,8 @@ int main(void)
         TEST(a_program_without_a_probe_must_listen),
         TEST(a_new_workload_must_fit_a_node),
         TEST(a_version_that_fits_no_node_stops_nothing),
+        TEST(a_resumed_version_that_fits_no_node_stops_nothing),
+        TEST(a_commit_from_before_the_latest_hold_keeps_the_former_one),
         TEST(a_label_of_the_same_commit_counts),
         TEST(a_new_cron_is_waived),
         TEST(an_instance_is_outdated_while_its_next_version_starts),
