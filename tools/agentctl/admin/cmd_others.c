@@ -39,19 +39,6 @@ static void run_script(const struct context *context, const char *name, char **a
     err_errno(err, ERR_IO, errno, "run %s", path);
 }
 
-static bool is_placed_on(const json_t *app, const char *node)
-{
-    const json_t *instance;
-    size_t i;
-
-    json_array_foreach(json_object_get(app, "instances"), i, instance)
-    {
-        if (strcmp(member_string(instance, "node"), node) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* Formats a member as NAME=ADDRESS for the scripts; this node gets no address. NULL: out of memory.
  */
 static char *format_member(const json_t *node)
@@ -84,7 +71,8 @@ static bool add_members(const json_t *nodes, const json_t *app, bool allow_unrea
         {
             const char *name = member_string(node, "name");
             if (member_true(node, "self") != (self == 1) ||
-                (app != NULL && !is_placed_on(app, name)))
+                (app != NULL &&
+                 member_find(json_object_get(app, "instances"), "node", name) == NULL))
                 continue;
             if (!allow_unreachable && strcmp(member_string(node, "state"), "alive") != 0) {
                 err_set(err, ERR_UNREACHABLE,
@@ -134,11 +122,10 @@ static int run_on_members(const struct context *context, const char *script, con
     json_t *status = NULL;
     json_t *apps = NULL;
     const json_t *nodes;
-    const json_t *item;
-    const json_t *found = NULL;
+    const json_t *found;
     struct err err;
     char **args;
-    size_t count = 0, i;
+    size_t count = 0;
 
     if (client_request(context, "GET", "/v1/status", NULL, &status, NULL, &err) != ERR_NONE ||
         (app != NULL &&
@@ -146,11 +133,7 @@ static int run_on_members(const struct context *context, const char *script, con
         json_decref(status);
         return fail(&err);
     }
-    json_array_foreach(json_object_get(apps, "items"), i, item)
-    {
-        if (strcmp(member_string(item, "name"), app) == 0)
-            found = item;
-    }
+    found = member_find(json_object_get(apps, "items"), "name", app);
     nodes = json_object_get(status, "nodes");
     args = build_arguments(context, script, consumed, json_array_size(nodes) + 1, &count);
     if (args == NULL) {

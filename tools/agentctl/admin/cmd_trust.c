@@ -130,20 +130,12 @@ static int find_history(const struct context *context, const char *commit, char 
 {
     json_t *history = NULL;
     const json_t *entry;
-    struct err err;
-    int found = 0;
-    size_t i;
+    int found;
 
-    if (client_request(context, "GET", "/v1/history?limit=1000", NULL, &history, NULL, &err) !=
-        ERR_NONE)
-        return 0;
-    json_array_foreach(json_object_get(history, "items"), i, entry)
-    {
-        if (found != 0 || strcmp(member_string(entry, "commit"), commit) != 0)
-            continue;
-        found = strcmp(member_string(entry, "state"), "failed") == 0 ? -1 : 1;
-        snprintf(why, size, "%s", member_string(entry, "reason"));
-    }
+    (void)client_request(context, "GET", "/v1/history?limit=1000", NULL, &history, NULL, NULL);
+    entry = member_find(json_object_get(history, "items"), "commit", commit);
+    found = entry == NULL ? 0 : member_is(entry, "state", "failed") ? -1 : 1;
+    snprintf(why, size, "%s", member_string(entry, "reason"));
     json_decref(history);
     return found;
 }

@@ -61,25 +61,18 @@ static enum evidence ask_router(const json_t *status, bool warns)
  * last @waited_ms counts. */
 static enum evidence weigh(const json_t *status, const char *id, int64_t waited_ms)
 {
-    const json_t *node, *heard;
-    size_t i;
+    const json_t *node = member_find(json_object_get(status, "nodes"), "id", id);
+    const json_t *heard = json_object_get(node, "heardMs");
 
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
-    {
-        if (!member_is(node, "id", id))
-            continue;
-        if (member_true(node, "self") || member_is(node, "state", "left") ||
-            member_is(node, "state", "quarantined"))
-            return EVIDENCE_NONE;
-        if (member_is(node, "state", "dead"))
-            return ask_router(status, false);
-        heard = json_object_get(node, "heardMs");
-        return (json_is_integer(heard) && json_integer_value(heard) + LOOK_MS < waited_ms) ||
-                       (waited_ms >= ALIVE_MS && member_is(node, "state", "alive"))
-                   ? EVIDENCE_RESPONDS
-                   : EVIDENCE_PENDING;
-    }
-    return EVIDENCE_NONE;
+    if (node == NULL || member_true(node, "self") || member_is(node, "state", "left") ||
+        member_is(node, "state", "quarantined"))
+        return EVIDENCE_NONE;
+    if (member_is(node, "state", "dead"))
+        return ask_router(status, false);
+    return (json_is_integer(heard) && json_integer_value(heard) + LOOK_MS < waited_ms) ||
+                   (waited_ms >= ALIVE_MS && member_is(node, "state", "alive"))
+               ? EVIDENCE_RESPONDS
+               : EVIDENCE_PENDING;
 }
 
 /* Waits until it is known whether the member @id runs. *@status is the last one seen, or NULL. */

@@ -205,18 +205,12 @@ static void look_for_open(const struct context *context, json_t *items)
 /* The K3s document's line for this node. */
 static void look_for_k3s(const json_t *status, struct known *known)
 {
-    const json_t *node;
-    size_t i;
+    const json_t *node = member_find(json_object_get(status, "k3s"), "node",
+                                     member_string(json_object_get(status, "self"), "name"));
 
-    json_array_foreach(json_object_get(status, "k3s"), i, node)
-    {
-        if (strcmp(member_string(node, "node"),
-                   member_string(json_object_get(status, "self"), "name")) != 0)
-            continue;
-        known->k3s = true;
-        known->k3s_server = strcmp(member_string(node, "role"), "server") == 0;
-        known->k3s_runs = member_true(node, "good");
-    }
+    known->k3s = node != NULL;
+    known->k3s_server = member_is(node, "role", "server");
+    known->k3s_runs = member_true(node, "good");
 }
 
 /* False: no agent. */

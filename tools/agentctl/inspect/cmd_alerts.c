@@ -10,12 +10,7 @@
 
 static const json_t *find_item(const json_t *list, const char *name)
 {
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach(json_object_get(list, "items"), i,
-                       item) if (strcmp(member_string(item, "name"), name) == 0) return item;
-    return NULL;
+    return member_find(json_object_get(list, "items"), "name", name);
 }
 
 /* Finds the address of an instance of the workload @name: "10.0.0.11:9093", or "" if there is none.

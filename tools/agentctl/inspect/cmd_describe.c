@@ -30,16 +30,10 @@ static bool matches_vip(const json_t *item, const char *name)
 /* A node name matches the workloads that have an instance on the node. */
 static bool matches_app(const json_t *item, const char *name)
 {
-    const json_t *instance;
-    size_t i;
+    const json_t *instances = json_object_get(item, "instances");
 
-    json_array_foreach(json_object_get(item, "instances"), i, instance)
-    {
-        if (strcmp(member_string(instance, "name"), name) == 0 ||
-            strcmp(member_string(instance, "node"), name) == 0)
-            return true;
-    }
-    return strcmp(member_string(item, "name"), name) == 0;
+    return member_is(item, "name", name) || member_find(instances, "name", name) != NULL ||
+           member_find(instances, "node", name) != NULL;
 }
 
 static bool matches_route(const json_t *item, const char *name)

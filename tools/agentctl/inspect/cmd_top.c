@@ -25,19 +25,6 @@ static json_t *fetch_usage(const struct context *context, struct err *err)
                : NULL;
 }
 
-static const json_t *find_item(const json_t *items, const char *name)
-{
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach(items, i, item)
-    {
-        if (strcmp(member_string(item, "name"), name) == 0)
-            return item;
-    }
-    return NULL;
-}
-
 static double get_number(const json_t *object, const char *name)
 {
     return json_number_value(json_object_get(object, name));
@@ -56,7 +43,8 @@ static void add_number_cell(struct table *table, enum table_color color, const j
 /* Adds a cell with the node's CPU usage over all cores between the two samples. */
 static void add_cpu_cell(struct table *table, const json_t *before, const json_t *node)
 {
-    const json_t *then = find_item(json_object_get(before, "items"), member_string(node, "name"));
+    const json_t *then =
+        member_find(json_object_get(before, "items"), "name", member_string(node, "name"));
     double all = get_number(node, "processorSeconds") - get_number(then, "processorSeconds");
 
     if (all > 0 && json_is_number(json_object_get(then, "busySeconds")))
@@ -99,9 +87,10 @@ static void print_nodes(const struct context *context, const json_t *before, con
 /* The number of cores that an instance used between the two samples; -1: unknown. */
 static double compute_cores(const json_t *before, const json_t *node, const json_t *instance)
 {
-    const json_t *then = find_item(json_object_get(before, "items"), member_string(node, "name"));
+    const json_t *then =
+        member_find(json_object_get(before, "items"), "name", member_string(node, "name"));
     const json_t *former =
-        find_item(json_object_get(then, "instances"), member_string(instance, "name"));
+        member_find(json_object_get(then, "instances"), "name", member_string(instance, "name"));
     double elapsed = get_number(node, "atMs") - get_number(then, "atMs");
 
     if (elapsed <= 0 || !json_is_number(json_object_get(former, "cpuMicros")) ||

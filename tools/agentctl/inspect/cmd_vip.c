@@ -95,15 +95,9 @@ void show_vips(const struct context *context, const json_t *document)
 
 static bool owned_by(const json_t *document, const char *address, const char *node)
 {
-    size_t i;
-    const json_t *vip;
+    const json_t *vip = member_find(json_object_get(document, "items"), "address", address);
 
-    json_array_foreach(json_object_get(document, "items"), i, vip)
-    {
-        if (strcmp(member_string(vip, "address"), address) == 0)
-            return strcmp(member_string(vip, "owner"), node) == 0;
-    }
-    return false;
+    return vip != NULL && member_is(vip, "owner", node);
 }
 
 static int ask(const struct context *context, const char *vip, const char *node, json_t **answer,

@@ -239,5 +239,7 @@ const char *member_string(const json_t *object, const char *name); /* "" if it i
 long long member_integer(const json_t *object, const char *name);  /* 0 if it is none */
 bool member_true(const json_t *object, const char *name);
 bool member_is(const json_t *object, const char *name, const char *value);
+/* The first object in the array @list whose member @name is @value, or NULL. */
+const json_t *member_find(const json_t *list, const char *name, const char *value);
 
 #endif

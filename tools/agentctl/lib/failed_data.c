@@ -17,20 +17,6 @@ static int64_t read_time(const json_t *object, const char *name)
     return rfc3339_parse(text, strlen(text), &us) ? us : 0;
 }
 
-/* The first element of @list whose member @name is @value, or NULL. */
-static const json_t *find_element(const json_t *list, const char *name, const char *value)
-{
-    const json_t *element;
-    size_t i;
-
-    json_array_foreach(list, i, element)
-    {
-        if (member_is(element, name, value))
-            return element;
-    }
-    return NULL;
-}
-
 /* Whether the instance of @folder has been started or stopped since @time. */
 static bool has_changed(const json_t *status, const struct listing_item *folder, int64_t time)
 {
@@ -103,8 +89,8 @@ void failed_data_print(const struct context *context, const json_t *failure, con
     (void)client_request(context, "GET", "/v1/history", NULL, &history, NULL, NULL);
     (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
     (void)client_get_data(context, "/v1/data", &list, NULL);
-    applied = read_time(find_element(json_object_get(history, "deployments"), "commit",
-                                     member_string(failure, "commit")),
+    applied = read_time(member_find(json_object_get(history, "deployments"), "commit",
+                                    member_string(failure, "commit")),
                         "time");
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];

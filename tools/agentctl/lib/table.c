@@ -280,6 +280,14 @@ bool member_is(const json_t *object, const char *name, const char *value)
     return strcmp(member_string(object, name), value) == 0;
 }
 
+const json_t *member_find(const json_t *list, const char *name, const char *value)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (member_is(json_array_get(list, i), name, value))
+            return json_array_get(list, i);
+    return NULL;
+}
+
 void table_integer(struct table *table, const json_t *value, const char *unit)
 {
     if (json_is_integer(value))
