@@ -84,15 +84,9 @@ bool agent_is_ready(const char *socket, const char *name)
 bool agent_get_start_time(const char *socket, const char *node, char text[32])
 {
     json_t *members = query_agent(socket, "/v1/members");
-    const json_t *member;
-    size_t at;
+    const json_t *member = object_find_item(json_object_get(members, "items"), "name", node);
 
-    text[0] = '\0';
-    json_array_foreach(json_object_get(members, "items"), at, member)
-    {
-        if (strcmp(object_text(member, "name"), node) == 0)
-            snprintf(text, 32, "%s", object_text(member, "started"));
-    }
+    snprintf(text, 32, "%s", object_text(member, "started"));
     json_decref(members);
     return text[0] != '\0';
 }

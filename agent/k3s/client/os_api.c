@@ -66,15 +66,7 @@ static int load_credential(const json_t *from, const char *name, struct text *se
 static const json_t *find_entry(const json_t *config, const char *list, const char *name,
                                 const char *part)
 {
-    const json_t *item;
-    size_t at;
-
-    json_array_foreach(json_object_get(config, list), at, item)
-    {
-        if (strcmp(object_text(item, "name"), name) == 0)
-            return json_object_get(item, part);
-    }
-    return NULL;
+    return json_object_get(object_find_item(json_object_get(config, list), "name", name), part);
 }
 
 static int load_config(struct api_client *api, const json_t *config, struct err *err)

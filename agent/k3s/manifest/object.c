@@ -337,15 +337,15 @@ struct object *objects_find(const struct objects *objects, const char *api_versi
     return NULL;
 }
 
+const json_t *object_find_item(const json_t *list, const char *path, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (strcmp(object_text(json_array_get(list, i), path), text) == 0)
+            return json_array_get(list, i);
+    return NULL;
+}
+
 const json_t *object_condition(const json_t *object, const char *type)
 {
-    const json_t *item;
-    size_t at;
-
-    json_array_foreach(object_at(object, "status.conditions"), at, item)
-    {
-        if (strcmp(object_text(item, "type"), type) == 0)
-            return item;
-    }
-    return NULL;
+    return object_find_item(object_at(object, "status.conditions"), "type", type);
 }

@@ -110,6 +110,9 @@ const char *object_text(const json_t *value, const char *path);
 const json_t *object_at(const json_t *value, const char *path);
 long object_number(const json_t *value, const char *path, long otherwise);
 
+/* Returns the first item of the array @list that has @text at @path, or NULL. */
+const json_t *object_find_item(const json_t *list, const char *path, const char *text);
+
 /* Whether @document has the annotation or label @name with @value, in any case, as Flux tests it.
  */
 bool object_has_mark(const json_t *document, const char *name, const char *value);

@@ -115,15 +115,9 @@ static int compare_endpoints(const void *left, const void *right)
 /* Returns the pods' port number for a Service's @port, or 0 if @slice does not have it. */
 static long find_target_port(const json_t *slice, const json_t *port)
 {
-    const json_t *item;
-    size_t at;
+    const json_t *ports = json_object_get(slice, "ports");
 
-    json_array_foreach(json_object_get(slice, "ports"), at, item)
-    {
-        if (strcmp(object_text(item, "name"), object_text(port, "name")) == 0)
-            return object_number(item, "port", 0);
-    }
-    return 0;
+    return object_number(object_find_item(ports, "name", object_text(port, "name")), "port", 0);
 }
 
 static size_t collect_endpoints(const struct services *services, const struct service *service,
