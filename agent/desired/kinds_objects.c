@@ -5,6 +5,7 @@
 #include "agent/desired/yaml/formats.h"
 #include "agent/desired/certificates.h"
 #include "agent/desired/kinds.h"
+#include "proto/base/text.h"
 
 /* Route */
 
@@ -368,10 +369,7 @@ static const char *const parts[] = {"traefik",          "servicelb",       "metr
 
 static bool is_part(const char *text)
 {
-    for (size_t i = 0; parts[i] != NULL; i++)
-        if (strcmp(parts[i], text) == 0)
-            return true;
-    return false;
+    return text_list_has(parts, text);
 }
 
 static const struct schema_format format_part = {

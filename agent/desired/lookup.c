@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/desired/kinds.h"
+#include "proto/base/text.h"
 
 static int compare_workload(const void *key, const void *item)
 {
@@ -50,11 +51,7 @@ bool desired_selects(const struct desired_workload *workload, const char *name,
 
 bool desired_sealed_for(const struct desired_workload *workload, const char *name)
 {
-    const char *const *node = workload->sealed_for;
-
-    while (node != NULL && *node != NULL && strcmp(*node, name) != 0)
-        node++;
-    return node == NULL || *node != NULL;
+    return workload->sealed_for == NULL || text_list_has(workload->sealed_for, name);
 }
 
 const char *desired_map_get(const struct desired_map *map, const char *name)

@@ -104,3 +104,25 @@ bool text_ends_with(const char *text, const char *end)
 
     return len >= end_len && strcmp(text + len - end_len, end) == 0;
 }
+
+bool text_starts_with(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+size_t text_list_count(const char *const *list)
+{
+    size_t count = 0;
+
+    while (list != NULL && list[count] != NULL)
+        count++;
+    return count;
+}
+
+bool text_list_has(const char *const *list, const char *text)
+{
+    for (; list != NULL && *list != NULL; list++)
+        if (strcmp(*list, text) == 0)
+            return true;
+    return false;
+}

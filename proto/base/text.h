@@ -36,5 +36,10 @@ char *text_take(struct text *text);
 void text_free(struct text *text); /* leaves {0} */
 
 bool text_ends_with(const char *text, const char *end);
+bool text_starts_with(const char *text, const char *start);
+
+/* A @list of strings ends with NULL, and NULL is an empty list. */
+size_t text_list_count(const char *const *list);
+bool text_list_has(const char *const *list, const char *text);
 
 #endif

@@ -3,16 +3,12 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/base/unicode.h"
 
 #define DIGITS "0123456789"
 
 enum { RANK_NONE, RANK_SUMMARY, RANK_OUTPUT, RANK_ERROR, RANK_LOCATED };
-
-static bool begins(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
 
 /* "main.c:12:5: ...", "Makefile:2: ..." or the linker's "main.c:(.text+0x9): ...". */
 static bool is_located_error(const char *line)
@@ -28,9 +24,9 @@ static bool is_located_error(const char *line)
         while (at[0] == ':' && strspn(at + 1, DIGITS) > 0)
             at += 1 + strspn(at + 1, DIGITS);
     at += *at == ')';
-    if (at == line + name || !begins(at, ": ") || at[2] == ' ')
+    if (at == line + name || !text_starts_with(at, ": ") || at[2] == ' ')
         return false;
-    return strcasestr(at, "warning:") == NULL && !begins(at, ": note:");
+    return strcasestr(at, "warning:") == NULL && !text_starts_with(at, ": note:");
 }
 
 /* "ERROR: ...", "collect2: error: ...", "npm ERR! ..." or "npm error ...". An indented line quotes
@@ -39,8 +35,9 @@ static bool reports_error(const char *line)
 {
     const char *second = line + strcspn(line, " ");
 
-    return line[0] != ' ' && (strcasestr(line, "error:") != NULL || begins(second, " ERR! ") ||
-                              begins(second, " error "));
+    return line[0] != ' ' &&
+           (strcasestr(line, "error:") != NULL || text_starts_with(second, " ERR! ") ||
+            text_starts_with(second, " error "));
 }
 
 static int rank_of(const char *line)
@@ -51,7 +48,7 @@ static int rank_of(const char *line)
         return RANK_LOCATED;
     if (reports_error(line))
         return RANK_ERROR;
-    if (begins(line, "make[") || begins(line, "make: *** ["))
+    if (text_starts_with(line, "make[") || text_starts_with(line, "make: *** ["))
         return RANK_SUMMARY;
     return RANK_OUTPUT;
 }

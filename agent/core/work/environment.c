@@ -210,15 +210,6 @@ void rendering_free(struct rendering *r)
     *r = (struct rendering){.text = NULL};
 }
 
-static size_t args_count(const struct desired_workload *w)
-{
-    size_t count = 0;
-
-    while (w->command[count] != NULL)
-        count++;
-    return count;
-}
-
 static int too_long(struct process *process, const char *what)
 {
     snprintf(process->reason, sizeof process->reason, "%.64s is too long when it is rendered",
@@ -270,7 +261,7 @@ static int put_files(struct work *work, struct process *process, struct choice *
                      bool restart, struct buffer *out, struct rendering *r)
 {
     const struct desired_workload *w = process->instance->workload;
-    size_t base = 2 * w->env.count + args_count(w);
+    size_t base = 2 * w->env.count + text_list_count(w->command);
     int rc = ERR_NONE;
 
     for (size_t i = 0; i < w->file_count && rc == ERR_NONE; i++) {
@@ -298,7 +289,7 @@ static int put_files(struct work *work, struct process *process, struct choice *
 /* Turns offsets into pointers, once the text is complete. */
 static int point(const struct desired_workload *w, struct rendering *r)
 {
-    size_t args = args_count(w), n = 0;
+    size_t args = text_list_count(w->command), n = 0;
 
     r->env = calloc(w->env.count + 1, sizeof *r->env);
     r->args = calloc(args + 1, sizeof *r->args);
@@ -332,7 +323,8 @@ static int render(struct work *work, struct process *process, struct choice choi
     int rc;
 
     *r = (struct rendering){.generation = w->generation, .contents = 1};
-    r->offsets = calloc(2 * w->env.count + args_count(w) + w->file_count + 1, sizeof *r->offsets);
+    r->offsets = calloc(2 * w->env.count + text_list_count(w->command) + w->file_count + 1,
+                        sizeof *r->offsets);
     rc = r->offsets != NULL ? ERR_NONE : ERR_NOMEM;
     if (rc == ERR_NONE)
         rc = put_env(work, process, &choice, &out, r, &n);

@@ -66,10 +66,7 @@ bool files_astray(const char *path)
         return false;
     if (strncasecmp(path, APPS, strlen(APPS)) == 0)
         return strcasestr(name, ".yaml") != NULL || strcasestr(name, ".yml") != NULL;
-    for (size_t i = 0; clusters[i] != NULL; i++)
-        if (strcmp(path, clusters[i]) == 0)
-            return true;
-    return false;
+    return text_list_has(clusters, path);
 }
 
 bool desired_beside(const char *path)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
+#include "proto/base/text.h"
 #include "proto/lease/lease.h"
 
 struct usage {
@@ -57,9 +58,8 @@ static void count_kept(const struct desired *desired, struct usage *usage)
 static bool is_named_before(const struct desired *desired, size_t route, const char *name)
 {
     for (size_t i = 0; i < route; i++)
-        for (const char *const *host = desired->routes[i].hosts; *host != NULL; host++)
-            if (strcmp(*host, name) == 0)
-                return true;
+        if (text_list_has(desired->routes[i].hosts, name))
+            return true;
     return false;
 }
 

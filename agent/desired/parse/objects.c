@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
+#include "proto/base/text.h"
 
 int route_read(const struct object *object)
 {
@@ -161,9 +162,8 @@ static int by_secret(const void *left, const void *right)
 static bool shares_host(const struct desired_route *a, const struct desired_route *b)
 {
     for (const char *const *x = a->hosts; *x != NULL; x++)
-        for (const char *const *y = b->hosts; *y != NULL; y++)
-            if (strcmp(*x, *y) == 0)
-                return true;
+        if (text_list_has(b->hosts, *x))
+            return true;
     return false;
 }
 

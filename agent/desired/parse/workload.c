@@ -6,6 +6,7 @@
 
 #include "agent/desired/parse/build.h"
 #include "agent/desired/cron/cron.h"
+#include "proto/base/text.h"
 #include "proto/record/value.h"
 #include "proto/base/id.h"
 
@@ -16,19 +17,10 @@ static int no_memory(const struct object *object)
     return report_no_memory(&object->build->report);
 }
 
-static size_t texts_count(const char *const *texts)
-{
-    size_t count = 0;
-
-    while (texts != NULL && texts[count] != NULL)
-        count++;
-    return count;
-}
-
 static int read_command(const struct object *object, const struct kind_workload *spec,
                         struct workload_item *item)
 {
-    size_t commands = texts_count(spec->command), args = texts_count(spec->args);
+    size_t commands = text_list_count(spec->command), args = text_list_count(spec->args);
     const char **all = arena_array(object->build->arena, commands + args + 1, sizeof *all);
     char path[SCHEMA_PATH_MAX];
     int rc = 0;
@@ -208,7 +200,7 @@ static int read_depends(const struct object *object, const struct kind_workload 
 {
     static const char *const nothing[] = {NULL};
     const char *const *written = spec->depends_on != NULL ? spec->depends_on : nothing;
-    size_t count = texts_count(written), names = 0, others = 0;
+    size_t count = text_list_count(written), names = 0, others = 0;
     const char **workloads = arena_array(object->build->arena, count + 1, sizeof *workloads);
     const char **objects = arena_array(object->build->arena, count + 1, sizeof *objects);
     char path[SCHEMA_PATH_MAX];
@@ -400,7 +392,7 @@ int workload_read(const struct object *object, bool cron)
         .stop_grace_s = spec->stop_grace_s,
         .node_selector = spec->node_selector,
         .apart_from = spec->apart_from,
-        .packages = texts_count(spec->packages) > 0 ? spec->packages : NULL,
+        .packages = text_list_count(spec->packages) > 0 ? spec->packages : NULL,
         .mounts = spec->mounts,
     };
     workload_read_process(spec, &item->workload);

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "agent/desired/yaml/values.h"
+#include "proto/base/text.h"
 
 static int field_error(struct schema_reader *reader, int line, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -76,10 +77,8 @@ static void join_choices(const char *const *choices, char *text, size_t size)
 static void join_names(const char *const *names, char *text, size_t size)
 {
     const size_t rest_max = sizeof " and 64 more: see agentctl explain";
-    size_t used = 0, count = 0;
+    size_t used = 0, count = text_list_count(names);
 
-    while (names[count] != NULL)
-        count++;
     text[0] = '\0';
     for (size_t i = 0; i < count; i++) {
         if (used + strlen(names[i]) + 2 + rest_max > size) {

@@ -4,13 +4,7 @@
 #include <string.h>
 
 #include "agent/k3s/manifest/object.h"
-
-static bool is_one_of(const char *name, const char *const *names)
-{
-    while (*names != NULL && strcmp(*names, name) != 0)
-        names++;
-    return *names != NULL;
-}
+#include "proto/base/text.h"
 
 /* Returns whether @manager applies whole manifests. Managers that set single fields keep them:
  * removing the annotation of `kubectl rollout restart` would restart the pods, and k3s's own
@@ -24,9 +18,10 @@ static bool is_applier(const json_t *live, const char *manager)
     const json_t *labels = object_at(live, "metadata.labels");
     const char *by = json_string_value(json_object_get(labels, "app.kubernetes.io/managed-by"));
 
-    return is_one_of(manager, names) ||
-           (is_one_of(manager, by_hand) && !object_has_mark(live, OBJECT_FLUX "ssa", "Merge")) ||
-           (by != NULL && strcmp(by, "Helm") == 0 && is_one_of(manager, chart_managers));
+    return text_list_has(names, manager) ||
+           (text_list_has(by_hand, manager) &&
+            !object_has_mark(live, OBJECT_FLUX "ssa", "Merge")) ||
+           (by != NULL && strcmp(by, "Helm") == 0 && text_list_has(chart_managers, manager));
 }
 
 /* Older kubectl versions set the restartedAt annotation under the manager name that they also apply

@@ -42,12 +42,10 @@ enum k3s_role k3s_role(const struct desired *desired, const char *name)
 bool k3s_has_node(const struct desired *desired, const char *name)
 {
     enum k3s_role role = k3s_role(desired, name);
-    const char *const *arg = role == K3S_FIRST || role == K3S_SERVER ? desired->k3s[0].args : NULL;
+    const char *const *args = role == K3S_FIRST || role == K3S_SERVER ? desired->k3s[0].args : NULL;
 
-    for (; arg != NULL && *arg != NULL; arg++)
-        if (strcmp(*arg, "--disable-agent") == 0 || strcmp(*arg, "--disable-agent=true") == 0)
-            return false;
-    return role != K3S_NONE;
+    return role != K3S_NONE && !text_list_has(args, "--disable-agent") &&
+           !text_list_has(args, "--disable-agent=true");
 }
 
 /* Servers upgrade first, because a k3s agent may be older than its server but not newer. */

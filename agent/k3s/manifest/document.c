@@ -8,6 +8,7 @@
 #include <yaml.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/text.h"
 
 /* What jansson allocates on a 64-bit machine, without the bytes of strings and keys. */
 #define SCALAR_BYTES 88
@@ -58,14 +59,6 @@ static bool next_event(struct reader *reader, yaml_event_t *event)
 }
 
 /* ---- scalars ---- */
-
-static bool is_one_of(const char *text, const char *const *choices)
-{
-    for (; *choices != NULL; choices++)
-        if (strcmp(text, *choices) == 0)
-            return true;
-    return false;
-}
 
 /* Parses digits in @base, with optional "_" separators. Returns their count, or 0 if @text is not
  * such a number. */
@@ -130,11 +123,11 @@ static json_t *parse_plain_scalar(const char *text)
                                          "False", "FALSE", "off", "Off", "OFF", NULL};
     json_t *number = NULL;
 
-    if (is_one_of(text, nulls))
+    if (text_list_has(nulls, text))
         return json_null();
-    if (is_one_of(text, trues))
+    if (text_list_has(trues, text))
         return json_true();
-    if (is_one_of(text, falses))
+    if (text_list_has(falses, text))
         return json_false();
     if (strchr("0123456789+-.", text[0]) != NULL)
         number = parse_integer(text);

@@ -397,9 +397,8 @@ enum flux_part flux_release_part(const json_t *release, const json_t *known)
     name = strrchr(name, '/') != NULL ? strrchr(name, '/') + 1 : name;
     if (strcmp(name, "metallb") == 0)
         part = FLUX_METALLB;
-    for (size_t i = 0; own[i] != NULL; i++)
-        if (strcmp(name, own[i]) == 0)
-            part = FLUX_OWN;
+    if (text_list_has(own, name))
+        part = FLUX_OWN;
     json_decref(spec);
     return part;
 }

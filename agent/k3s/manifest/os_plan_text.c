@@ -5,6 +5,7 @@
 
 #include "agent/k3s/manifest/document.h"
 #include "agent/k3s/manifest/flux.h"
+#include "proto/base/text.h"
 
 void walk_record_fault(const struct walk *walk, const char *path)
 {
@@ -139,13 +140,10 @@ static int parse_substituted(const struct walk *walk, const char *text, bool sec
 /* Whether Kubernetes' own kinds allow only strings below @key. @parent is the key above it. */
 static bool holds_strings(const char *parent, const char *key)
 {
-    static const char *const keys[] = {"data",        "stringData", "labels", "annotations",
-                                       "matchLabels", "args",       "command"};
+    static const char *const keys[] = {"data",        "stringData", "labels",  "annotations",
+                                       "matchLabels", "args",       "command", NULL};
 
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-        if (strcmp(key, keys[i]) == 0)
-            return true;
-    return strcmp(parent, "env") == 0 && strcmp(key, "value") == 0;
+    return text_list_has(keys, key) || (strcmp(parent, "env") == 0 && strcmp(key, "value") == 0);
 }
 
 /* Makes "${PORT}" a string again where Flux's number would only be rejected. @before and @after are

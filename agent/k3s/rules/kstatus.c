@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/k3s/manifest/object.h"
+#include "proto/base/text.h"
 
 static bool is_kind(const json_t *object, const char *kind)
 {
@@ -50,10 +51,7 @@ bool ready_has_status(const char *api_version, const char *kind)
 
     if (strchr(api_version, '/') != NULL && strstr(api_version, "k8s.io/") == NULL)
         return true;
-    for (size_t i = 0; without[i] != NULL; i++)
-        if (strcmp(kind, without[i]) == 0)
-            return false;
-    return true;
+    return !text_list_has(without, kind);
 }
 
 /* ---- workloads ---- */

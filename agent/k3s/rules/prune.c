@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/text.h"
+
 enum prune_start prune_decide_start(const struct plan *plan, const struct inventory *inventory)
 {
     if (!plan->whole)
@@ -17,9 +19,8 @@ unsigned prune_phase(const char *kind)
     static const char *const workloads[] = {"Deployment", "StatefulSet", "DaemonSet", "CronJob",
                                             "Job",        "Pod",         "HelmChart", NULL};
 
-    for (size_t i = 0; workloads[i] != NULL; i++)
-        if (strcmp(kind, workloads[i]) == 0)
-            return 0;
+    if (text_list_has(workloads, kind))
+        return 0;
     if (strcmp(kind, "CustomResourceDefinition") == 0)
         return 2;
     return strcmp(kind, "Namespace") == 0 ? 3 : 1;

@@ -47,11 +47,6 @@ static int choose_address(const struct context *context, char text[ADDR_TEXT], s
     return rc;
 }
 
-static bool begins(const char *line, const char *start)
-{
-    return strncmp(line, start, strlen(start)) == 0;
-}
-
 /* The example's cluster.yaml, and so its defaults, with this cluster's pool and members. */
 static json_t *write_cluster(const char *example, const char *address, const json_t *members)
 {
@@ -62,10 +57,11 @@ static json_t *write_cluster(const char *example, const char *address, const jso
     size_t i;
 
     for (const char *line = example; *line != '\0'; line += strcspn(line, "\n") + 1) {
-        in_nodes = begins(line, "  nodes:") || (in_nodes && begins(line, "    "));
-        if (begins(line, "  pool:"))
+        in_nodes =
+            text_starts_with(line, "  nodes:") || (in_nodes && text_starts_with(line, "    "));
+        if (text_starts_with(line, "  pool:"))
             text_put(&out, "  pool: %s-%s\n", address, address);
-        else if (!in_nodes && !begins(line, "  # logsTo:"))
+        else if (!in_nodes && !text_starts_with(line, "  # logsTo:"))
             text_append(&out, line, strcspn(line, "\n") + 1);
     }
     text_put(&out, "  nodes: # add labels here, for a nodeSelector\n");

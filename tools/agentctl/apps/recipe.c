@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/apps/embedded.h"
 
@@ -236,12 +237,9 @@ static void choose_toolchain(struct app *app, const struct tree_node *recipe)
 /* piku's types, which a recipe reads or which Covey lacks, and Heroku's interactive one. */
 static bool is_other_type(const char *type)
 {
-    static const char *const others[] = {"wsgi", "static", "php", "preflight", "console"};
+    static const char *const others[] = {"wsgi", "static", "php", "preflight", "console", NULL};
 
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        if (strcmp(type, others[i]) == 0)
-            return true;
-    return strncmp(type, "cron", 4) == 0;
+    return text_list_has(others, type) || strncmp(type, "cron", 4) == 0;
 }
 
 static int add_process(struct app *app, const char *line, int number, struct err *err)

@@ -8,6 +8,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_terminal.h"
 #include "proto/base/calendar.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define LINES_DEFAULT 100
@@ -91,8 +92,8 @@ static const json_t *first_string(const json_t *fields, const char *const *keys,
 static void put_fields(const char *level, const json_t *fields)
 {
     static const char *const messages[] = {"msg", "message", "text", "event", NULL};
-    static const char *const left_out[] = {"level", "severity", "lvl",        "loglevel",
-                                           "time",  "ts",       "@timestamp", "timestamp"};
+    static const char *const left_out[] = {"level", "severity",   "lvl",       "loglevel", "time",
+                                           "ts",    "@timestamp", "timestamp", NULL};
     const char *message_key = "";
     const json_t *message = first_string(fields, messages, &message_key);
     const char *key;
@@ -103,10 +104,7 @@ static void put_fields(const char *level, const json_t *fields)
         put_string(message);
     json_object_foreach((json_t *)fields, key, value)
     {
-        bool shown = strcmp(key, message_key) != 0;
-        for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
-            shown = shown && strcmp(key, left_out[i]) != 0;
-        if (!shown)
+        if (strcmp(key, message_key) == 0 || text_list_has(left_out, key))
             continue;
         putchar(' ');
         put_text(key, strlen(key));

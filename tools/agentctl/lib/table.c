@@ -256,13 +256,9 @@ enum table_color state_color(const char *state)
     static const char *const good[] = {"alive", "ready", "applied", "completed", "ok", NULL};
     static const char *const bad[] = {"dead", "failed", "diverged", "error", NULL};
 
-    for (size_t i = 0; good[i] != NULL; i++)
-        if (strcmp(state, good[i]) == 0)
-            return TABLE_GOOD;
-    for (size_t i = 0; bad[i] != NULL; i++)
-        if (strcmp(state, bad[i]) == 0)
-            return TABLE_BAD;
-    return TABLE_WARNING;
+    if (text_list_has(good, state))
+        return TABLE_GOOD;
+    return text_list_has(bad, state) ? TABLE_BAD : TABLE_WARNING;
 }
 
 long long member_integer(const json_t *object, const char *name)

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/text.h"
+
 void import_complain(struct import_rows *rows, size_t line, const char *field, const char *detail,
                      ...)
 {
@@ -74,12 +76,9 @@ static bool is_failure(const char *text)
 {
     static const char *const failures[] = {"#N/A",    "#NV",    "#REF!",   "#BEZUG!",
                                            "#VALUE!", "#WERT!", "#DIV/0!", "#NAME?",
-                                           "#NUM!",   "#ZAHL!", "#NULL!"};
+                                           "#NUM!",   "#ZAHL!", "#NULL!",  NULL};
 
-    for (size_t i = 0; i < sizeof failures / sizeof failures[0]; i++)
-        if (strcmp(text, failures[i]) == 0)
-            return true;
-    return false;
+    return text_list_has(failures, text);
 }
 
 bool import_check_formula(struct import_rows *rows, size_t line, const char *field,

@@ -4,17 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "workloads/smartbiz-api/sheets/xml_part.h"
 
 #define ID_MAX 64
 #define FORMATS_MAX 512 /* custom number formats */
-
-static bool ends_with(const char *text, const char *end)
-{
-    size_t len = strlen(text);
-
-    return len >= strlen(end) && strcmp(text + len - strlen(end), end) == 0;
-}
 
 /* ---- relationships: the paths of the parts ---- */
 
@@ -43,13 +37,13 @@ static void on_relationship(void *context, const char *name, const char **attrib
     if (strcmp(name, "Relationship") != 0 || id == NULL || type == NULL || target == NULL)
         return;
     if (relations->sheet == NULL) {
-        if (ends_with(type, "/officeDocument"))
+        if (text_ends_with(type, "/officeDocument"))
             set_path(book->workbook, "", target);
     } else if (strcmp(id, relations->sheet) == 0) {
         set_path(book->sheet, relations->folder, target);
-    } else if (ends_with(type, "/sharedStrings")) {
+    } else if (text_ends_with(type, "/sharedStrings")) {
         set_path(book->strings, relations->folder, target);
-    } else if (ends_with(type, "/styles")) {
+    } else if (text_ends_with(type, "/styles")) {
         set_path(book->styles, relations->folder, target);
     }
 }
@@ -77,7 +71,7 @@ static void on_sheet(void *context, const char *name, const char **attributes)
         return;
     /* Finds r:id, not sheetId. The file may use any namespace prefix. */
     for (; attributes[0] != NULL; attributes += 2)
-        if (ends_with(attributes[0], ":id"))
+        if (text_ends_with(attributes[0], ":id"))
             id = attributes[1];
     if (id != NULL && sheets->left-- == 0)
         snprintf(sheets->id, sizeof sheets->id, "%s", id);
