@@ -20,6 +20,15 @@ size_t utf8_encode(uint32_t c, char text[4])
     return len;
 }
 
+size_t utf8_count(const char *text)
+{
+    size_t count = 0;
+
+    for (; *text != '\0'; text++)
+        count += ((unsigned char)*text & 0xc0) != 0x80;
+    return count;
+}
+
 size_t utf8_prefix(const char *text, size_t len, size_t max)
 {
     size_t end = max;

@@ -14,6 +14,9 @@ size_t utf8_bom_length(const char *bytes, size_t len);
 /* Writes the code point @c and returns its length. */
 size_t utf8_encode(uint32_t c, char text[4]);
 
+/* The number of characters in @text. */
+size_t utf8_count(const char *text);
+
 /* The length of the longest prefix of at most @max (>= 4) bytes that cuts no character. */
 size_t utf8_prefix(const char *text, size_t len, size_t max);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/unicode.h"
 #include "workloads/lib/emit.h"
 
 #define NUMBER_DIGITS_MAX 15  /* with the scale; a double holds as many */
@@ -110,30 +111,6 @@ static bool hex4(struct scan *in, uint32_t *value)
     return true;
 }
 
-static size_t put_utf8(uint32_t c, char text[4])
-{
-    if (c < 0x80) {
-        text[0] = (char)c;
-        return 1;
-    }
-    if (c < 0x800) {
-        text[0] = (char)(0xc0 | c >> 6);
-        text[1] = (char)(0x80 | (c & 0x3f));
-        return 2;
-    }
-    if (c < 0x10000) {
-        text[0] = (char)(0xe0 | c >> 12);
-        text[1] = (char)(0x80 | (c >> 6 & 0x3f));
-        text[2] = (char)(0x80 | (c & 0x3f));
-        return 3;
-    }
-    text[0] = (char)(0xf0 | c >> 18);
-    text[1] = (char)(0x80 | (c >> 12 & 0x3f));
-    text[2] = (char)(0x80 | (c >> 6 & 0x3f));
-    text[3] = (char)(0x80 | (c & 0x3f));
-    return 4;
-}
-
 /* Reads what follows a backslash. Returns the number of bytes in @text, 0 for a bad escape. */
 static size_t escape(struct scan *in, char text[4])
 {
@@ -164,7 +141,7 @@ static size_t escape(struct scan *in, char text[4])
             return 0;
         c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
     }
-    return put_utf8(c, text);
+    return utf8_encode(c, text);
 }
 
 /* Bytes that stand for themselves, from `at` on. */

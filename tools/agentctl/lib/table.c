@@ -11,6 +11,7 @@
 #include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
 #include "agent/sys/os_terminal.h"
+#include "proto/base/unicode.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define WRAP_MIN 20 /* a last column that is narrower goes below its row */
@@ -28,16 +29,6 @@ struct table {
     size_t count;
     size_t room;
 };
-
-/* Columns of a terminal that a UTF-8 text takes, for the alphabets that occur here. */
-static size_t display_width(const char *text)
-{
-    size_t n = 0;
-
-    for (; *text != '\0'; text++)
-        n += ((unsigned char)*text & 0xc0) != 0x80;
-    return n;
-}
 
 char *harmless(char *text)
 {
@@ -60,7 +51,7 @@ static void add(struct table *table, enum table_color color, char *text)
         return;
     }
     table->cells = grown;
-    width = display_width(text);
+    width = utf8_count(text);
     if (width > table->width[table->count % table->columns])
         table->width[table->count % table->columns] = width;
     table->cells[table->count++] = (struct cell){.text = text, .color = color};
@@ -190,7 +181,7 @@ static void print_row(const struct table *table, const struct cell *row, size_t 
     for (size_t i = 0; i < fitting; i++) {
         print_cell(table, &row[i], column, column);
         if (i + 1 < fitting)
-            printf("%*s", (int)(table->width[i] - display_width(row[i].text) + 2), "");
+            printf("%*s", (int)(table->width[i] - utf8_count(row[i].text) + 2), "");
         column += table->width[i] + 2;
     }
     putchar('\n');
@@ -198,7 +189,7 @@ static void print_row(const struct table *table, const struct cell *row, size_t 
         if (strcmp(row[i].text, "-") == 0)
             continue;
         printf("  %s: ", table->cells[i].text);
-        print_cell(table, &row[i], display_width(table->cells[i].text) + 4, 4);
+        print_cell(table, &row[i], utf8_count(table->cells[i].text) + 4, 4);
         putchar('\n');
     }
 }

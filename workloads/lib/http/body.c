@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/unicode.h"
+
 void problem_set(struct problem *problem, int status, const char *field, const char *detail, ...)
 {
     va_list args;
@@ -60,16 +62,6 @@ static bool too_deep(const char *body, size_t len)
     return false;
 }
 
-static int64_t characters(const char *text)
-{
-    int64_t n = 0;
-
-    for (; *text != '\0'; text++)
-        if (((unsigned char)*text & 0xc0) != 0x80)
-            n++;
-    return n;
-}
-
 static bool has_control(const char *text, bool lines)
 {
     for (; *text != '\0'; text++)
@@ -82,7 +74,7 @@ static bool has_control(const char *text, bool lines)
 static void read_string(const struct field *field, const char *text, struct field_value *value,
                         struct problem *problem)
 {
-    int64_t len = characters(text);
+    int64_t len = (int64_t)utf8_count(text);
     const char *wrong;
 
     if (len < field->min || len > field->max) {

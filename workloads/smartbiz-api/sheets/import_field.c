@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/text.h"
+#include "proto/base/unicode.h"
 
 void import_complain(struct import_rows *rows, size_t line, const char *field, const char *detail,
                      ...)
@@ -20,15 +21,6 @@ void import_complain(struct import_rows *rows, size_t line, const char *field, c
     va_start(args, detail);
     vsnprintf(error->detail, sizeof error->detail, detail, args);
     va_end(args);
-}
-
-static size_t characters(const char *text)
-{
-    size_t n = 0;
-
-    for (; *text != '\0'; text++)
-        n += ((unsigned char)*text & 0xc0) != 0x80;
-    return n;
 }
 
 static bool has_control(const char *text, bool lines)
@@ -63,8 +55,8 @@ bool import_check_text(struct import_rows *rows, size_t line, const char *field,
 {
     if (has_control(text, multiline))
         import_complain(rows, line, field, "has line breaks or control characters");
-    else if (characters(text) > max_characters)
-        import_complain(rows, line, field, "has %zu characters; %zu are allowed", characters(text),
+    else if (utf8_count(text) > max_characters)
+        import_complain(rows, line, field, "has %zu characters; %zu are allowed", utf8_count(text),
                         max_characters);
     else
         return true;
