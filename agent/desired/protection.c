@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/reference.h"
+#include "proto/base/array.h"
 
 #define HOW_MAX 400
 #define NEW_NAME_MAX 56
@@ -287,12 +288,6 @@ static bool keeps_routes(const struct desired *desired, const struct desired *fa
            (opens_workload(&c) || has_other_users(desired, failed, workload));
 }
 
-static int compare_routes(const void *left, const void *right)
-{
-    return strcmp(((const struct desired_route *)left)->name,
-                  ((const struct desired_route *)right)->name);
-}
-
 /* Copies to @routes those of @failed that stay, and returns how many. */
 static size_t take_routes(const struct desired *desired, const struct desired *failed,
                           struct desired_route *routes)
@@ -347,7 +342,7 @@ int protection_keep(struct desired *desired, struct desired *failed)
             if (strcmp(routes[k].name, desired->routes[i].name) == 0)
                 routes[k].name = rename_route(routes + room, k, routes[k].name);
     }
-    qsort(routes, count, sizeof *routes, compare_routes);
+    array_sort(routes, count, sizeof *routes, offsetof(struct desired_route, name));
     desired->routes = routes;
     desired->route_count = count;
     desired->failed = failed;

@@ -5,6 +5,7 @@
 
 #include "agent/git/os_git_run.h"
 #include "agent/git/os_git_sources.h"
+#include "proto/base/array.h"
 
 #define LISTING_MAX ((size_t)DESIRED_FILES_MAX * (DESIRED_PATH_MAX + 64))
 #define SMALL_LISTING ((size_t)64 << 10)  /* of a commit that is read with its sources, */
@@ -282,13 +283,6 @@ err_after_listing:
     return rc;
 }
 
-static int by_path(const void *left, const void *right)
-{
-    const struct desired_file *a = left, *b = right;
-
-    return strcmp(a->path, b->path);
-}
-
 /* Replaces what @tree has of the files of @sources by their markers, and takes @sources over. */
 static void mark_sources(struct git_tree *tree, const struct sources *sources)
 {
@@ -301,7 +295,7 @@ static void mark_sources(struct git_tree *tree, const struct sources *sources)
         if (sources->items[i].tree[0] != '\0')
             tree->files[kept++] = (struct desired_file){sources->items[i].marker,
                                                         sources->items[i].tree, COMMIT_TEXT - 1};
-    qsort(tree->files, kept, sizeof tree->files[0], by_path);
+    array_sort(tree->files, kept, sizeof tree->files[0], offsetof(struct desired_file, path));
     tree->count = kept;
     tree->sources = *sources;
 }

@@ -1,7 +1,8 @@
-/* Arrays on the heap that grow as they are filled. */
+/* Arrays on the heap that grow as they are filled, and arrays that are sorted by a name. */
 #ifndef COVEY_BASE_ARRAY_H
 #define COVEY_BASE_ARRAY_H
 
+#include <stddef.h>
 #include <stdlib.h>
 
 /* Makes sure that one more element of @size bytes fits behind the @count in @items. Returns the
@@ -17,5 +18,8 @@ static inline void *array_grow(void *items, size_t count, size_t *capacity, size
         *capacity = wanted;
     return items;
 }
+
+/* Sorts @count elements of @size bytes by the string that their member at @offset points to. */
+void array_sort(void *items, size_t count, size_t size, size_t offset);
 
 #endif

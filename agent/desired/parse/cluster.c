@@ -7,6 +7,7 @@
 #include "agent/desired/offsite.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/yaml/formats.h"
+#include "proto/base/array.h"
 
 static int read_nodes(const struct object *object, const struct kind_cluster *spec)
 {
@@ -23,12 +24,6 @@ static int read_nodes(const struct object *object, const struct kind_cluster *sp
     desired->nodes = nodes;
     desired->node_count = spec->nodes.count;
     return 0;
-}
-
-static int by_app(const void *left, const void *right)
-{
-    return strcmp(((const struct desired_app *)left)->name,
-                  ((const struct desired_app *)right)->name);
 }
 
 static int read_sync(const struct object *object, const struct kind_sync *sync)
@@ -54,8 +49,7 @@ static int read_sync(const struct object *object, const struct kind_sync *sync)
             if (strcmp(written[i].name, written[j].name) == 0)
                 return object_error(object, path, "the app %s is listed twice", written[i].name);
     }
-    if (count > 0)
-        qsort(apps, count, sizeof *apps, by_app);
+    array_sort(apps, count, sizeof *apps, offsetof(struct desired_app, name));
     desired->apps = apps;
     desired->app_count = count;
     return 0;

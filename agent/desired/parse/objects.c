@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
+#include "proto/base/array.h"
 #include "proto/base/text.h"
 
 int route_read(const struct object *object)
@@ -147,18 +148,6 @@ int secret_read(const struct object *object)
     return spec->data.count > 32 ? object_uses(object, "spec.encryptedData", SCHEMA_0_3) : 0;
 }
 
-static int by_route(const void *left, const void *right)
-{
-    return strcmp(((const struct desired_route *)left)->name,
-                  ((const struct desired_route *)right)->name);
-}
-
-static int by_secret(const void *left, const void *right)
-{
-    return strcmp(((const struct desired_secret *)left)->name,
-                  ((const struct desired_secret *)right)->name);
-}
-
 static bool shares_host(const struct desired_route *a, const struct desired_route *b)
 {
     for (const char *const *x = a->hosts; *x != NULL; x++)
@@ -225,8 +214,7 @@ static int routes_finish(struct build *build)
     count = 0;
     for (const struct route_item *i = build->route_items; i != NULL; i = i->next)
         routes[count++] = i->route;
-    if (count > 0)
-        qsort(routes, count, sizeof *routes, by_route);
+    array_sort(routes, count, sizeof *routes, offsetof(struct desired_route, name));
     for (size_t i = 0; i < count; i++) {
         int rc = resolve_port(build, &routes[i]);
         rc = rc != 0 ? rc : check_route(build, routes, i);
@@ -254,8 +242,7 @@ int secrets_finish(struct build *build)
     count = 0;
     for (const struct secret_item *i = build->secret_items; i != NULL; i = i->next)
         secrets[count++] = i->secret;
-    if (count > 0)
-        qsort(secrets, count, sizeof *secrets, by_secret);
+    array_sort(secrets, count, sizeof *secrets, offsetof(struct desired_secret, name));
     build->desired->secrets = secrets;
     build->desired->secret_count = count;
     return 0;

@@ -6,6 +6,7 @@
 
 #include "agent/desired/parse/build.h"
 #include "agent/desired/cron/cron.h"
+#include "proto/base/array.h"
 #include "proto/base/text.h"
 #include "proto/record/value.h"
 #include "proto/base/id.h"
@@ -50,13 +51,6 @@ bool workload_env_reserved(const char *name, bool has_ports, bool has_files)
                          strncmp(name, "PORT_", 5) == 0);
 }
 
-static int by_name(const void *left, const void *right)
-{
-    const struct desired_pair *a = left, *b = right;
-
-    return strcmp(a->name, b->name);
-}
-
 static int read_env(const struct object *object, const struct kind_workload *spec,
                     struct workload_item *item)
 {
@@ -84,7 +78,7 @@ static int read_env(const struct object *object, const struct kind_workload *spe
                 rc = object_error(object, path, "%s is listed twice", env[i].name);
         first_rc = first_rc != 0 ? first_rc : rc;
     }
-    qsort(pairs, spec->env.count, sizeof *pairs, by_name);
+    array_sort(pairs, spec->env.count, sizeof *pairs, offsetof(struct desired_pair, name));
     item->workload.env = (struct desired_map){.pairs = pairs, .count = spec->env.count};
     return first_rc;
 }
@@ -407,12 +401,6 @@ int workload_read(const struct object *object, bool cron)
     return spec->backup != NULL && spec->backup->exec != NULL ? workload_backup(object) : 0;
 }
 
-static int by_item(const void *left, const void *right)
-{
-    return strcmp(((const struct desired_workload *)left)->name,
-                  ((const struct desired_workload *)right)->name);
-}
-
 static void apply_default_data(const struct desired *desired, struct desired_workload *w)
 {
     if (w->data != DESIRED_DATA_UNSET)
@@ -442,8 +430,7 @@ int workloads_finish(struct build *build)
         apply_default_data(build->desired, &item->workload);
         workloads[count++] = item->workload;
     }
-    if (count > 0)
-        qsort(workloads, count, sizeof *workloads, by_item);
+    array_sort(workloads, count, sizeof *workloads, offsetof(struct desired_workload, name));
     workloads_choose_order(build->desired->default_order, workloads, count);
     build->desired->workloads = workloads;
     build->desired->workload_count = count;

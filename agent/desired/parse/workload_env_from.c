@@ -6,6 +6,7 @@
 
 #include "agent/desired/parse/build.h"
 #include "agent/desired/yaml/formats.h"
+#include "proto/base/array.h"
 
 #define TEXT_MAX 192 /* of a prefix with a key, and of a reference */
 
@@ -65,12 +66,6 @@ static int add_variable(struct build *build, struct desired_workload *w,
     return 0;
 }
 
-static int compare_names(const void *left, const void *right)
-{
-    return strcmp(((const struct desired_pair *)left)->name,
-                  ((const struct desired_pair *)right)->name);
-}
-
 int workload_expand_env_from(struct build *build, struct workload_item *item)
 {
     const struct kind_env_from *sources = item->env_from.items;
@@ -91,7 +86,8 @@ int workload_expand_env_from(struct build *build, struct workload_item *item)
         for (size_t k = 0; secret != NULL && k < secret->data.count && rc == 0; k++)
             rc = add_variable(build, w, &sources[i], &secret->data.pairs[k], &variables);
     }
-    qsort(variables.pairs, variables.count, sizeof *variables.pairs, compare_names);
+    array_sort(variables.pairs, variables.count, sizeof *variables.pairs,
+               offsetof(struct desired_pair, name));
     w->env = (struct desired_map){.pairs = variables.pairs, .count = variables.count};
     return rc;
 }

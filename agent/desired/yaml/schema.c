@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "agent/desired/yaml/values.h"
+#include "proto/base/array.h"
 #include "proto/base/text.h"
 
 static int field_error(struct schema_reader *reader, int line, const char *format, ...)
@@ -266,13 +267,6 @@ static int read_texts(struct schema_reader *reader, const struct schema_field *f
     return rc;
 }
 
-static int by_name(const void *left, const void *right)
-{
-    const struct desired_pair *a = left, *b = right;
-
-    return strcmp(a->name, b->name);
-}
-
 static int read_map(struct schema_reader *reader, const struct schema_field *field,
                     const struct tree_node *node, struct desired_map *target)
 {
@@ -299,7 +293,7 @@ static int read_map(struct schema_reader *reader, const struct schema_field *fie
     }
     if (rc != 0)
         return rc;
-    qsort(pairs, node->count, sizeof *pairs, by_name);
+    array_sort(pairs, node->count, sizeof *pairs, offsetof(struct desired_pair, name));
     *target = (struct desired_map){.pairs = pairs, .count = node->count};
     return 0;
 }
