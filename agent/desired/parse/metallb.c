@@ -9,13 +9,6 @@
 
 #define KIND "IPAddressPool"
 
-static const char *get_text(const struct tree_node *map, const char *key)
-{
-    const struct tree_node *node = tree_get(map, key);
-
-    return node != NULL && node->kind == TREE_SCALAR ? node->text : "";
-}
-
 /* Parses a CIDR such as "192.168.1.240/28", leaving out addresses that end in 0 or 255. */
 static bool read_network(const char *address, const char *prefix, struct addr *first,
                          struct addr *last)
@@ -57,7 +50,7 @@ static void record_pool(struct metallb *found, const char *file, const struct tr
 {
     const struct tree_node *spec = tree_get(root, "spec"), *list = tree_get(spec, "addresses");
 
-    if (strcmp(get_text(spec, "autoAssign"), "false") == 0 ||
+    if (strcmp(tree_text(spec, "autoAssign"), "false") == 0 ||
         tree_get(spec, "serviceAllocation") != NULL)
         return; /* the pool is reserved for particular Services */
     for (const struct tree_node *range = list != NULL && list->kind == TREE_LIST ? list->first
@@ -90,7 +83,7 @@ void metallb_scan(struct metallb *found, const struct desired_file *file)
     if (tree_parse(&trees, file->path, file->data, file->size, &document, NULL) != 0)
         document = NULL;
     for (; document != NULL; document = document->next) {
-        if (strcmp(get_text(document->root, "kind"), KIND) != 0)
+        if (strcmp(tree_text(document->root, "kind"), KIND) != 0)
             continue;
         has_pool = true;
         record_pool(found, file->path, document->root);

@@ -75,8 +75,7 @@ bool overlays_reference(const struct desired_file *file, size_t *at, char path[O
 
 static const char *get_text(const struct tree_node *node, const char *first, const char *second)
 {
-    node = tree_get(tree_get(node, first), second);
-    return node != NULL && node->kind == TREE_SCALAR ? node->text : "";
+    return tree_text(tree_get(node, first), second);
 }
 
 static int add_kustomization(struct overlays *o, const char *file, const struct tree_node *root)

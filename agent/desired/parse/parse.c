@@ -9,6 +9,7 @@
 #include "agent/desired/parse/files.h"
 #include "agent/desired/parse/overlays.h"
 #include "proto/base/id.h"
+#include "proto/base/text.h"
 #include "proto/base/unicode.h"
 #include "agent/desired/rank.h"
 
@@ -64,11 +65,6 @@ int object_uses(const struct object *object, const char *path, unsigned since)
     return add_use(&context, tree_line(object->root, path), path, since);
 }
 
-static const char *scalar_of(const struct tree_node *node)
-{
-    return node != NULL && node->kind == TREE_SCALAR ? node->text : "";
-}
-
 static int count_object(struct build *build, const char *file, int line)
 {
     if (++build->objects > DESIRED_OBJECTS_MAX)
@@ -89,9 +85,9 @@ static int read_foreign(struct build *build, const char *file, const struct tree
                        &(struct desired_foreign){
                            .file = file,
                            .line = root->line,
-                           .api_version = scalar_of(tree_get(root, "apiVersion")),
-                           .kind = scalar_of(tree_get(root, "kind")),
-                           .name = scalar_of(tree_get(metadata, "name")),
+                           .api_version = tree_text(root, "apiVersion"),
+                           .kind = tree_text(root, "kind"),
+                           .name = tree_text(metadata, "name"),
                            .digest = tree_hash(root),
                        },
                        root);
@@ -192,8 +188,8 @@ static int read_object(struct build *build, const char *file, const struct tree_
 static int read_native(struct build *build, const char *file, const struct tree_document *document)
 {
     const struct tree_node *root = document->root;
-    const char *version = scalar_of(tree_get(root, "apiVersion"));
-    const char *name = scalar_of(tree_get(root, "kind"));
+    const char *version = tree_text(root, "apiVersion");
+    const char *name = tree_text(root, "kind");
     char quoted[REPORT_QUOTED];
 
     if (document->problem[0] != '\0')
@@ -232,14 +228,14 @@ static int note_wrong_version(struct build *build, const char *file, const struc
     return note_add(
         build, true, file, root, "apiVersion",
         "apiVersion: \"%s\" is not Covey's, so this %s would not run; expected " KIND_API_VERSION,
-        report_quote(scalar_of(tree_get(root, "apiVersion")), quoted[0]),
-        report_quote(scalar_of(tree_get(root, "kind")), quoted[1]));
+        report_quote(tree_text(root, "apiVersion"), quoted[0]),
+        report_quote(tree_text(root, "kind"), quoted[1]));
 }
 
 static int read_other(struct build *build, const char *file, const struct tree_document *document)
 {
-    const char *version = scalar_of(tree_get(document->root, "apiVersion"));
-    const char *kind = scalar_of(tree_get(document->root, "kind"));
+    const char *version = tree_text(document->root, "apiVersion");
+    const char *kind = tree_text(document->root, "kind");
 
     if (means_covey(version, kind) && note_wrong_version(build, file, document->root) != 0)
         return ERR_NOMEM;
@@ -252,15 +248,14 @@ static int check_swallowed(struct build *build, const char *file,
                            const struct tree_document *document)
 {
     const struct tree_node *root = document->root;
-    const char *version = scalar_of(tree_get(root, "apiVersion"));
+    const char *version = tree_text(root, "apiVersion");
 
     if (version[0] != '\0')
-        return means_covey(version, scalar_of(tree_get(root, "kind")))
-                   ? note_wrong_version(build, file, root)
-                   : 0;
+        return means_covey(version, tree_text(root, "kind")) ? note_wrong_version(build, file, root)
+                                                             : 0;
     for (const struct tree_node *field = root->kind == TREE_MAP ? root->first : NULL; field != NULL;
          field = field->next)
-        if (strncmp(scalar_of(field), KIND_API_GROUP, strlen(KIND_API_GROUP)) == 0)
+        if (field->kind == TREE_SCALAR && text_starts_with(field->text, KIND_API_GROUP))
             return note_add(
                 build, true, file, root, field->key,
                 "%s: no such field, so this is not a Covey manifest; expected apiVersion",
@@ -272,7 +267,7 @@ static int read_document(struct build *build, const char *file,
                          const struct tree_document *document, bool native_only)
 {
     const struct tree_node *root = document->root;
-    const char *version = scalar_of(tree_get(root, "apiVersion"));
+    const char *version = tree_text(root, "apiVersion");
 
     if (root == NULL || tree_is_null(root))
         return 0;
@@ -280,7 +275,7 @@ static int read_document(struct build *build, const char *file,
         return read_native(build, file, document);
     if (native_only)
         return check_swallowed(build, file, document);
-    if (version[0] == '\0' || scalar_of(tree_get(root, "kind"))[0] == '\0')
+    if (version[0] == '\0' || tree_text(root, "kind")[0] == '\0')
         return report_add(&build->report, ERR_INVALID, file, root->line,
                           "not a manifest: apiVersion and kind are missing (Covey's own have "
                           "apiVersion: " KIND_API_VERSION ")");

@@ -379,6 +379,13 @@ const struct tree_node *tree_get(const struct tree_node *map, const char *key)
     return NULL;
 }
 
+const char *tree_text(const struct tree_node *map, const char *key)
+{
+    const struct tree_node *node = tree_get(map, key);
+
+    return node != NULL && node->kind == TREE_SCALAR ? node->text : "";
+}
+
 bool tree_is_null(const struct tree_node *node)
 {
     if (node->kind != TREE_SCALAR || !node->plain)

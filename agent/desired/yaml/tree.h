@@ -49,6 +49,9 @@ int tree_parse(struct arena *arena, const char *file, const char *data, size_t s
 /* The child of @map with the name @key, or NULL; NULL also where @map is NULL or no map. */
 const struct tree_node *tree_get(const struct tree_node *map, const char *key);
 
+/* The text of that child; "" if there is none, or it is no scalar. */
+const char *tree_text(const struct tree_node *map, const char *key);
+
 /* Nothing was written, or the plain scalars "~" and "null". */
 bool tree_is_null(const struct tree_node *node);
 

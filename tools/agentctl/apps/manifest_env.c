@@ -72,18 +72,11 @@ static const char *find_end(const char *line)
     return end;
 }
 
-static const char *text_of(const struct tree_node *map, const char *key)
-{
-    const struct tree_node *node = tree_get(map, key);
-
-    return node != NULL && node->kind == TREE_SCALAR ? node->text : "";
-}
-
 static const struct tree_node *find_variable(const struct tree_node *env, const char *name)
 {
     const struct tree_node *item = env != NULL ? env->first : NULL;
 
-    while (item != NULL && strcmp(text_of(item, "name"), name) != 0)
+    while (item != NULL && strcmp(tree_text(item, "name"), name) != 0)
         item = item->next;
     return item;
 }
@@ -117,8 +110,8 @@ static void plan_splice(const char *text, const struct tree_node *spec, const ch
             text_put(&splice->lines, "%*senv:\n", (int)indent - 2, "");
         for (const struct tree_node *item = others > 0 ? env->first : NULL; item; item = item->next)
             if (item != old)
-                manifest_put_variable(&splice->lines, indent, text_of(item, "name"),
-                                      text_of(item, "value"));
+                manifest_put_variable(&splice->lines, indent, tree_text(item, "name"),
+                                      tree_text(item, "value"));
     }
     if (value != NULL)
         manifest_put_variable(&splice->lines, indent, name, value);
@@ -128,8 +121,8 @@ static void plan_splice(const char *text, const struct tree_node *spec, const ch
 static const struct tree_node *find_spec(const struct tree_document *document, size_t index)
 {
     for (; document != NULL; document = document->next)
-        if (text_ends_with(text_of(document->root, "kind"), "Workload") &&
-            strcmp(text_of(document->root, "apiVersion"), "covey.dev/v1") == 0 && index-- == 0)
+        if (text_ends_with(tree_text(document->root, "kind"), "Workload") &&
+            strcmp(tree_text(document->root, "apiVersion"), "covey.dev/v1") == 0 && index-- == 0)
             return tree_get(document->root, "spec");
     return NULL;
 }
@@ -204,13 +197,13 @@ int manifest_copy_variables(struct text *manifest, const char *original, const c
     int rc = ERR_NONE;
 
     for (item = before != NULL ? before->first : NULL; item && rc == ERR_NONE; item = item->next)
-        if (find_variable(now, text_of(item, "name")) == NULL)
-            rc = manifest_set_variable(manifest, "manifest", text_of(item, "name"), NULL, err);
+        if (find_variable(now, tree_text(item, "name")) == NULL)
+            rc = manifest_set_variable(manifest, "manifest", tree_text(item, "name"), NULL, err);
     for (item = now != NULL ? now->first : NULL; item && rc == ERR_NONE; item = item->next) {
-        const char *name = text_of(item, "name"), *value = text_of(item, "value");
+        const char *name = tree_text(item, "name"), *value = tree_text(item, "value");
         const struct tree_node *old = find_variable(before, name);
 
-        if (old == NULL || strcmp(text_of(old, "value"), value) != 0)
+        if (old == NULL || strcmp(tree_text(old, "value"), value) != 0)
             rc = manifest_set_variable(manifest, "manifest", name, value, err);
     }
     arena_free(&arena);
