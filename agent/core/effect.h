@@ -116,7 +116,6 @@ struct effect_fence {
     uint64_t lease;
     struct addr address; /* the virtual address; port 0 */
     mono_t until;        /* OPEN, CLOSE: end of the lease */
-    uint64_t epoch;
     uint32_t number; /* OPEN, CLOSE: comes back in NODE_FENCE */
     bool fresh;      /* OPEN: it was not held before this */
     bool given;      /* CLOSE: it is given up, and its lease goes on for a while: what has begun may

@@ -170,7 +170,6 @@ static bool gather_instance(void *context, const struct record_view *view)
     out->node = peer->id;
     out->node_name = peer->head.name;
     out->node_alive = flock_present(peer);
-    out->placed = true;
     out->outdated = outdated_read(gather->work, peer, out->name, &out->value);
     status->instance_count++;
     return true;

@@ -107,7 +107,6 @@ struct status_instance {
     node_id node;
     const char *node_name;
     bool node_alive;
-    bool placed; /* the present desired state knows it */
     bool kept;   /* it stays on this node with its data, also during a drain */
     bool outdated; /* its next version is on its way */
     struct value_instance value;

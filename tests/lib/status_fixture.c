@@ -79,10 +79,8 @@ static struct status_instance *add_instance(struct status_fixture *f, struct sta
 {
     struct status_instance *i = &f->instances[f->status.instance_count++];
 
-    *i = (struct status_instance){.node = node->id,
-                                  .node_name = node->name,
-                                  .node_alive = node->state == STATUS_ALIVE,
-                                  .placed = true};
+    *i = (struct status_instance){
+        .node = node->id, .node_name = node->name, .node_alive = node->state == STATUS_ALIVE};
     i->value = (struct value_instance){.state = state,
                                        .generation = 0x77aa01fe2bc3d4e5u,
                                        .pid = 2210 + port % 100u,

@@ -69,7 +69,6 @@ static void run_fence_op(struct addresses *addresses, const struct lease_op *op,
     effect->fence.address = vip->address;
     effect->fence.until = op->until;
     effect->fence.number = op->number;
-    effect->fence.epoch = vip->value.epoch;
     effect->fence.fresh = op->type == LEASE_OPEN && !vip->value.holding;
     effect->fence.given = op->type == LEASE_CLOSE && is_released(addresses, op->lease);
     effect->fence.leave = vip_drift(addresses, vip) != DESIRED_DRIFT_CORRECT;
@@ -81,7 +80,6 @@ static void announce_vip(struct addresses *addresses, const struct held_vip *vip
 
     effect->fence.lease = vip->lease;
     effect->fence.address = vip->address;
-    effect->fence.epoch = vip->value.epoch;
 }
 
 static void handle_change(struct addresses *addresses, const struct lease_change *change)

@@ -284,36 +284,31 @@ out:
     free(nodes);
 }
 
-struct newest {
-    const struct addresses *addresses;
-    struct voter_set set;
-};
-
 static bool find_newest(void *context, const struct record_view *view)
 {
-    struct newest *newest = context;
+    struct voter_set *newest = context;
     struct value_voters value;
 
     if (strcmp(view->key, "voters") == 0 &&
         value_voters_decode(view->value, view->value_len, &value) == ERR_NONE &&
-        value.number > newest->set.number) {
-        newest->set = (struct voter_set){.number = value.number, .count = value.count};
-        memcpy(newest->set.voters, value.voters, sizeof newest->set.voters);
+        value.number > newest->number) {
+        *newest = (struct voter_set){.number = value.number, .count = value.count};
+        memcpy(newest->voters, value.voters, sizeof newest->voters);
     }
     return true;
 }
 
 void voting_seen(struct addresses *addresses)
 {
-    struct newest newest = {.addresses = addresses};
+    struct voter_set newest = {0};
     struct voters_state state = {0};
 
     stand_in(addresses);
     if (addresses->voters_storing)
         return;
     records_each(addresses->flock->records, NODE_NONE, "voters", find_newest, &newest);
-    if (voters_adopt(&addresses->adopted, &newest.set)) {
-        state.current = newest.set;
+    if (voters_adopt(&addresses->adopted, &newest)) {
+        state.current = newest;
         store_voters(addresses, &state);
     } else if (voters_leave_joint(&addresses->voters, addresses->core->now,
                                   node_id_none(find_late_voter(addresses)), &state)) {

@@ -75,7 +75,6 @@ struct link {
 
 struct pg {
     struct pg_config config;
-    char options[256];
     int epoll_fd;
     bool connecting;      /* pg_connect was called */
     bool failed;          /* the last attempt to connect failed, and nothing is connected */
