@@ -112,6 +112,9 @@ enum desired_probe_kind {
     DESIRED_PROBE_EXEC
 };
 
+/* The path at which cloudflared tells the host name of a quick tunnel. */
+#define DESIRED_TUNNEL_PATH "/quicktunnel"
+
 struct desired_probe {
     enum desired_probe_kind kind;
     const char *path;           /* HTTP: path and query, begins with '/' */

@@ -83,7 +83,7 @@ static bool is_tunnel(const struct desired_workload *w)
         for (size_t k = 0; w->command[k] != NULL; k++)
             if (has_word(w->command[k], programs[i]))
                 return true;
-    return (w->startup.path != NULL && strcmp(w->startup.path, "/quicktunnel") == 0) ||
+    return (w->startup.path != NULL && strcmp(w->startup.path, DESIRED_TUNNEL_PATH) == 0) ||
            mentions(w, "cloudflared tunnel") || mentions(w, "tailscale funnel") ||
            mentions(w, "127.0.0.1" DOOR_PORT) || mentions(w, "localhost" DOOR_PORT);
 }
@@ -101,7 +101,8 @@ static void report(const struct walk *walk, struct exposure *exposure)
 static bool names_clients(const struct desired_workload *tunnel)
 {
     return mentions(tunnel, "cloudflared") || mentions(tunnel, "tailscale funnel") ||
-           (tunnel->startup.path != NULL && strcmp(tunnel->startup.path, "/quicktunnel") == 0) ||
+           (tunnel->startup.path != NULL &&
+            strcmp(tunnel->startup.path, DESIRED_TUNNEL_PATH) == 0) ||
            ((mentions(tunnel, "ngrok") || mentions(tunnel, "zrok")) && !mentions(tunnel, "tcp"));
 }
 

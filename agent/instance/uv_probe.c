@@ -11,7 +11,6 @@
 
 #define REQUEST_MAX 2048
 #define ANSWER_MAX 1024 /* bytes of an answer that are looked at */
-#define TUNNEL_PATH "/quicktunnel"
 
 struct uv_probe {
     uv_tcp_t tcp;
@@ -179,7 +178,7 @@ static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spe
              "GET %.1500s HTTP/1.0\r\nHost: %s\r\nUser-Agent: covey-probe\r\n\r\n",
              spec->probe->path != NULL ? spec->probe->path : "/", text);
     probe->client_errors = spec->probe->client_errors;
-    probe->names = spec->probe->path != NULL && strcmp(spec->probe->path, TUNNEL_PATH) == 0;
+    probe->names = spec->probe->path != NULL && strcmp(spec->probe->path, DESIRED_TUNNEL_PATH) == 0;
     probe->port = spec->target.port;
     probe->connect.data = probe;
     return uv_tcp_connect(&probe->connect, &probe->tcp, address, on_connect);

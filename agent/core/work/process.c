@@ -105,7 +105,7 @@ static void set_probe(struct health_policy *policy, const struct desired_probe *
     policy->timeout_ms = (int64_t)probe->timeout_s * 1000;
     policy->success_threshold = probe->success_threshold;
     policy->failure_threshold = probe->failure_threshold;
-    policy->informs = probe->path != NULL && strcmp(probe->path, "/quicktunnel") == 0;
+    policy->informs = probe->path != NULL && strcmp(probe->path, DESIRED_TUNNEL_PATH) == 0;
 }
 
 static bool is_same_probe(const struct health_policy *a, const struct health_policy *b)
