@@ -76,21 +76,13 @@ static json_t *add_folder(const struct inventory *inventory, const char *path, c
     return entry;
 }
 
-static bool is_instance(const char *name)
-{
-    char workload[NODE_NAME_MAX + 1];
-    uint32_t replica;
-
-    return data_instance_parse(name, workload, &replica);
-}
-
 static void add_instance(const struct inventory *inventory, const char *path)
 {
     const char *instance = strrchr(path, '/') + 1;
     struct data_folder folder = {0};
     json_t *entry;
 
-    if (!is_instance(instance))
+    if (!data_instance_valid(instance))
         return;
     os_folders_read(inventory->state_dir, instance, &folder);
     entry = add_folder(inventory, path, instance, "folder", folder.id);
@@ -109,7 +101,7 @@ static void add_aside(const struct inventory *inventory, const char *path)
     int end = 0;
 
     if (sscanf(rest, "%67[^/]/%23[0-9]%n", instance, name, &end) != 2 || rest[end] != '\0' ||
-        !is_instance(instance))
+        !data_instance_valid(instance))
         return;
     entry = add_folder(inventory, path, instance, "aside",
                        os_folders_aside_id(inventory->state_dir, instance, name));
@@ -228,7 +220,7 @@ void os_inventory_sweep(const char *state_dir)
     for (size_t i = 0; i < found.gl_pathc; i++) {
         const char *name = strrchr(found.gl_pathv[i], '/') + 1;
         const char *prefixed = strchr(name, '_');
-        if (is_instance(prefixed != NULL ? prefixed + 1 : name))
+        if (data_instance_valid(prefixed != NULL ? prefixed + 1 : name))
             (void)os_staged_remove(state_dir, name, NULL); /* unless it is being written */
     }
     globfree(&found);

@@ -131,10 +131,9 @@ void os_folders_scan(const char *state_dir, const char *instance, struct data_fo
 int os_folders_list(const char *state_dir, struct data_folder **list, size_t *count,
                     struct err *err)
 {
-    char path[PATH_MAX], workload[NODE_NAME_MAX + 1];
+    char path[PATH_MAX];
     int rc = os_path_format(path, err, "%s/instances", state_dir);
     const struct dirent *entry;
-    uint32_t replica;
     DIR *dir;
 
     *list = NULL;
@@ -147,7 +146,7 @@ int os_folders_list(const char *state_dir, struct data_folder **list, size_t *co
     while (*count < FOLDERS_MAX && (entry = readdir(dir)) != NULL) {
         struct data_folder *grown;
 
-        if (!data_instance_parse(entry->d_name, workload, &replica))
+        if (!data_instance_valid(entry->d_name))
             continue;
         grown = realloc(*list, (*count + 1) * sizeof *grown);
         if (grown == NULL) {

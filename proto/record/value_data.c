@@ -26,6 +26,14 @@ bool data_instance_parse(const char *instance, char workload[NODE_NAME_MAX + 1],
     return name_valid(workload);
 }
 
+bool data_instance_valid(const char *instance)
+{
+    char workload[NODE_NAME_MAX + 1];
+    uint32_t replica;
+
+    return data_instance_parse(instance, workload, &replica);
+}
+
 static const struct field claim_fields[] = {
     {FIELD(data_claim, instance), .form = TEXT_EXACT},
     {FIELD(data_claim, node.v), .min = 1},
@@ -38,14 +46,6 @@ static const struct field claim_fields[] = {
     {FIELD(data_claim, command)},
 };
 
-static bool names_instance(const struct data_claim *claim)
-{
-    char workload[NODE_NAME_MAX + 1];
-    uint32_t replica;
-
-    return data_instance_parse(claim->instance, workload, &replica);
-}
-
 int value_claims_encode(const struct data_claim *claims, size_t count, uint8_t *out, size_t cap,
                         size_t *len, size_t *taken)
 {
@@ -56,7 +56,8 @@ int value_claims_encode(const struct data_claim *claims, size_t count, uint8_t *
         pack_begin(&p, out, cap);
         pack_array(&p, *taken);
         for (size_t i = 0; i < *taken; i++)
-            if (!fields_pack(&p, FIELDS(claim_fields), &claims[i]) || !names_instance(&claims[i]))
+            if (!fields_pack(&p, FIELDS(claim_fields), &claims[i]) ||
+                !data_instance_valid(claims[i].instance))
                 return ERR_INVALID;
         if (!p.full)
             return pack_end(&p, len);
@@ -73,7 +74,7 @@ int value_claims_decode(const uint8_t *data, size_t len, struct data_claim claim
     *count = unpack_array(&u, VALUE_CLAIMS_MAX);
     for (size_t i = 0; i < *count; i++) {
         fields_unpack(&u, FIELDS(claim_fields), &claims[i], sizeof claims[i]);
-        if (!names_instance(&claims[i]))
+        if (!data_instance_valid(claims[i].instance))
             return ERR_INVALID;
     }
     return unpack_end(&u) == WIRE_OK && *count > 0 ? ERR_NONE : ERR_INVALID;

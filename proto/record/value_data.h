@@ -70,6 +70,7 @@ struct value_copies {
 
 /* Splits "WORKLOAD.N". False: @instance has another form, and must not be used in a path. */
 bool data_instance_parse(const char *instance, char workload[NODE_NAME_MAX + 1], uint32_t *replica);
+bool data_instance_valid(const char *instance);
 
 static inline uint32_t data_instance_hash(const char *instance)
 {

@@ -58,18 +58,10 @@ static struct subject *find_subject(const struct verifier *v, const struct copy_
     return NULL;
 }
 
-static bool is_instance(const char *name)
-{
-    char workload[NODE_NAME_MAX + 1];
-    uint32_t replica;
-
-    return data_instance_parse(name, workload, &replica);
-}
-
 /* NULL: @name is k3s' data, or its workload is gone. */
 static const struct desired_workload *find_workload(const struct copier *copier, const char *name)
 {
-    return is_instance(name) ? copier_workload(copier, name) : NULL;
+    return data_instance_valid(name) ? copier_workload(copier, name) : NULL;
 }
 
 /* Whether @s has the copy that a restore of its name would take. */
@@ -78,7 +70,7 @@ static bool is_current(const struct verifier *v, const struct subject *s)
     const struct data_claim *claim = node_claim(v->copier->self->node, s->copy.info.name);
     char folder[DATA_FOLDER_TEXT];
 
-    if (is_instance(s->copy.info.name)) {
+    if (data_instance_valid(s->copy.info.name)) {
         data_folder_format(claim != NULL ? claim->folder : 0, folder);
         return strcmp(folder, s->copy.info.folder) == 0;
     }
@@ -112,7 +104,7 @@ static const char *find_schedule(const struct verifier *v, const struct subject 
 
     if (!is_current(v, s) || is_newer_elsewhere(v, &s->copy.info))
         return NULL;
-    if (!is_instance(s->copy.info.name))
+    if (!data_instance_valid(s->copy.info.name))
         return DESIRED_VERIFY_SCHEDULE;
     return w != NULL && w->replicas > 0 ? w->backup.verify_schedule : NULL;
 }
@@ -168,8 +160,9 @@ static void report_history(const struct verifier *v, const char *name, const str
     snprintf(subject, sizeof subject, "backup/history/%s", name);
     snprintf(what, sizeof what, "the copies of %s reach back only %" PRId64 " %s: %s", name,
              hours < 48 ? hours : hours / 24, hours < 48 ? "hours" : "days",
-             is_instance(name) ? "raise backup.maxSize, or lower keep, keepDaily or keepWeekly"
-                               : "they fill a quarter of this disk, so they need a larger one");
+             data_instance_valid(name)
+                 ? "raise backup.maxSize, or lower keep, keepDaily or keepWeekly"
+                 : "they fill a quarter of this disk, so they need a larger one");
     queue_trouble(v->copier->queue, subject, s != NULL ? what : NULL);
 }
 
@@ -178,7 +171,7 @@ static bool has_short_history(const struct verifier *v, const struct subject *s)
     const struct desired_workload *w = find_workload(v->copier, s->copy.info.name);
 
     return s->copy.short_since != 0 && is_current(v, s) && !is_newer_elsewhere(v, &s->copy.info) &&
-           (!is_instance(s->copy.info.name) || (w != NULL && w->backup.schedule != NULL));
+           (!data_instance_valid(s->copy.info.name) || (w != NULL && w->backup.schedule != NULL));
 }
 
 /* Reports on the one subject of @name that is verified, if there is one. */

@@ -27,10 +27,7 @@ static json_t *answer_done(bool done)
 
 static bool is_instance(const char *name, struct err *err)
 {
-    char workload[NODE_NAME_MAX + 1];
-    uint32_t replica;
-
-    if (data_instance_parse(name, workload, &replica))
+    if (data_instance_valid(name))
         return true;
     err_set(err, ERR_INVALID, "\"%.100s\" is not the name of an instance", name);
     return false;
