@@ -53,24 +53,6 @@ static int add_file(const struct place *place, const char *path, char *data, siz
     return 0;
 }
 
-/* Reads at most @max bytes of @fd into @data; -1 and errno. */
-static ssize_t read_up_to(int fd, char *data, size_t max)
-{
-    size_t used = 0;
-
-    while (used < max) {
-        ssize_t n = read(fd, data + used, max - used);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return -1;
-        if (n == 0)
-            break;
-        used += (size_t)n;
-    }
-    return (ssize_t)used;
-}
-
 static int read_open_file(const struct place *place, const char *path, int fd)
 {
     struct stat st;
@@ -91,7 +73,7 @@ static int read_open_file(const struct place *place, const char *path, int fd)
     data = malloc((size_t)st.st_size + 1);
     if (data == NULL)
         return err_set(place->err, ERR_NOMEM, "read %s: out of memory", place->top);
-    size = read_up_to(fd, data, (size_t)st.st_size);
+    size = os_read_all(fd, data, (size_t)st.st_size);
     if (size < 0)
         rc = err_errno(place->err, ERR_IO, errno, "read %s/%s", place->top, path);
     else
