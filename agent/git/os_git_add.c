@@ -8,23 +8,6 @@
 #define TREE_MAX (1024 * 1024) /* bytes of one tree's listing */
 #define ENTRY_MAX (DESIRED_PATH_MAX + 64)
 
-/* Runs @call, which prints an object id. */
-static int run_for_object_id(const struct git_repo *repo, const struct git_call *call,
-                             char id[COMMIT_TEXT], struct err *err, const char *what)
-{
-    struct child_result result;
-    int rc = git_run(repo, call, &result, err);
-
-    if (rc != ERR_NONE)
-        return rc;
-    if (result.status != 0 || result.output_size != COMMIT_TEXT)
-        rc = git_failed(&result, ERR_IO, err, what);
-    else
-        snprintf(id, COMMIT_TEXT, "%.*s", COMMIT_TEXT - 1, result.output);
-    child_result_free(&result);
-    return rc;
-}
-
 /* Lists the folder @path ("" for the root) of @head as zero-terminated entries. The list is empty
  * if the folder does not exist. */
 static int list_folder(const struct git_repo *repo, const char *head, const char *path,
@@ -74,7 +57,7 @@ static int put_entry(const struct git_repo *repo, const char *head, const char *
     memcpy(input + used, entry, strlen(entry) + 1);
     call.input = input;
     call.input_size = used + (removes ? 0 : strlen(entry) + 1);
-    rc = run_for_object_id(repo, &call, tree, err, "write a folder");
+    rc = git_do_for_id(repo, &call, tree, ERR_IO, err, "write a folder");
     free(input);
     return rc;
 }
@@ -93,7 +76,7 @@ static int apply_change(const struct git_repo *repo, const char *base,
     snprintf(id, COMMIT_TEXT, "%s", change->tree != NULL ? change->tree : "");
     if (rc == ERR_NONE && change->content != NULL) {
         call.input_size = strlen(change->content);
-        rc = run_for_object_id(repo, &call, id, err, "write the file");
+        rc = git_do_for_id(repo, &call, id, ERR_IO, err, "write the file");
     }
     while (rc == ERR_NONE && slash != NULL) { /* from the file's folder up to the top */
         bool removes = id[0] == '\0';

@@ -112,6 +112,22 @@ int git_do(const struct git_repo *repo, const struct git_call *call, int code, s
     return rc;
 }
 
+int git_do_for_id(const struct git_repo *repo, const struct git_call *call, char id[COMMIT_TEXT],
+                  int code, struct err *err, const char *what)
+{
+    struct child_result result;
+    int rc = git_run(repo, call, &result, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (result.status != 0 || result.output_size != COMMIT_TEXT)
+        rc = git_failed(&result, code, err, what);
+    else
+        snprintf(id, COMMIT_TEXT, "%.*s", COMMIT_TEXT - 1, result.output);
+    child_result_free(&result);
+    return rc;
+}
+
 int git_check_commit(const char *commit, struct err *err)
 {
     if (strnlen(commit, COMMIT_TEXT) == COMMIT_TEXT - 1 &&

@@ -32,6 +32,10 @@ int git_failed(const struct child_result *result, int code, struct err *err, con
 int git_do(const struct git_repo *repo, const struct git_call *call, int code, struct err *err,
            const char *what);
 
+/* Runs a command that prints the id of one object. @code is the error if it does not. */
+int git_do_for_id(const struct git_repo *repo, const struct git_call *call, char id[COMMIT_TEXT],
+                  int code, struct err *err, const char *what);
+
 /* ERR_INVALID unless @commit is 40 lower-case hexadecimal digits. */
 int git_check_commit(const char *commit, struct err *err);
 

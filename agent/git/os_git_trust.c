@@ -211,17 +211,6 @@ int git_write_commit(const struct git_repo *repo, const char *text, size_t size,
     struct git_call call = {.args = {"hash-object", "-t", "commit", "-w", "--stdin"},
                             .input = text,
                             .input_size = size};
-    struct child_result result;
-    int rc = git_run(repo, &call, &result, err);
 
-    if (rc != ERR_NONE)
-        return rc;
-    if (result.status != 0 || result.output_size != COMMIT_TEXT)
-        rc = git_failed(&result, ERR_INVALID, err, "write the commit");
-    else {
-        result.output[COMMIT_TEXT - 1] = '\0';
-        memcpy(commit, result.output, COMMIT_TEXT);
-    }
-    child_result_free(&result);
-    return rc;
+    return git_do_for_id(repo, &call, commit, ERR_INVALID, err, "write the commit");
 }
