@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/link/uv_link_inside.h"
+#include "proto/base/bytes.h"
 
 #define CHUNK 65000 /* bytes of an answer in one frame */
 
@@ -21,25 +22,14 @@ void link_send_answer(struct connection *c)
         link_end(c, ERR_IO, "the answer could not be sent");
 }
 
-static void put32(uint8_t *out, uint32_t v)
-{
-    for (int i = 0; i < 4; i++)
-        out[i] = (uint8_t)(v >> (24 - 8 * i));
-}
-
-static uint32_t get32(const uint8_t *in)
-{
-    return (uint32_t)in[0] << 24 | (uint32_t)in[1] << 16 | (uint32_t)in[2] << 8 | in[3];
-}
-
 int link_write_head(struct connection *c, int code, size_t size, const char *reason, bool last)
 {
     uint8_t head[LINK_ANSWER_HEAD + LINK_REASON_MAX];
     size_t reason_len = reason != NULL ? strnlen(reason, LINK_REASON_MAX - 1) : 0;
 
-    put32(head, (uint32_t)code);
-    put32(head + 4, (uint32_t)size);
-    put32(head + 8, (uint32_t)reason_len);
+    put_uint(head, (uint32_t)code, 4);
+    put_uint(head + 4, (uint32_t)size, 4);
+    put_uint(head + 8, (uint32_t)reason_len, 4);
     if (reason_len > 0)
         memcpy(head + LINK_ANSWER_HEAD, reason, reason_len);
     return link_write(c, head, LINK_ANSWER_HEAD + reason_len, last);
@@ -124,14 +114,15 @@ static void take_head(struct connection *c, const uint8_t *frame, size_t len)
 {
     size_t reason_len;
 
-    if (len < LINK_ANSWER_HEAD || (reason_len = get32(frame + 8)) != len - LINK_ANSWER_HEAD ||
+    if (len < LINK_ANSWER_HEAD ||
+        (reason_len = (uint32_t)get_uint(frame + 8, 4)) != len - LINK_ANSWER_HEAD ||
         reason_len >= LINK_REASON_MAX) {
         link_end(c, ERR_INVALID, "the peer's answer is malformed");
         return;
     }
     c->head_came = true;
-    c->code = (int)get32(frame);
-    c->in_size = get32(frame + 4);
+    c->code = (int)get_uint(frame, 4);
+    c->in_size = (uint32_t)get_uint(frame + 4, 4);
     memcpy(c->reason, frame + LINK_ANSWER_HEAD, reason_len);
     c->reason[reason_len] = '\0';
     if (c->code == ERR_INVALID && strcmp(c->reason, LINK_UNKNOWN_REQUEST) == 0)

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/base/bytes.h"
+
 /* Offsets in the frame: RFC 894, RFC 791, RFC 792. */
 enum {
     AT_TO = 0,
@@ -32,13 +34,7 @@ enum {
 
 static uint16_t get16(const uint8_t *at)
 {
-    return (uint16_t)(at[0] << 8 | at[1]);
-}
-
-static void put16(uint8_t *at, uint16_t value)
-{
-    at[0] = (uint8_t)(value >> 8);
-    at[1] = (uint8_t)value;
+    return (uint16_t)get_uint(at, 2);
 }
 
 /* RFC 1071; @len is even. 0 over what carries its right sum. */
@@ -58,20 +54,20 @@ void echo_encode(const struct echo_frame *f, uint8_t bytes[ECHO_FRAME_LEN])
     memset(bytes, 0, ECHO_FRAME_LEN);
     memcpy(bytes + AT_TO, f->to.byte, ARP_MAC_LEN);
     memcpy(bytes + AT_FROM, f->from.byte, ARP_MAC_LEN);
-    put16(bytes + AT_ETHERTYPE, 0x0800);
+    put_uint(bytes + AT_ETHERTYPE, 0x0800, 2);
     bytes[AT_IP] = 0x45;
-    put16(bytes + AT_LENGTH, IP_LEN);
-    put16(bytes + AT_FRAGMENT, DONT_FRAGMENT);
+    put_uint(bytes + AT_LENGTH, IP_LEN, 2);
+    put_uint(bytes + AT_FRAGMENT, DONT_FRAGMENT, 2);
     bytes[AT_TTL] = 1;
     bytes[AT_PROTOCOL] = PROTOCOL_ICMP;
     memcpy(bytes + AT_SOURCE, f->source.byte, sizeof f->source.byte);
     memcpy(bytes + AT_TARGET, f->target.byte, sizeof f->target.byte);
-    put16(bytes + AT_IP_SUM, checksum(bytes + AT_IP, AT_ICMP - AT_IP));
+    put_uint(bytes + AT_IP_SUM, checksum(bytes + AT_IP, AT_ICMP - AT_IP), 2);
     bytes[AT_ICMP] = TYPE_REQUEST;
-    put16(bytes + AT_IDENTIFIER, f->identifier);
-    put16(bytes + AT_SEQUENCE, f->sequence);
+    put_uint(bytes + AT_IDENTIFIER, f->identifier, 2);
+    put_uint(bytes + AT_SEQUENCE, f->sequence, 2);
     memcpy(bytes + AT_DATA, f->data, sizeof f->data);
-    put16(bytes + AT_ICMP_SUM, checksum(bytes + AT_ICMP, ICMP_LEN));
+    put_uint(bytes + AT_ICMP_SUM, checksum(bytes + AT_ICMP, ICMP_LEN), 2);
 }
 
 bool echo_decode(const uint8_t *bytes, size_t len, struct echo_frame *f)
