@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "agent/persist/os_keyfile.h"
+#include "proto/base/array.h"
+#include "proto/base/bytes.h"
 
 #define PEER_PREFIX "peer-"
 #define REVOKED_PREFIX "revoked-"
@@ -86,24 +88,14 @@ static int load_peer(const struct kept *kept, const char *name, void *item, stru
 {
     struct keyfile_kind kind = peer_file(name);
     struct kept_peer found = {0};
-    struct keys_admission *admission = &found.admission;
     char value[KEYFILE_VALUE_MAX];
     struct keyfile t;
-    uint32_t role = 0;
     int rc = keyfile_load(&kept->dir, &kind, &t, err);
     bool good;
 
     if (rc != ERR_NONE)
         return rc;
-    good = keyfile_hex(&t, "public key", admission->public_key, KEYS_PUBLIC) &&
-           keyfile_field(&t, "name", value) && name_valid(value);
-    if (good)
-        memcpy(admission->name, value, strlen(value));
-    good = good && keyfile_number(&t, "role", &role) && role <= UINT8_MAX &&
-           keyfile_number(&t, "serial", &admission->serial) &&
-           keyfile_hex(&t, "signature", admission->signature, KEYS_SIGNATURE);
-    admission->role = (uint8_t)role;
-    good = good && keyfile_field(&t, "address", value) &&
+    good = keyfile_admission(&t, &found.admission) && keyfile_field(&t, "address", value) &&
            (strcmp(value, "unknown") == 0 || addr_parse(value, 0, &found.addr, NULL) == ERR_NONE);
     rc = keyfile_end(&kept->dir, &kind, &t, good, err);
     if (rc == ERR_NONE)
@@ -138,10 +130,7 @@ int kept_save_peer(struct kept *kept, const struct kept_peer *peer, struct err *
     if (peer->addr.family != 0)
         addr_format(&peer->addr, address);
     keyfile_begin(&kind, &t);
-    keyfile_put_hex(&t, "public key = ", admission->public_key, KEYS_PUBLIC);
-    keyfile_put(&t, "name = %s\nrole = %u\nserial = %" PRIu32 "\n", admission->name,
-                admission->role, admission->serial);
-    keyfile_put_hex(&t, "signature = ", admission->signature, KEYS_SIGNATURE);
+    keyfile_put_admission(&t, admission);
     keyfile_put(&t, "address = %s\n", address);
     return keyfile_save(&kept->dir, &kind, &t, err);
 }
@@ -181,19 +170,17 @@ static int load_all(const struct kept *kept, const char *prefix, size_t size, si
     if (folder == NULL)
         return err_errno(err, ERR_IO, errno, "list the folder %s", kept->dir.path);
     while ((entry = readdir(folder)) != NULL && used < max) {
+        char *grown;
+
         if (strncmp(entry->d_name, prefix, strlen(prefix)) != 0)
             continue;
-        if (used == room) {
-            char *grown;
-            room = room == 0 ? 8 : room * 2;
-            grown = realloc(items, room * size);
-            if (grown == NULL) {
-                free(items);
-                closedir(folder);
-                return err_set(err, ERR_NOMEM, "read the peers: %s", err_text(ERR_NOMEM));
-            }
-            items = grown;
+        grown = array_grow(items, used, &room, size);
+        if (grown == NULL) {
+            free(items);
+            closedir(folder);
+            return err_set(err, ERR_NOMEM, "read the peers: %s", err_text(ERR_NOMEM));
         }
+        items = grown;
         if (load(kept, entry->d_name, items + used * size, NULL) == ERR_NONE)
             used++;
     }
@@ -225,7 +212,6 @@ static int load_revocation(const struct kept *kept, const char *name, void *item
     char value[KEYFILE_VALUE_MAX];
     uint8_t time[TIME_BYTES];
     struct keyfile t;
-    uint64_t seconds = 0;
     int rc = keyfile_load(&kept->dir, &kind, &t, err);
     bool good;
 
@@ -240,9 +226,7 @@ static int load_revocation(const struct kept *kept, const char *name, void *item
     rc = keyfile_end(&kept->dir, &kind, &t, good, err);
     if (rc != ERR_NONE)
         return rc;
-    for (size_t i = 0; i < sizeof time; i++)
-        seconds = seconds << 8 | time[i];
-    found.time = (int64_t)seconds;
+    found.time = (int64_t)get_uint(time, sizeof time);
     memcpy(item, &found, sizeof found);
     return ERR_NONE;
 }
@@ -260,8 +244,7 @@ int kept_save_revocation(struct kept *kept, const struct keys_revocation *revoca
     if (load_revocation(kept, name, &before, NULL) == ERR_NONE)
         return ERR_NONE; /* there is but one of a node */
     kind = revoked_file(name);
-    for (size_t i = 0; i < sizeof time; i++)
-        time[i] = (uint8_t)((uint64_t)revocation->time >> (8 * (sizeof time - 1 - i)));
+    put_uint(time, (uint64_t)revocation->time, sizeof time);
     keyfile_begin(&kind, &t);
     keyfile_put_hex(&t, "public key = ", revocation->public_key, KEYS_PUBLIC);
     keyfile_put(&t, "name = %s\n", revocation->name);

@@ -235,3 +235,27 @@ int keyfile_save(const struct keyfile_dir *d, const struct keyfile_kind *kind, s
     keys_wipe(t, sizeof *t);
     return rc;
 }
+
+bool keyfile_admission(struct keyfile *t, struct keys_admission *admission)
+{
+    char name[KEYFILE_VALUE_MAX];
+    uint32_t role = 0;
+
+    memset(admission, 0, sizeof *admission);
+    if (!keyfile_hex(t, "public key", admission->public_key, KEYS_PUBLIC) ||
+        !keyfile_field(t, "name", name) || !name_valid(name) || !keyfile_number(t, "role", &role) ||
+        role > UINT8_MAX)
+        return false;
+    memcpy(admission->name, name, strlen(name));
+    admission->role = (uint8_t)role;
+    return keyfile_number(t, "serial", &admission->serial) &&
+           keyfile_hex(t, "signature", admission->signature, KEYS_SIGNATURE);
+}
+
+void keyfile_put_admission(struct keyfile *t, const struct keys_admission *admission)
+{
+    keyfile_put_hex(t, "public key = ", admission->public_key, KEYS_PUBLIC);
+    keyfile_put(t, "name = %s\nrole = %u\nserial = %u\n", admission->name, admission->role,
+                (unsigned)admission->serial);
+    keyfile_put_hex(t, "signature = ", admission->signature, KEYS_SIGNATURE);
+}

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "proto/base/err.h"
+#include "proto/wire/keys.h"
 
 #define KEYFILE_MAX 4096      /* bytes of a file; ours are below 600 */
 #define KEYFILE_VALUE_MAX 160 /* bytes of a field's value, terminating zero included */
@@ -41,6 +42,7 @@ int keyfile_load(const struct keyfile_dir *d, const struct keyfile_kind *kind, s
 bool keyfile_field(struct keyfile *t, const char *name, char value[KEYFILE_VALUE_MAX]);
 bool keyfile_hex(struct keyfile *t, const char *name, uint8_t *out, size_t len);
 bool keyfile_number(struct keyfile *t, const char *name, uint32_t *number);
+bool keyfile_admission(struct keyfile *t, struct keys_admission *admission); /* all its fields */
 
 /* Ends reading and wipes @t: ERR_CORRUPT unless all was @good and nothing is left. */
 int keyfile_end(const struct keyfile_dir *d, const struct keyfile_kind *kind, struct keyfile *t,
@@ -50,6 +52,7 @@ int keyfile_end(const struct keyfile_dir *d, const struct keyfile_kind *kind, st
 void keyfile_begin(const struct keyfile_kind *kind, struct keyfile *t);
 void keyfile_put(struct keyfile *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void keyfile_put_hex(struct keyfile *t, const char *before, const uint8_t *data, size_t len);
+void keyfile_put_admission(struct keyfile *t, const struct keys_admission *admission);
 
 /* Writes the file whole and durably, and wipes @t. Errors: as keystore_save_*. */
 int keyfile_save(const struct keyfile_dir *d, const struct keyfile_kind *kind, struct keyfile *t,

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/persist/os_keyfile.h"
+#include "proto/base/bytes.h"
 #include "proto/base/id.h"
 
 struct keystore {
@@ -179,26 +180,14 @@ int keystore_load_admission(struct keystore *store, struct keys_admission *admis
 {
     struct keyfile t;
     struct keys_admission found;
-    char name[KEYFILE_VALUE_MAX];
-    uint32_t role = 0;
     int rc = keyfile_load(&store->dir, &admission_file, &t, err);
-    bool good;
 
     if (rc != ERR_NONE)
         return rc;
-    memset(&found, 0, sizeof found);
-    good = keyfile_hex(&t, "public key", found.public_key, KEYS_PUBLIC) &&
-           keyfile_field(&t, "name", name) && keyfile_number(&t, "role", &role) &&
-           keyfile_number(&t, "serial", &found.serial) &&
-           keyfile_hex(&t, "signature", found.signature, KEYS_SIGNATURE) && name_valid(name) &&
-           role <= UINT8_MAX;
-    rc = keyfile_end(&store->dir, &admission_file, &t, good, err);
-    if (rc != ERR_NONE)
-        return rc;
-    memcpy(found.name, name, strlen(name));
-    found.role = (uint8_t)role;
-    *admission = found;
-    return ERR_NONE;
+    rc = keyfile_end(&store->dir, &admission_file, &t, keyfile_admission(&t, &found), err);
+    if (rc == ERR_NONE)
+        *admission = found;
+    return rc;
 }
 
 int keystore_save_admission(struct keystore *store, const struct keys_admission *admission,
@@ -207,10 +196,7 @@ int keystore_save_admission(struct keystore *store, const struct keys_admission 
     struct keyfile t;
 
     keyfile_begin(&admission_file, &t);
-    keyfile_put_hex(&t, "public key = ", admission->public_key, KEYS_PUBLIC);
-    keyfile_put(&t, "name = %s\nrole = %u\nserial = %" PRIu32 "\n", admission->name,
-                admission->role, admission->serial);
-    keyfile_put_hex(&t, "signature = ", admission->signature, KEYS_SIGNATURE);
+    keyfile_put_admission(&t, admission);
     return keyfile_save(&store->dir, &admission_file, &t, err);
 }
 
@@ -229,8 +215,7 @@ static bool read_epochs(struct keyfile *t, struct keystore_epochs *epochs)
             !keyfile_hex(t, "signature", e->signature, KEYS_SIGNATURE))
             return false;
         e->revoked = (uint16_t)revoked;
-        for (size_t i = 0; i < sizeof digest; i++)
-            e->revoked_digest = e->revoked_digest << 8 | digest[i];
+        e->revoked_digest = get_uint(digest, sizeof digest);
     }
     return epochs->count > 0;
 }
@@ -260,8 +245,7 @@ int keystore_save_epochs(struct keystore *store, const struct keystore_epochs *e
     for (size_t i = 0; i < epochs->count && i < KEYSTORE_EPOCHS; i++) {
         const struct keys_epoch *e = &epochs->epochs[i];
         uint8_t digest[DIGEST_BYTES];
-        for (size_t k = 0; k < sizeof digest; k++)
-            digest[k] = (uint8_t)(e->revoked_digest >> (8 * (sizeof digest - 1 - k)));
+        put_uint(digest, e->revoked_digest, sizeof digest);
         keyfile_put(&t, "epoch = %" PRIu32 "\n", e->number);
         keyfile_put_hex(&t, "secret = ", e->secret, KEYS_EPOCH_SECRET);
         keyfile_put(&t, "revoked = %u\n", e->revoked);
