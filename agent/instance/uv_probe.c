@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "agent/runtime/uv_job.h"
+#include "agent/sys/os_socket.h"
 
 #define REQUEST_MAX 2048
 #define ANSWER_MAX 1024 /* bytes of an answer that are looked at */
@@ -163,15 +164,10 @@ static void on_connect(uv_connect_t *connect, int status)
 
 static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spec)
 {
-    struct sockaddr_in6 in6 = {.sin6_family = AF_INET6, .sin6_port = htons(spec->target.port)};
-    struct sockaddr_in in4 = {.sin_family = AF_INET, .sin_port = htons(spec->target.port)};
-    const struct sockaddr *address = (const struct sockaddr *)&in4;
+    union os_sockaddr address;
     char text[ADDR_TEXT];
 
-    memcpy(&in4.sin_addr, spec->target.ip, 4);
-    memcpy(&in6.sin6_addr, spec->target.ip, 16);
-    if (spec->target.family == 6)
-        address = (const struct sockaddr *)&in6;
+    os_sockaddr_set(&address, &spec->target, spec->target.port);
     addr_format(&spec->target, text);
     /* HTTP/1.0: the answer ends with the connection, and no chunks need to be understood. */
     snprintf(probe->request, sizeof probe->request,
@@ -181,7 +177,7 @@ static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spe
     probe->names = spec->probe->path != NULL && strcmp(spec->probe->path, DESIRED_TUNNEL_PATH) == 0;
     probe->port = spec->target.port;
     probe->connect.data = probe;
-    return uv_tcp_connect(&probe->connect, &probe->tcp, address, on_connect);
+    return uv_tcp_connect(&probe->connect, &probe->tcp, &address.any, on_connect);
 }
 
 /* ---- exec ---- */

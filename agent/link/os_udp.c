@@ -10,30 +10,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "agent/sys/os_socket.h"
+
 #define LISTEN_BACKLOG 64
 
-union sockaddr_any {
-    struct sockaddr any;
-    struct sockaddr_in in4;
-    struct sockaddr_in6 in6;
-};
-
-static socklen_t to_sockaddr(const struct addr *a, union sockaddr_any *s)
-{
-    memset(s, 0, sizeof *s);
-    if (a->family == 6) {
-        s->in6.sin6_family = AF_INET6;
-        s->in6.sin6_port = htons(a->port);
-        memcpy(&s->in6.sin6_addr, a->ip, 16);
-        return sizeof s->in6;
-    }
-    s->in4.sin_family = AF_INET;
-    s->in4.sin_port = htons(a->port);
-    memcpy(&s->in4.sin_addr, a->ip, 4);
-    return sizeof s->in4;
-}
-
-static void from_sockaddr(const union sockaddr_any *s, struct addr *a)
+static void from_sockaddr(const union os_sockaddr *s, struct addr *a)
 {
     memset(a, 0, sizeof *a);
     if (s->any.sa_family == AF_INET6) {
@@ -49,8 +30,8 @@ static void from_sockaddr(const union sockaddr_any *s, struct addr *a)
 
 static int open_bound(const struct addr *listen, int type, int *fd, struct err *err)
 {
-    union sockaddr_any address;
-    socklen_t size = to_sockaddr(listen, &address);
+    union os_sockaddr address;
+    socklen_t size = os_sockaddr_set(&address, listen, listen->port);
     const int on = 1;
     char text[ADDR_TEXT];
     int s = socket(address.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -134,7 +115,7 @@ size_t os_udp_receive(int fd, struct os_udp_datagram batch[OS_UDP_BATCH])
 {
     struct mmsghdr headers[OS_UDP_BATCH];
     struct iovec parts[OS_UDP_BATCH];
-    union sockaddr_any senders[OS_UDP_BATCH];
+    union os_sockaddr senders[OS_UDP_BATCH];
     int count;
 
     memset(headers, 0, sizeof headers);
@@ -157,8 +138,8 @@ size_t os_udp_receive(int fd, struct os_udp_datagram batch[OS_UDP_BATCH])
 
 int os_udp_send(int fd, const struct addr *to, const uint8_t *data, size_t len)
 {
-    union sockaddr_any address;
-    socklen_t size = to_sockaddr(to, &address);
+    union os_sockaddr address;
+    socklen_t size = os_sockaddr_set(&address, to, to->port);
     ssize_t n;
 
     do

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/sys/os_socket.h"
+
 #define READ_SIZE 65536
 
 struct write { /* one uv_write with its bytes behind it */
@@ -311,23 +313,19 @@ static void on_failed(uv_timer_t *timer)
 int link_connect(struct uv_link *link, node_id peer, const struct addr *at, const void *request,
                  size_t len, struct connection **out)
 {
-    struct sockaddr_in6 in6 = {.sin6_family = AF_INET6, .sin6_port = htons(at->port)};
-    struct sockaddr_in in4 = {.sin_family = AF_INET, .sin_port = htons(at->port)};
-    const struct sockaddr *address =
-        at->family == 6 ? (const struct sockaddr *)&in6 : (const struct sockaddr *)&in4;
+    union os_sockaddr address;
     struct connection *c = new_connection(link, true);
 
     if (c == NULL)
         return ERR_BUSY;
-    memcpy(&in4.sin_addr, at->ip, 4);
-    memcpy(&in6.sin6_addr, at->ip, 16);
+    os_sockaddr_set(&address, at, at->port);
     c->peer = peer;
     c->out = malloc(len + 1);
     c->out_size = len;
     c->connect.data = c;
     if (c->out != NULL)
         memcpy(c->out, request, len);
-    if (c->out == NULL || uv_tcp_connect(&c->connect, &c->tcp, address, on_connect) != 0)
+    if (c->out == NULL || uv_tcp_connect(&c->connect, &c->tcp, &address.any, on_connect) != 0)
         uv_timer_start(&c->timer, on_failed, 0, 0);
     *out = c;
     return ERR_NONE;

@@ -8,37 +8,20 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static socklen_t socket_address(const struct addr *a, uint16_t port, struct sockaddr_storage *out)
-{
-    struct sockaddr_in *in = (struct sockaddr_in *)out;
-    struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)out;
-
-    memset(out, 0, sizeof *out);
-    if (a->family == 6) {
-        in6->sin6_family = AF_INET6;
-        in6->sin6_port = htons(port);
-        memcpy(&in6->sin6_addr, a->ip, 16);
-        return sizeof *in6;
-    }
-    in->sin_family = AF_INET;
-    in->sin_port = htons(port);
-    if (a->family == 4)
-        memcpy(&in->sin_addr, a->ip, 4);
-    return sizeof *in;
-}
+#include "agent/sys/os_socket.h"
 
 /* Connections of a former listener, in TIME_WAIT, do not matter: servers set SO_REUSEADDR. With it
  * two may bind, but only one can listen. The socket, or -1 and errno. */
 static int listen_at(const struct addr *address, uint16_t port, int backlog)
 {
-    struct sockaddr_storage at;
-    socklen_t len = socket_address(address, port, &at);
+    union os_sockaddr at;
+    socklen_t len = os_sockaddr_set(&at, address, port);
     int one = 1;
-    int fd = socket(at.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket(at.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int errnum;
 
     if (fd < 0 || (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) == 0 &&
-                   bind(fd, (struct sockaddr *)&at, len) == 0 && listen(fd, backlog) == 0))
+                   bind(fd, &at.any, len) == 0 && listen(fd, backlog) == 0))
         return fd;
     errnum = errno;
     close(fd);
@@ -57,10 +40,10 @@ static bool is_free(const struct addr *address, uint16_t port)
 
 static bool is_udp_free(const struct addr *address, uint16_t port)
 {
-    struct sockaddr_storage at;
-    socklen_t len = socket_address(address, port, &at);
-    int fd = socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    bool bound = fd >= 0 && bind(fd, (struct sockaddr *)&at, len) == 0;
+    union os_sockaddr at;
+    socklen_t len = os_sockaddr_set(&at, address, port);
+    int fd = socket(at.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool bound = fd >= 0 && bind(fd, &at.any, len) == 0;
 
     if (fd >= 0)
         close(fd);
@@ -170,11 +153,7 @@ int os_port_pick(uint16_t declared, unsigned protocols, const struct addr *addre
 int os_port_listen(const struct addr *address, uint16_t port, int *fd, uint16_t *bound,
                    struct err *err)
 {
-    union {
-        struct sockaddr_in6 in6; /* the largest, so that all bytes begin as zero */
-        struct sockaddr_in in4;
-        struct sockaddr any;
-    } at = {0};
+    union os_sockaddr at = {0};
     socklen_t len = sizeof at;
     int s = listen_at(address, port, SOMAXCONN);
     int rc;
