@@ -164,15 +164,6 @@ json_t *api_answer_build_log(struct api *api, const json_t *arguments, struct er
     return document;
 }
 
-static void reply_log(struct api *api, struct http_request *request, const json_t *answers)
-{
-    json_t *answer = api_only_answer(request, answers);
-
-    (void)api;
-    if (answer != NULL)
-        api_reply_json(request, json_incref(answer));
-}
-
 void api_get_build_log(struct api *api, struct http_request *request)
 {
     const char *id = http_query(request, "id"), *node = http_query(request, "node");
@@ -180,5 +171,6 @@ void api_get_build_log(struct api *api, struct http_request *request)
     if (id == NULL || node == NULL || !results_id_is_valid(id))
         uv_http_text(request, 400, "expected ?node=NODE&id=ID, as agentctl builds lists them\n");
     else
-        api_query_nodes(api, request, "build-log", json_pack("{s:s}", "id", id), node, reply_log);
+        api_query_nodes(api, request, "build-log", json_pack("{s:s}", "id", id), node,
+                        api_reply_only_answer);
 }

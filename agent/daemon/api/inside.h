@@ -48,6 +48,9 @@ void api_query_nodes(struct api *api, struct http_request *request, const char *
 /* Returns the answer (borrowed) of a query to one node. If it failed, replies and returns NULL. */
 json_t *api_only_answer(struct http_request *request, const json_t *answers);
 
+/* Replies with that answer as it is. */
+api_answered api_reply_only_answer;
+
 /* Returns the cached events of other nodes for the page, oldest first; borrowed, may be NULL.
  * Starts a refresh if the cache is old. */
 const json_t *api_others_events(struct api *api);

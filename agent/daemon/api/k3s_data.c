@@ -52,22 +52,13 @@ json_t *api_answer_k3s_job(struct api *api, const json_t *arguments, struct err 
                      "message", jobs->requested.message);
 }
 
-static void reply_job(struct api *api, struct http_request *request, const json_t *answers)
-{
-    json_t *answer = api_only_answer(request, answers);
-
-    (void)api;
-    if (answer != NULL)
-        api_reply_json(request, json_incref(answer));
-}
-
 void api_post_k3s_job(struct api *api, struct http_request *request)
 {
     char *node = api_body_string(request, "node", "pi1");
 
     if (node != NULL)
         api_query_nodes(api, request, "k3s-job", json_loadb(request->body, request->size, 0, NULL),
-                        node, reply_job);
+                        node, api_reply_only_answer);
     free(node);
 }
 

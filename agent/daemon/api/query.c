@@ -245,3 +245,12 @@ json_t *api_only_answer(struct http_request *request, const json_t *answers)
                      json_string_value(json_object_get(one, "problem")));
     return answer;
 }
+
+void api_reply_only_answer(struct api *api, struct http_request *request, const json_t *answers)
+{
+    json_t *answer = api_only_answer(request, answers);
+
+    (void)api;
+    if (answer != NULL)
+        api_reply_json(request, json_incref(answer));
+}
