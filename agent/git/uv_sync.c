@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/node.h"
 #include "agent/git/uv_sync_inside.h"
 
 static void start(struct uv_sync *sync, enum phase phase);

@@ -1,6 +1,5 @@
 #include "agent/instance/run_output.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "proto/base/shorten.h"

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "agent/core/work/exit_reason.h"
-#include "agent/core/node.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "agent/core/node.h"
 #include "agent/process/os_enter.h"
 #include "agent/instance/uv_instances_inside.h"
 #include "agent/instance/uv_probe.h"

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/core/node.h"
 #include "agent/instance/instance_env.h"
 #include "agent/instance/instance_secret.h"
 #include "agent/process/os_files.h"

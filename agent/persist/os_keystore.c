@@ -9,7 +9,6 @@
 
 #include "agent/persist/os_keyfile.h"
 #include "proto/base/bytes.h"
-#include "proto/base/id.h"
 
 struct keystore {
     struct keyfile_dir dir;

@@ -1,7 +1,6 @@
 #include "agent/sys/os_terminal.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"

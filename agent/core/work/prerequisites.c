@@ -3,7 +3,6 @@
  * and watches the mounts; builds.c asks for the results. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "agent/core/work/builds.h"
 #include "agent/core/work/release/release.h"

@@ -1,5 +1,4 @@
 /* Copies the store between two writes, for agentctl backup, and serves agentctl offsite. */
-#include <stdlib.h>
 
 #include "agent/daemon/api/inside.h"
 #include "agent/data/owner_offsite.h"

@@ -1,6 +1,5 @@
 /* Limits on what a commit asks of the cluster as a whole (docs/limits.md). Parsing does not check
  * them, so that a stored commit loads; a push is refused if it goes further beyond one. */
-#include <string.h>
 
 #include "agent/desired/parse/build.h"
 #include "proto/base/text.h"

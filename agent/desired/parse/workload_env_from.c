@@ -1,7 +1,6 @@
 /* spec.envFrom: turns each key of a secret into the variable KEY=${secret:NAME/KEY}. As in
  * Kubernetes, spec.env wins over envFrom, and a later secret over an earlier one. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/desired/parse/build.h"

@@ -4,7 +4,6 @@
  * and prune what has left the repository. Every step is idempotent. */
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/k3s/adopt/os_adopt_inside.h"

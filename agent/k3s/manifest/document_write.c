@@ -1,6 +1,5 @@
 /* Writes YAML as kustomize does. The quoting matters, because Flux substitutes variables in this
  * text: "${PORT}" loses its quotes and can become a number. */
-#include <stdlib.h>
 #include <string.h>
 #include <yaml.h>
 

@@ -1,5 +1,4 @@
 /* Adds a HelmRelease to the plan: its HelmChart, and the Secrets and namespace that this needs. */
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/k3s/manifest/flux.h"

@@ -1,6 +1,5 @@
 /* Watches the pods of the commit's workloads and reports them to agentd. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/k3s/reconcile/os_reconcile.h"

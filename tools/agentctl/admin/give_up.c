@@ -1,7 +1,6 @@
 /* The check before a command gives a node up: it cannot be undone, so it is not done while the node
  * is known to run. A terminal is asked; without one only --force goes on. */
 #include <stdio.h>
-#include <string.h>
 #include <time.h>
 
 #include "agent/sys/os_clock.h"

@@ -1,7 +1,6 @@
 /* agentctl top: shows the resource usage of nodes and instances, the busiest first. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 #include "tools/agentctl/lib/agentctl.h"

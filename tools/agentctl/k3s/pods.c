@@ -4,7 +4,6 @@
  * node, where the volume is, and so it waits. Unlike scaling to zero, this works with any
  * controller and changes no object that a commit or an operator would change back. */
 #include <errno.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "agent/k3s/install/os_node_name.h"
