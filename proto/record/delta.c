@@ -176,6 +176,7 @@ static int introduce(struct records *r, node_id sender, const struct msg_delta *
         return rc;
     }
     change_report(r, RECORDS_ADMITTED, d->author, sender, NULL);
+    sync_introduced(r);
     return ERR_NONE;
 }
 

@@ -14,7 +14,8 @@
 #define JOBS_PER_BATCH 4
 /* A peer that waits too long for its deltas asks another one too. */
 #define JOBS_PER_BATCH_LARGE 12
-#define BUSY_PACES 8 /* between exchanges while the table keeps changing */
+#define BUSY_PACES 8   /* between exchanges while the table keeps changing */
+#define JOINING_MS 200 /* after the last new author, until a joining node asks another peer */
 
 bool sync_room(const struct records *r, size_t sends)
 {
@@ -119,12 +120,24 @@ void sync_request(struct records *r, struct author *peer, bool forced)
     *s = (struct sync){.peer = peer->id, .at = mono_add(r->now, delay), .forced = forced};
 }
 
+/* A joining node cannot tell the size of its cluster until it has learned of all authors. */
+static bool is_joining(const struct records *r)
+{
+    return !r->agreed && mono_before(r->now, r->joining_until);
+}
+
+void sync_introduced(struct records *r)
+{
+    r->joining_until = mono_add(r->now, JOINING_MS);
+}
+
 /* Many peers that were asked at once would all send the same records. */
 static bool choose_source(struct records *r, node_id peer)
 {
     int64_t pace = records_pace_ms(r);
 
-    if (pace > 0 && !node_id_equal(r->source, peer) && !mono_reached(r->now, r->source_until))
+    if (is_joining(r) ||
+        (pace > 0 && !node_id_equal(r->source, peer) && !mono_reached(r->now, r->source_until)))
         return false;
     r->source = peer;
     r->source_until = mono_add(r->now, pace);
@@ -215,7 +228,8 @@ static void syncs_tick(struct records *r)
         if (node_id_none(s->peer) || !mono_reached(r->now, s->at) || !sync_room(r, 1))
             continue;
         peer = table_author(r, s->peer);
-        if (peer == NULL || (!started && !s->forced && peer->seen_root == r->root)) {
+        if (peer == NULL ||
+            (!started && (is_joining(r) || (!s->forced && peer->seen_root == r->root)))) {
             *s = (struct sync){0};
             continue;
         }

@@ -89,6 +89,7 @@ struct records {
     /* A large cluster's node asks one peer at a time for all that it lacks. */
     node_id source;
     mono_t source_until;
+    mono_t joining_until; /* unknown authors keep arriving: it asks for nothing more */
     mono_t changed;  /* when a peer's record last changed the table */
     mono_t sync_due; /* digests are exchanged from then on even if the table keeps changing */
 };
@@ -131,6 +132,7 @@ uint64_t sync_send_delta(struct records *r, node_id to, const struct author *a, 
 void sync_send_version(struct records *r, node_id to, node_id author, bool reply);
 /* A delta from @sender has changed the table. @first: it had nothing of that author before. */
 void sync_changed(struct records *r, node_id sender, bool first);
+void sync_introduced(struct records *r); /* a delta has brought an unknown author */
 void sync_forget(struct records *r, node_id id);
 void sync_tick(struct records *r);
 mono_t sync_deadline(const struct records *r);
