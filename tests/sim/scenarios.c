@@ -276,16 +276,17 @@ static void play_restart_storm(struct scenario_run *run)
 /* ---- updates ---- */
 
 /* New revisions again and again: whatever happens to agents and network, nobody takes away what the
- * others need. */
+ * others need. Above five nodes wishes are numbered by clocks, unless a node runs release 0.3. */
 static void play_updates(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct rng *rng = cluster_rng(c);
     struct cluster_spec spec = spec_default(c);
+    bool large = cluster_count(c) > 5;
     int64_t end;
 
-    spec.replicas = (unsigned)rng_range(rng, 2, 6);
-    spec.away = (unsigned)rng_range(rng, 1, spec.replicas - 1);
+    spec.replicas = (unsigned)(large ? rng_range(rng, 5, 12) : rng_range(rng, 2, 6));
+    spec.away = (unsigned)rng_range(rng, 1, large ? 3 : spec.replicas - 1);
     spec.web = 0;
     spec.hand_over = rng_below(rng, 2) == 0;
     cluster_run(c, 3000);
@@ -299,6 +300,8 @@ static void play_updates(struct scenario_run *run)
         if (spec.revision < 100)
             cluster_push(c, rng_index(rng, cluster_count(c)), &spec);
         faults_play(c, rng_range(rng, 500, 30000), FAULT_NETWORK | FAULT_AGENTS | FAULT_PAUSES);
+        if (large && rng_below(rng, 4) == 0)
+            cluster_set_release(c, 1, rng_below(rng, 3) == 0);
         if (rng_below(rng, 3) > 0)
             continue;
         faults_end(c);

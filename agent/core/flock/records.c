@@ -119,6 +119,7 @@ static void handle_record(struct flock *flock, const struct record_view *record)
     if (peer == NULL)
         return;
     if (record->key_len == 0) {
+        flock->records_changed = true; /* its boot number may be new */
         if (value_head_decode(record->value, record->value_len, &head) == ERR_NONE)
             flock_set_head(flock, peer, &head);
     } else if (strcmp(record->key, "node") == 0) {

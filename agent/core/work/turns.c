@@ -9,7 +9,15 @@
  * before either acts, and the one that knows counts the other's replicas as away: what Ricart and
  * Agrawala (1981) do with messages, done with records. A node that is not present counts for
  * nothing; its replicas are placed elsewhere after the hold-down. What is not ready is replaced
- * without a turn, for nobody counts on it. */
+ * without a turn, for nobody counts on it.
+ *
+ * Lists of seen wishes cost the cube of the number of nodes. So in a larger cluster a wish is
+ * numbered by a logical clock, and the smaller number goes first (Lamport 1978). A node's entry for
+ * itself in its list is its clock: its later wishes get greater numbers, which answers all wishes
+ * up to that one. A restart sets a clock back, so a number begins with a series: a hash of the
+ * present members and their boot numbers. A clock answers only wishes of its series, and a waiting
+ * wish gets a new number when the series changes. While a release before 0.4 is present, all use
+ * lists. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,10 +25,13 @@
 
 #include "agent/core/commit/gates.h"
 #include "agent/core/work/turns.h"
+#include "agent/desired/versions.h"
 #include "proto/record/value_codec.h"
 
 #define SEEN_ALL_NODES 5 /* up to so many nodes, the list of seen wishes follows each of them */
 #define SEEN_AHEAD 9 /* wishes that a larger cluster's node lists beyond those that may be next */
+#define COUNT_MASK 0x7fffffffU /* of a wish's number; the other bits are its series */
+#define CLOCKED 0x80000000U    /* in a series that all nodes share */
 
 struct turn {
     char workload[INSTANCE_MAX];
@@ -32,7 +43,7 @@ struct turn {
 struct turns {
     struct turn *list;
     size_t count;
-    uint32_t numbers; /* given out in this life */
+    uint32_t numbers; /* the clock: the highest that was given out or answered in this life */
 };
 
 /* What a look at one workload needs. */
@@ -40,6 +51,7 @@ struct look {
     struct work *work;
     const struct desired_workload *workload;
     struct turn *turn;
+    uint64_t series; /* of this node's next number */
     struct place_node *nodes;
     int *owner; /* of each replica: index into nodes, or -1 */
 };
@@ -107,12 +119,53 @@ static bool names(const struct value_turn *value, uint32_t replica)
     return false;
 }
 
-static bool has_seen(const struct value_turn *value, node_id node, uint64_t number)
+static uint64_t current_series(const struct work *work)
 {
-    for (uint8_t i = 0; i < value->seen_count; i++)
-        if (node_id_equal(value->seen[i].node, node))
-            return value->seen[i].number == number;
+    const struct flock *flock = work->flock;
+    uint64_t own = (uint64_t)work->core->config.boot << 32, hash = 0;
+    size_t present = 0;
+
+    for (size_t i = 0; i < flock->peer_count; i++) {
+        const struct peer *peer = &flock->peers[i];
+        if (!flock_present(peer))
+            continue;
+        if (versions_schema(peer->head.version) < SCHEMA_0_4)
+            return own;
+        hash = hash64_mix(hash ^ peer->id.v, records_version(flock->records, peer->id) >> 32);
+        present++;
+    }
+    return present > SEEN_ALL_NODES ? hash << 32 | CLOCKED : own;
+}
+
+static bool same_series(uint64_t a, uint64_t b)
+{
+    return (a | COUNT_MASK) == (b | COUNT_MASK);
+}
+
+/* Whether @value, the record of @author, answers @wish. */
+static bool has_seen(const struct value_turn *value, node_id author, struct value_seen wish)
+{
+    bool clocked = (wish.number & CLOCKED) != 0;
+
+    for (uint8_t i = 0; i < value->seen_count; i++) {
+        uint64_t number = value->seen[i].number;
+        if (node_id_equal(value->seen[i].node, clocked ? author : wish.node))
+            return clocked ? same_series(number, wish.number) && number >= wish.number
+                           : number == wish.number;
+    }
     return false;
+}
+
+static bool goes_first(struct value_seen a, struct value_seen b)
+{
+    if ((a.number & CLOCKED) != 0 && same_series(a.number, b.number) && a.number != b.number)
+        return a.number < b.number;
+    return a.node.v < b.node.v;
+}
+
+static struct value_seen own_wish(const struct look *look)
+{
+    return (struct value_seen){look->work->core->config.self, look->turn->value.number};
 }
 
 /* ---- what counts as ready ---- */
@@ -134,7 +187,7 @@ static bool ready_there(const struct look *look, const struct peer *peer, uint32
 
     snprintf(key, sizeof key, "instance/%.100s.%u", look->workload->name, (unsigned)replica);
     return peer != NULL && record_of(look->work, peer, look->workload->name, &theirs) &&
-           has_seen(&theirs, look->work->core->config.self, look->turn->value.number) &&
+           has_seen(&theirs, peer->id, own_wish(look)) &&
            records_get(look->work->flock->records, peer->id, key, &record) == ERR_NONE &&
            value_instance_decode(record.value, record.value_len, &value) == ERR_NONE &&
            value.state == VALUE_READY;
@@ -153,7 +206,8 @@ static bool mark_taken(const struct look *look, bool taken[DESIRED_REPLICAS_MAX]
         if (peer->self)
             turn = look->turn->value;
         else if (!record_of(work, peer, look->workload->name, &turn) ||
-                 (!turn.inside && peer->id.v > work->core->config.self.v))
+                 (!turn.inside &&
+                  goes_first(own_wish(look), (struct value_seen){peer->id, turn.number})))
             continue;
         for (uint8_t k = 0; k < turn.count; k++) {
             if (turn.replicas[k] >= look->workload->replicas || taken[turn.replicas[k]])
@@ -218,10 +272,13 @@ static bool is_open(const struct work *work, const struct turn *turn, uint32_t r
             machine->state != SUPERVISE_COMPLETED);
 }
 
-static void close_turn(struct work *work, struct turn *turn)
+static void close_turn(const struct look *look)
 {
-    for (uint8_t i = 0; i < turn->value.count; i++)
-        if (is_open(work, turn, turn->value.replicas[i]))
+    struct turn *turn = look->turn;
+    bool valid = turn->value.inside || same_series(turn->value.number, look->series);
+
+    for (uint8_t i = 0; i < turn->value.count && valid; i++)
+        if (is_open(look->work, turn, turn->value.replicas[i]))
             return;
     turn->value.number = 0;
     turn->value.inside = false;
@@ -248,7 +305,7 @@ static void open_turn(struct look *look)
             value->replicas[value->count++] = (uint16_t)r;
     }
     if (value->count > 0)
-        value->number = (uint64_t)work->core->config.boot << 32 | ++work->turns->numbers;
+        value->number = look->series | (++work->turns->numbers & COUNT_MASK);
 }
 
 /* ---- what it says of others ---- */
@@ -260,7 +317,7 @@ static bool is_list_sufficient(const struct look *look, const struct value_seen 
                                uint8_t count)
 {
     for (uint8_t i = 0; i < count && i < look->workload->max_unavailable; i++)
-        if (!has_seen(&look->turn->value, seen[i].node, seen[i].number))
+        if (!has_seen(&look->turn->value, look->work->core->config.self, seen[i]))
             return false;
     return count > 0;
 }
@@ -288,6 +345,40 @@ static void see_others(struct look *look, bool changed)
         return;
     memcpy(look->turn->value.seen, seen, count * sizeof *seen);
     look->turn->value.seen_count = count;
+}
+
+/* Publishes the clock in place of a list. It stays as it is while it answers the first wishes.
+ * @changed: as above. */
+static void show_clock(struct look *look, bool changed)
+{
+    struct work *work = look->work;
+    node_id self = work->core->config.self;
+    uint32_t wishes = 0, answered = 0, highest = 0;
+    struct value_turn *value;
+
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+        struct value_turn theirs;
+        if (!record_of(work, peer, look->workload->name, &theirs) ||
+            !same_series(theirs.number, look->series))
+            continue;
+        wishes++;
+        if ((theirs.number & COUNT_MASK) > highest)
+            highest = theirs.number & COUNT_MASK;
+        answered += look->turn != NULL && has_seen(&look->turn->value, self,
+                                                   (struct value_seen){peer->id, theirs.number});
+        if (!changed && answered >= look->workload->max_unavailable)
+            return;
+    }
+    if (look->turn == NULL && wishes > 0)
+        look->turn = add_turn(work, look->workload->name);
+    if (look->turn == NULL || (!changed && wishes > 0 && answered == wishes))
+        return;
+    if (highest > work->turns->numbers)
+        work->turns->numbers = highest;
+    value = &look->turn->value;
+    value->seen[0] = (struct value_seen){self, look->series | work->turns->numbers};
+    value->seen_count = wishes > 0 || value->number != 0;
 }
 
 static void publish(struct work *work, struct turn *turn)
@@ -358,15 +449,20 @@ static void update_workload(struct work *work, const struct desired_workload *w)
 {
     struct look look = {.work = work, .workload = w, .turn = find_turn(work, w->name)};
     uint64_t number = look.turn != NULL ? look.turn->value.number : 0;
-    bool waits;
+    bool waits, changed;
 
     if (!runs_here(work, w, &waits) && look.turn == NULL)
         return;
+    look.series = current_series(work);
     if (look.turn != NULL && look.turn->value.number != 0)
-        close_turn(work, look.turn);
+        close_turn(&look);
     if ((look.turn == NULL || look.turn->value.number == 0) && waits)
         open_turn(&look);
-    see_others(&look, look.turn != NULL && look.turn->value.number != number);
+    changed = look.turn != NULL && look.turn->value.number != number;
+    if ((look.series & CLOCKED) != 0)
+        show_clock(&look, changed);
+    else
+        see_others(&look, changed);
     if (look.turn == NULL)
         return;
     if (look.turn->value.number != 0 && !look.turn->value.inside && enter(&look) != ERR_NONE)
