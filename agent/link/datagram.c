@@ -145,24 +145,19 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     (void)events;
     if (status != 0)
         return;
+    wire->arms_later = true;
     receive_datagrams(wire);
-    if (wire->self->node != NULL) /* a datagram can change the channel's deadline without a step */
+    wire->arms_later = false;
+    if (wire->self->node != NULL)
         wire_arm(wire);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void run_deadlines(struct wire *wire)
 {
-    struct wire *wire = timer->data;
     struct node_event event = {.type = NODE_TIMER};
     struct channel_out out;
-    mono_t now;
+    mono_t now = os_clock_now();
 
-    /* Read waiting replies before evaluating timeouts. libuv runs timers first, even after the
-     * whole process was paused. */
-    receive_datagrams(wire);
-    if (wire->self->node == NULL)
-        return;
-    now = os_clock_now();
     for (int i = 0; i < ROUNDS_MAX && mono_reached(now, channel_deadline(wire->channel)); i++) {
         channel_step(wire->channel, now, &out);
         wire_send_sealed(wire, &out, false);
@@ -171,15 +166,31 @@ static void on_timer(uv_timer_t *timer)
         wire->watcher.timer(wire->watcher.context);
     if (mono_reached(os_clock_now(), node_deadline(wire->self->node)))
         queue_submit(wire->queue, &event);
-    wire_arm(wire);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct wire *wire = timer->data;
+
+    wire->arms_later = true;
+    /* Read waiting replies before evaluating timeouts. libuv runs timers first, even after the
+     * whole process was paused. */
+    receive_datagrams(wire);
+    if (wire->self->node != NULL)
+        run_deadlines(wire);
+    wire->arms_later = false;
+    if (wire->self->node != NULL)
+        wire_arm(wire);
 }
 
 void wire_arm(struct wire *wire)
 {
-    mono_t next = node_deadline(wire->self->node);
+    mono_t next;
     int64_t wait;
 
-    next = mono_min(next, channel_deadline(wire->channel));
+    if (wire->arms_later)
+        return;
+    next = mono_min(node_deadline(wire->self->node), channel_deadline(wire->channel));
     next = mono_min(next, keyring_deadline(wire->ring));
     wait = mono_diff(next, os_clock_now());
     if (wait < 1) /* libuv would run a timer of 0 again before it polls any socket */

@@ -59,6 +59,7 @@ struct wire {
     struct uv_link *link;
     bool listens;                   /* the TCP link accepts connections */
     char problem[VALUE_REASON_MAX]; /* why peers cannot reach this node, or "" */
+    bool arms_later;                /* the running callback calls wire_arm once, at its end */
     mono_t broadcast_at;            /* time of the last wire_broadcast_hello */
     uint64_t sent_bytes;       /* datagrams without lease messages, IP and UDP headers included */
     uint64_t sent_lease_bytes; /* lease messages, headers included */

@@ -6,6 +6,9 @@
 
 #include "agent/core/address/addresses.h"
 
+/* The rebalancing check may wait so long, so that it shares a wake-up with a lease's renewal. */
+#define BALANCE_SLACK_MS 250
+
 struct held_vip *vip_of_lease(struct addresses *addresses, uint64_t lease)
 {
     for (size_t i = 0; i < addresses->vip_count; i++)
@@ -253,7 +256,8 @@ mono_t addresses_deadline(const struct addresses *addresses)
 {
     mono_t next = mono_min(leases_deadline(addresses->leases), voting_deadline(addresses));
 
-    next = mono_min(next, mono_min(addresses->balance_at, addresses->register_at));
+    next = mono_min(next, mono_add(addresses->balance_at, BALANCE_SLACK_MS));
+    next = mono_min(next, addresses->register_at);
     next = mono_min(next, addresses->applier.report_at);
     if (addresses->pool_waits)
         next = mono_min(next, addresses->pool_alone);
