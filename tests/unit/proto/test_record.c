@@ -361,6 +361,30 @@ static void a_stranger_needs_a_head_that_verifies(void **state)
     assert_int_equal(f->nodes[0].verified, 0);
 }
 
+/* Asked for everything, a second peer would send what the first one is still sending. */
+static void a_joining_node_asks_no_second_peer_at_once(void **state)
+{
+    struct fixture *f = *state;
+    struct records_event root = {.type = RECORDS_ROOT, .from = f->nodes[1].id, .root = 1};
+
+    meet(f, 0, 1);
+    run(f, 100);
+    start(f, 2, 5);
+    meet(f, 0, 2);
+    for (int ms = 0; records_author_count(f->nodes[2].r) < NODES; ms++) {
+        assert_true(ms < 3000);
+        run(f, 1);
+    }
+    run(f, 50);
+    f->delivered[MSG_DIGEST] = 0;
+    step(f, 2, &root);
+    run(f, 300);
+    assert_int_equal(f->delivered[MSG_DIGEST], 0);
+    step(f, 2, &root);
+    run(f, 300);
+    assert_true(f->delivered[MSG_DIGEST] > 0);
+}
+
 static void a_gap_is_not_papered_over(void **state)
 {
     struct fixture *f = *state;
@@ -660,6 +684,7 @@ int main(void)
         TEST(changes_reach_the_peer_at_once),
         TEST(what_a_lost_push_missed_is_repeated_and_synced),
         TEST(a_stranger_needs_a_head_that_verifies),
+        TEST(a_joining_node_asks_no_second_peer_at_once),
         TEST(a_gap_is_not_papered_over),
         TEST(nothing_deleted_comes_back),
         TEST(compaction_reaches_who_was_away),
