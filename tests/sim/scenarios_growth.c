@@ -13,8 +13,7 @@
 #define PACED_NODES 17
 #define JOIN_BUDGET 6000
 #define PUSH_BUDGET 1050
-#define UPDATE_BUDGET 4500
-#define UPDATE_BUDGET_NODES 40 /* above this size, the budget grows with the number of nodes */
+#define UPDATE_BUDGET 3600
 
 struct step {
     struct scenario_run *run;
@@ -100,13 +99,6 @@ static int64_t measure_rest(struct scenario_run *run)
     return gossip;
 }
 
-/* Each node publishes its turn record again whenever nine other nodes have had their turns. */
-static int64_t update_budget(int64_t nodes)
-{
-    return nodes > UPDATE_BUDGET_NODES ? UPDATE_BUDGET * nodes / UPDATE_BUDGET_NODES
-                                       : UPDATE_BUDGET;
-}
-
 void play_growth(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
@@ -130,5 +122,5 @@ void play_growth(struct scenario_run *run)
     spec.revision++;
     push(c, &spec);
     scenario_sample(run, MEASURE_UPDATE_TIME, cluster_now(c) - step.began);
-    end_step(&step, MEASURE_UPDATE, rest, update_budget((int64_t)cluster_count(c)));
+    end_step(&step, MEASURE_UPDATE, rest, UPDATE_BUDGET);
 }
