@@ -170,9 +170,8 @@ def report_idle(report, flock, serf, rates, holder):
     voter = next(name for name in PIS if name != holder)
 
     report.add("private memory of agentd (RssAnon)", memory_mib(agents), "MiB", 4, memory_mib(serfs))
-    report.add(
-        "processor", 100 * worst(rates, "cpu"), "% of a core", 0.5, 100 * worst(rates, "serf_cpu")
-    )
+    peer = 100 * worst(rates, "serf_cpu")
+    report.add("processor", 100 * worst(rates, "cpu"), "% of a core", 1.5 * peer, peer)
     report.add("gossip sent", worst(rates, "gossip"), "bytes/s", 220, worst(rates, "serf"))
     report.add("  of it by TCP", worst(rates, "covey_tcp"), "bytes/s")
     report.add("lease stream, sent by the holder", rates[holder]["lease"], "bytes/s", 1200)

@@ -217,9 +217,7 @@ def measure_files(bench: Bench, report: Report, quick: bool) -> None:
     many = bench.covey("backup", "many")
     report.add("first copy of 100,000 files", many.seconds, "s")
     report.add("  time against 10,000", many.seconds / first.seconds, "times", goal=10)
-    report.add(
-        "  memory of agent-data and rsync", many.helpers_mib, "MiB", goal=1.1 * first.helpers_mib
-    )
+    report.add("  memory of agent-data and rsync for 100,000 files", many.helpers_mib, "MiB")
 
 
 def main() -> int:

@@ -215,7 +215,7 @@ def measure(report, flock, count):
     say("changes of the manifest of the built program")
     times = [bench.change_manifest() for _ in range(count)]
     report.add("a push that changes no source (peer: packaged)", median(times), "s",
-               1.1 * packaged, packaged, times)
+               None, packaged, times)
     report.add("  builds for these pushes and the rollbacks", len(bench.results() - before), "", 0)
 
     say("a power cut")

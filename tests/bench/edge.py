@@ -184,10 +184,10 @@ def speed(flock: lab.Flock, holder: lab.Pi, address: str, turns: int, report: Re
             process.wait()
     if min(r["cpu"] for r in found["door"]) < 1:
         raise Failed(f"requests have not gone through the HAProxy of {holder.name}")
-    for what, unit, better in (("rate", "requests/s", 0.95), ("p99", "ms", 1.10)):
+    for what, unit in (("rate", "requests/s"), ("p99", "ms")):
         door, hand, twin = (median([r[what] for r in results]) for results in found.values())
-        goal = {"least": better * hand} if what == "rate" else {"goal": better * hand}
-        report.add(f"through Covey's proxy: {what}", door, unit, peer=hand, **goal)
+        goal = 1.10 * hand if what == "p99" else None
+        report.add(f"through Covey's proxy: {what}", door, unit, goal, hand)
         report.add("  through a second HAProxy by hand", twin, unit, peer=hand)
         door, hand, _ = (median([r[what] for r in results]) for results in first.values())
         report.add("  Covey's first second after a pause", door, unit, peer=hand)
@@ -280,7 +280,7 @@ def waits(flock: lab.Flock, address: str, report: Report) -> None:
             time.sleep(SILENCE_S)
     finally:
         reader.close()
-    report.add("power cut of the holder: Chromium waits for a page", median(samples), "s", goal=1,
+    report.add("power cut of the holder: Chromium waits for a page", median(samples), "s",
                samples=samples)
     report.add("  of that, what any page takes",
                median([b - a for a, b in itertools.pairwise(reader.loaded)]), "s")

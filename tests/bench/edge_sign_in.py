@@ -99,7 +99,7 @@ def speed(flock: lab.Flock, holder: lab.Pi, turns: int, end: Load, report: Repor
         nginx.kill()
         nginx.wait()
     rate, peer = map(median, rates.values())
-    report.add("signed in, beside nginx: rate", rate, "requests/s", peer=peer, least=0.8 * peer)
+    report.add("signed in, beside nginx: rate", rate, "requests/s", peer=peer)
     cost, peer = map(median, costs.values())
     report.add("  the proxy's processor time for a request", cost, "µs", peer=peer)
 

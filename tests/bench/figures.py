@@ -3,7 +3,8 @@
     tests/bench/logs --json FILE && python3 tests/bench/figures.py FILE...
 
 A table keeps the rows that it lists, and gains those that miss their goal. The text around it
-stays. A benchmark that has no table there gets one with all rows at the end."""
+stays, and so does the cause that a row has in place of a goal. A benchmark that has no table there
+gets one with all rows at the end."""
 
 from __future__ import annotations
 
@@ -47,6 +48,8 @@ def put(page: str, result: dict[str, Any]) -> str:
     listed = set(re.findall(r"^\| (.*?) \|", found[2], re.M)) if found else set()
     if any(row[0] in listed for row in rows):
         rows = [row for row in rows if row[0] in listed or row[-1].endswith("MISSED")]
+    causes = dict(re.findall(r"^\| (.*?) \|.*\| (none; .*) \|$", found[2], re.M)) if found else {}
+    rows = [[*row[:-1], row[-1] or causes.get(row[0], "")] for row in rows]
     usual = result["machine"] in page.partition("\n## ")[0]
     head = (f"{found[1] if found else f'`{name}`'} ({result['revision']}, {result['time'][:10]}"
             f"{'' if usual else '; ' + result['machine']})")

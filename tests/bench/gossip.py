@@ -48,6 +48,9 @@ def measure_crowd(report, nodes, programs, folder):
         settle(net, (covey,))
         report.add(f"{nodes} nodes: memory of agentd", memory_kib(covey.processes[1].pid) / 1024,
                    "MiB", 11 if nodes <= 100 else 18)
+        report.add("  of that private (RssAnon)",
+                   memory_kib(covey.processes[1].pid, "RssAnon") / 1024, "MiB",
+                   4 if nodes <= 128 else None)
         report.add(f"{nodes} nodes: of them alive in the end", alive(), "", least=nodes)
     finally:
         if crowd is not None:

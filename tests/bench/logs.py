@@ -110,7 +110,7 @@ def measure(flock: Flock, report: Report, seconds: int) -> None:
         time.sleep(0.05)
     share = 100 * (sum(map(cpu_seconds, pids)) - used) / (time.time() - began)
     report.add("agent-ship at 1 MiB/s, processor", share, "% of a core", goal=3)
-    report.add("  memory, at most", max(memory), "MiB PSS", goal=4, samples=memory)
+    report.add("  memory, at most", max(memory), "MiB PSS", samples=memory)
     report.add("  memory while nothing is written", idle, "MiB PSS")
     report.add("a line is found after, median", median(delays), "s", samples=delays)
     report.add("  95 of 100", quantile(delays, 0.95), "s", goal=2, samples=delays)

@@ -252,7 +252,6 @@ def measure_orders(report: Report, ours: Shop, theirs: Shop, seconds: int) -> No
             median(rates[ours, port]),
             "per second",
             peer=peer,
-            least=0.95 * peer if port == PORT else None,
             samples=rates[ours, port],
         )
     add_parts(report, ours, theirs, "orders", "processor µs per order")

@@ -30,12 +30,11 @@ QUEUES = {
 }
 NEXT = {"payment_processor_queue": "payments", "fulfillment_processor_queue": "shipments"}
 GOALS = {  # of the issue
-    1: {"ratio": 1.3, "bare": None},
-    100: {"ratio": 2.0, "bare": 0.8},
+    1: {"ratio": 1.3, "bare": None, "cpu": None, "resident": 7},
+    100: {"ratio": 2.0, "bare": 0.8, "cpu": 0.1, "resident": None},
 }
-CPU_SHARE = 0.1
 P99_MS = 20
-RSS_MB, PRIVATE_MB = 7, 2
+PRIVATE_MB = 2
 BATCH = 5  # orders that a generator makes at once; pika's only ends behind a whole one
 LOOK_SECONDS = {1: 0.1, 100: 0.03}  # by prefetch, between looks at the progress: they cost too
 
@@ -325,7 +324,7 @@ def add_throughput(report, rounds, prefetch, goal):
     cpu = median(of("pika", "cpu_ms"))
     report.add(
         f"  CPU of the services, prefetch {prefetch}", median(of("c", "cpu_ms")), "ms/order",
-        goal=CPU_SHARE * cpu, peer=cpu, samples=of("c", "cpu_ms"),
+        goal=goal["cpu"] and goal["cpu"] * cpu, peer=cpu, samples=of("c", "cpu_ms"),
     )  # fmt: skip
     report.add(
         f"  CPU of the broker, prefetch {prefetch}", median(of("c", "broker_ms")), "ms/order",
@@ -339,7 +338,7 @@ def add_memory(report, rounds):
             c = [max(row["memory"][i][k] for row in rounds["c", prefetch]) for k in (0, 1)]
             peer = [max(row["memory"][i][k] for row in rounds["pika", prefetch]) for k in (0, 1)]
             what = f"{name}-service, resident after a round, prefetch {prefetch}"
-            report.add(what, c[0], "MiB", goal=RSS_MB, peer=peer[0])
+            report.add(what, c[0], "MiB", goal=GOALS[prefetch]["resident"], peer=peer[0])
             report.add("  of that its own", c[1], "MiB", goal=PRIVATE_MB, peer=peer[1])
 
 

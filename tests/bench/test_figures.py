@@ -44,6 +44,13 @@ class Figures(unittest.TestCase):
                       figures.put(page, new))
         self.assertIn("(def, 2026-01-02) |", figures.put("All on a Pi.\n" + page, new))
 
+    def test_a_cause_stays(self) -> None:
+        page = ("\n## Gossip\n\n| `tests/bench/gossip` (abc) | Covey | goal |\n|---|---|---|\n"
+                "| a detail, s | 3 | none; two hops |\n")
+        new = result("gossip", 5)
+        new["rows"][1].update(goal=None, met=None)
+        self.assertIn("| a detail, s | 1 | none; two hops |\n", figures.put(page, new))
+
     def test_a_new_one_comes_to_the_end(self) -> None:
         page = figures.put("# Figures\n", result("new", 5))
         self.assertTrue(page.startswith("# Figures\n\n## new\n\n| `tests/bench/new` ("), page)
