@@ -127,7 +127,7 @@ static const struct listing_entry *choose_newest(const struct listing *list,
                 "data promote %s --accept-loss. To use the backup instead: agentctl data restore "
                 "%s %s",
                 item->standby, item->workload, name, newest->id);
-    else if (waits && newer != NULL)
+    else if (waits && newest != NULL && newer != NULL)
         err_set(err, ERR_CONFLICT,
                 "a folder on %s is newer than every dump of %s. To use it: agentctl data restore "
                 "%s %s. To use the dump instead: agentctl data restore %s %s",

@@ -144,7 +144,7 @@ int data_k3s(const struct context *context, const struct listing *list, const ch
             err, ERR_CONFLICT,
             "%s belongs to k3s, so it can only be copied, restored from a copy, and exported",
             name);
-    if (item == NULL && strcmp(verb, "new") != 0)
+    if (item == NULL && (restore || strcmp(verb, "new") != 0))
         return err->code;
     if (restore)
         entry = data_k3s_copy(item, id, err);
