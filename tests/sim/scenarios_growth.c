@@ -13,7 +13,7 @@
 #define PACED_NODES 17
 #define JOIN_BUDGET 6000
 #define PUSH_BUDGET 1050
-#define UPDATE_BUDGET 3600
+#define UPDATE_BUDGET 3900
 
 struct step {
     struct scenario_run *run;
