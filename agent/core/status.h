@@ -48,7 +48,7 @@ struct status_node {
     bool door_open;
     struct value_load load;
     uint8_t public_key[32];
-    char architecture[16]; /* "armhf"; "": unknown */
+    char architecture[16];      /* "armhf"; "": unknown */
     struct value_holdup holdup; /* VALUE_HOLDUP_NONE: there is none, or it does not say */
 };
 
@@ -107,7 +107,7 @@ struct status_instance {
     node_id node;
     const char *node_name;
     bool node_alive;
-    bool kept;   /* it stays on this node with its data, also during a drain */
+    bool kept;     /* it stays on this node with its data, also during a drain */
     bool outdated; /* its next version is on its way */
     struct value_instance value;
 };

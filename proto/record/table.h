@@ -90,8 +90,8 @@ struct records {
     node_id source;
     mono_t source_until;
     mono_t joining_until; /* unknown authors keep arriving: it asks for nothing more */
-    mono_t changed;  /* when a peer's record last changed the table */
-    mono_t sync_due; /* digests are exchanged from then on even if the table keeps changing */
+    mono_t changed;       /* when a peer's record last changed the table */
+    mono_t sync_due;      /* digests are exchanged from then on even if the table keeps changing */
 };
 
 /* table.c */

@@ -20,9 +20,9 @@ struct value_standing {
     int64_t failed_at; /* the place of the latest failure */
     int64_t ended_at;  /* from this place on, the failures are past; 0: they are not */
     char cause[VALUE_REASON_MAX];
-    uint64_t untried;          /* the digest of a workload that is untried, made odd; 0: none */
-    char held_at[COMMIT_TEXT]; /* has the version that last worked; "": not known yet */
-    int64_t held_place;        /* of the good commit from which that is known */
+    uint64_t untried;            /* the digest of a workload that is untried, made odd; 0: none */
+    char held_at[COMMIT_TEXT];   /* has the version that last worked; "": not known yet */
+    int64_t held_place;          /* of the good commit from which that is known */
     char former_at[COMMIT_TEXT]; /* .held_at of the hold before, for a node that is behind */
     int64_t former_until;        /* .ended_at of that hold; 0: there was none */
 };

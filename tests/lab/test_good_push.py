@@ -263,7 +263,7 @@ class GoodPush(flock.FlockTest):
         self.deploy({**notes(1), **diary(1)}, 8086, 8091)
         self.flock.must(self.pi1, "restart", "diary")  # it saves, so it is copied while it runs
         earlier = eventually(lambda: list_copies("diary.0"), "no first copy", 2 * WAIT_S)
-        # Times have whole seconds. If a copy may have begun after the push, that older one is named.
+        # Times have whole seconds. A copy of the push's own second would be named, to be safe.
         eventually(lambda: time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time() - 2))
                    > max(earlier), "the clock stands still")
         extra = counter("extra", 8087, 1, data="scratch")  # its rollback replaces HAProxy

@@ -158,9 +158,9 @@ struct instance {
     struct value_instance published;
     bool is_outdated;                   /* as published */
     char next_reason[VALUE_REASON_MAX]; /* the latest news of its next version; "": none */
-    int64_t since;   /* when its state last changed, in Unix seconds */
-    bool unprovided; /* a package or a mount of its workload is missing */
-    uint8_t drift;   /* the enum drift_kind last reported */
+    int64_t since;                      /* when its state last changed, in Unix seconds */
+    bool unprovided;                    /* a package or a mount of its workload is missing */
+    uint8_t drift;                      /* the enum drift_kind last reported */
 };
 
 struct pending { /* replicas that run nowhere */

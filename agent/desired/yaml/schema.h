@@ -43,14 +43,14 @@ struct schema_field {
     const char *name;
     enum schema_type type;
     bool required;
-    bool verbatim;      /* TEXT: a plain null is the text "null", not a field left out */
-    bool no_restart;    /* of a workload: a change here or below keeps the process running */
-    bool unordered;     /* TEXTS, LIST: the order of the entries means nothing */
-    bool no_diff;       /* the diff shows only the fields that change with it */
-    size_t offset;      /* in the table's struct */
-    uint32_t low, high; /* INTEGER: value; TEXTS, MAP, LIST: number of entries */
-    uint32_t normal;    /* INTEGER, BOOLEAN, CHOICE: the value where nothing is said */
-    const char *same_as;                /* TEXT, for the diff: leaving it out means this text */
+    bool verbatim;       /* TEXT: a plain null is the text "null", not a field left out */
+    bool no_restart;     /* of a workload: a change here or below keeps the process running */
+    bool unordered;      /* TEXTS, LIST: the order of the entries means nothing */
+    bool no_diff;        /* the diff shows only the fields that change with it */
+    size_t offset;       /* in the table's struct */
+    uint32_t low, high;  /* INTEGER: value; TEXTS, MAP, LIST: number of entries */
+    uint32_t normal;     /* INTEGER, BOOLEAN, CHOICE: the value where nothing is said */
+    const char *same_as; /* TEXT, for the diff: leaving it out means this text */
     const char *const *choices;         /* ends with NULL */
     const struct schema_format *format; /* TEXT, TEXTS, values of MAP; NULL: any text */
     const struct schema_format *keys;   /* of MAP */

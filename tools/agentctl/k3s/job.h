@@ -13,9 +13,9 @@
 
 struct job {
     struct context context;
-    json_t *status;        /* GET /v1/status, as of the job's start */
-    struct listing list;   /* likewise */
-    const char *node;      /* this one; borrowed from status, like the two directories */
+    json_t *status;      /* GET /v1/status, as of the job's start */
+    struct listing list; /* likewise */
+    const char *node;    /* this one; borrowed from status, like the two directories */
     const char *state_dir, *run_dir;
     char dir[PATH_MAX]; /* K3S_DATA_DIR */
     int lock;           /* on that directory */
