@@ -22,7 +22,7 @@ add_compile_definitions(
   GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden" PROVISIONING="${CMAKE_SOURCE_DIR}/provisioning")
 covey_layer(status_fixture SOURCES ../lib/status_fixture.c LINKS covey_core)
 
-covey_unit_tests(proto covey_join covey_keys covey_member covey_record covey_lease)
+covey_unit_tests(proto covey_join covey_keys covey_member covey_record covey_lease PkgConfig::JANSSON)
 covey_unit_tests(lease covey_lease)
 covey_unit_tests(store covey_store)
 covey_unit_tests(sys covey_process m)

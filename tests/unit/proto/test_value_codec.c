@@ -5,11 +5,22 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <sodium.h>
 #include <string.h>
 
 #include "proto/record/value_codec.h"
+#include "tests/unit/golden.h"
 
 #define COMMIT "0123456789abcdef0123456789abcdef01234567"
+
+/* Adds a value to the JSON array @forms, which test_released_bytes checks. */
+static void note_form(json_t *forms, const char *name, const uint8_t *bytes, size_t len)
+{
+    char hex[2 * RECORD_VALUE_MAX + 1];
+
+    json_array_append_new(forms,
+                          json_sprintf("%s %s", name, sodium_bin2hex(hex, sizeof hex, bytes, len)));
+}
 
 /* Encodes @v, checks that every shorter form and one byte more are refused, and leaves in the
  * structure @back what decoding gives. Both start as zeros, so that they can be compared whole. */
@@ -19,6 +30,7 @@
         size_t form_len;                                                                           \
         assert_int_equal(value_##NAME##_encode(&(v), form, RECORD_VALUE_MAX, &form_len),           \
                          ERR_NONE);                                                                \
+        note_form(*state, #NAME, form, form_len);                                                  \
         for (size_t cut = 0; cut < form_len; cut++) {                                              \
             size_t none;                                                                           \
             uint8_t small[RECORD_VALUE_MAX];                                                       \
@@ -446,20 +458,33 @@ static void test_admission(void **state)
     assert_string_equal(back.name, "pi2");
 }
 
+static int create_forms(void **state)
+{
+    *state = json_array();
+    return 0;
+}
+
+/* Release 0.3 sends these bytes, and refuses others. It runs last. */
+static void test_released_bytes(void **state)
+{
+    expect_golden(*state, "records");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_head),         cmocka_unit_test(test_node),
-        cmocka_unit_test(test_commit),       cmocka_unit_test(test_instance),
-        cmocka_unit_test(test_small_ones),   cmocka_unit_test(test_clients),
-        cmocka_unit_test(test_admission),    cmocka_unit_test(test_turn),
-        cmocka_unit_test(test_service),      cmocka_unit_test(test_services),
-        cmocka_unit_test(test_suspend),      cmocka_unit_test(test_cron),
-        cmocka_unit_test(test_cron_process), cmocka_unit_test(test_pool),
-        cmocka_unit_test(test_drift),        cmocka_unit_test(test_trouble),
+        cmocka_unit_test(test_head),           cmocka_unit_test(test_node),
+        cmocka_unit_test(test_commit),         cmocka_unit_test(test_instance),
+        cmocka_unit_test(test_small_ones),     cmocka_unit_test(test_clients),
+        cmocka_unit_test(test_admission),      cmocka_unit_test(test_turn),
+        cmocka_unit_test(test_service),        cmocka_unit_test(test_services),
+        cmocka_unit_test(test_suspend),        cmocka_unit_test(test_cron),
+        cmocka_unit_test(test_cron_process),   cmocka_unit_test(test_pool),
+        cmocka_unit_test(test_drift),          cmocka_unit_test(test_trouble),
+        cmocka_unit_test(test_released_bytes),
     };
 
     if (keys_start(NULL) != ERR_NONE)
         return 1;
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, create_forms, NULL);
 }
