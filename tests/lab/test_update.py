@@ -147,6 +147,24 @@ class Update(flock.FlockTest):
         flock.eventually(lambda: len(turns()) >= 8, turns)
         self.assertEqual(turns(), ["stopping", "started"] * 4, "more than maxUnavailable were away")
 
+    def test_restart_waits_until_the_instance_is_ready(self):
+        """The workload also depends on a virtual IP, which is held."""
+        gated = flock.workload(
+            "gated", ["/bin/sleep", "1000000"], nodeSelector={"disk": "ssd"},
+            dependsOn=["VirtualIP/front"],
+            readinessProbe={"exec": {"command": ["/bin/sh", "-c", '[ ! -e "$HOME/hold" ]']},
+                            "periodSeconds": 1, "timeoutSeconds": 30})
+        hold = self.pi1.state / "instances/gated.0/hold"
+        self.flock.apply({"cluster.yaml": flock.CLUSTER, "apps/gated/vip.yaml": flock.VIP})
+        self.flock.owner()
+        self.flock.apply({"apps/gated/gated.yaml": gated})
+        self.flock.must(self.pi1, "--timeout", "60", "wait", "healthy")
+        hold.touch()
+        result = self.pi1.ctl("--timeout", "3", "restart", "gated")
+        self.assertEqual((result.status, result.stdout), (7, ""), result.stderr)
+        hold.unlink()
+        self.flock.settle()
+
     def runs(self, pi):
         return (pi.app("job") or {}).get("runs", [])
 
