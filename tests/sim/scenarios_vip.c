@@ -170,27 +170,27 @@ void play_loss(struct scenario_run *run)
         cluster_break(c, "the client believed the wrong host for %lld ms", (long long)w.misled_max);
 }
 
-/* Nothing gets through for one second of each minute. */
+/* Nothing gets through for one second of each minute. Only the second gap lengthens the lease, so
+ * the first two may each move the address, which then returns to its preferred node. */
 void play_gaps(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct watch w = {.owner = -1};
-    unsigned half;
+    unsigned early = 0;
 
     if (!begin(c))
         return;
-    half = 0;
     for (int minute = 0; minute < 60; minute++) {
         cut_all(c, true);
         watch(c, &w, 1000);
         cut_all(c, false);
         watch(c, &w, 59000);
-        half = minute == 29 ? w.moves : half;
+        early = minute == 1 ? w.moves : early;
     }
     sample(run, MEASURE_MOVES, w.moves);
-    if (w.moves > 2 || w.moves > half)
-        cluster_break(c, "the address moved %u times, %u of them in the second half hour", w.moves,
-                      w.moves - half);
+    if (w.moves > 4 || w.moves > early)
+        cluster_break(c, "the address moved %u times, %u of them after the first two minutes",
+                      w.moves, w.moves - early);
 }
 
 /* The access point isolates its clients: each node reaches the gateway, and not the other. The
