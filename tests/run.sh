@@ -219,7 +219,7 @@ if $all; then
     slots=$((slots * 3 / 5))
     step "All tests. On two cores this takes over an hour the first time."
 elif (($# == 0)); then
-    step "On two cores this takes about 12 minutes, or 16 the first time. --all runs more tests."
+    step "On two cores this takes about 5 minutes after the build. --all runs more tests."
 fi
 # shellcheck disable=SC2046 # one word each
 provisioning/packages.sh $(package_groups)
