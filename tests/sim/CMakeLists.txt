@@ -97,7 +97,7 @@ covey_simulation(standby-rules-trio 2 20 covey-sim --scenario standby-rules --no
 covey_scenario(many 1 4)
 covey_scenario(restart-storm 5 50)
 covey_scenario(updates 2 40)
-covey_simulation(updates-clocks 2 2 covey-sim --scenario updates --nodes 6 --hours 0.02)
+covey_simulation(updates-clocks 2 12 covey-sim --scenario updates --nodes 6 --hours 0.02)
 covey_scenario(cron 1 1 --hours 2)
 covey_long_simulation(cron covey-sim --scenario cron --seed 1)
 covey_scenario(drain 3 60)
