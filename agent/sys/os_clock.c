@@ -29,6 +29,13 @@ mono_t os_clock_now(void)
     return (mono_t){read_ms(CLOCK_BOOTTIME)};
 }
 
+void os_clock_sleep(int ms)
+{
+    const struct timespec pause = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
+
+    nanosleep(&pause, NULL);
+}
+
 int64_t os_clock_wall_ms(void)
 {
     return read_ms(CLOCK_REALTIME);

@@ -13,6 +13,8 @@
 /* CLOCK_BOOTTIME, rounded down to milliseconds. Never fails, never goes back within one boot. */
 mono_t os_clock_now(void);
 
+void os_clock_sleep(int ms); /* a signal that is handled ends it early */
+
 /* Milliseconds since 1970 (UTC). It jumps when somebody sets the clock, and a Pi without a battery
  * starts in the past: for what people read, never for a decision. */
 int64_t os_clock_wall_ms(void);

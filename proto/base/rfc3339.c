@@ -1,6 +1,7 @@
 #include "proto/base/rfc3339.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "proto/base/calendar.h"
 
@@ -117,4 +118,11 @@ bool rfc3339_parse(const char *text, size_t len, int64_t *us)
     second += hour * 3600 + minute * 60 - east;
     *us = (days * CALENDAR_DAY_S + second) * RFC3339_SECOND + fraction;
     return *us >= 0 && *us <= RFC3339_MAX;
+}
+
+int64_t rfc3339_read(const char *text)
+{
+    int64_t us;
+
+    return text != NULL && rfc3339_parse(text, strlen(text), &us) ? us : 0;
 }

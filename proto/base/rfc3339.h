@@ -19,4 +19,7 @@ size_t rfc3339_format(int64_t us, unsigned decimals, char text[RFC3339_TEXT]);
  * time outside 0 to RFC3339_MAX. */
 bool rfc3339_parse(const char *text, size_t len, int64_t *us);
 
+/* The same for a string, which may be NULL. Returns 0 if it is no such time. */
+int64_t rfc3339_read(const char *text);
+
 #endif

@@ -98,6 +98,19 @@ void text_free(struct text *text)
     *text = (struct text){0};
 }
 
+void text_join(char *list, size_t size, const char *separator, const char *format, ...)
+{
+    size_t used = strlen(list);
+    va_list args;
+
+    if (used > 0)
+        snprintf(list + used, size - used, "%s", separator);
+    used += strlen(list + used);
+    va_start(args, format);
+    vsnprintf(list + used, size - used, format, args);
+    va_end(args);
+}
+
 bool text_ends_with(const char *text, const char *end)
 {
     size_t len = strlen(text), end_len = strlen(end);

@@ -35,6 +35,11 @@ char *text_take(struct text *text);
 
 void text_free(struct text *text); /* leaves {0} */
 
+/* Appends an item to the string in the @size bytes at @list, after @separator unless that string is
+ * empty. What does not fit is cut off. */
+void text_join(char *list, size_t size, const char *separator, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+
 bool text_ends_with(const char *text, const char *end);
 bool text_starts_with(const char *text, const char *start);
 

@@ -106,6 +106,22 @@ static void timestamps_have_offsets_and_limits(void **state)
     rfc3339_format(us, 3, text);
     assert_string_equal(text, "1970-01-02T00:00:00.123Z");
     assert_int_equal(rfc3339_format(-1, 0, text), 0);
+    assert_int_equal(rfc3339_read("1970-01-01T00:00:02Z"), 2 * RFC3339_SECOND);
+    assert_int_equal(rfc3339_read("1970-01-01T00:00:02"), 0);
+    assert_int_equal(rfc3339_read(NULL), 0);
+}
+
+static void a_joined_list_is_cut_at_its_size(void **state)
+{
+    char list[10] = "";
+
+    (void)state;
+    text_join(list, sizeof list, ", ", "pi%d", 1);
+    text_join(list, sizeof list, ", ", "pi%d", 2);
+    assert_string_equal(list, "pi1, pi2");
+    text_join(list, sizeof list, ", ", "pi%d", 3);
+    text_join(list, sizeof list, ", ", "pi%d", 4);
+    assert_string_equal(list, "pi1, pi2,");
 }
 
 static void base64_agrees_with_libsodium(void **state)
@@ -141,6 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(text_grows_across_every_boundary),
         cmocka_unit_test(failed_text_stays_failed),
+        cmocka_unit_test(a_joined_list_is_cut_at_its_size),
         cmocka_unit_test(timestamps_agree_with_libc),
         cmocka_unit_test(the_calendar_reaches_beyond_32_bits),
         cmocka_unit_test(timestamps_have_offsets_and_limits),
