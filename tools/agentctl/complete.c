@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/kinds.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define TOKEN_MAX 64
@@ -126,14 +127,12 @@ static void offer_names(const struct context *context, const char *prefix, const
 {
     struct context brief = *context;
     const char *before = "";
-    json_t *document = NULL;
+    json_t *document;
     const json_t *item;
-    struct err err;
     size_t i;
 
     brief.timeout_s = REQUEST_TIMEOUT_S;
-    if (client_request(&brief, "GET", path, NULL, &document, NULL, &err) != ERR_NONE)
-        return;
+    document = client_get(&brief, path, NULL);
     json_array_foreach(json_object_get(document, "items"), i, item)
     {
         const char *text = member_string(item, name);
@@ -144,21 +143,26 @@ static void offer_names(const struct context *context, const char *prefix, const
     json_decref(document);
 }
 
+static void offer_list(const char *prefix, const char *const *texts)
+{
+    for (; *texts != NULL; texts++)
+        offer_text(prefix, *texts);
+}
+
 static void offer_placeholder(const struct context *context, const char *command,
                               const char *placeholder, const char *prefix)
 {
-    static const char *const files[] = {"FILE",       "DIR",  "PROGRAM",
-                                        "REPOSITORY", "PATH", "[KEY=]FILE"};
-    static const char *const levels[] = {"trace", "debug", "info", "warning", "error", "fatal"};
+    static const char *const files[] = {"FILE", "DIR",        "PROGRAM", "REPOSITORY",
+                                        "PATH", "[KEY=]FILE", NULL};
+    static const char *const levels[] = {"trace", "debug", "info", "warning",
+                                         "error", "fatal", NULL};
 
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
-        if (strcmp(placeholder, files[i]) == 0)
-            puts("/");
-    for (size_t i = 0; strcmp(placeholder, "LEVEL") == 0 && i < sizeof levels / sizeof levels[0];
-         i++)
-        offer_text(prefix, levels[i]);
-    for (size_t i = 0; strcmp(placeholder, "FORM") == 0 && form_names[i] != NULL; i++)
-        offer_text(prefix, form_names[i]);
+    if (text_list_has(files, placeholder))
+        puts("/");
+    if (strcmp(placeholder, "LEVEL") == 0)
+        offer_list(prefix, levels);
+    if (strcmp(placeholder, "FORM") == 0)
+        offer_list(prefix, form_names);
     for (int i = 0; strcmp(placeholder, "KIND") == 0 && i < KIND_COUNT; i++)
         offer_text(prefix, kinds[i].name);
     if (strcmp(placeholder, "WORKLOAD") == 0 ||
@@ -171,9 +175,7 @@ static void offer_placeholder(const struct context *context, const char *command
     else if (strcmp(placeholder, "ADDRESS") == 0 && strcmp(command, "vip") == 0)
         offer_names(context, prefix, "/v1/vips", "name");
     else if (strcmp(placeholder, "CONDITION") == 0)
-        for (const char *const *c = (const char *const[]){"healthy", "members=", "commit=", NULL};
-             *c != NULL; c++)
-            offer_text(prefix, *c);
+        offer_list(prefix, (const char *const[]){"healthy", "members=", "commit=", NULL});
     else if (islower((unsigned char)placeholder[0]))
         offer_text(prefix, placeholder);
 }

@@ -7,12 +7,24 @@
 #include <unistd.h>
 
 #include "agent/sys/os_terminal.h"
+#include "proto/base/shorten.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 int fail(const struct err *err)
 {
     fprintf(stderr, "agentctl: %s\n", err->text);
     return err_exit_status(err->code);
+}
+
+int fail_with(int code, const char *format, ...)
+{
+    struct err err = {.code = code};
+    va_list args;
+
+    va_start(args, format);
+    shorten_vformat(err.text, sizeof err.text, format, args);
+    va_end(args);
+    return fail(&err);
 }
 
 int usage(const char *name, const char *format, ...)
@@ -38,10 +50,8 @@ static int execute(const struct context *context, const struct command *command,
                      ? watch(context, command, argc, argv)
                      : command->run(context, argc, argv);
 
-    if (fflush(stdout) != 0 || ferror(stdout)) {
-        fprintf(stderr, "agentctl: the output cannot be written\n");
-        return 1;
-    }
+    if (fflush(stdout) != 0 || ferror(stdout))
+        return fail_with(ERR_IO, "the output cannot be written");
     return status;
 }
 
@@ -70,8 +80,7 @@ static int execute_remotely(struct context *context, const struct command *comma
 
 static int no_memory(void)
 {
-    fprintf(stderr, "agentctl: %s\n", err_text(ERR_NOMEM));
-    return 1;
+    return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 }
 
 static int run(struct context *context, const struct command_line *line)

@@ -47,29 +47,25 @@ static size_t split_ssh_command(const char *args[SSH_ARGS_MAX], char **copy)
 }
 
 /* Appends a space and @arg in single quotes, so that any shell reads it literally. */
-static void put_quoted(FILE *out, const char *arg)
+static void put_quoted(struct text *out, const char *arg)
 {
-    fputs(" '", out);
+    text_put(out, " '");
     for (; *arg != '\0'; arg++)
-        fputs(*arg == '\'' ? "'\\''" : (char[]){*arg, '\0'}, out);
-    fputc('\'', out);
+        text_put(out, "%s", *arg == '\'' ? "'\\''" : (char[]){*arg, '\0'});
+    text_put(out, "'");
 }
 
 /* Builds the remote command: "exec sh -c 'script' agentctl 'argument' 'argument'". */
 static char *build_shell_line(const char *script, int argc, char *const *argv)
 {
-    char *line = NULL;
-    size_t size;
-    FILE *out = open_memstream(&line, &size);
+    struct text line = {0};
 
-    if (out == NULL)
-        return NULL;
-    fputs("exec sh -c", out);
-    put_quoted(out, script);
-    fputs(" agentctl", out);
+    text_put(&line, "exec sh -c");
+    put_quoted(&line, script);
+    text_put(&line, " agentctl");
     for (int i = 0; i < argc; i++)
-        put_quoted(out, argv[i]);
-    return fclose(out) == 0 ? line : NULL;
+        put_quoted(&line, argv[i]);
+    return text_take(&line);
 }
 
 /* When the output is redirected, ssh gets no terminal, which would corrupt it. The passphrase is
@@ -129,16 +125,13 @@ int remote_run(const struct context *context)
 static void run_tunnel(const char *host, const char *folder, const char *socket)
 {
     const char *args[SSH_ARGS_MAX + 16] = {"sh", "-c", cleanup_script, "sh", folder};
-    const char *ssh[SSH_ARGS_MAX];
     char *arguments[] = {(char *)socket};
     char *copy, *forward = NULL;
-    size_t count = 5, ssh_count = split_ssh_command(ssh, &copy);
+    size_t count = 5 + split_ssh_command(args + 5, &copy);
     char *line = build_shell_line(wait_script, 1, arguments);
 
     if (copy == NULL || line == NULL || asprintf(&forward, "%s/agent.sock:%s", folder, socket) < 0)
         _exit(127);
-    memcpy(args + count, ssh, ssh_count * sizeof *ssh);
-    count += ssh_count;
     for (const char *const *arg = (const char *const[]){"-T", "-o", "ExitOnForwardFailure=yes",
                                                         "-L", forward, "--", host, line, NULL};
          *arg != NULL; arg++)

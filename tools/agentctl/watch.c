@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/lib/agentctl.h"
 
@@ -68,8 +68,6 @@ int capture_output(const struct context *context, const struct command *command,
 
 int watch(const struct context *context, const struct command *command, int argc, char **argv)
 {
-    const struct timespec pause = {.tv_nsec = INTERVAL_MS % 1000 * 1000000L,
-                                   .tv_sec = INTERVAL_MS / 1000};
     bool screen = isatty(STDOUT_FILENO);
     struct output before = {0};
 
@@ -92,6 +90,6 @@ int watch(const struct context *context, const struct command *command, int argc
             free_output(&before);
             return status == 2 ? 2 : 1;
         }
-        nanosleep(&pause, NULL);
+        os_clock_sleep(INTERVAL_MS);
     }
 }

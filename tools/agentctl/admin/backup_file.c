@@ -80,7 +80,7 @@ static int write_bytes(FILE *out, const void *data, size_t len, struct err *err)
 {
     if (fwrite(data, 1, len, out) == len)
         return ERR_NONE;
-    return err_errno(err, errno == ENOSPC ? ERR_NOSPACE : ERR_IO, errno, "write the backup");
+    return err_errno(err, ERR_IO, errno, "write the backup");
 }
 
 int backup_write_begin(struct backup_writer *writer, FILE *out, const char *passphrase, size_t len,
@@ -135,7 +135,7 @@ int backup_write_end(struct backup_writer *writer, bool good, struct err *err)
     if (good)
         rc = seal_piece(writer, true, err);
     if (good && rc == ERR_NONE && fflush(writer->out) != 0)
-        rc = err_errno(err, errno == ENOSPC ? ERR_NOSPACE : ERR_IO, errno, "write the backup");
+        rc = err_errno(err, ERR_IO, errno, "write the backup");
     backup_free(writer->backup);
     keys_wipe(writer->piece, sizeof writer->piece);
     return rc;

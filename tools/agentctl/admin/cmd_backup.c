@@ -20,8 +20,9 @@
 struct backup_job {
     struct backup_writer writer;
     const char *state_dir;
-    bool with_claims;
-    char store[64]; /* file name of the database snapshot that the agent made */
+    const char *store;      /* file name of the database snapshot that the agent made */
+    const char *passphrase; /* NULL: the archive is plain, and has the claims of the data folders */
+    size_t passphrase_len;
     struct err *err;
 };
 
@@ -147,7 +148,7 @@ static int add_state(struct backup_job *s)
     }
     if (rc == ERR_NONE)
         rc = add_entry(s, BACKUP_PUSHERS, "authorized_keys", 1);
-    if (rc == ERR_NONE && s->with_claims)
+    if (rc == ERR_NONE && s->passphrase == NULL)
         rc = add_entry(s, "data", "claims", 1);
     if (rc == ERR_NONE)
         rc = add_file(s, s->store, "covey.db");
@@ -160,9 +161,9 @@ static int add_state(struct backup_job *s)
 
 /* ---- the command ---- */
 
-static int write_backup(struct backup_job *s, FILE *out, const char *passphrase, size_t len)
+static int write_backup(struct backup_job *s, FILE *out)
 {
-    int rc = backup_write_begin(&s->writer, out, passphrase, len, s->err);
+    int rc = backup_write_begin(&s->writer, out, s->passphrase, s->passphrase_len, s->err);
     int end;
 
     if (rc == ERR_NONE)
@@ -183,12 +184,10 @@ static bool chown_to_sudo_user(int fd)
 }
 
 /* Writes to a duplicate of @fd, which bypasses the output filter of stdout. */
-static int write_backup_to(struct backup_job *s, int fd, const char *name, const char *passphrase,
-                           size_t len)
+static int write_backup_to(struct backup_job *s, int fd, const char *name)
 {
     FILE *out = fdopen(dup(fd), "w");
-    int rc = out != NULL ? write_backup(s, out, passphrase, len)
-                         : err_errno(s->err, ERR_IO, errno, "write %s", name);
+    int rc = out != NULL ? write_backup(s, out) : err_errno(s->err, ERR_IO, errno, "write %s", name);
 
     if (out != NULL && fclose(out) != 0 && rc == ERR_NONE)
         rc = err_errno(s->err, ERR_IO, errno, "write %s", name);
@@ -196,20 +195,19 @@ static int write_backup_to(struct backup_job *s, int fd, const char *name, const
 }
 
 /* Replaces @path atomically; "-" is standard output. */
-static int write_backup_file(struct backup_job *s, const char *path, const char *passphrase,
-                             size_t len)
+static int write_backup_file(struct backup_job *s, const char *path)
 {
     struct os_replacement file;
     int rc;
 
     if (strcmp(path, "-") == 0)
-        return write_backup_to(s, STDOUT_FILENO, "the output", passphrase, len);
+        return write_backup_to(s, STDOUT_FILENO, "the output");
     rc = os_file_begin(&file, AT_FDCWD, path, 0600, s->err);
     if (rc != ERR_NONE)
         return rc;
-    if (passphrase != NULL)
+    if (s->passphrase != NULL)
         (void)chown_to_sudo_user(file.fd);
-    rc = write_backup_to(s, file.fd, path, passphrase, len);
+    rc = write_backup_to(s, file.fd, path);
     if (rc == ERR_NONE)
         return os_file_commit(&file, OS_DURABLE, s->err);
     os_file_abort(&file);
@@ -232,25 +230,20 @@ void backup_note(const char *state_dir)
 static int back_up_node(const struct context *context, const char *path, const char *passphrase,
                         size_t len, struct err *err)
 {
-    struct backup_job *s = calloc(1, sizeof *s);
+    struct backup_job s = {.passphrase = passphrase, .passphrase_len = len, .err = err};
     json_t *answer = NULL;
     char copy[PATH_SIZE];
-    int rc = ERR_NOMEM;
+    int rc = client_post(context, "/v1/backup", NULL, &answer, err);
 
-    if (s == NULL)
-        return err_set(err, rc, "%s", err_text(rc));
-    rc = client_request(context, "POST", "/v1/backup", NULL, &answer, NULL, err);
-    if (rc == ERR_NONE) {
-        s->err = err;
-        s->with_claims = passphrase == NULL;
-        s->state_dir = member_string(answer, "stateDir");
-        snprintf(s->store, sizeof s->store, "%s", member_string(answer, "store"));
-        rc = write_backup_file(s, path, passphrase, len);
-        snprintf(copy, sizeof copy, "%s/%s", s->state_dir, s->store);
-        unlink(copy);
-    }
+    if (rc != ERR_NONE)
+        return rc;
+    s.state_dir = member_string(answer, "stateDir");
+    s.store = member_string(answer, "store");
+    rc = write_backup_file(&s, path);
+    snprintf(copy, sizeof copy, "%s/%s", s.state_dir, s.store);
+    unlink(copy);
     if (rc == ERR_NONE && passphrase != NULL) {
-        backup_note(s->state_dir);
+        backup_note(s.state_dir);
         if (!context->quiet)
             fprintf(stderr,
                     "%s is backed up%s. Keep the file off this Pi, and the passphrase elsewhere: "
@@ -259,7 +252,6 @@ static int back_up_node(const struct context *context, const char *path, const c
                     member_true(answer, "holder") ? ", cluster key included" : "");
     }
     json_decref(answer);
-    free(s);
     return rc;
 }
 

@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agent/desired/versions.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/lib/agentctl.h"
 
@@ -63,13 +63,10 @@ static void warn_of_older_node(const json_t *nodes, const char *absent)
 
 static void warn_of_absent_nodes(const struct context *context, bool has_joined)
 {
+    json_t *members = client_get(context, "/v1/members", NULL);
     const json_t *node;
-    json_t *members = NULL;
-    struct err err;
     size_t i;
 
-    if (client_request(context, "GET", "/v1/members", NULL, &members, NULL, &err) != ERR_NONE)
-        return;
     json_array_foreach(json_object_get(members, "items"), i, node)
     {
         const char *name = member_string(node, "name");
@@ -104,7 +101,6 @@ static int token_create(const struct context *context, int argc, char **argv)
     status = post(context, "/v1/tokens", body, "token");
     if (status == 0)
         warn_of_absent_nodes(context, false);
-    json_decref(body);
     return status;
 }
 
@@ -145,17 +141,13 @@ static int token_add(const struct context *context, const char *argument)
     char buffer[TYPED_MAX];
     json_t *body = json_pack("{s:s, s:i}", "token", read_token(argument, buffer, sizeof buffer),
                              "ttlSeconds", 30 * 86400);
-    int status = post(context, "/v1/tokens", body, "id");
 
-    json_decref(body);
-    return status;
+    return post(context, "/v1/tokens", body, "id");
 }
 
 static int cmd_token(const struct context *context, int argc, char **argv)
 {
     const char *verb = argc > 0 ? argv[0] : "";
-    json_t *body;
-    int status;
 
     if (strcmp(verb, "create") == 0)
         return token_create(context, argc - 1, argv + 1);
@@ -167,29 +159,20 @@ static int cmd_token(const struct context *context, int argc, char **argv)
         return usage("token", "needs a verb: create, add, list or revoke");
     if (argc != 2)
         return usage("token", "revoke needs the id of one token");
-    body = json_pack("{s:s}", "id", argv[1]);
-    status = post(context, "/v1/tokens/revoke", body, "message");
-    json_decref(body);
-    return status;
+    return post(context, "/v1/tokens/revoke", json_pack("{s:s}", "id", argv[1]), "message");
 }
 
 /* A node that has just joined knows only the one that admitted it. False: a voter stays absent. */
 static bool await_voters(const struct context *context)
 {
-    const struct timespec pause = {.tv_nsec = VOTERS_POLL_MS * 1000000L};
-
     for (int waited = 0; waited < VOTERS_WAIT_MS; waited += VOTERS_POLL_MS) {
-        json_t *members = NULL;
-        struct err err;
-        bool absent;
+        json_t *members = client_get(context, "/v1/members", NULL); /* NULL: not approved yet */
+        bool absent = json_is_false(json_object_get(members, "votersAlive"));
 
-        if (client_request(context, "GET", "/v1/members", NULL, &members, NULL, &err) != ERR_NONE)
-            return true; /* it still waits for approval */
-        absent = json_is_false(json_object_get(members, "votersAlive"));
         json_decref(members);
         if (!absent)
             return true;
-        nanosleep(&pause, NULL);
+        os_clock_sleep(VOTERS_POLL_MS);
     }
     return false;
 }
@@ -219,7 +202,6 @@ static int cmd_join(const struct context *context, int argc, char **argv)
     fflush(stdout);
     if (status == 0 && !await_voters(context))
         warn_of_absent_nodes(context, true);
-    json_decref(body);
     return status;
 }
 
@@ -227,7 +209,6 @@ static int set_drain(const struct context *context, const char *name, int argc, 
                      bool drain)
 {
     json_t *body;
-    int status;
 
     if (argc > 1)
         return usage(name,
@@ -235,9 +216,7 @@ static int set_drain(const struct context *context, const char *name, int argc, 
     body = json_pack("{s:b, s:s*}", "drain", (int)drain, "node", argc == 1 ? argv[0] : NULL);
     if (body == NULL)
         return usage(name, "\"%s\" is not a valid node name", argv[0]);
-    status = post(context, "/v1/drain", body, "message");
-    json_decref(body);
-    return status;
+    return post(context, "/v1/drain", body, "message");
 }
 
 static int cmd_drain(const struct context *context, int argc, char **argv)

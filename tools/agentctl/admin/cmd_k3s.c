@@ -15,7 +15,7 @@ static int cmd_k3s(const struct context *context, int argc, char **argv)
                                            "k3s",        "commit", "cluster"};
     const char *args[2 + 7 + ARGS_MAX + 1] = {"agent-kube", "adopt"};
     char program[PATH_MAX], folder[PATH_MAX];
-    json_t *applier = NULL;
+    json_t *applier;
     const char *flags[ARGS_MAX];
     size_t flag_count = 0;
     bool hands_over = argc > 0 && strcmp(argv[0], "hand-over") == 0;
@@ -27,15 +27,13 @@ static int cmd_k3s(const struct context *context, int argc, char **argv)
     if (argc < 1 || (size_t)argc + flag_count > ARGS_MAX ||
         (strcmp(argv[0], "adopt") != 0 && strcmp(argv[0], "remove") != 0 && !hands_over))
         return usage("k3s", "expects adopt, hand-over, remove flux or remove metallb");
-    if (client_request(context, "GET", hands_over ? "/v1/k3s/applier?any=1" : "/v1/k3s/applier",
-                       NULL, &applier, NULL, &err) != ERR_NONE)
+    applier = client_get(context, hands_over ? "/v1/k3s/applier?any=1" : "/v1/k3s/applier", &err);
+    if (applier == NULL)
         return fail(&err);
     if (hands_over && !member_true(applier, "flux") && !option_given(context, "--dry-run")) {
         json_decref(applier);
-        err_set(&err, ERR_CONFLICT,
-                "Covey still applies to k3s: first add sync: {applier: flux} to the spec of "
-                "cluster.yaml, and push");
-        return fail(&err);
+        return fail_with(ERR_CONFLICT, "Covey still applies to k3s: first add sync: {applier: "
+                                       "flux} to the spec of cluster.yaml, and push");
     }
     snprintf(folder, sizeof folder, "%s/k3s-adopt", member_string(applier, "runDir"));
     for (size_t i = 0; i < 6; i++)

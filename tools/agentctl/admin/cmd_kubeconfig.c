@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/admin/kube_file.h"
 
@@ -31,27 +32,23 @@ static char *format_config(const json_t *document)
     const char *original = member_string(document, "kubeconfig");
     const char *name = member_string(document, "cluster");
     const char *values[3];
-    size_t lengths[3], size;
-    char *text = NULL;
-    FILE *out;
+    struct text out = {0};
+    size_t lengths[3];
 
     for (size_t i = 0; i < 3; i++)
         if ((values[i] = find_value(original, keys[i], &lengths[i])) == NULL)
             return NULL;
-    out = open_memstream(&text, &size);
-    if (out == NULL)
-        return NULL;
-    fprintf(out,
-            "apiVersion: v1\nkind: Config\nclusters:\n- name: %s\n  cluster:\n    server: %s\n"
-            "    tls-server-name: kubernetes\n    %s: %.*s\n",
-            name, member_string(document, "server"), keys[0], (int)lengths[0], values[0]);
-    fprintf(out, "users:\n- name: %s\n  user:\n    %s: %.*s\n    %s: %.*s\n", name, keys[1],
-            (int)lengths[1], values[1], keys[2], (int)lengths[2], values[2]);
-    fprintf(out,
-            "contexts:\n- name: %s\n  context:\n    cluster: %s\n    user: %s\n"
-            "current-context: %s\n",
-            name, name, name, name);
-    return fclose(out) == 0 ? text : NULL;
+    text_put(&out,
+             "apiVersion: v1\nkind: Config\nclusters:\n- name: %s\n  cluster:\n    server: %s\n"
+             "    tls-server-name: kubernetes\n    %s: %.*s\n",
+             name, member_string(document, "server"), keys[0], (int)lengths[0], values[0]);
+    text_put(&out, "users:\n- name: %s\n  user:\n    %s: %.*s\n    %s: %.*s\n", name, keys[1],
+             (int)lengths[1], values[1], keys[2], (int)lengths[2], values[2]);
+    text_put(&out,
+             "contexts:\n- name: %s\n  context:\n    cluster: %s\n    user: %s\n"
+             "current-context: %s\n",
+             name, name, name, name);
+    return text_take(&out);
 }
 
 /* Merges @text into the first file of KUBECONFIG, as kubectl does, or into ~/.kube/config. */

@@ -38,21 +38,11 @@ static void print_nodes(const struct context *context, const json_t *document)
                "shows there, then: agentctl node approve FINGERPRINT\n");
 }
 
-static int change(const struct context *context, const char *path, const char *field,
-                  const char *value)
-{
-    json_t *body = json_pack("{s:s}", field, value);
-    int status = post(context, path, body, "message");
-
-    json_decref(body);
-    return status;
-}
-
 static int revoke_node(const struct context *context, const char *node)
 {
     if (!confirm_revocation(context, node, false))
         return err_exit_status(ERR_CONFLICT);
-    return change(context, "/v1/nodes/revoke", "node", node);
+    return post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", node), "message");
 }
 
 static int cmd_node(const struct context *context, int argc, char **argv)
@@ -62,7 +52,8 @@ static int cmd_node(const struct context *context, int argc, char **argv)
     if (strcmp(verb, "list") == 0 && argc <= 1)
         return show(context, "/v1/nodes", print_nodes);
     if (strcmp(verb, "approve") == 0)
-        return argc == 2 ? change(context, "/v1/nodes/approve", "fingerprint", argv[1])
+        return argc == 2 ? post(context, "/v1/nodes/approve",
+                                json_pack("{s:s}", "fingerprint", argv[1]), "message")
                          : usage("node", "approve needs the fingerprint of one node");
     if (strcmp(verb, "revoke") == 0)
         return argc == 2 ? revoke_node(context, argv[1])
@@ -103,13 +94,12 @@ static void print_keys(const struct context *context, const json_t *document)
 
 static int keys_status(const struct context *context)
 {
-    json_t *document = NULL;
     struct err err;
-    int status;
+    json_t *document = client_get(context, "/v1/keys", &err);
+    int status = member_true(document, "agreed") ? 0 : err_exit_status(ERR_DEGRADED);
 
-    if (client_request(context, "GET", "/v1/keys", NULL, &document, NULL, &err) != ERR_NONE)
+    if (document == NULL)
         return fail(&err);
-    status = member_true(document, "agreed") ? 0 : err_exit_status(ERR_DEGRADED);
     if (context->json)
         print_json(context, document);
     else if (!context->quiet)

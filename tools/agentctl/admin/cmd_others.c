@@ -8,10 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/agentctl/admin/others.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
-
-#define NODE_MAX 384 /* bytes of NAME=ADDRESS */
 
 void find_helper_program(const char *name, char *path)
 {
@@ -27,13 +25,12 @@ void find_helper_program(const char *name, char *path)
     snprintf(path, PATH_MAX, "/usr/libexec/covey/%s", name);
 }
 
-/* Only returns if it fails. */
-static void run_script(const struct context *context, const char *name, char **argv,
-                       struct err *err)
+/* Runs the script that @argv[0] names. Only returns if it fails. */
+static void run_script(const struct context *context, char **argv, struct err *err)
 {
     char path[PATH_MAX];
 
-    find_helper_program(name, path);
+    find_helper_program(argv[0], path);
     if (setenv("COVEY_SOCKET", context->socket, 1) == 0)
         execv(path, argv);
     err_errno(err, ERR_IO, errno, "run %s", path);
@@ -43,17 +40,11 @@ static void run_script(const struct context *context, const char *name, char **a
  */
 static char *format_member(const json_t *node)
 {
-    const char *address = member_string(node, "address");
-    char *text = malloc(NODE_MAX);
+    const char *address = member_true(node, "self") ? "" : member_string(node, "address");
+    struct text text = {0};
 
-    if (text == NULL)
-        return NULL;
-    if (member_true(node, "self"))
-        snprintf(text, NODE_MAX, "%s=", member_string(node, "name"));
-    else
-        snprintf(text, NODE_MAX, "%s=%.*s", member_string(node, "name"), (int)strcspn(address, ":"),
-                 address);
-    return text;
+    text_put(&text, "%s=%.*s", member_string(node, "name"), (int)strcspn(address, ":"), address);
+    return text_take(&text);
 }
 
 /* Appends the members to @argv, or with @app those that run an instance of it. This node comes
@@ -91,16 +82,18 @@ static bool add_members(const json_t *nodes, const json_t *app, bool allow_unrea
 }
 
 /* Builds the start of a script's arguments: its name, the command's positional arguments, and the
- * command's options except @consumed. @extra more fit after those *@count. NULL: out of memory. */
+ * command's options except @consumed. @extra more fit after those *@count. NULL: ERR_NOMEM. */
 static char **build_arguments(const struct context *context, const char *script,
-                              const char *consumed, size_t extra, size_t *count)
+                              const char *consumed, size_t extra, size_t *count, struct err *err)
 {
     const struct command_line *line = context->line;
     char **argv =
         (char **)calloc((size_t)line->argc + 2 * line->option_count + extra + 2, sizeof *argv);
 
-    if (argv == NULL)
+    if (argv == NULL) {
+        err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
         return NULL;
+    }
     *count = 0;
     argv[(*count)++] = (char *)script;
     for (int i = 0; i < line->argc; i++)
@@ -119,30 +112,21 @@ static char **build_arguments(const struct context *context, const char *script,
 static int run_on_members(const struct context *context, const char *script, const char *consumed,
                           const char *app)
 {
-    json_t *status = NULL;
-    json_t *apps = NULL;
-    const json_t *nodes;
-    const json_t *found;
     struct err err;
-    char **args;
+    json_t *status = client_get(context, "/v1/status", &err);
+    json_t *apps = status != NULL && app != NULL ? client_get(context, "/v1/apps", &err) : NULL;
+    const json_t *found = member_find(json_object_get(apps, "items"), "name", app);
+    const json_t *nodes = json_object_get(status, "nodes");
+    char **args = NULL;
     size_t count = 0;
 
-    if (client_request(context, "GET", "/v1/status", NULL, &status, NULL, &err) != ERR_NONE ||
-        (app != NULL &&
-         client_request(context, "GET", "/v1/apps", NULL, &apps, NULL, &err) != ERR_NONE)) {
-        json_decref(status);
-        return fail(&err);
-    }
-    found = member_find(json_object_get(apps, "items"), "name", app);
-    nodes = json_object_get(status, "nodes");
-    args = build_arguments(context, script, consumed, json_array_size(nodes) + 1, &count);
-    if (args == NULL) {
-        err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    } else if (app != NULL && found == NULL) {
+    if (apps != NULL && found == NULL)
         err_set(&err, ERR_NOTFOUND, "there is no app %s: agentctl apps", app);
-    } else if (add_members(nodes, found, false, args + count + 1, &err)) {
+    else if (status != NULL && (app == NULL || apps != NULL))
+        args = build_arguments(context, script, consumed, json_array_size(nodes) + 1, &count, &err);
+    if (args != NULL && add_members(nodes, found, false, args + count + 1, &err)) {
         args[count] = "--";
-        run_script(context, script, args, &err);
+        run_script(context, args, &err);
     }
     json_decref(status);
     json_decref(apps);
@@ -155,25 +139,21 @@ int others_report(const struct context *context)
 {
     char host[HOST_NAME_MAX + 1] = "";
     char self[HOST_NAME_MAX + 2];
-    json_t *status = NULL;
-    const json_t *nodes;
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const json_t *nodes = json_object_get(status, "nodes");
     struct err err;
-    char **args;
     size_t count = 0;
+    char **args = build_arguments(context, "agent-report", "--report", json_array_size(nodes) + 2,
+                                  &count, &err);
 
-    client_request(context, "GET", "/v1/status", NULL, &status, NULL, &err);
-    nodes = json_object_get(status, "nodes");
-    args = build_arguments(context, "agent-report", "--report", json_array_size(nodes) + 2, &count);
-    if (args == NULL) {
-        err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    } else {
+    if (args != NULL) {
         args[count] = "--";
         if (!add_members(nodes, NULL, true, args + count + 1, &err)) {
             gethostname(host, sizeof host - 1);
             snprintf(self, sizeof self, "%s=", host);
             args[count + 1] = self;
         }
-        run_script(context, args[0], args, &err);
+        run_script(context, args, &err);
     }
     json_decref(status);
     free(args);
@@ -210,11 +190,9 @@ static int cmd_software(const struct context *context, int argc, char **argv)
         return usage("software", "installs one program at a time");
     if (app != NULL)
         return run_on_members(context, "agent-software", "--app", app);
-    args = build_arguments(context, "agent-software", "--app", 0, &count);
+    args = build_arguments(context, "agent-software", "--app", 0, &count, &err);
     if (args != NULL)
-        run_script(context, args[0], args, &err);
-    else
-        err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        run_script(context, args, &err);
     free((void *)args);
     return fail(&err);
 }

@@ -64,7 +64,7 @@ static int check_result(const struct context *context, json_t *document,
                      "that range contains the router, %s. Choose addresses that no host uses",
                      member_string(network, "router"));
     if (rc == ERR_NONE)
-        rc = parse_commit_files(document, NULL, NULL, &next, err);
+        rc = parse_commit_files(document, &next, err);
     if (rc == ERR_NONE && next->vip_count > (uint64_t)span + 1)
         rc = err_set(err, ERR_INVALID,
                      "that range is too small for the %zu virtual IPs. Give its first and its last "
@@ -80,31 +80,13 @@ static int check_result(const struct context *context, json_t *document,
     return rc;
 }
 
-static int commit_files(const struct context *context, json_t *changed, const char *range,
-                        json_t **done, struct err *err)
-{
-    json_t *body = json_pack("{s:O, s:o}", "files", changed, "subject",
-                             json_sprintf("Move the pool to %s", range));
-    json_t *proposal = NULL;
-    int rc = client_request(context, "POST", "/v1/files", body, &proposal, NULL, err);
-
-    if (rc == ERR_NONE)
-        rc = submit_commit(context, proposal, option_value(context, "--key"), done, err);
-    json_decref(proposal);
-    json_decref(body);
-    return rc;
-}
-
 static int read_pool(const struct context *context, json_t **document, struct pool_move *move,
                      struct err *err)
 {
-    struct desired *now = NULL;
-    int rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, document, NULL, err);
+    struct desired *now = fetch_desired(context, "/v1/files?rev=branch", document, err);
 
-    if (rc == ERR_NONE)
-        rc = parse_commit_files(*document, NULL, NULL, &now, err);
-    if (rc != ERR_NONE)
-        return rc;
+    if (now == NULL)
+        return err->code;
     move->old_first = now->pool_first;
     move->old_last = now->pool_last;
     desired_free(now);
@@ -131,7 +113,10 @@ static int cmd_pool(const struct context *context, int argc, char **argv)
     if (rc == ERR_NONE)
         rc = check_result(context, document, &move, &err);
     if (rc == ERR_NONE && json_object_size(changed) > 0)
-        rc = commit_files(context, changed, argv[0], &done, &err);
+        rc = submit_files(context,
+                          json_pack("{s:O, s:o}", "files", changed, "subject",
+                                    json_sprintf("Move the pool to %s", argv[0])),
+                          NULL, &done, &err);
     if (rc == ERR_NONE && done != NULL && context->json)
         print_json(context, done);
     else if (rc == ERR_NONE && done != NULL && !context->quiet)

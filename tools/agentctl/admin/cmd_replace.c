@@ -1,7 +1,6 @@
 /* agentctl node replace: revokes a node and creates a token with which a new SD card takes its
  * name. */
 #include <stdio.h>
-#include <string.h>
 
 #include "tools/agentctl/data/data.h"
 
@@ -10,40 +9,31 @@
 /* Returns the agent's error, except that a node that is already revoked counts as success. */
 static int revoke_node(const struct context *context, const char *node, struct err *err)
 {
-    json_t *body = json_pack("{s:s}", "node", node);
-    json_t *nodes = NULL;
+    int rc = client_post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", node), NULL, err);
+    json_t *nodes = rc != ERR_NONE ? client_get(context, "/v1/nodes", NULL) : NULL;
+    bool was_revoked = false, is_member = false;
     const json_t *item;
     size_t i;
-    int rc = client_request(context, "POST", "/v1/nodes/revoke", body, NULL, NULL, err);
 
-    json_decref(body);
-    if (rc == ERR_NONE ||
-        client_request(context, "GET", "/v1/nodes", NULL, &nodes, NULL, NULL) != 0)
-        return rc;
     json_array_foreach(json_object_get(nodes, "items"), i, item)
     {
-        if (strcmp(member_string(item, "name"), node) != 0)
-            continue;
-        if (strcmp(member_string(item, "state"), "revoked") != 0) { /* it is still a member */
-            json_decref(nodes);
-            return rc;
-        }
-        err->code = ERR_NONE;
+        was_revoked |= member_is(item, "name", node) && member_is(item, "state", "revoked");
+        is_member |= member_is(item, "name", node) && !member_is(item, "state", "revoked");
     }
     json_decref(nodes);
-    return err->code;
+    return was_revoked && !is_member ? ERR_NONE : rc;
 }
 
 int node_replace(const struct context *context, const char *node)
 {
-    json_t *body, *token = NULL, *status = NULL;
+    json_t *body, *token = NULL, *status;
     struct err err = {0};
     int rc;
 
     if (!confirm_revocation(context, node, true))
         return err_exit_status(ERR_CONFLICT);
     body = json_pack("{s:i, s:i, s:s}", "ttlSeconds", TOKEN_S, "uses", 1, "replaces", node);
-    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
+    status = client_get(context, "/v1/status", NULL);
     rc = revoke_node(context, node, &err);
     if (rc == ERR_NONE)
         rc = client_request(context, "POST", "/v1/tokens", body, &token, NULL, &err);

@@ -51,7 +51,7 @@ static int write_file(struct restore_job *r, const struct archive_file *file, st
         close(r->fd);
     r->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (r->fd < 0 || fchmod(r->fd, file->mode) != 0)
-        return err_errno(err, errno == ENOSPC ? ERR_NOSPACE : ERR_IO, errno, "write %s", path);
+        return err_errno(err, ERR_IO, errno, "write %s", path);
     return ERR_NONE;
 }
 
@@ -77,8 +77,7 @@ static int on_archive_content(void *context, const uint8_t *data, size_t len, st
     }
     if (r->member || os_write_all(r->fd, data, len))
         return ERR_NONE;
-    return err_errno(err, errno == ENOSPC ? ERR_NOSPACE : ERR_IO, errno,
-                     "write the restored files");
+    return err_errno(err, ERR_IO, errno, "write the restored files");
 }
 
 /* ---- a member gets the cluster key ---- */
@@ -191,18 +190,21 @@ static int move_all_staged(const struct restore_job *r, struct err *err)
 
 /* ---- the command ---- */
 
-/* Finds the state directory and whether it belongs to a member. An agent that uses it and has not
- * joined a cluster must be stopped first. */
-static int find_state_dir(const struct context *context, struct restore_job *r, struct err *err)
+/* Begins @r: finds the state directory and whether it belongs to a member. An agent that uses it
+ * and has not joined a cluster must be stopped first. */
+static int begin_job(const struct context *context, struct restore_job *r, struct err *err)
 {
-    char path[PATH_SIZE + 16];
-    json_t *status = NULL;
-    bool runs = client_request(context, "GET", "/v1/status", NULL, &status, NULL, err) == ERR_NONE;
+    const char *dir = option_value(context, "--state-dir");
+    json_t *status = client_get(context, "/v1/status", NULL);
     const char *agent_dir = member_string(json_object_get(status, "machine"), "stateDir");
+    char path[PATH_SIZE + 16];
+    bool runs;
 
-    if (r->state_dir[0] == '\0')
-        snprintf(r->state_dir, sizeof r->state_dir, "%s", runs ? agent_dir : STATE_DIR);
-    runs = runs && strcmp(agent_dir, r->state_dir) == 0;
+    *r = (struct restore_job){.key.name = "cluster.key", .flock.name = "cluster.pub", .fd = -1};
+    if (dir == NULL || dir[0] == '\0')
+        dir = status != NULL ? agent_dir : STATE_DIR;
+    snprintf(r->state_dir, sizeof r->state_dir, "%s", dir);
+    runs = status != NULL && strcmp(agent_dir, r->state_dir) == 0;
     json_decref(status);
     snprintf(path, sizeof path, "%s/%s", r->state_dir, r->flock.name);
     r->member = access(path, F_OK) == 0;
@@ -216,14 +218,11 @@ static int find_state_dir(const struct context *context, struct restore_job *r, 
 static int restore_archive(struct restore_job *r, FILE *in, const char *passphrase, size_t len,
                            struct err *err)
 {
-    struct archive_reader *reader = calloc(1, sizeof *reader);
+    struct archive_reader reader = {
+        .file = on_archive_file, .content = on_archive_content, .context = r};
     char stage[PATH_SIZE + 16];
     int rc = ERR_NONE;
 
-    if (reader == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    *reader = (struct archive_reader){
-        .file = on_archive_file, .content = on_archive_content, .context = r};
     snprintf(stage, sizeof stage, "%s/" STAGE, r->state_dir);
     if (!r->member) {
         (void)mkdir(r->state_dir, 0711);
@@ -232,7 +231,7 @@ static int restore_archive(struct restore_job *r, FILE *in, const char *passphra
             rc = err_errno(err, errno == EACCES ? ERR_DENIED : ERR_IO, errno, "create %s", stage);
     }
     if (rc == ERR_NONE)
-        rc = backup_read(in, passphrase, len, reader, err);
+        rc = backup_read(in, passphrase, len, &reader, err);
     if (r->fd >= 0)
         close(r->fd);
     if (rc == ERR_NONE && r->flock.len == 0)
@@ -241,7 +240,6 @@ static int restore_archive(struct restore_job *r, FILE *in, const char *passphra
         rc = r->member ? restore_cluster_key(r, err) : move_all_staged(r, err);
     if (!r->member)
         remove_tree(r->state_dir, STAGE);
-    free(reader);
     return rc;
 }
 
@@ -255,7 +253,7 @@ static int restore_from_file(const struct context *context, struct restore_job *
 
     if (in == NULL)
         return err_errno(err, errno == ENOENT ? ERR_NOTFOUND : ERR_IO, errno, "read %s", path);
-    rc = find_state_dir(context, r, err);
+    rc = begin_job(context, r, err);
     if (rc == ERR_NONE)
         rc = passphrase_read(passphrase_file, false, &passphrase, &len, err);
     if (rc == ERR_NONE)
@@ -269,22 +267,6 @@ static int restore_from_file(const struct context *context, struct restore_job *
                        : "Restored. Next: sudo systemctl start agentd. Never boot the old SD card "
                          "again: it has the same identity");
     return rc;
-}
-
-/* NULL: out of memory. */
-static struct restore_job *create_job(const struct context *context)
-{
-    struct restore_job *r = calloc(1, sizeof *r);
-    const char *state_dir = option_value(context, "--state-dir");
-
-    if (r == NULL)
-        return NULL;
-    r->fd = -1;
-    r->key.name = "cluster.key";
-    r->flock.name = "cluster.pub";
-    if (state_dir != NULL)
-        snprintf(r->state_dir, sizeof r->state_dir, "%s", state_dir);
-    return r;
 }
 
 static int check_is_new(const struct restore_job *r, struct err *err)
@@ -313,41 +295,31 @@ static int check_is_new(const struct restore_job *r, struct err *err)
 
 int restore_node_plain(const struct context *context, FILE *in, struct err *err)
 {
-    struct restore_job *r = create_job(context);
-    int rc;
+    struct restore_job r;
+    int rc = begin_job(context, &r, err);
 
-    if (r == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    rc = find_state_dir(context, r, err);
     if (rc == ERR_NONE)
-        rc = check_is_new(r, err);
+        rc = check_is_new(&r, err);
     if (rc == ERR_NONE && in != NULL)
-        rc = restore_archive(r, in, NULL, 0, err);
-    keys_wipe(r, sizeof *r);
-    free(r);
+        rc = restore_archive(&r, in, NULL, 0, err);
+    keys_wipe(&r, sizeof r);
     return rc;
 }
 
 static int cmd_restore(const struct context *context, int argc, char **argv)
 {
-    struct restore_job *r = create_job(context);
     const char *passphrase_file = option_value(context, "--passphrase-file");
-    const char *path = argv[0];
+    struct restore_job r;
     struct err err;
     int rc;
 
-    if (r == NULL)
-        return 1;
-    if (argc != 1 || (strcmp(path, "-") == 0 && passphrase_file == NULL)) {
-        free(r);
+    if (argc != 1 || (strcmp(argv[0], "-") == 0 && passphrase_file == NULL))
         return usage("restore", "needs a file from agentctl backup, or - for standard input "
                                 "together with --passphrase-file");
-    }
     rc = keys_start(&err);
     if (rc == ERR_NONE)
-        rc = restore_from_file(context, r, path, passphrase_file, &err);
-    keys_wipe(r, sizeof *r);
-    free(r);
+        rc = restore_from_file(context, &r, argv[0], passphrase_file, &err);
+    keys_wipe(&r, sizeof r);
     return rc == ERR_NONE ? 0 : fail(&err);
 }
 

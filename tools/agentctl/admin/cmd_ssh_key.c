@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "tools/agentctl/admin/others.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/manifest.h"
 #include "tools/agentctl/deploy/secret_file.h"
@@ -92,8 +91,8 @@ static const char *read_limit(const char *line, char app[NODE_NAME_MAX + 1])
 
 /* Writes the keys of @added that are not in @known, limited to @app unless that is "". @added is
  * split in place. */
-static int add_lines(FILE *out, const char *known, char *added, const char *app, unsigned *count,
-                     struct err *err)
+static int add_lines(struct text *out, const char *known, char *added, const char *app,
+                     unsigned *count, struct err *err)
 {
     char *rest = NULL;
     int number = 0;
@@ -126,9 +125,9 @@ static int add_lines(FILE *out, const char *known, char *added, const char *app,
             continue;
         line[strcspn(line, "\r")] = '\0';
         if (app[0] != '\0')
-            fprintf(out, LIMITED "%s\" %s\n", app, line);
+            text_put(out, LIMITED "%s\" %s\n", app, line);
         else
-            fprintf(out, OPTIONS " %s\n", line);
+            text_put(out, OPTIONS " %s\n", line);
         (*count)++;
     }
     return ERR_NONE;
@@ -136,7 +135,7 @@ static int add_lines(FILE *out, const char *known, char *added, const char *app,
 
 /* Copies the lines of @known, which is split in place, except the keys named @name. Returns how
  * many it skipped. */
-static unsigned copy_other_keys(FILE *out, char *known, const char *name)
+static unsigned copy_other_keys(struct text *out, char *known, const char *name)
 {
     unsigned found = 0;
     char *rest = NULL;
@@ -148,7 +147,7 @@ static unsigned copy_other_keys(FILE *out, char *known, const char *name)
         if (key != NULL && strcmp(key + len + strspn(key + len, " \t"), name) == 0)
             found++;
         else
-            fprintf(out, "%s\n", line);
+            text_put(out, "%s\n", line);
     }
     return found;
 }
@@ -160,8 +159,7 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
     char path[PATH_SIZE];
     char *known = NULL;
     char *added = NULL;
-    char *result = NULL;
-    FILE *out = NULL;
+    struct text out = {0};
     unsigned count = 0;
     size_t size = 0;
     struct err err;
@@ -171,27 +169,24 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
         rc = secret_file_read_text(argument, FILE_MAX / 8, &added, &size, NULL, &err);
     if (rc == ERR_NONE)
         rc = read_authorized_keys(path, &known, &err);
-    if (rc == ERR_NONE && (out = open_memstream(&result, &size)) == NULL)
-        rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && adds) {
-        size_t len = strlen(known);
-        fprintf(out, "%s%s", known, len > 0 && known[len - 1] != '\n' ? "\n" : "");
-        rc = add_lines(out, known, added, app != NULL ? app : "", &count, &err);
+        text_put(&out, "%s%s", known, known[0] == '\0' || text_ends_with(known, "\n") ? "" : "\n");
+        rc = add_lines(&out, known, added, app != NULL ? app : "", &count, &err);
     } else if (rc == ERR_NONE) {
-        count = copy_other_keys(out, known, argument);
+        count = copy_other_keys(&out, known, argument);
         if (count == 0)
             rc = err_set(&err, ERR_NOTFOUND, "there is no key %s. See agentctl ssh-key list",
                          argument);
     }
-    if (out != NULL && fclose(out) != 0 && rc == ERR_NONE)
+    if (rc == ERR_NONE && out.failed)
         rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && count > 0)
-        rc = secret_file_write(path, result, &err);
+        rc = secret_file_write(path, out.size > 0 ? out.data : "", &err);
     if (rc == ERR_NONE && !context->quiet)
         printf("%u %s\n", count, adds ? "added" : "removed");
     free(known);
     free(added);
-    free(result);
+    text_free(&out);
     return rc == ERR_NONE ? 0 : fail(&err);
 }
 

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/desired/protection.h"
 #include "tools/agentctl/lib/agentctl.h"
@@ -35,7 +35,7 @@ static void print_trust(const struct context *context, const json_t *document)
 static int cmd_trust(const struct context *context, int argc, char **argv)
 {
     static char signers[SIGNERS_MAX];
-    json_t *body, *document = NULL;
+    json_t *document = NULL;
     struct err err;
     int rc = ERR_NONE;
 
@@ -45,11 +45,9 @@ static int cmd_trust(const struct context *context, int argc, char **argv)
         rc = read_file(argv[1], signers, sizeof signers, &err);
     else if (argc != 1 || strcmp(argv[0], "off") != 0)
         return usage("trust", "needs on FILE, or off");
-    if (rc != ERR_NONE)
-        return fail(&err);
-    body = json_pack("{s:s}", "signers", signers);
-    rc = client_request(context, "POST", "/v1/trust", body, &document, NULL, &err);
-    json_decref(body);
+    if (rc == ERR_NONE)
+        rc = client_post(context, "/v1/trust", json_pack("{s:s}", "signers", signers), &document,
+                         &err);
     if (rc != ERR_NONE)
         return fail(&err);
     if (context->json)
@@ -128,13 +126,10 @@ static int sign(const char *key, const char *text, char *signed_text, size_t siz
 /* What the history says of @commit: 1 applied, -1 failed, and why; 0 nothing. */
 static int find_history(const struct context *context, const char *commit, char *why, size_t size)
 {
-    json_t *history = NULL;
-    const json_t *entry;
-    int found;
+    json_t *history = client_get(context, "/v1/history?limit=1000", NULL);
+    const json_t *entry = member_find(json_object_get(history, "items"), "commit", commit);
+    int found = entry == NULL ? 0 : member_is(entry, "state", "failed") ? -1 : 1;
 
-    (void)client_request(context, "GET", "/v1/history?limit=1000", NULL, &history, NULL, NULL);
-    entry = member_find(json_object_get(history, "items"), "commit", commit);
-    found = entry == NULL ? 0 : member_is(entry, "state", "failed") ? -1 : 1;
     snprintf(why, size, "%s", member_string(entry, "reason"));
     json_decref(history);
     return found;
@@ -143,17 +138,13 @@ static int find_history(const struct context *context, const char *commit, char 
 /* What is no valid state is refused before it gets into the history: that is an event. */
 static bool find_refusal(const struct context *context, const char *commit, char *why, size_t size)
 {
-    json_t *events = NULL;
+    json_t *events = client_get(context, "/v1/events?limit=20", NULL);
     const json_t *event;
     bool found = false;
     char id[11];
-    struct err err;
     size_t i;
 
     snprintf(id, sizeof id, "%.10s", commit);
-    if (client_request(context, "GET", "/v1/events?limit=20", NULL, &events, NULL, &err) !=
-        ERR_NONE)
-        return false;
     json_array_foreach(json_object_get(events, "items"), i, event)
     {
         if (strcmp(member_string(event, "severity"), "info") == 0 ||
@@ -169,7 +160,6 @@ static bool find_refusal(const struct context *context, const char *commit, char
 /* Until the agent has applied it or said no. What takes longer is under way, and events tell. */
 static int await_commit(const struct context *context, const char *commit, struct err *err)
 {
-    const struct timespec pause = {.tv_nsec = COMMIT_POLL_MS * 1000000L};
     char why[ERR_TEXT_MAX];
 
     for (int left = COMMIT_WAIT_MS / COMMIT_POLL_MS; left > 0; left--) {
@@ -178,16 +168,17 @@ static int await_commit(const struct context *context, const char *commit, struc
             return ERR_NONE;
         if (found < 0 || find_refusal(context, commit, why, sizeof why))
             return err_set(err, ERR_CONFLICT, "%.10s is not applied: %s", commit, why);
-        nanosleep(&pause, NULL);
+        os_clock_sleep(COMMIT_POLL_MS);
     }
     return ERR_NONE;
 }
 
-int submit_commit(const struct context *context, const json_t *proposal, const char *key,
-                  json_t **done, struct err *err)
+/* Submits the commit that the agent has proposed. */
+static int submit_commit(const struct context *context, const json_t *proposal, json_t **done,
+                         struct err *err)
 {
     static char signed_text[2 * SIGNATURE_MAX];
-    const char *text = member_string(proposal, "text");
+    const char *text = member_string(proposal, "text"), *key = option_value(context, "--key");
     int rc;
 
     if (key == NULL && member_true(proposal, "mustBeSigned"))
@@ -204,26 +195,31 @@ int submit_commit(const struct context *context, const json_t *proposal, const c
     return rc == ERR_NONE ? await_commit(context, member_string(*done, "commit"), err) : rc;
 }
 
-/* The state of @revision, or NULL. */
-static struct desired *read_state(const struct context *context, const char *revision)
+int submit_files(const struct context *context, json_t *body, const char *parent, json_t **done,
+                 struct err *err)
 {
-    struct desired *desired = NULL;
-    json_t *files = NULL;
-    char path[128];
-    struct err err;
+    json_t *proposal = NULL;
+    int rc = client_post(context, "/v1/files", body, &proposal, err);
+    const char *found = strstr(member_string(proposal, "text"), "\nparent ");
 
-    snprintf(path, sizeof path, "/v1/files?rev=%.64s", revision);
-    if (client_request(context, "GET", path, NULL, &files, NULL, &err) == ERR_NONE)
-        parse_commit_files(files, NULL, NULL, &desired, &err);
-    json_decref(files);
-    return desired;
+    if (rc == ERR_NONE && parent != NULL && found != NULL &&
+        strncmp(found + strlen("\nparent "), parent, COMMIT_TEXT - 1) != 0)
+        rc = err_set(err, ERR_CONFLICT,
+                     "another commit has just arrived, so nothing was changed: try again");
+    if (rc == ERR_NONE)
+        rc = submit_commit(context, proposal, done, err);
+    json_decref(proposal);
+    return rc;
 }
 
 static void warn_of_opening(const struct context *context, const char *to)
 {
-    struct desired *before = read_state(context, "branch"), *next = read_state(context, to);
+    struct desired *before = fetch_desired(context, "/v1/files?rev=branch", NULL, NULL), *next;
     struct text lines = {0};
+    char path[128];
 
+    snprintf(path, sizeof path, "/v1/files?rev=%.64s", to);
+    next = fetch_desired(context, path, NULL, NULL);
     if (next != NULL) {
         protection_report(before, next, &lines);
         protection_report_earlier_users(before, next, &lines);
@@ -231,8 +227,7 @@ static void warn_of_opening(const struct context *context, const char *to)
             text_put(&lines, "this does not roll k3s back: it keeps what Flux has applied until "
                              "Flux's own repository has this commit\n");
     }
-    for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL && rest != NULL;)
-        fprintf(stderr, "warning: %s\n", line);
+    print_notes("warning: ", lines.data);
     text_free(&lines);
     desired_free(before);
     desired_free(next);
@@ -240,7 +235,7 @@ static void warn_of_opening(const struct context *context, const char *to)
 
 static int cmd_rollback(const struct context *context, int argc, char **argv)
 {
-    const char *key = option_value(context, "--key"), *revision = argv[0];
+    const char *revision = argv[0];
     json_t *document = NULL, *done = NULL;
     char why[ERR_TEXT_MAX];
     bool again = option_given(context, "--again");
@@ -263,7 +258,7 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
                      member_string(document, "to"), why);
     if (rc == ERR_NONE) {
         warn_of_opening(context, member_string(document, "to"));
-        rc = submit_commit(context, document, key, &done, &err);
+        rc = submit_commit(context, document, &done, &err);
     }
     if (rc == ERR_NONE && context->json)
         print_json(context, done);

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agent/desired/versions.h"
+#include "agent/sys/os_clock.h"
 #include "tools/agentctl/admin/upgrade_report.h"
 
 #define WAIT_S 45 /* longer than a trial lasts */
@@ -15,11 +15,10 @@
 /* NULL: the agent does not say, for example outside a cluster. */
 static json_t *take_snapshot(const struct context *context)
 {
-    json_t *apps = NULL, *vips = NULL, *snapshot;
+    json_t *apps = client_get(context, "/v1/apps", NULL);
+    json_t *vips = client_get(context, "/v1/vips", NULL);
+    json_t *snapshot = upgrade_snapshot(apps, vips);
 
-    (void)client_request(context, "GET", "/v1/apps", NULL, &apps, NULL, NULL);
-    (void)client_request(context, "GET", "/v1/vips", NULL, &vips, NULL, NULL);
-    snapshot = upgrade_snapshot(apps, vips);
     json_decref(apps);
     json_decref(vips);
     return snapshot;
@@ -73,28 +72,21 @@ static int report(const struct context *context, json_t *answer, const json_t *b
 
 static int follow(const struct context *context, const json_t *before)
 {
-    const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
-    struct err err = {.code = ERR_NONE};
-
     for (int i = 0; i < WAIT_S * 1000 / POLL_MS; i++) {
-        json_t *answer = NULL;
-        const char *state;
-        int status;
-        nanosleep(&pause, NULL);
-        /* For a moment nobody answers. */
-        if (client_request(context, "GET", "/v1/upgrade", NULL, &answer, NULL, &err) != ERR_NONE)
-            continue;
-        state = json_string_value(json_object_get(answer, "state"));
-        if (state == NULL || strcmp(state, "trial") != 0) {
-            status = report(context, answer, before);
+        json_t *answer;
+
+        os_clock_sleep(POLL_MS);
+        answer = client_get(context, "/v1/upgrade", NULL); /* for a moment nobody answers */
+        if (answer != NULL && !member_is(answer, "state", "trial")) {
+            int status = report(context, answer, before);
+
             json_decref(answer);
             return status;
         }
         json_decref(answer);
     }
-    err_set(&err, ERR_TIMEOUT,
-            "the agent did not report the result of the upgrade; see agentctl events");
-    return fail(&err);
+    return fail_with(ERR_TIMEOUT,
+                     "the agent did not report the result of the upgrade; see agentctl events");
 }
 
 static int check_claims(const struct context *context, const char *version, struct err *err)
@@ -141,7 +133,7 @@ static int check_packages(const struct context *context, int argc, char **argv, 
         rc = client_request(context, "GET", paths[i], NULL, &files, NULL, err);
         if (rc == ERR_NOTFOUND) /* there is no commit yet */
             rc = ERR_NONE;
-        else if (rc == ERR_NONE && parse_commit_files(files, NULL, NULL, &desired, err) == ERR_NONE)
+        else if (rc == ERR_NONE && parse_commit_files(files, &desired, err) == ERR_NONE)
             rc = versions_check_downgrade(desired, version, err);
         desired_free(desired);
         json_decref(files);
@@ -166,10 +158,8 @@ static int check_release(const struct context *context)
     if (rc == ERR_NONE)
         rc = upgrade_check_commits(context, steps, &err);
     if (rc == ERR_NONE && context->json) {
-        json_t *answer = json_pack("{s:s, s:s, s:s, s:O}", "apiVersion", "covey.dev/v1", "kind",
-                                   "UpgradeCheck", "version", COVEY_VERSION, "steps", steps);
-        print_json(context, answer);
-        json_decref(answer);
+        print_document(context, "UpgradeCheck",
+                       json_pack("{s:s, s:O}", "version", COVEY_VERSION, "steps", steps));
     } else if (rc == ERR_NONE) {
         printf("Covey " COVEY_VERSION " can run this node's agent.yaml and the applied commit\n");
         warn_of_steps(steps);
@@ -182,24 +172,19 @@ static int check_release(const struct context *context)
  * The agent checks the configuration itself. */
 static int upgrade_node(const struct context *context, const char *program)
 {
-    json_t *body = json_pack("{s:s*}", "program", program), *steps = json_array(), *before;
-    char *text = NULL;
+    json_t *steps = json_array(), *before;
     struct err err;
     int rc = upgrade_check_commits(context, steps, &err), status;
 
     warn_of_steps(steps);
     json_decref(steps);
-    if (program == NULL && (rc == ERR_INVALID || rc == ERR_LIMIT)) {
-        json_decref(body);
+    if (program == NULL && (rc == ERR_INVALID || rc == ERR_LIMIT))
         return fail(&err);
-    }
     upgrade_pass_verdicts(context);
     before = take_snapshot(context);
-    rc = client_request(context, "POST", "/v1/upgrade", body, NULL, &text, &err);
+    rc = client_post(context, "/v1/upgrade", json_pack("{s:s*}", "program", program), NULL, &err);
     status = rc == ERR_NONE ? follow(context, before) : fail(&err);
     json_decref(before);
-    json_decref(body);
-    free(text);
     return status;
 }
 
@@ -217,10 +202,8 @@ static int cmd_upgrade(const struct context *context, int argc, char **argv)
                                                                      : fail(&err);
     if (argc > 1 || option_given(context, "--system"))
         return usage("upgrade", argc > 1 ? "takes at most one program" : "--system needs --all");
-    if (argc == 1 && realpath(argv[0], path) == NULL) {
-        err_set(&err, ERR_NOTFOUND, "there is no program %s", argv[0]);
-        return fail(&err);
-    }
+    if (argc == 1 && realpath(argv[0], path) == NULL)
+        return fail_with(ERR_NOTFOUND, "there is no program %s", argv[0]);
     return upgrade_node(context, argc == 1 ? path : NULL);
 }
 

@@ -1,7 +1,6 @@
 /* The check before a command gives a node up: it cannot be undone, so it is not done while the node
  * is known to run. A terminal is asked; without one only --force goes on. */
 #include <stdio.h>
-#include <time.h>
 
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
@@ -77,7 +76,6 @@ static enum evidence weigh(const json_t *status, const char *id, int64_t waited_
 /* Waits until it is known whether the member @id runs. *@status is the last one seen, or NULL. */
 static enum evidence await_evidence(const struct context *context, const char *id, json_t **status)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_MS * 1000000L};
     mono_t began = os_clock_now();
 
     for (;;) {
@@ -85,12 +83,11 @@ static enum evidence await_evidence(const struct context *context, const char *i
         enum evidence evidence;
 
         json_decref(*status);
-        *status = NULL;
-        (void)client_request(context, "GET", "/v1/status", NULL, status, NULL, NULL);
+        *status = client_get(context, "/v1/status", NULL);
         evidence = weigh(*status, id, waited_ms);
         if (evidence != EVIDENCE_PENDING || waited_ms >= EVIDENCE_MS)
             return evidence;
-        nanosleep(&pause, NULL);
+        os_clock_sleep(LOOK_MS);
     }
 }
 
@@ -112,12 +109,11 @@ static const json_t *find_member(const json_t *nodes, const char *wanted)
 
 bool confirm_node_is_gone(const struct context *context)
 {
-    json_t *first = NULL, *status = NULL;
+    json_t *first = client_get(context, "/v1/status", NULL), *status = NULL;
     const json_t *node;
     bool runs;
     size_t i;
 
-    (void)client_request(context, "GET", "/v1/status", NULL, &first, NULL, NULL);
     json_array_foreach(json_object_get(first, "nodes"), i, node)
     {
         if (status == NULL && member_is(node, "state", "dead"))
@@ -131,15 +127,12 @@ bool confirm_node_is_gone(const struct context *context)
 
 bool confirm_revocation(const struct context *context, const char *wanted, bool replaces)
 {
-    json_t *nodes = NULL, *status = NULL;
+    json_t *nodes = client_get(context, "/v1/nodes", NULL), *status = NULL;
+    const json_t *node = find_member(nodes, wanted);
+    const char *name = node != NULL ? member_string(node, "name") : wanted;
     enum evidence evidence = EVIDENCE_NONE;
-    const json_t *node;
-    const char *name;
     bool goes_on = true;
 
-    (void)client_request(context, "GET", "/v1/nodes", NULL, &nodes, NULL, NULL);
-    node = find_member(nodes, wanted);
-    name = node != NULL ? member_string(node, "name") : wanted;
     if (node != NULL && !option_given(context, "--force"))
         evidence = await_evidence(context, member_string(node, "id"), &status);
     if (evidence == EVIDENCE_CUT_OFF) {

@@ -30,10 +30,8 @@ static void add_step(json_t *steps, const char *text)
 
 static bool runs_older_release(const struct context *context)
 {
-    json_t *answer = NULL;
-    bool is_older =
-        client_request(context, "GET", "/v1/upgrade", NULL, &answer, NULL, NULL) == ERR_NONE &&
-        versions_schema(member_string(answer, "version")) < SCHEMA_0_4;
+    json_t *answer = client_get(context, "/v1/upgrade", NULL);
+    bool is_older = answer != NULL && versions_schema(member_string(answer, "version")) < SCHEMA_0_4;
 
     json_decref(answer);
     return is_older;
@@ -90,7 +88,7 @@ int upgrade_check_commits(const struct context *context, json_t *steps, struct e
             continue;
         if (rc != ERR_NONE)
             return rc;
-        rc = parse_commit_files(files, NULL, NULL, &desired, err);
+        rc = parse_commit_files(files, &desired, err);
         json_decref(files);
         if (rc != ERR_NONE && i == 0)
             return err_wrap(err, "Covey " COVEY_VERSION " cannot run the applied commit");
@@ -137,13 +135,11 @@ void upgrade_pass_verdicts(const struct context *context)
     char socket[PATH_MAX];
     const char *run_dir;
     const json_t *app, *instance;
-    json_t *status = NULL;
+    json_t *status = runs_older_release(context) ? client_get(context, "/v1/status", NULL) : NULL;
     size_t i, k;
 
     snprintf(socket, sizeof socket, "%s", context->socket);
     run_dir = dirname(socket);
-    if (runs_older_release(context))
-        (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
     json_array_foreach(json_object_get(status, "apps"), i, app)
     {
         json_array_foreach(json_object_get(app, "instances"), k, instance)

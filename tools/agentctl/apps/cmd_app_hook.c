@@ -85,13 +85,12 @@ static int add_cluster_objects(const struct git_repo *cluster, const char *own, 
 
 static json_t *read_platform(const struct context *context, struct recipe_platform *platform)
 {
-    json_t *architectures = json_array(), *members = NULL;
+    json_t *architectures = json_array(), *members = client_get(context, "/v1/members", NULL);
     char release[LINE_SIZE] = "";
     const json_t *member;
     size_t i;
 
     (void)os_file_read_into(AT_FDCWD, "/etc/debian_version", 0, release, sizeof release);
-    (void)client_request(context, "GET", "/v1/members", NULL, &members, NULL, NULL);
     json_array_foreach(json_object_get(members, "items"), i, member)
     {
         if (member_string(member, "architecture")[0] != '\0' &&

@@ -126,12 +126,11 @@ static int check_new(const struct context *context, json_t **members, struct err
 
 static int commit_first(const struct context *context, const char *address, const json_t *members)
 {
-    json_t *files = write_files(address, members), *status = NULL;
+    json_t *files = write_files(address, members);
     int exit_status = apps_commit_files(context, NULL, files, "Set up the cluster", "welcome");
-    const char *self;
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const char *self = member_string(json_object_get(status, "self"), "name");
 
-    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
-    self = member_string(json_object_get(status, "self"), "name");
     if (exit_status == 0 && !context->quiet)
         printf("Deploy an app from its repository:  git push covey@%s.local:NAME.git main\n"
                "Get the cluster's own repository:   git clone covey@%s.local:flock.git\n",
@@ -160,12 +159,10 @@ static int cmd_bootstrap(const struct context *context, int argc, char **argv)
            "Keep it out of your router's DHCP range, or choose another with --address.\n",
            address);
     fflush(stdout);
-    if (option_given(context, "--yes") || confirm("Make the first commit with this address?")) {
+    if (option_given(context, "--yes") || confirm("Make the first commit with this address?"))
         status = commit_first(context, address, members);
-    } else {
-        err_set(&err, ERR_INVALID, "nothing has changed. Add --yes to make the first commit");
-        status = fail(&err);
-    }
+    else
+        status = fail_with(ERR_INVALID, "nothing has changed. Add --yes to make the first commit");
     json_decref(members);
     return status;
 }

@@ -27,15 +27,12 @@ static bool is_own(const struct settings *s, const struct desired_workload *w)
 
 static int read_settings(const struct context *context, struct settings *s, struct err *err)
 {
-    int rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, &s->before, NULL, err);
-
-    if (rc == ERR_NONE)
-        rc = parse_commit_files(s->before, NULL, NULL, &s->desired, err);
-    for (size_t i = 0; rc == ERR_NONE && i < s->desired->workload_count; i++)
+    s->desired = fetch_desired(context, "/v1/files?rev=branch", &s->before, err);
+    if (s->desired == NULL && err->code != ERR_NOTFOUND)
+        return err->code;
+    for (size_t i = 0; s->desired != NULL && i < s->desired->workload_count; i++)
         if (is_own(s, &s->desired->workloads[i]))
             return ERR_NONE;
-    if (rc != ERR_NONE && rc != ERR_NOTFOUND)
-        return rc;
     return err_set(err, ERR_NOTFOUND,
                    "there is no app %s. Push it first, even if it fails without its settings",
                    s->app);

@@ -148,7 +148,7 @@ static int commit_tree(const char *head, const char *tree, const char *message, 
     if (rc == ERR_NONE)
         snprintf(commit, sizeof commit, "%.40s", result.output);
     child_result_free(&result);
-    if (rc == ERR_NONE && os_push_git((char *const *)merge) != 0)
+    if (rc == ERR_NONE && os_push_git(merge) != 0)
         return err_set(err, ERR_CONFLICT, "nothing was committed, for the reason above");
     if (rc == ERR_NONE)
         printf("Committed as %.10s. Next: git push\n", commit);

@@ -64,10 +64,9 @@ static int cmd_rebuild(const struct context *context, int argc, char **argv)
     if (argc != 1)
         return usage("rebuild", "needs the name of one workload");
     if (apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err) ==
-            ERR_NONE &&
-        client_request(context, "GET", "/v1/files?rev=branch", NULL, &before, NULL, &err) ==
-            ERR_NONE &&
-        parse_commit_files(before, NULL, NULL, &desired, &err) == ERR_NONE)
+        ERR_NONE)
+        desired = fetch_desired(context, "/v1/files?rev=branch", &before, &err);
+    if (desired != NULL)
         owner = find_owner(desired, argv[0], &err);
     status = owner != NULL ? commit_revision(context, before, owner) : fail(&err);
     desired_free(desired);

@@ -24,14 +24,14 @@ int apps_get_repository(const struct context *context, bool can_sign, const char
 void apps_print_urls(const struct context *context, const struct desired *desired, const char *app,
                      bool explains)
 {
-    json_t *network = NULL;
+    json_t *network;
     bool has_ca = false;
 
     for (size_t i = 0; desired != NULL && i < desired->route_count; i++)
         has_ca = has_ca || (strcmp(desired->routes[i].app, app) == 0 &&
                             desired->routes[i].issuer == DESIRED_ISSUER_CLUSTER);
-    if (has_ca && explains &&
-        client_request(context, "GET", "/v1/network", NULL, &network, NULL, NULL) == ERR_NONE)
+    network = has_ca && explains ? client_get(context, "/v1/network", NULL) : NULL;
+    if (network != NULL)
         fprintf(stderr,
                 VERDICT_PREFIX "for HTTPS, install the cluster's CA on each device, once: "
                                "http://%s:8800/ca.crt\n",
@@ -51,26 +51,17 @@ void apps_print_urls(const struct context *context, const struct desired *desire
 static bool is_held_back(const json_t *status, const char *app)
 {
     char held[NODE_NAME_MAX + 8];
-    const json_t *trouble;
-    size_t i;
 
     snprintf(held, sizeof held, "held/%s", app);
-    json_array_foreach(json_object_get(status, "troubles"), i, trouble)
-    {
-        if (member_is(trouble, "subject", held))
-            return true;
-    }
-    return false;
+    return member_find(json_object_get(status, "troubles"), "subject", held) != NULL;
 }
 
 /* A commit in which @app is held back has failed for that app. */
 static enum verdict get_verdict(const struct context *context, const char *commit, const char *app)
 {
-    json_t *status = NULL;
-    enum verdict verdict;
+    json_t *status = client_get(context, "/v1/status", NULL);
+    enum verdict verdict = verdict_of(status, commit);
 
-    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
-    verdict = verdict_of(status, commit);
     if (verdict == VERDICT_GOOD && is_held_back(status, app))
         verdict = VERDICT_ROLLED_BACK;
     json_decref(status);
@@ -79,18 +70,13 @@ static enum verdict get_verdict(const struct context *context, const char *commi
 
 bool apps_find_running(const struct context *context, const char *app, char commit[COMMIT_TEXT])
 {
-    json_t *status = NULL;
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const char *self = member_string(json_object_get(status, "self"), "name");
     const json_t *item;
     size_t i, own = 0, ready = 0;
     bool runs;
 
-    commit[0] = '\0';
-    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
-    json_array_foreach(json_object_get(status, "nodes"), i, item)
-    {
-        if (member_is(item, "name", member_string(json_object_get(status, "self"), "name")))
-            snprintf(commit, COMMIT_TEXT, "%s", member_string(verdict_state(item), "commit"));
-    }
+    snprintf(commit, COMMIT_TEXT, "%s", member_string(verdict_find_state(status, self), "commit"));
     json_array_foreach(json_object_get(status, "apps"), i, item)
     {
         if (!member_is(item, "app", app))
@@ -114,10 +100,9 @@ static int check_files(json_t *before, json_t *files, struct desired **next, str
     struct desired *old = NULL;
     char *warnings = NULL;
     const char *path;
-    struct err unused;
     int rc;
 
-    (void)parse_commit_files(before, NULL, NULL, &old, &unused);
+    (void)parse_commit_files(before, &old, NULL);
     json_object_foreach(files, path, content)
     {
         json_object_del(json_object_get(document, "binaryFiles"), path);
@@ -126,11 +111,10 @@ static int check_files(json_t *before, json_t *files, struct desired **next, str
         else
             json_object_set(texts, path, content);
     }
-    rc = parse_commit_files(document, NULL, NULL, next, err);
+    rc = parse_commit_files(document, next, err);
     if (rc == ERR_NONE)
         rc = desired_admit(old, *next, false, NULL, &warnings, NULL, err);
-    for (char *rest = warnings, *line; (line = strsep(&rest, "\n")) != NULL && rest != NULL;)
-        fprintf(stderr, VERDICT_PREFIX "warning: %s\n", line);
+    print_notes(VERDICT_PREFIX "warning: ", warnings);
     free(warnings);
     desired_free(old);
     json_decref(document);
@@ -156,19 +140,18 @@ static int follow_commit(const struct context *context, const char *commit,
 int apps_commit_files(const struct context *context, json_t *before, json_t *files,
                       const char *subject, const char *app)
 {
-    json_t *body = json_pack("{s:O, s:s}", "files", files, "subject", subject), *done = NULL;
+    json_t *done = NULL;
     struct desired *next = NULL;
     struct err err;
     int status, rc = check_files(before, files, &next, &err);
 
     if (rc == ERR_NONE)
-        rc = submit_files(context, body, member_string(before, "commit"),
-                          option_value(context, "--key"), &done, &err);
+        rc = submit_files(context, json_pack("{s:O, s:s}", "files", files, "subject", subject),
+                          member_string(before, "commit"), &done, &err);
     status = rc != ERR_NONE
                  ? fail(&err)
                  : follow_commit(context, member_string(done, "commit"), next, app, before == NULL);
     desired_free(next);
-    json_decref(body);
     json_decref(done);
     return status;
 }

@@ -6,13 +6,6 @@
 
 #define BLANKS " \t\r\n"
 
-static bool says(const struct tree_node *map, const char *key, const char *text)
-{
-    const struct tree_node *node = tree_get(map, key);
-
-    return node != NULL && node->kind == TREE_SCALAR && strcmp(node->text, text) == 0;
-}
-
 /* Sets *@build to NULL if @text has no such build. */
 static int find_build(struct arena *arena, const char *file, const char *text, const char *workload,
                       const struct tree_node **build, struct err *err)
@@ -22,7 +15,7 @@ static int find_build(struct arena *arena, const char *file, const char *text, c
 
     *build = NULL;
     for (; rc == ERR_NONE && document != NULL && *build == NULL; document = document->next)
-        if (says(tree_get(document->root, "metadata"), "name", workload))
+        if (strcmp(tree_text(tree_get(document->root, "metadata"), "name"), workload) == 0)
             *build = tree_get(tree_get(document->root, "spec"), "build");
     return rc;
 }
@@ -96,7 +89,7 @@ int manifest_set_build_field(const char *manifest, const char *file, const char 
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && (before == NULL || out->size == 0 ||
                            find_build(&arena, file, out->data, workload, &after, err) != ERR_NONE ||
-                           after == NULL || !says(after, field, value) ||
+                           after == NULL || strcmp(tree_text(after, field), value) != 0 ||
                            after->count != before->count + (tree_get(before, field) == NULL)))
         rc = err_set(err, ERR_INVALID,
                      "cannot edit the build of %s in %.100s: give spec.build.%s a new value "

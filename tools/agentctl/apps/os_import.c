@@ -104,14 +104,6 @@ static int read_files(const struct git_repo *repo, const char *tree, const char 
     return rc;
 }
 
-static void print_lines(const char *lines)
-{
-    for (size_t length; lines != NULL && *lines != '\0'; lines += length + (lines[length] != 0)) {
-        length = strcspn(lines, "\n");
-        fprintf(stderr, VERDICT_PREFIX "%.*s\n", (int)length, lines);
-    }
-}
-
 /* What a recipe makes of one version of the app. */
 struct version {
     json_t *files;
@@ -144,7 +136,7 @@ static void free_version(struct version *version)
 
 static void take_manifest(struct version *next, struct import_changes *changes, const char *verb)
 {
-    print_lines(next->plan.notes.data);
+    print_notes(VERDICT_PREFIX, next->plan.notes.data);
     fprintf(stderr, VERDICT_PREFIX "%s %s (%s)\n", verb, changes->manifest_path,
             next->plan.language);
     changes->manifest = next->manifest;
@@ -172,7 +164,7 @@ static int write_first(const struct git_repo *repo, const char *head, const stru
                        "or give its manifest build: {source: src, …}",
                        import->name, changes->source);
     if (next->manifest.size == 0) {
-        print_lines(next->plan.notes.data);
+        print_notes(VERDICT_PREFIX, next->plan.notes.data);
         return err_set(err, next->why.code,
                        "%.300s. Or write %s yourself in the cluster's repository, with build: "
                        "{source: src, …}",
@@ -229,7 +221,7 @@ static int update_manifest(const char *current, struct version *old, struct vers
                     VERDICT_PREFIX "warning: the app's Procfile or toolchain has changed, but %s "
                                    "is yours and stays as it is. These lines would change:\n",
                     changes->manifest_path);
-        print_lines(lines.data);
+        print_notes(VERDICT_PREFIX, lines.data);
         text_free(&lines);
         return ERR_NONE;
     }

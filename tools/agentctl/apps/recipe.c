@@ -37,14 +37,6 @@ static const char *text_of(const struct tree_node *map, const char *key)
     return node != NULL ? node->text : NULL;
 }
 
-/* For a key that every such map has. */
-static const char *required(const struct tree_node *map, const char *key)
-{
-    const char *text = text_of(map, key);
-
-    return text != NULL ? text : "";
-}
-
 static const struct tree_node *load_recipe(struct arena *arena, int index, struct err *err)
 {
     const struct language_file *file = &language_files[index];
@@ -199,8 +191,8 @@ static int64_t rank_version(int64_t version, int64_t asked, bool is_debians)
 
 static void choose_toolchain(struct app *app, const struct tree_node *recipe)
 {
-    const char *name = required(recipe, "toolchain");
-    const char *debian = required(recipe, app->platform->debian >= 13 ? "debian13" : "debian12");
+    const char *name = tree_text(recipe, "toolchain");
+    const char *debian = tree_text(recipe, app->platform->debian >= 13 ? "debian13" : "debian12");
     struct recipe_plan *plan = app->plan;
     int64_t asked = 0, chosen = parse_version(debian);
 
@@ -316,11 +308,11 @@ static bool follow_recipe(struct app *app, const struct tree_node *recipe)
 
     if (!is_known && programs == NULL)
         return false;
-    plan->language = required(recipe, "name");
+    plan->language = tree_text(recipe, "name");
     plan->path = first_of(recipe, "path");
     plan->env = first_of(recipe, "env");
     plan->scratch = text_of(web, "scratch") != NULL && json_object_size(plan->workers) == 0;
-    plan->spec = text_of(web, "spec") != NULL ? text_of(recipe, required(web, "spec")) : NULL;
+    plan->spec = text_of(web, "spec") != NULL ? text_of(recipe, tree_text(web, "spec")) : NULL;
     if (text_of(recipe, "toolchain") != NULL)
         choose_toolchain(app, recipe);
     if (!is_known)
@@ -331,9 +323,9 @@ static bool follow_recipe(struct app *app, const struct tree_node *recipe)
     }
     add_packages(plan, web);
     if (text_of(web, "note") != NULL)
-        text_put(&plan->notes, "%s\n", required(web, "note"));
+        text_put(&plan->notes, "%s\n", tree_text(web, "note"));
     if (text_of(web, "build") != NULL)
-        text_put(&plan->script, "%s\n", required(web, "build"));
+        text_put(&plan->script, "%s\n", tree_text(web, "build"));
     if (plan->script.size == 0)
         text_put(&plan->script, "true # there is nothing to compile\n");
     if (!is_known) {
@@ -371,12 +363,12 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
         if (recipe == NULL)
             return ERR_NOMEM;
         if (text_of(recipe, "unsupported") != NULL && is_detected)
-            return err_set(err, ERR_INVALID, "there is no recipe for %s", required(recipe, "name"));
+            return err_set(err, ERR_INVALID, "there is no recipe for %s", tree_text(recipe, "name"));
         if (text_of(recipe, "unsupported") != NULL)
             continue;
         if (is_detected && follow_recipe(app, recipe))
             return ERR_NONE;
-        text_put(sought, "  %s: ", required(recipe, "name"));
+        text_put(sought, "  %s: ", tree_text(recipe, "name"));
         if (is_detected)
             list_files(sought, "found, but no command in ", first_of(recipe, "web"));
         else

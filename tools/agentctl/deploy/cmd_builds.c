@@ -10,23 +10,21 @@
 #define FAILURE_LINES 30 /* of a log, in the output of git push */
 #define ID_PREFIX_MIN 4
 
-static int fetch_list(const struct context *context, const char *node, json_t **list,
-                      struct err *err)
+static json_t *fetch_list(const struct context *context, const char *node, struct err *err)
 {
     char path[sizeof "/v1/builds?node=" + NODE_NAME_MAX];
 
     snprintf(path, sizeof path, node != NULL ? "/v1/builds?node=%s" : "/v1/builds", node);
-    return client_request(context, "GET", path, NULL, list, NULL, err);
+    return client_get(context, path, err);
 }
 
-static int fetch_log(const struct context *context, const json_t *item, json_t **log,
-                     struct err *err)
+static json_t *fetch_log(const struct context *context, const json_t *item, struct err *err)
 {
     char path[256];
 
     snprintf(path, sizeof path, "/v1/builds/log?node=%.64s&id=%.128s", member_string(item, "node"),
              member_string(item, "id"));
-    return client_request(context, "GET", path, NULL, log, NULL, err);
+    return client_get(context, path, err);
 }
 
 static bool is_under_way(const json_t *item)
@@ -73,19 +71,15 @@ static const json_t **sort_items(const json_t *list)
 
 static void add_row(struct table *table, const json_t *item)
 {
-    const char *workload = member_string(item, "workload");
     bool ready = member_is(item, "state", "ready");
     bool ended = !is_under_way(item) && json_is_string(json_object_get(item, "finished"));
     char size[SIZE_TEXT];
 
-    table_cell(table, TABLE_PLAIN, "%s", workload[0] != '\0' ? workload : "-");
+    table_cell(table, TABLE_PLAIN, "%s", member_string(item, "workload"));
     table_cell(table, TABLE_PLAIN, "%.8s", member_string(item, "id"));
     table_cell(table, TABLE_PLAIN, "%s", member_string(item, "node"));
-    table_cell(table,
-               ready                                ? TABLE_GOOD
-               : member_is(item, "state", "failed") ? TABLE_BAD
-                                                    : TABLE_WARNING,
-               "%s", ready && member_true(item, "inUse") ? "in use" : member_string(item, "state"));
+    table_cell(table, state_color(member_string(item, "state")), "%s",
+               ready && member_true(item, "inUse") ? "in use" : member_string(item, "state"));
     table_cell(table, TABLE_PLAIN, "%s",
                ready ? size_format((uint64_t)member_integer(item, "bytes"), size) : "-");
     if (ended)
@@ -123,16 +117,15 @@ static bool is_named(const json_t *item, const char *name)
 
 static int print_log(const struct context *context, const json_t **items, const char *name)
 {
-    json_t *log = NULL;
+    json_t *log;
     struct err err;
 
     while (*items != NULL && !is_named(*items, name))
         items++;
-    if (*items == NULL) {
-        err_set(&err, ERR_NOTFOUND, "there is no build of \"%.64s\". See agentctl builds", name);
-        return fail(&err);
-    }
-    if (fetch_log(context, *items, &log, &err) != ERR_NONE)
+    if (*items == NULL)
+        return fail_with(ERR_NOTFOUND, "there is no build of \"%.64s\". See agentctl builds", name);
+    log = fetch_log(context, *items, &err);
+    if (log == NULL)
         return fail(&err);
     if (context->json) {
         print_json(context, log);
@@ -172,14 +165,14 @@ static bool has_failed(const json_t *item, const char *workload)
 void builds_print_failure(const struct context *context, const char *node, const char *workload,
                           const char *prefix)
 {
-    json_t *list = NULL, *log = NULL;
-    const json_t **items =
-        fetch_list(context, node, &list, NULL) == ERR_NONE ? sort_items(list) : NULL;
+    json_t *list = fetch_list(context, node, NULL), *log;
+    const json_t **items = sort_items(list);
     size_t i = 0;
 
     while (items != NULL && items[i] != NULL && !has_failed(items[i], workload))
         i++;
-    if (items != NULL && items[i] != NULL && fetch_log(context, items[i], &log, NULL) == ERR_NONE) {
+    log = items != NULL && items[i] != NULL ? fetch_log(context, items[i], NULL) : NULL;
+    if (log != NULL) {
         print_last_lines(member_string(log, "log"), prefix);
         fprintf(stderr, "%sthe whole log: agentctl builds %.8s --node %s\n", prefix,
                 member_string(items[i], "id"), node);
@@ -197,7 +190,7 @@ static int cmd_builds(const struct context *context, int argc, char **argv)
 {
     const char *node = option_value(context, "--node");
     const json_t **items, *problem;
-    json_t *list = NULL;
+    json_t *list;
     struct err err;
     int status = 0;
     size_t i;
@@ -206,19 +199,18 @@ static int cmd_builds(const struct context *context, int argc, char **argv)
         return usage("builds", "takes one workload or id at most");
     if (node != NULL && !name_valid(node))
         return usage("builds", "\"%s\" is not a valid node name", node);
-    if (fetch_list(context, node, &list, &err) != ERR_NONE)
+    list = fetch_list(context, node, &err);
+    if (list == NULL)
         return fail(&err);
     items = sort_items(list);
-    if (items == NULL) {
-        err_set(&err, ERR_NOMEM, "list the builds: %s", err_text(ERR_NOMEM));
-        status = fail(&err);
-    } else if (argc == 1) {
+    if (items == NULL)
+        status = fail_with(ERR_NOMEM, "list the builds: %s", err_text(ERR_NOMEM));
+    else if (argc == 1)
         status = print_log(context, items, argv[0]);
-    } else if (context->json) {
+    else if (context->json)
         print_json(context, list);
-    } else {
+    else
         print_list(context, items);
-    }
     json_array_foreach(json_object_get(list, "problems"), i, problem)
     {
         fprintf(stderr, "agentctl: %s: %s\n", member_string(problem, "node"),

@@ -14,7 +14,6 @@
 #include "tools/agentctl/deploy/diff_folders.h"
 #include "tools/agentctl/deploy/diff_lines.h"
 
-#define NO_COMMIT "0000000000000000000000000000000000000000"
 #define DIFF_TROUBLE 2 /* as flux and diff: 0 the same, 1 differs, more is an error */
 
 struct side {
@@ -76,16 +75,12 @@ static int read_folder(const char *folder, struct side *side, char **report, str
 /* "~ Workload web (env, ports)" */
 static json_t *change_json(char *line)
 {
-    static const char *const words[] = {"+", "add", "-", "remove", "~", "change", NULL};
     char *open = strchr(line, '(');
     char *kind = line + 2;
     char *name = strchr(kind, ' ');
     json_t *fields = json_array();
-    const char *word = "change";
+    const char *word = line[0] == '+' ? "add" : line[0] == '-' ? "remove" : "change";
 
-    for (int i = 0; words[i] != NULL; i += 2)
-        if (line[0] == words[i][0])
-            word = words[i + 1];
     if (name != NULL)
         *name++ = '\0';
     if (open != NULL && open > line) {
@@ -104,16 +99,14 @@ static void show_json(const struct context *context, const struct side *from, co
                       char *diff)
 {
     json_t *changes = json_array();
-    json_t *document;
     char *line;
 
     while ((line = strsep(&diff, "\n")) != NULL)
         if (line[0] != '\0')
             json_array_append_new(changes, change_json(line));
-    document = json_pack("{s:s, s:s, s:s, s:s, s:o}", "apiVersion", "covey.dev/v1", "kind", "Diff",
-                         "from", from->commit, "to", to->commit, "changes", changes);
-    print_json(context, document);
-    json_decref(document);
+    print_document(
+        context, "Diff",
+        json_pack("{s:s, s:s, s:o}", "from", from->commit, "to", to->commit, "changes", changes));
 }
 
 static void show_text(const struct context *context, char *diff)

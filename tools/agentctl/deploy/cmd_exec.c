@@ -156,7 +156,6 @@ static int cmd_exec(const struct context *context, int argc, char **argv)
 {
     static const char *const shell[] = {"/bin/sh", "-c",
                                         "command -v bash >/dev/null && exec bash; exec sh", NULL};
-    const char *command[DESIRED_ARGS_MAX + 1] = {NULL};
     struct target target = {.pid = 0};
     struct err err;
 
@@ -164,19 +163,15 @@ static int cmd_exec(const struct context *context, int argc, char **argv)
         return usage("exec", "needs the name of a workload or an instance");
     if (argc - 1 > DESIRED_ARGS_MAX)
         return usage("exec", "takes a command of %d words at most", DESIRED_ARGS_MAX);
-    for (int i = 1; i < argc; i++)
-        command[i - 1] = argv[i];
     if (find_target(context, argv[0], &target, &err) != ERR_NONE)
         return fail(&err);
     if (geteuid() != 0)
-        err_set(&err, ERR_DENIED, "only root may enter %s: sudo agentctl exec %s", target.name,
-                target.name);
-    else if (!read_user(&target))
-        err_set(&err, ERR_NOTFOUND, "%s has just exited: try again", target.name);
-    else {
-        read_cgroups(&target);
-        exec_in_target(&target, command[0] != NULL ? command : shell, &err);
-    }
+        return fail_with(ERR_DENIED, "only root may enter %s: sudo agentctl exec %s", target.name,
+                         target.name);
+    if (!read_user(&target))
+        return fail_with(ERR_NOTFOUND, "%s has just exited: try again", target.name);
+    read_cgroups(&target);
+    exec_in_target(&target, argc > 1 ? (const char *const *)argv + 1 : shell, &err);
     return fail(&err);
 }
 

@@ -11,6 +11,7 @@
 #include "agent/git/os_git.h"
 #include "tools/agentctl/deploy/kube_check.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/lib/downloads.h"
 
 #define PATH_SIZE 4096
@@ -19,7 +20,6 @@
 #define CHECK_MS 20000 /* a push waits this long for the list of what is unsupported */
 #define COUNT_FILE "covey-unsupported" /* takes their number from one hook to the next */
 #define TAGS "refs/tags/"
-#define ZERO "0000000000000000000000000000000000000000"
 
 /* The repository's folder and the branch that HEAD names: the flock's. */
 static int this_repository(char path[PATH_SIZE], char branch[GIT_BRANCH_MAX], struct err *err)
@@ -37,16 +37,6 @@ static int this_repository(char path[PATH_SIZE], char branch[GIT_BRANCH_MAX], st
     return ERR_NONE;
 }
 
-/* What is accepted, and yet not as its author may think. */
-static void show_warnings(char *warnings)
-{
-    char *line;
-
-    while ((line = strsep(&warnings, "\n")) != NULL)
-        if (line[0] != '\0')
-            fprintf(stderr, "covey: warning: %s\n", line);
-}
-
 /* Where the node is; false: its agent does not say. *@document is what @network borrows. */
 static bool find_network(const struct context *context, bool required,
                          struct desired_network *network, json_t **document)
@@ -55,8 +45,7 @@ static bool find_network(const struct context *context, bool required,
 
     if (!required) /* otherwise a busy agent would cause the push to be refused */
         brief.timeout_s = NETWORK_S;
-    if (client_request(&brief, "GET", "/v1/network", NULL, document, NULL, NULL) != ERR_NONE)
-        return false;
+    *document = client_get(&brief, "/v1/network", NULL);
     network->interface = member_string(*document, "interface");
     network->prefix = (uint8_t)member_integer(*document, "prefix");
     network->nodes = (unsigned)member_integer(*document, "nodes");
@@ -90,13 +79,12 @@ static void warn_of_folder(const struct desired *desired, const json_t *folder)
 static void warn_of_folders(const struct context *context, const struct desired *desired)
 {
     struct context brief = *context;
-    json_t *status = NULL;
+    json_t *status;
     const json_t *folder;
     size_t i;
 
     brief.timeout_s = NETWORK_S;
-    if (client_request(&brief, "GET", "/v1/status", NULL, &status, NULL, NULL) != ERR_NONE)
-        return;
+    status = client_get(&brief, "/v1/status", NULL);
     json_array_foreach(json_object_get(status, "data"), i, folder) warn_of_folder(desired, folder);
     json_decref(status);
 }
@@ -150,7 +138,7 @@ static void warn_of_unsupported(const struct git_repo *repo, const struct desire
     json_decref(result);
 }
 
-/* *report: further errors, one a line; freed by the caller. */
+/* @old is "" for the first commit. *report: further errors, one a line; freed by the caller. */
 static int check_commit(const struct context *context, const struct git_repo *repo, const char *old,
                         const char *commit, char **report, struct err *err)
 {
@@ -172,15 +160,15 @@ static int check_commit(const struct context *context, const struct git_repo *re
         bool found = find_network(context, desired->schema > SCHEMA_0_1, &network, &where);
 
         read_outdated(where, &outdated);
-        rc = git_admit(repo, strcmp(old, ZERO) != 0 ? old : "", commit, desired,
-                       found ? &network : NULL, &outdated, &warnings, report, err);
+        rc = git_admit(repo, old, commit, desired, found ? &network : NULL, &outdated, &warnings,
+                       report, err);
     }
     if (rc == ERR_NONE && where != NULL)
-        rc = downloads_check(context, repo, strcmp(old, ZERO) != 0 ? old : "", desired, err);
+        rc = downloads_check(context, repo, old, desired, err);
     if (rc == ERR_NONE && where != NULL)
         warn_of_folders(context, desired);
     json_decref(where);
-    show_warnings(warnings);
+    print_notes("covey: warning: ", warnings);
     free(warnings);
     if (rc == ERR_NONE) {
         warn_of_unreachable(desired);
@@ -223,7 +211,7 @@ static int check_reference(const struct context *context, const struct git_repo 
             "%.100s is refused: this repository accepts only the branch %s. Push with \"HEAD:%s\"",
             reference, repo->branch, repo->branch);
     *has_branch = true;
-    if (strcmp(new, ZERO) == 0)
+    if (strcmp(new, NO_COMMIT) == 0)
         return err_set(err, ERR_DENIED, "the branch %s cannot be deleted", repo->branch);
     if (git_is_strict(repo)) {
         char signer[GIT_AUTHOR_MAX];
@@ -232,7 +220,7 @@ static int check_reference(const struct context *context, const struct git_repo 
             return rc;
         fprintf(stderr, "covey: signed by %s\n", signer);
     }
-    return check_commit(context, repo, old, new, report, err);
+    return check_commit(context, repo, strcmp(old, NO_COMMIT) != 0 ? old : "", new, report, err);
 }
 
 static int pre_receive(const struct context *context)
@@ -320,7 +308,7 @@ static int post_receive(const struct context *context)
         unlink(COUNT_FILE);
     else
         unsupported[0] = '\0';
-    if (client_request(context, "POST", "/v1/sync", NULL, &document, NULL, &err) != ERR_NONE)
+    if (client_post(context, "/v1/sync", NULL, &document, &err) != ERR_NONE)
         fprintf(stderr, "covey: accepted, but not applied yet: %s%s\n", err.text, unsupported);
     else if (has_commit && member_string(document, "commit")[0] != '\0' &&
              !member_is(document, "commit", commit)) /* it may have failed already */

@@ -6,6 +6,7 @@
 
 #include "agent/desired/desired.h"
 #include "agent/sys/os_child.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/deploy/os_push.h"
 #include "tools/agentctl/deploy/verdict.h"
 
@@ -17,18 +18,9 @@ static int commit_words(const char *nodes, bool emptied)
 {
     char canary[DESIRED_CANARY_MAX + 16];
     char subject[DESIRED_CANARY_MAX + 32];
-    char *argv[] = {(char *)"git",
-                    (char *)"commit",
-                    (char *)"--quiet",
-                    (char *)"--allow-empty",
-                    (char *)"--only", /* what is staged stays staged */
-                    (char *)"--message",
-                    subject,
-                    (char *)"--trailer",
-                    canary,
-                    (char *)"--trailer",
-                    (char *)"Allow-Empty: yes",
-                    NULL};
+    /* With --only, what is staged stays staged. */
+    const char *argv[] = {"git",   "commit",    "--quiet", "--allow-empty", "--only", "--message",
+                          subject, "--trailer", canary,    "--trailer",     "Allow-Empty: yes", NULL};
 
     snprintf(subject, sizeof subject, "On %s first", nodes);
     snprintf(canary, sizeof canary, "Canary: %s", nodes);
@@ -44,11 +36,9 @@ static int commit_words(const char *nodes, bool emptied)
 
 static bool add_node(char nodes[DESIRED_CANARY_MAX], const char *name)
 {
-    size_t used = strlen(nodes);
-
-    if (!name_valid(name) || used + strlen(name) + 3 > DESIRED_CANARY_MAX)
+    if (!name_valid(name) || strlen(nodes) + strlen(name) + 3 > DESIRED_CANARY_MAX)
         return false;
-    snprintf(nodes + used, DESIRED_CANARY_MAX - used, "%s%s", used > 0 ? ", " : "", name);
+    text_join(nodes, DESIRED_CANARY_MAX, ", ", "%s", name);
     return true;
 }
 
@@ -56,22 +46,16 @@ static bool add_node(char nodes[DESIRED_CANARY_MAX], const char *name)
  * exist waits for ever. Without an agent to ask nothing is checked. */
 static bool check_nodes(const struct context *context)
 {
-    json_t *document = NULL;
-    struct err err;
+    json_t *document = client_get(context, "/v1/status", NULL);
     bool known = true;
     const char *name;
 
-    if (client_request(context, "GET", "/v1/status", NULL, &document, NULL, &err) != ERR_NONE)
+    if (document == NULL)
         return true;
     for (size_t i = 0; known && (name = option_next(context, "--node", &i)) != NULL;) {
-        const json_t *node;
-        size_t k;
-        bool found = false;
-        json_array_foreach(json_object_get(document, "nodes"), k, node) found =
-            found || strcmp(member_string(node, "name"), name) == 0;
-        if (!found)
+        known = member_find(json_object_get(document, "nodes"), "name", name) != NULL;
+        if (!known)
             fprintf(stderr, "agentctl: the cluster has no node %s: see agentctl members\n", name);
-        known = found;
     }
     json_decref(document);
     return known;
@@ -121,8 +105,7 @@ static int judge_push(const struct context *context, const struct push_result *r
 static int cmd_push(const struct context *context, int argc, char **argv)
 {
     char nodes[DESIRED_CANARY_MAX] = "", option[32] = "no-wait";
-    char *undo[] = {(char *)"git",    (char *)"reset",  (char *)"--quiet",
-                    (char *)"--soft", (char *)"HEAD~1", NULL};
+    const char *const undo[] = {"git", "reset", "--quiet", "--soft", "HEAD~1", NULL};
     bool emptied = option_given(context, "--allow-empty");
     bool wait = option_given(context, "--wait");
     struct push_result result;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "agent/sys/os_clock.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define WAIT_S 300 /* the default of --timeout for this command */
@@ -27,16 +28,12 @@ static bool is_selected(const struct restart *r, const json_t *app, const json_t
 /* Fetches the current instances of @r->name; NULL: the request failed and @err is set. */
 static json_t *fetch_instances(const struct restart *r, bool *scheduled, struct err *err)
 {
-    json_t *found = json_array();
-    json_t *document = NULL;
+    json_t *document = client_get(r->context, "/v1/apps", err);
+    json_t *found = document != NULL ? json_array() : NULL;
     const json_t *app;
     json_t *instance;
     size_t i, k;
 
-    if (client_request(r->context, "GET", "/v1/apps", NULL, &document, NULL, err) != ERR_NONE) {
-        json_decref(found);
-        return NULL;
-    }
     json_array_foreach(json_object_get(document, "items"), i, app)
     {
         json_array_foreach(json_object_get(app, "instances"), k, instance)
@@ -55,7 +52,6 @@ static json_t *fetch_instances(const struct restart *r, bool *scheduled, struct 
 static int request_restarts(const struct restart *r)
 {
     const json_t *instance;
-    json_t *requested = json_object();
     struct err err;
     int status = 0;
     size_t i;
@@ -63,14 +59,13 @@ static int request_restarts(const struct restart *r)
     json_array_foreach(r->instances, i, instance)
     {
         const char *node = member_string(instance, "node");
-        json_t *body = json_pack("{s:s, s:s}", "name", r->name, "node", node);
-        if (json_object_get(requested, node) == NULL &&
-            client_request(r->context, "POST", "/v1/restart", body, NULL, NULL, &err) != ERR_NONE)
+        bool is_first = member_find(r->instances, "node", node) == instance;
+
+        if (is_first && client_post(r->context, "/v1/restart",
+                                    json_pack("{s:s, s:s}", "name", r->name, "node", node), NULL,
+                                    &err) != ERR_NONE)
             status = fail(&err);
-        json_object_set_new(requested, node, json_true());
-        json_decref(body);
     }
-    json_decref(requested);
     return status;
 }
 
@@ -132,7 +127,6 @@ static int report_timeout(const struct restart *r, const json_t *now)
 
 static int wait_for_restarts(const struct restart *r)
 {
-    const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
     long wait_s = r->context->timeout_s != AGENTCTL_TIMEOUT_S ? r->context->timeout_s : WAIT_S;
     time_t end = time(NULL) + wait_s;
     bool scheduled;
@@ -146,7 +140,7 @@ static int wait_for_restarts(const struct restart *r)
         if (json_array_size(r->instances) > 0 && time(NULL) >= end)
             status = report_timeout(r, now);
         json_decref(now);
-        nanosleep(&pause, NULL);
+        os_clock_sleep(POLL_MS);
     }
     return status;
 }
@@ -184,13 +178,13 @@ static int restart_pair(struct restart *r, const json_t *pair)
 static int restart_workload(struct restart *r)
 {
     const char *instance = member_string(json_array_get(r->instances, 0), "name");
-    json_t *document = NULL;
     const json_t *pair, *found = NULL;
     struct err err;
+    json_t *document = client_get(r->context, "/v1/status", &err);
     int status;
     size_t i;
 
-    if (client_request(r->context, "GET", "/v1/status", NULL, &document, NULL, &err) != ERR_NONE)
+    if (document == NULL)
         return fail(&err);
     json_array_foreach(json_object_get(document, "pairs"), i, pair)
     {
@@ -219,13 +213,13 @@ static int cmd_restart(const struct context *context, int argc, char **argv)
     if (r.instances == NULL)
         return fail(&err);
     if (json_array_size(r.instances) == 0)
-        err_set(&err, ERR_NOTFOUND,
-                "there is no workload or instance %s to restart. See agentctl apps", r.name);
+        status = fail_with(ERR_NOTFOUND,
+                           "there is no workload or instance %s to restart. See agentctl apps",
+                           r.name);
     else if (scheduled)
-        err_set(&err, ERR_INVALID, "%s runs on a schedule: agentctl cron %s", r.name, r.name);
+        status = fail_with(ERR_INVALID, "%s runs on a schedule: agentctl cron %s", r.name, r.name);
     else
-        err.code = ERR_NONE;
-    status = err.code != ERR_NONE ? fail(&err) : restart_workload(&r);
+        status = restart_workload(&r);
     if (status == 0 && context->json)
         print_member(context, "Restart", "name", r.name);
     json_decref(r.instances);

@@ -7,14 +7,12 @@
 #include "agent/desired/desired.h"
 #include "agent/desired/versions.h"
 #include "tools/agentctl/lib/agentctl.h"
-#include "tools/agentctl/lib/commit_files.h"
 
 #define ENV_MAX 32
 
 struct run_spec {
     const char *name;
     const char *node;               /* NULL: any */
-    const char *key;                /* the private key that signs the commit */
     const char *variables[ENV_MAX]; /* "NAME=VALUE" */
     size_t variable_count;
     long port;     /* 0: none */
@@ -64,39 +62,25 @@ static void write_document(FILE *out, const struct run_spec *spec)
     }
 }
 
-int parse_commit_files(json_t *document, const char *path, const char *text,
-                       struct desired **desired, struct err *err)
-{
-    struct commit_files files;
-    char *report = NULL;
-    int rc = commit_files_read(document, &files, err);
-
-    if (rc == ERR_NONE && path != NULL)
-        files.list[files.count++] =
-            (struct desired_file){.path = path, .data = text, .size = strlen(text)};
-    if (rc == ERR_NONE)
-        rc = desired_parse("0000000000000000000000000000000000000000", files.list, files.count,
-                           desired, &report, err);
-    free(report);
-    commit_files_free(&files);
-    return rc;
-}
-
+/* The name may be in use in another file, so the document is parsed together with the branch. */
 static int check_document(const struct context *context, const char *path, const char *text,
                           struct err *err)
 {
+    json_t *document = client_get(context, "/v1/files?rev=branch", err), *files;
     struct desired *desired = NULL;
-    json_t *document = NULL;
-    json_t *present;
-    int rc = client_request(context, "GET", "/v1/files?rev=branch", NULL, &document, NULL, err);
+    int rc;
 
-    if (rc != ERR_NONE && rc != ERR_NOTFOUND) /* ERR_NOTFOUND: there is no commit yet */
-        return rc;
-    present = json_object_get(document, "files");
-    rc = json_object_get(present, path) != NULL
-             ? err_set(err, ERR_EXISTS, "%s already exists: edit it, and git push", path)
-             : parse_commit_files(document, path, text, &desired,
-                                  err); /* the name may be in use in another file */
+    if (document == NULL && err->code != ERR_NOTFOUND)
+        return err->code;
+    if (document == NULL) /* there is no commit yet */
+        document = json_pack("{s:{}}", "files");
+    files = json_object_get(document, "files");
+    if (json_object_get(files, path) != NULL)
+        rc = err_set(err, ERR_EXISTS, "%s already exists: edit it, and git push", path);
+    else if (json_object_set_new(files, path, json_string(text)) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    else
+        rc = parse_commit_files(document, &desired, err);
     desired_free(desired);
     json_decref(document);
     return rc;
@@ -105,17 +89,12 @@ static int check_document(const struct context *context, const char *path, const
 /* Whether the document needs its own data setting, and every member would understand it. */
 static bool needs_data_setting(const struct context *context, const struct run_spec *spec)
 {
-    struct desired *desired = NULL;
-    json_t *document = NULL;
-    struct err err;
     bool needs = spec->replicas <= 1 && cluster_knows(context, SCHEMA_0_2);
+    struct desired *now = needs ? fetch_desired(context, "/v1/files?rev=branch", NULL, NULL) : NULL;
 
-    if (needs &&
-        client_request(context, "GET", "/v1/files?rev=branch", NULL, &document, NULL, &err) == 0 &&
-        parse_commit_files(document, NULL, NULL, &desired, &err) == 0)
-        needs = desired == NULL || desired->default_data == DESIRED_DATA_UNSET;
-    desired_free(desired);
-    json_decref(document);
+    if (now != NULL)
+        needs = now->default_data == DESIRED_DATA_UNSET;
+    desired_free(now);
     return needs;
 }
 
@@ -129,23 +108,6 @@ static bool confirm_commit(const char *path)
     return confirm(question);
 }
 
-int submit_files(const struct context *context, const json_t *body, const char *parent,
-                 const char *key, json_t **done, struct err *err)
-{
-    json_t *proposal = NULL;
-    int rc = client_request(context, "POST", "/v1/files", body, &proposal, NULL, err);
-    const char *found = strstr(member_string(proposal, "text"), "\nparent ");
-
-    if (rc == ERR_NONE && parent != NULL && found != NULL &&
-        strncmp(found + strlen("\nparent "), parent, COMMIT_TEXT - 1) != 0)
-        rc = err_set(err, ERR_CONFLICT,
-                     "another commit has just arrived, so nothing was changed: try again");
-    if (rc == ERR_NONE)
-        rc = submit_commit(context, proposal, key, done, err);
-    json_decref(proposal);
-    return rc;
-}
-
 static int commit_document(const struct context *context, const struct run_spec *spec,
                            const char *path, const char *text)
 {
@@ -153,12 +115,11 @@ static int commit_document(const struct context *context, const struct run_spec 
                              json_sprintf("Run %s", spec->name));
     json_t *done = NULL;
     struct err err;
-    int rc = submit_files(context, body, NULL, spec->key, &done, &err);
+    int rc = submit_files(context, body, NULL, &done, &err);
 
     if (rc == ERR_NONE && !context->quiet)
         fprintf(stderr, "Committed as %.10s. Now: agentctl apps %s, agentctl logs %s -f\n",
                 member_string(done, "commit"), spec->name, spec->name);
-    json_decref(body);
     json_decref(done);
     return rc == ERR_NONE ? 0 : fail(&err);
 }
@@ -185,12 +146,10 @@ static bool apply_option(struct run_spec *spec, const char *option, const char *
         spec->replicas = number;
     else if (strcmp(option, "--node") == 0 && name_valid(value))
         spec->node = value;
-    else if (strcmp(option, "--key") == 0 && value[0] != '\0')
-        spec->key = value;
     else if (strcmp(option, "--env") == 0 && is_variable(value) && spec->variable_count < ENV_MAX)
         spec->variables[spec->variable_count++] = value;
     else
-        return false;
+        return strcmp(option, "--key") == 0 && value[0] != '\0'; /* submit_files reads it */
     return true;
 }
 

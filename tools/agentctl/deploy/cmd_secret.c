@@ -21,7 +21,7 @@ struct sealing {
     const char *keys; /* file of public keys; NULL: the agent is asked */
     const char *files[DESIRED_SECRET_KEYS_MAX]; /* [KEY=]FILE */
     const char *lists[DESIRED_SECRET_KEYS_MAX]; /* files of lines KEY=VALUE */
-    const char *nodes[NODES_MAX];
+    const char *nodes[NODES_MAX + 1];           /* ends with NULL */
     size_t file_count, list_count, node_count;
     bool all;  /* nodes; what seal does without --node */
     bool keep; /* the data key */
@@ -210,24 +210,16 @@ static int read_values(struct sealing *s, struct err *err)
 static int get_keys(const struct context *context, const struct sealing *s, json_t **keys,
                     struct err *err)
 {
-    json_t *document = NULL;
-    int rc;
+    json_t *document;
 
     if (s->keys != NULL)
         return secret_read_keys(s->keys, keys, err);
-    rc = client_request(context, "GET", "/v1/secrets/keys", NULL, &document, NULL, err);
-    if (rc == ERR_NONE)
-        *keys = json_incref(json_object_get(document, "items"));
+    document = client_get(context, "/v1/secrets/keys", err);
+    if (document == NULL)
+        return err->code;
+    *keys = json_incref(json_object_get(document, "items"));
     json_decref(document);
-    return rc;
-}
-
-static bool wanted(const struct sealing *s, const char *node)
-{
-    for (size_t i = 0; i < s->node_count; i++)
-        if (strcmp(s->nodes[i], node) == 0)
-            return true;
-    return s->node_count == 0;
+    return ERR_NONE;
 }
 
 static int add_recipients(const struct sealing *s, const json_t *keys, json_t *recipients,
@@ -241,7 +233,7 @@ static int add_recipients(const struct sealing *s, const json_t *keys, json_t *r
         const char *node = member_string(entry, "node");
         uint8_t public_key[KEYS_PUBLIC];
         char text[SEAL_KEY_TEXT];
-        if (!wanted(s, node))
+        if (s->node_count > 0 && !text_list_has(s->nodes, node))
             continue;
         if (seal_public_parse(member_string(entry, "key"), public_key) != ERR_NONE ||
             seal_key(public_key, s->key, text) != ERR_NONE)
@@ -261,13 +253,11 @@ static int show_secret(const struct context *context, const json_t *secret, stru
     char *text;
 
     if (context->json) {
-        json_t *document =
-            json_pack("{s:s, s:s, s:{s:O}, s:{s:O, s:O}}", "apiVersion", "covey.dev/v1", "kind",
-                      "SealedSecret", "metadata", "name", json_object_get(secret, "name"), "spec",
-                      "recipients", json_object_get(secret, "recipients"), "encryptedData",
-                      json_object_get(secret, "encryptedData"));
-        print_json(context, document);
-        json_decref(document);
+        print_document(context, "SealedSecret",
+                       json_pack("{s:{s:O}, s:{s:O, s:O}}", "metadata", "name",
+                                 json_object_get(secret, "name"), "spec", "recipients",
+                                 json_object_get(secret, "recipients"), "encryptedData",
+                                 json_object_get(secret, "encryptedData")));
         return ERR_NONE;
     }
     text = secret_document(secret);
@@ -329,43 +319,37 @@ int secret_seal_input(const struct context *context, const char *name, const cha
     return rc;
 }
 
-/* The nodes of the file that are members still, or those that were named; NULL: all. */
+/* The nodes of the file that are members still, or those that were named. */
 static json_t *rotate_nodes(const struct sealing *s, const json_t *secret, const json_t *keys)
 {
     json_t *nodes = json_array();
-    const json_t *recipient, *entry;
-    size_t i, k;
+    const json_t *recipient;
+    size_t i;
 
     for (i = 0; i < s->node_count; i++)
         json_array_append_new(nodes, json_string(s->nodes[i]));
     json_array_foreach(json_object_get(secret, "recipients"), i, recipient)
     {
-        json_array_foreach(keys, k, entry)
-        {
-            const char *node = member_string(entry, "node");
-            if (s->node_count == 0 && strcmp(node, member_string(recipient, "node")) == 0)
-                json_array_append_new(nodes, json_string(node));
-        }
+        const char *node = member_string(recipient, "node");
+
+        if (s->node_count == 0 && member_find(keys, "node", node) != NULL)
+            json_array_append_new(nodes, json_string(node));
     }
-    if (!s->all)
-        return nodes;
-    json_decref(nodes);
-    return NULL;
+    return nodes;
 }
 
 static int rotate_file(const struct context *context, const struct sealing *s, struct err *err)
 {
-    json_t *secret = NULL, *keys = NULL, *answer = NULL, *nodes;
+    json_t *secret = NULL, *keys = NULL, *answer = NULL;
     char *text = NULL;
     int rc = secret_read_document(s->name, &secret, err);
 
     if (rc == ERR_NONE)
         rc = get_keys(context, s, &keys, err);
     if (rc == ERR_NONE) {
-        nodes = rotate_nodes(s, secret, keys);
         json_object_set_new(secret, "keepKey", json_boolean(s->keep));
-        if (nodes != NULL)
-            json_object_set_new(secret, "nodes", nodes);
+        if (!s->all)
+            json_object_set_new(secret, "nodes", rotate_nodes(s, secret, keys));
         rc = client_request(context, "POST", "/v1/secrets/reseal", secret, &answer, NULL, err);
     }
     if (rc == ERR_NONE) {

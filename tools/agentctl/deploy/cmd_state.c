@@ -4,42 +4,23 @@
 #include <string.h>
 
 #include "agent/desired/kinds.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
-static void join(const json_t *list, char *text, size_t size)
+/* Lists the strings of @list, each with @ending after it. */
+static void join(const json_t *list, const char *ending, char *text, size_t size)
 {
-    size_t used = 0, i;
-    const json_t *item;
-
     text[0] = '\0';
-    json_array_foreach(list, i, item)
-    {
-        int n =
-            snprintf(text + used, size - used, "%s%s", i > 0 ? ", " : "", json_string_value(item));
-        if (n < 0 || (size_t)n >= size - used)
-            return;
-        used += (size_t)n;
-    }
+    for (size_t i = 0; i < json_array_size(list); i++)
+        text_join(text, size, ", ", "%s%s", json_string_value(json_array_get(list, i)), ending);
 }
 
-/* Formats each host of a Route with its path: "api.local/v1, api.home/v1". */
-static void route_text(const json_t *route, char *text, size_t size)
+/* Formats a Route as "api.local/v1, api.home/v1 -> web/http". */
+static void format_route(const json_t *route, char *text, size_t size)
 {
-    const char *path = member_string(route, "path");
-    const json_t *host;
-    size_t used = 0, i;
-
-    text[0] = '\0';
-    json_array_foreach(json_object_get(route, "hosts"), i, host)
-    {
-        int n = snprintf(text + used, size - used, "%s%s%s", i > 0 ? ", " : "",
-                         json_string_value(host), path);
-        if (n < 0 || (size_t)n >= size - used)
-            return;
-        used += (size_t)n;
-    }
-    snprintf(text + used, size - used, " -> %s/%s", member_string(route, "workload"),
-             member_string(route, "port"));
+    join(json_object_get(route, "hosts"), member_string(route, "path"), text, size);
+    text_join(text, size, "", " -> %s/%s", member_string(route, "workload"),
+              member_string(route, "port"));
 }
 
 /* Formats a VirtualIP as "192.168.1.210, solo, 80 -> web/http". */
@@ -53,9 +34,8 @@ static void format_vip(const json_t *object, char *text, size_t size)
              member_string(object, "mode"));
     json_array_foreach(json_object_get(object, "ports"), i, port)
     {
-        size_t used = strlen(text);
-        snprintf(text + used, size - used, ", %lld -> %s", member_integer(port, "port"),
-                 member_string(port, "to"));
+        text_join(text, size, ", ", "%lld -> %s", member_integer(port, "port"),
+                  member_string(port, "to"));
     }
 }
 
@@ -78,14 +58,14 @@ static void details(const json_t *object, char *text, size_t size)
     else if (strcmp(kind, "VirtualIP") == 0)
         format_vip(object, text, size);
     else if (strcmp(kind, "Route") == 0)
-        route_text(object, text, size);
+        format_route(object, text, size);
     else if (strcmp(kind, "SealedSecret") == 0) {
         char nodes[120];
-        join(json_object_get(object, "keys"), list, sizeof list);
-        join(json_object_get(object, "nodes"), nodes, sizeof nodes);
+        join(json_object_get(object, "keys"), "", list, sizeof list);
+        join(json_object_get(object, "nodes"), "", nodes, sizeof nodes);
         snprintf(text, size, "%s for %s", list, nodes);
     } else if (strcmp(kind, "K3s") == 0) {
-        join(json_object_get(object, "servers"), list, sizeof list);
+        join(json_object_get(object, "servers"), "", list, sizeof list);
         snprintf(text, size, "servers %s", list);
     } else if (member_string(object, "waitingFor")[0] != '\0')
         snprintf(text, size, "waiting for %s", member_string(object, "waitingFor"));
@@ -103,11 +83,10 @@ static void print_objects(const struct context *context, const json_t *document)
 
     json_array_foreach(json_object_get(document, "items"), i, object)
     {
-        const char *app = member_string(object, "app");
         details(object, text, sizeof text);
         table_cell(table, TABLE_PLAIN, "%s", member_string(object, "kind"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(object, "name"));
-        table_cell(table, TABLE_PLAIN, "%s", app[0] != '\0' ? app : "-");
+        table_cell(table, TABLE_PLAIN, "%s", member_string(object, "app"));
         table_cell(table, TABLE_PLAIN, "%s:%lld", member_string(object, "file"),
                    member_integer(object, "line"));
         table_cell(table, TABLE_PLAIN, "%s", text);
@@ -194,23 +173,21 @@ static void print_no_objects(const char *word)
 static void filter_by_kind(json_t *items, const char *kind)
 {
     for (size_t i = json_array_size(items); i-- > 0;)
-        if (kind == NULL || strcmp(member_string(json_array_get(items, i), "kind"), kind) != 0)
+        if (!member_is(json_array_get(items, i), "kind", kind))
             json_array_remove(items, i);
 }
 
 static int get_kind(const struct context *context, const char *word, const char *name)
 {
-    json_t *document = NULL;
-    const char *kind;
     struct err err;
+    json_t *document = client_get(context, "/v1/objects", &err);
+    json_t *items = json_object_get(document, "items");
+    const char *kind = find_kind(items, word);
     char path[256];
     char known[80];
-    json_t *items;
 
-    if (client_request(context, "GET", "/v1/objects", NULL, &document, NULL, &err) != ERR_NONE)
+    if (document == NULL)
         return fail(&err);
-    items = json_object_get(document, "items");
-    kind = find_kind(items, word);
     if (name != NULL) {
         snprintf(known, sizeof known, "%s", kind != NULL ? kind : word);
         json_decref(document);
@@ -254,16 +231,9 @@ static void put_result(struct table *table, const json_t *entry)
 
     if (result[0] == '\0')
         result = member_string(entry, "state");
-    if (strcmp(result, "failed") == 0 || strcmp(result, "not ready") == 0)
-        table_cell(table, TABLE_BAD, "%s", result);
-    else if (strcmp(result, "ready") == 0 || strcmp(result, "applied") == 0)
-        table_cell(table, TABLE_GOOD, "%s", result);
-    else
-        table_cell(table, TABLE_WARNING, "%s", result);
-    if (json_is_integer(json_object_get(entry, "seconds")))
-        table_cell(table, TABLE_PLAIN, "%llds", member_integer(entry, "seconds"));
-    else
-        table_cell(table, TABLE_PLAIN, "-");
+    table_cell(table, strcmp(result, "not ready") == 0 ? TABLE_BAD : state_color(result), "%s",
+               result);
+    table_integer(table, json_object_get(entry, "seconds"), "s");
 }
 
 static void print_history(const struct context *context, const json_t *document)

@@ -11,7 +11,6 @@ static int cmd_suspend(const struct context *context, int argc, char **argv)
     const char *period = option_value(context, "--for");
     json_int_t for_s = FOR_DEFAULT_S;
     json_t *body;
-    int status;
 
     if (argc > 1)
         return usage("suspend", "does not understand \"%s\"", argv[1]);
@@ -27,24 +26,19 @@ static int cmd_suspend(const struct context *context, int argc, char **argv)
     body = json_pack("{s:s, s:s, s:I}", "app", app, "reason", reason, "forSeconds", for_s);
     if (body == NULL)
         return usage("suspend", "the name and the reason must be UTF-8");
-    status = post(context, "/v1/suspend", body, "message");
-    json_decref(body);
-    return status;
+    return post(context, "/v1/suspend", body, "message");
 }
 
 static int cmd_resume(const struct context *context, int argc, char **argv)
 {
     json_t *body;
-    int status;
 
     if (argc != 1)
         return usage("resume", "needs the name of an app");
     body = json_pack("{s:s}", "app", argv[0]);
     if (body == NULL)
         return usage("resume", "the name must be UTF-8");
-    status = post(context, "/v1/resume", body, "message");
-    json_decref(body);
-    return status;
+    return post(context, "/v1/resume", body, "message");
 }
 
 static const struct command_option suspend_options[] = {

@@ -9,8 +9,8 @@
 #include "tools/agentctl/deploy/kube_check.h"
 #include "tools/agentctl/deploy/os_tree.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/commit_files.h"
 
-#define NO_COMMIT "0000000000000000000000000000000000000000"
 #define K3S_TIMEOUT_MS 600000 /* each folder with a kustomization.yaml is rendered */
 
 /* Every error is "file:line: message". */
@@ -89,8 +89,7 @@ static void show_json(const struct context *context, const struct desired *desir
     {
         add_lines(warned, json_string_value(item));
     }
-    document = json_pack("{s:s, s:s, s:b, s:o}", "apiVersion", "covey.dev/v1", "kind", "Validation",
-                         "valid", (int)(first == NULL), "errors", errors);
+    document = json_pack("{s:b, s:o}", "valid", (int)(first == NULL), "errors", errors);
     if (json_array_size(warned) > 0)
         json_object_set(document, "warnings", warned);
     json_decref(warned);
@@ -110,17 +109,7 @@ static void show_json(const struct context *context, const struct desired *desir
     if (k3s != NULL)
         json_object_set(json_object_get(document, "objects"), "k3s",
                         json_object_get(k3s, "objects"));
-    print_json(context, document);
-    json_decref(document);
-}
-
-static void show_warnings(const char *warnings)
-{
-    while (warnings != NULL && *warnings != '\0') {
-        size_t len = strcspn(warnings, "\n");
-        fprintf(stderr, "warning: %.*s\n", (int)len, warnings);
-        warnings += len + (warnings[len] == '\n');
-    }
+    print_document(context, "Validation", document);
 }
 
 /* Prints the counts that are not zero: "1 workload, 2 routes". */
@@ -134,14 +123,12 @@ static void show_counts(const struct desired *d)
                  {d->route_count, "route", "routes"},
                  {d->secret_count, "sealed secret", "sealed secrets"},
                  {d->foreign_count, "document for k3s", "documents for k3s"}};
-    bool first = true;
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         if (kinds[i].count == 0 && i > 0) /* "0 workloads" is printed too */
             continue;
-        printf("%s%zu %s", first ? "" : ", ", kinds[i].count,
+        printf("%s%zu %s", i == 0 ? "" : ", ", kinds[i].count,
                kinds[i].count == 1 ? kinds[i].one : kinds[i].many);
-        first = false;
     }
     putchar('\n');
     if (d->pool_place != NULL) {
@@ -205,7 +192,7 @@ static int cmd_validate(const struct context *context, int argc, char **argv)
         show_counts(desired);
     }
     if (!context->json) {
-        show_warnings(warnings);
+        print_notes("warning: ", warnings);
         show_k3s(k3s, context->quiet);
     }
     json_decref(k3s);

@@ -13,7 +13,6 @@
 static int wait_while(const struct context *context, const char *state, mono_t end, json_t **run,
                       struct err *err)
 {
-    const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
     mono_t heard = os_clock_now();
 
     while (member_is(*run, "state", state)) {
@@ -24,7 +23,7 @@ static int wait_while(const struct context *context, const char *state, mono_t e
             return err_set(err, ERR_TIMEOUT,
                            "the run is still %s, and goes on. See agentctl cron %s", state,
                            member_string(*run, "name"));
-        nanosleep(&pause, NULL);
+        os_clock_sleep(POLL_MS);
         rc = client_request(context, "POST", "/v1/run", *run, &next, NULL, err);
         if (rc != ERR_NONE && mono_diff(os_clock_now(), heard) > SILENCE_MS)
             return rc;
@@ -68,10 +67,10 @@ int cron_run(const struct context *context, const char *name)
                      ? mono_add(os_clock_now(), (int64_t)context->timeout_s * 1000)
                      : MONO_NEVER;
     bool waits = option_given(context, "--wait");
-    json_t *body = json_pack("{s:s}", "name", name), *run = NULL;
+    json_t *run = NULL;
     int64_t start_us = (int64_t)time(NULL) * 1000000;
     struct err err;
-    int rc = client_request(context, "POST", "/v1/run", body, &run, NULL, &err);
+    int rc = client_post(context, "/v1/run", json_pack("{s:s}", "name", name), &run, &err);
 
     if (rc == ERR_NONE)
         rc = wait_while(context, "claimed", end, &run, &err);
@@ -89,6 +88,5 @@ int cron_run(const struct context *context, const char *name)
     if (run != NULL && context->json)
         print_json(context, run);
     json_decref(run);
-    json_decref(body);
     return rc == ERR_NONE ? 0 : fail(&err);
 }

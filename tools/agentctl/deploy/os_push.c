@@ -27,7 +27,7 @@ struct reader {
 };
 
 /* Starts git with @errors as its standard error. False: it cannot run. */
-static bool start_git(char *const argv[], int errors, pid_t *child)
+static bool start_git(const char *const argv[], int errors, pid_t *child)
 {
     posix_spawn_file_actions_t actions;
     int rc = posix_spawn_file_actions_init(&actions);
@@ -35,7 +35,7 @@ static bool start_git(char *const argv[], int errors, pid_t *child)
     if (rc == 0) {
         rc = posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO);
         if (rc == 0)
-            rc = posix_spawnp(child, "git", &actions, NULL, argv, environ);
+            rc = posix_spawnp(child, "git", &actions, NULL, (char *const *)argv, environ);
         posix_spawn_file_actions_destroy(&actions);
     }
     if (rc != 0)
@@ -50,7 +50,7 @@ static int await_git(pid_t child)
     return waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status) : 127;
 }
 
-int os_push_git(char *const argv[])
+int os_push_git(const char *const argv[])
 {
     pid_t child;
 
@@ -116,7 +116,7 @@ static void run_push(const char *const *argv, struct reader *reader)
         fprintf(stderr, "agentctl: cannot run git: %s\n", strerror(errno));
         return;
     }
-    started = start_git((char *const *)argv, ends[1], &child);
+    started = start_git(argv, ends[1], &child);
     close(ends[1]);
     read_messages(ends[0], reader);
     close(ends[0]);

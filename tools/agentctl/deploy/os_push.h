@@ -11,7 +11,7 @@ struct push_result {
 };
 
 /* Runs @argv, which begins with "git"; its output is the user's. Returns its status, or 127. */
-int os_push_git(char *const argv[]);
+int os_push_git(const char *const argv[]);
 
 /* Pushes HEAD. The push @option may be NULL; it is left out if @repository takes no options. */
 void os_push(const char *repository, const char *option, struct push_result *result);

@@ -5,6 +5,7 @@
 
 #include "agent/sys/os_clock.h"
 #include "proto/base/earlier.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/deploy/verdict.h"
 
 #define SILENCE_MS 15000 /* a line at least so often, which also detects a client that has gone */
@@ -41,19 +42,6 @@ static void report(struct progress *p, const char *subject, const char *text)
     }
 }
 
-static const json_t *find_state(const json_t *status, const char *name)
-{
-    const json_t *node;
-    size_t i;
-
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
-    {
-        if (member_is(node, "name", name))
-            return verdict_state(node);
-    }
-    return NULL;
-}
-
 static void report_instance(struct progress *p, const json_t *instance)
 {
     const char *state = member_string(instance, "state");
@@ -73,11 +61,6 @@ static void report_instance(struct progress *p, const json_t *instance)
     report(p, subject, text);
 }
 
-static bool is_complete(const json_t *app)
-{
-    return member_integer(app, "ready") >= member_integer(app, "desired");
-}
-
 /* An object in k3s is shown from when it is not ready. */
 static void report_object(struct progress *p, const json_t *app)
 {
@@ -88,7 +71,8 @@ static void report_object(struct progress *p, const json_t *app)
              member_string(app, "name"));
     snprintf(text, sizeof text, "%lld of %lld ready%s%s", member_integer(app, "ready"),
              member_integer(app, "desired"), reason[0] != '\0' ? "; " : "", reason);
-    if (!is_complete(app) || json_object_get(p->seen, subject) != NULL)
+    if (member_integer(app, "ready") < member_integer(app, "desired") ||
+        json_object_get(p->seen, subject) != NULL)
         report(p, subject, text);
 }
 
@@ -110,7 +94,7 @@ static void report_apps(struct progress *p, const json_t *status)
             report(p, member_string(app, "name"), member_string(app, "pending"));
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
-            const json_t *state = find_state(status, member_string(instance, "node"));
+            const json_t *state = verdict_find_state(status, member_string(instance, "node"));
             if (verdict_names(state, "commit", p->commit))
                 report_instance(p, instance);
         }
@@ -153,11 +137,9 @@ static void list_nodes(const struct progress *p, const json_t *status, bool pass
     json_array_foreach(json_object_get(status, "nodes"), i, node)
     {
         const json_t *state = verdict_state(node);
-        size_t used = strlen(text);
         if (state != NULL && passed == (verdict_names(state, "commit", p->commit) &&
                                         member_is(state, "health", "good")))
-            snprintf(text + used, LINE_SIZE - used, "%s%s", used > 0 ? ", " : "",
-                     member_string(node, "name"));
+            text_join(text, LINE_SIZE, ", ", "%s", member_string(node, "name"));
     }
 }
 
@@ -283,7 +265,7 @@ static const char *find_awaited(const struct progress *p, const json_t *status)
 static bool look(struct progress *p, const json_t *status, bool *held)
 {
     const char *self = member_string(json_object_get(status, "self"), "name");
-    const json_t *own = find_state(status, self), *holder;
+    const json_t *own = verdict_find_state(status, self), *holder;
     enum verdict verdict = verdict_of(status, p->commit);
     char nodes[LINE_SIZE];
     const char *reason;
@@ -344,11 +326,10 @@ static void follow(struct progress *p, long seconds)
     struct err err;
 
     while (!mono_reached(os_clock_now(), mono_min(end, limit)) && !ferror(stderr)) {
-        json_t *status = NULL;
+        json_t *status = client_get(p->context, "/v1/status", &err);
         bool held = false, done = false;
 
-        if (client_request(p->context, "GET", "/v1/status", NULL, &status, NULL, &err) ==
-            ERR_NONE) {
+        if (status != NULL) {
             answered = os_clock_now();
             done = look(p, status, &held);
             json_decref(status);
@@ -360,7 +341,7 @@ static void follow(struct progress *p, long seconds)
             return;
         if (held && seconds == 0)
             end = mono_add(os_clock_now(), VERDICT_WAIT_S * 1000LL);
-        verdict_pause();
+        os_clock_sleep(VERDICT_POLL_MS);
     }
     print_pending(p, "the health check continues without this push");
 }

@@ -13,8 +13,8 @@
 #include "agent/desired/desired.h"
 #include "proto/keys/seal.h"
 #include "tools/agentctl/deploy/secret_text.h"
+#include "tools/agentctl/lib/commit_files.h"
 
-#define NO_COMMIT "0000000000000000000000000000000000000000"
 #define KEYS_FILE_MAX 65536
 
 /* ---- values ---- */
@@ -30,17 +30,13 @@ void secret_free(char *text, size_t len)
 static int read_all(int fd, const char *name, size_t max, char **text, size_t *len, struct err *err)
 {
     char *buffer = malloc(max + 2);
-    ssize_t n = 0;
+    ssize_t n;
 
     if (buffer == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    *len = 0;
-    while (*len <= max && (n = read(fd, buffer + *len, max + 1 - *len)) != 0) {
-        if (n < 0 && errno != EINTR)
-            break;
-        *len += n > 0 ? (size_t)n : 0;
-    }
-    if (n >= 0 && *len <= max) {
+    n = os_read_all(fd, buffer, max + 1);
+    if (n >= 0 && (size_t)n <= max) {
+        *len = (size_t)n;
         buffer[*len] = '\0';
         *text = buffer;
         return ERR_NONE;
@@ -125,17 +121,13 @@ static int read_key_line(const char *path, int number, char *line, json_t *keys,
 int secret_read_keys(const char *path, json_t **keys, struct err *err)
 {
     json_t *list = json_array();
-    char *text = NULL, *rest = NULL;
+    char *text = NULL;
     size_t len = 0;
     int number = 0;
     int rc = secret_file_read_text(path, KEYS_FILE_MAX, &text, &len, NULL, err);
 
-    for (char *line = rc == ERR_NONE ? text : NULL; line != NULL && rc == ERR_NONE; line = rest) {
-        rest = strchr(line, '\n');
-        if (rest != NULL)
-            *rest++ = '\0';
-        rc = read_key_line(path, ++number, line, list, err);
-    }
+    for (char *rest = text; rc == ERR_NONE && rest != NULL;)
+        rc = read_key_line(path, ++number, strsep(&rest, "\n"), list, err);
     secret_free(text, len);
     if (rc == ERR_NONE && json_array_size(list) == 0)
         rc = err_set(err, ERR_INVALID, "%s names no node", path);
@@ -199,29 +191,22 @@ char *secret_document(const json_t *secret)
     json_t *data = json_object_get(secret, "encryptedData");
     const json_t *recipient, *value;
     const char *part;
-    char *text = NULL;
-    size_t size, i;
-    FILE *out = open_memstream(&text, &size);
+    struct text out = {0};
+    size_t i;
 
-    if (out == NULL)
-        return NULL;
-    fprintf(out,
-            "# Written by agentctl secret: the agents of these nodes alone can open it.\n"
-            "apiVersion: covey.dev/v1\nkind: SealedSecret\nmetadata:\n  name: \"%s\"\nspec:\n"
-            "  recipients:\n",
-            json_string_value(json_object_get(secret, "name")));
+    text_put(&out,
+             "# Written by agentctl secret: the agents of these nodes alone can open it.\n"
+             "apiVersion: covey.dev/v1\nkind: SealedSecret\nmetadata:\n  name: \"%s\"\nspec:\n"
+             "  recipients:\n",
+             json_string_value(json_object_get(secret, "name")));
     json_array_foreach(recipients, i, recipient)
-        fprintf(out, "    - node: \"%s\"\n      key: %s\n",
-                json_string_value(json_object_get(recipient, "node")),
-                json_string_value(json_object_get(recipient, "key")));
-    fprintf(out, "  encryptedData:\n");
+        text_put(&out, "    - node: \"%s\"\n      key: %s\n",
+                 json_string_value(json_object_get(recipient, "node")),
+                 json_string_value(json_object_get(recipient, "key")));
+    text_put(&out, "  encryptedData:\n");
     json_object_foreach(data, part, value)
-        fprintf(out, "    \"%s\": %s\n", part, json_string_value(value));
-    if (fclose(out) != 0) {
-        free(text);
-        return NULL;
-    }
-    return text;
+        text_put(&out, "    \"%s\": %s\n", part, json_string_value(value));
+    return text_take(&out);
 }
 
 int secret_file_write(const char *path, const char *text, struct err *err)

@@ -3,11 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/git/os_git.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/earlier.h"
-#include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/builds.h"
 #include "tools/agentctl/lib/failed_data.h"
@@ -18,18 +17,16 @@
 #define LOG_SEARCHED 2000 /* lines from the end; the restored version may have written the last */
 #define RETURN_POLLS 50   /* looks at the status until all nodes have left a failed commit */
 
-void verdict_pause(void)
-{
-    const struct timespec pause = {.tv_nsec = VERDICT_POLL_MS * 1000000L};
-
-    nanosleep(&pause, NULL);
-}
-
 const json_t *verdict_state(const json_t *node)
 {
     bool live = member_is(node, "state", "alive") || member_is(node, "state", "suspect");
 
     return live && !member_is(node, "role", "witness") ? json_object_get(node, "commit") : NULL;
+}
+
+const json_t *verdict_find_state(const json_t *status, const char *name)
+{
+    return verdict_state(member_find(json_object_get(status, "nodes"), "name", name));
 }
 
 bool verdict_names(const json_t *state, const char *name, const char *commit)
@@ -113,15 +110,6 @@ const char *verdict_replaced(const json_t *status, const char *commit)
 
 /* ---- the report of a failure ---- */
 
-/* Microseconds since 1970; 0: there is no such time. */
-static int64_t read_time(const json_t *object, const char *name)
-{
-    const char *text = member_string(object, name);
-    int64_t us;
-
-    return rfc3339_parse(text, strlen(text), &us) ? us : 0;
-}
-
 /* The texts of the last LOG_LINES lines of @page that were written before @until. */
 static json_t *select_lines(char *page, int64_t until)
 {
@@ -131,7 +119,7 @@ static json_t *select_lines(char *page, int64_t until)
     while ((json = strsep(&page, "\n")) != NULL) {
         json_t *line = json_loads(json, JSON_ALLOW_NUL, NULL);
         json_t *text = json_object_get(line, "text");
-        if (json_is_string(text) && read_time(line, "time") < until)
+        if (json_is_string(text) && member_time(line, "time") < until)
             json_array_append(texts, text);
         if (json_array_size(texts) > LOG_COMPARED)
             json_array_remove(texts, 0);
@@ -202,11 +190,11 @@ static void print_log(const struct context *context, const json_t *failure, cons
     const char *log = member_string(failure, "log");
     /* No older version writes to the log of a release step, which has ended and so has flushed. */
     bool is_step = text_ends_with(log, ".release");
-    int64_t until = is_step ? INT64_MAX : read_time(failure, "until");
+    int64_t until = is_step ? INT64_MAX : member_time(failure, "until");
 
     if (log[0] != '\0' && !has_failed_to_start(failure) &&
         !verdict_print_log(context, log, member_string(failure, "node"),
-                           read_time(failure, "since"), until, prefix) &&
+                           member_time(failure, "since"), until, prefix) &&
         !is_step)
         fprintf(stderr,
                 "%sno log lines of this version were found. If it prints any, flush standard "
@@ -217,10 +205,9 @@ static void print_log(const struct context *context, const json_t *failure, cons
 /* A new reference to the recent commits with their results; NULL: they are not known. */
 static json_t *read_deployments(const struct context *context)
 {
-    json_t *history = NULL, *deployments;
+    json_t *history = client_get(context, "/v1/history", NULL);
+    json_t *deployments = json_incref(json_object_get(history, "deployments"));
 
-    (void)client_request(context, "GET", "/v1/history", NULL, &history, NULL, NULL);
-    deployments = json_incref(json_object_get(history, "deployments"));
     json_decref(history);
     return deployments;
 }
@@ -255,9 +242,9 @@ bool verdict_find_successor(const struct context *context, const char *commit,
     char head[COMMIT_TEXT];
     bool found = false;
 
-    if (!member_is(entry, "result", "ready") && !member_is(entry, "result", "failed") &&
-        client_request(context, "GET", "/v1/repository", NULL, &repository, NULL, NULL) ==
-            ERR_NONE) {
+    if (!member_is(entry, "result", "ready") && !member_is(entry, "result", "failed"))
+        repository = client_get(context, "/v1/repository", NULL);
+    if (repository != NULL) {
         const struct git_repo repo = {.path = member_string(repository, "path"),
                                       .branch = member_string(repository, "branch")};
 
@@ -318,8 +305,9 @@ static json_t *await_return(const struct context *context, const json_t *first, 
     json_t *next;
 
     for (int i = 0; i < RETURN_POLLS && find_restored(status, commit) == NULL; i++) {
-        verdict_pause();
-        if (client_request(context, "GET", "/v1/status", NULL, &next, NULL, NULL) != ERR_NONE)
+        os_clock_sleep(VERDICT_POLL_MS);
+        next = client_get(context, "/v1/status", NULL);
+        if (next == NULL)
             break;
         json_decref(status);
         status = next;

@@ -20,6 +20,7 @@ enum verdict verdict_of(const json_t *status, const char *commit);
 
 /* The member "commit" of @node if that node is live and applies commits; else NULL. */
 const json_t *verdict_state(const json_t *node);
+const json_t *verdict_find_state(const json_t *status, const char *name); /* of the node @name */
 /* Whether the member @name of such a state, such as "next", is @commit. */
 bool verdict_names(const json_t *state, const char *name, const char *commit);
 
@@ -45,9 +46,6 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
  * runs now. Each line begins with @prefix, and the first goes on with VERDICT_FAILED_TEXT. */
 void verdict_print_failure(const struct context *context, const json_t *status, const char *commit,
                            const char *prefix);
-
-/* Sleeps until the next look at the status. */
-void verdict_pause(void);
 
 /* ---- the output of a push: progress.c ---- */
 

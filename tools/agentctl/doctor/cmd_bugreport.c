@@ -143,19 +143,6 @@ static void add_journal(const struct report *r)
     child_result_free(&result);
 }
 
-/* The applied desired state; NULL: there is none, or it cannot be read. */
-static struct desired *read_state(const struct context *context)
-{
-    struct desired *desired = NULL;
-    json_t *document = NULL;
-    struct err err;
-
-    if (client_request(context, "GET", "/v1/files", NULL, &document, NULL, &err) == ERR_NONE)
-        parse_commit_files(document, NULL, NULL, &desired, &err);
-    json_decref(document);
-    return desired;
-}
-
 static void learn_documents(struct redactor *redactor, const struct desired *desired)
 {
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++) {
@@ -184,15 +171,12 @@ static void add_log(const struct report *r, const struct desired *desired, const
 
 static void add_workloads(const struct report *r)
 {
-    struct desired *desired = read_state(r->context);
-    json_t *document = NULL;
+    struct desired *desired = fetch_desired(r->context, "/v1/files", NULL, NULL);
+    json_t *document = client_get(r->context, "/v1/apps", NULL);
     const json_t *app, *instance;
-    struct err err;
     size_t i, k;
 
     learn_documents(r->redactor, desired);
-    if (client_request(r->context, "GET", "/v1/apps", NULL, &document, NULL, &err) != ERR_NONE)
-        document = NULL;
     json_array_foreach(json_object_get(document, "items"), i, app)
     {
         json_array_foreach(json_object_get(app, "instances"), k, instance)
@@ -246,7 +230,6 @@ static int cmd_bugreport(const struct context *context, int argc, char **argv)
     const char *path = name;
     time_t now = time(NULL);
     struct tm tm;
-    struct err err;
     bool good;
 
     if (argc > 1)
@@ -259,18 +242,15 @@ static int cmd_bugreport(const struct context *context, int argc, char **argv)
         report.out = create_report_file(path);
     if (report.out == NULL || report.redactor == NULL) {
         redactor_free(report.redactor);
-        err_set(&err, ERR_IO, "%s cannot be written, or already exists", path);
-        return fail(&err);
+        return fail_with(ERR_IO, "%s cannot be written, or already exists", path);
     }
     write_report(&report);
     redactor_free(report.redactor);
     good = ferror(report.out) == 0;
     if (report.out != stdout)
         good = fclose(report.out) == 0 && good;
-    if (!good) {
-        err_set(&err, ERR_IO, "%s could not be written completely", path);
-        return fail(&err);
-    }
+    if (!good)
+        return fail_with(ERR_IO, "%s could not be written completely", path);
     if (report.out != stdout && !context->quiet)
         printf("%s is written. It contains names and addresses from your network. Any secrets that "
                "were found are left out, but review it before you send it.%s\n",

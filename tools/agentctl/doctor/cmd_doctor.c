@@ -15,14 +15,7 @@
 #include "tools/agentctl/lib/agentctl.h"
 
 #define FOLDER_MAX 512
-
-/* The agent says which; these are the defaults of its configuration. */
-struct known {
-    char interface[64], state_dir[FOLDER_MAX], run_dir[FOLDER_MAX];
-    bool alone; /* the agent is in no flock: it guards no address */
-    bool k3s;   /* this node shall run k3s: */
-    bool k3s_server, k3s_runs;
-};
+#define STATE_DIR "/var/lib/covey"
 
 static json_t *finding_json(const char *name, const struct doctor_finding *f)
 {
@@ -135,23 +128,19 @@ static void look_at_network(json_t *items, const json_t *status)
 static void look_at_members(json_t *items, const json_t *status)
 {
     char silent[DOCTOR_TEXT_MAX] = "";
-    size_t used = 0;
-    size_t count = 0;
     const json_t *node;
     size_t i;
 
     json_array_foreach(json_object_get(status, "nodes"), i, node)
     {
-        count++;
-        if (strcmp(member_string(node, "state"), "alive") != 0 && used < sizeof silent)
-            used += (size_t)snprintf(silent + used, sizeof silent - used, "%s%s is %s",
-                                     used > 0 ? ", " : "", member_string(node, "name"),
-                                     member_string(node, "state"));
+        if (!member_is(node, "state", "alive"))
+            text_join(silent, sizeof silent, ", ", "%s is %s", member_string(node, "name"),
+                      member_string(node, "state"));
     }
-    if (used > 0)
+    if (silent[0] != '\0')
         add(items, "members", DOCTOR_BAD, "Some members are not responding", silent,
             "check that they are switched on and in the same network. See agentctl members");
-    else if (count == 1)
+    else if (json_array_size(json_object_get(status, "nodes")) == 1)
         add(items, "members", DOCTOR_WARNING, "This node is alone: nothing can fail over",
             "1 member", "agentctl token create, and agentctl join on the other");
     else
@@ -202,36 +191,22 @@ static void look_for_open(const struct context *context, json_t *items)
     json_decref(open);
 }
 
-/* The K3s document's line for this node. */
-static void look_for_k3s(const json_t *status, struct known *known)
+static bool is_in_cluster(const json_t *status)
 {
-    const json_t *node = member_find(json_object_get(status, "k3s"), "node",
-                                     member_string(json_object_get(status, "self"), "name"));
-
-    known->k3s = node != NULL;
-    known->k3s_server = member_is(node, "role", "server");
-    known->k3s_runs = member_true(node, "good");
+    return json_array_size(json_object_get(status, "nodes")) > 0;
 }
 
-/* False: no agent. */
-static bool look_at_agent(const struct context *context, json_t *items, struct known *known)
+/* Returns the agent's status, or NULL if it does not answer. */
+static json_t *look_at_agent(const struct context *context, json_t *items)
 {
-    json_t *status = NULL;
     struct err err;
+    json_t *status = client_get(context, "/v1/status", &err);
 
-    if (client_request(context, "GET", "/v1/status", NULL, &status, NULL, &err) != ERR_NONE) {
+    if (status == NULL) {
         add(items, "agent", DOCTOR_BAD, "The agent is not responding", err.text,
             "systemctl status agentd; journalctl -u agentd -n 50");
-        return false;
+        return NULL;
     }
-    snprintf(known->interface, sizeof known->interface, "%s",
-             member_string(json_object_get(status, "machine"), "interface"));
-    snprintf(known->state_dir, sizeof known->state_dir, "%s",
-             member_string(json_object_get(status, "machine"), "stateDir"));
-    snprintf(known->run_dir, sizeof known->run_dir, "%s",
-             member_string(json_object_get(status, "machine"), "runDir"));
-    known->alone = json_array_size(json_object_get(status, "nodes")) == 0;
-    look_for_k3s(status, known);
     if (strcmp(member_string(status, "health"), "ok") == 0)
         add(items, "agent", DOCTOR_OK, "", member_string(status, "headline"), "");
     else
@@ -241,20 +216,25 @@ static bool look_at_agent(const struct context *context, json_t *items, struct k
     look_for_foreign(items, status);
     look_at_isolation(items, status);
     look_at_network(items, status);
-    if (!known->alone)
+    if (is_in_cluster(status))
         look_for_open(context, items);
-    json_decref(status);
-    return true;
+    return status;
+}
+
+/* The agent's setting @name, or @otherwise, the default of its configuration. */
+static const char *get_setting(const json_t *status, const char *name, const char *otherwise)
+{
+    return status != NULL ? member_string(json_object_get(status, "machine"), name) : otherwise;
 }
 
 /* The cluster key is on one card, unless there is a backup. */
-static void look_for_backup(json_t *items, const struct known *known)
+static void look_for_backup(json_t *items, const json_t *status)
 {
     const char *fix = "run sudo agentctl backup FILE, and keep the file off this Pi";
     char age[64];
     int days;
 
-    switch (os_backup_check(known->state_dir, time(NULL), &days)) {
+    switch (os_backup_check(get_setting(status, "stateDir", STATE_DIR), time(NULL), &days)) {
     case BACKUP_NOT_NEEDED:
         break;
     case BACKUP_MISSING:
@@ -311,46 +291,44 @@ static void look_at_k3s_copies(const struct context *context, json_t *items)
     listing_free(&list);
 }
 
-static void look_at_machine(json_t *items, const struct known *known)
+static void run_check(json_t *items, const struct doctor_check *check,
+                      const struct doctor_where *where)
+{
+    struct doctor_finding finding = {.result = DOCTOR_OK};
+
+    check->look(where, &finding);
+    json_array_append_new(items, finding_json(check->name, &finding));
+}
+
+static void look_at_machine(json_t *items, const json_t *status)
 {
     const char *root = getenv("COVEY_DOCTOR_ROOT"); /* of /proc and /sys, in tests */
+    /* The K3s document's line for this node. */
+    const json_t *k3s = member_find(json_object_get(status, "k3s"), "node",
+                                    member_string(json_object_get(status, "self"), "name"));
     char proc[FOLDER_MAX];
     char sys[FOLDER_MAX];
-    struct doctor_where where = {.interface = known->interface,
-                                 .state_dir = known->state_dir,
-                                 .run_dir = known->run_dir,
+    struct doctor_where where = {.interface = get_setting(status, "interface", "wlan0"),
+                                 .state_dir = get_setting(status, "stateDir", STATE_DIR),
+                                 .run_dir = get_setting(status, "runDir", "/run/covey"),
                                  .proc = proc,
                                  .sys = sys,
-                                 .k3s_server = known->k3s_server,
-                                 .k3s_runs = known->k3s_runs,
+                                 .k3s_server = member_is(k3s, "role", "server"),
+                                 .k3s_runs = member_true(k3s, "good"),
                                  .now = os_clock_wall_ms() / 1000};
 
     snprintf(proc, sizeof proc, "%s/proc", root != NULL ? root : "");
     snprintf(sys, sizeof sys, "%s/sys", root != NULL ? root : "");
-    for (const struct doctor_check *check = doctor_checks; check->name != NULL; check++) {
-        struct doctor_finding finding = {.result = DOCTOR_OK};
-        if (known->alone && strcmp(check->name, "fence") == 0) {
-            finding.result = DOCTOR_SKIPPED;
-            snprintf(finding.evidence, sizeof finding.evidence,
-                     "this node is not in a cluster yet");
-        } else {
-            check->look(&where, &finding);
-        }
-        json_array_append_new(items, finding_json(check->name, &finding));
-    }
-    for (const struct doctor_check *check = doctor_k3s_checks; known->k3s && check->name != NULL;
-         check++) {
-        struct doctor_finding finding = {.result = DOCTOR_OK};
-        check->look(&where, &finding);
-        json_array_append_new(items, finding_json(check->name, &finding));
-    }
-    if (known->k3s || access("/var/lib/rancher/k3s/agent", F_OK) == 0) {
-        struct doctor_finding finding = {.result = DOCTOR_OK};
-        doctor_k3s_options(&where, &finding);
-        json_array_append_new(items, finding_json("k3s-options", &finding));
-        finding = (struct doctor_finding){.result = DOCTOR_OK};
-        doctor_k3s_version(&where, &finding);
-        json_array_append_new(items, finding_json("k3s-version", &finding));
+    for (const struct doctor_check *check = doctor_checks; check->name != NULL; check++)
+        if (status != NULL && !is_in_cluster(status) && strcmp(check->name, "fence") == 0)
+            add(items, check->name, DOCTOR_SKIPPED, "", "this node is not in a cluster yet", "");
+        else
+            run_check(items, check, &where);
+    for (size_t i = 0; k3s != NULL && doctor_k3s_checks[i].name != NULL; i++)
+        run_check(items, &doctor_k3s_checks[i], &where);
+    if (k3s != NULL || access("/var/lib/rancher/k3s/agent", F_OK) == 0) {
+        run_check(items, &(struct doctor_check){"k3s-options", doctor_k3s_options}, &where);
+        run_check(items, &(struct doctor_check){"k3s-version", doctor_k3s_version}, &where);
     }
 }
 
@@ -403,12 +381,8 @@ static bool all_good(const json_t *items)
 
 static int cmd_doctor(const struct context *context, int argc, char **argv)
 {
-    struct known known = {
-        .interface = "wlan0", .state_dir = "/var/lib/covey", .run_dir = "/run/covey"};
-    json_t *items;
-    json_t *document;
-    bool answers;
-    bool good;
+    json_t *items, *status;
+    bool answers, good;
 
     (void)argv;
     if (option_given(context, "--report"))
@@ -416,20 +390,18 @@ static int cmd_doctor(const struct context *context, int argc, char **argv)
     if (argc > 0 || option_given(context, "--power-cut"))
         return usage("doctor", "checks this machine, and takes no argument except --report");
     items = json_array();
-    answers = look_at_agent(context, items, &known);
-    look_for_backup(items, &known);
-    if (answers && !known.alone)
+    status = look_at_agent(context, items);
+    answers = status != NULL;
+    look_for_backup(items, status);
+    if (is_in_cluster(status))
         look_at_k3s_copies(context, items);
-    look_at_machine(items, &known);
+    look_at_machine(items, status);
     good = all_good(items);
-    if (context->json) {
-        document = json_pack("{s:s, s:s, s:b, s:O}", "apiVersion", "covey.dev/v1", "kind", "Doctor",
-                             "good", (int)good, "items", items);
-        print_json(context, document);
-        json_decref(document);
-    } else if (!context->quiet) {
+    if (context->json)
+        print_document(context, "Doctor", json_pack("{s:b, s:O}", "good", good, "items", items));
+    else if (!context->quiet)
         print_findings(context, items);
-    }
+    json_decref(status);
     json_decref(items);
     return !answers ? 4 : good ? 0 : 3;
 }

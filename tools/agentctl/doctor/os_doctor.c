@@ -131,7 +131,6 @@ static void cgroup_controllers(const struct doctor_where *where, struct doctor_f
     static const char *const wanted[] = {"memory", "cpu", "pids"};
     char text[FILE_MAX];
     char missing[64] = "";
-    size_t used = 0;
 
     if (!doctor_read(where->sys, "fs/cgroup/cgroup.controllers", text, sizeof text)) {
         doctor_seen(f, "there is no unified hierarchy at %s/fs/cgroup", where->sys);
@@ -143,8 +142,8 @@ static void cgroup_controllers(const struct doctor_where *where, struct doctor_f
     doctor_seen(f, "controllers: %.200s", text);
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++)
         if (!has_word(text, wanted[i]))
-            used += (size_t)snprintf(missing + used, sizeof missing - used, " %s", wanted[i]);
-    if (used == 0)
+            text_join(missing, sizeof missing, "", " %s", wanted[i]);
+    if (missing[0] == '\0')
         return;
     doctor_wrong(f, DOCTOR_WARNING, "Limits are not enforced: the kernel has no controller for%s",
                  missing);

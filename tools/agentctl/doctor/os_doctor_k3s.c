@@ -80,16 +80,15 @@ static void check_modules(const struct doctor_where *where, struct doctor_findin
                   {"br_netfilter", "sys/net/bridge/bridge-nf-call-iptables"},
                   {"vxlan", "none"}};
     char missing[64] = "", path[64], systems[FILE_MAX] = "";
-    size_t used = 0;
 
     (void)doctor_read(where->proc, "filesystems", systems, sizeof systems);
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++) {
         snprintf(path, sizeof path, "module/%s", wanted[i].name);
         if (!path_exists(where->sys, path) && !path_exists(where->proc, wanted[i].proc) &&
             strstr(systems, wanted[i].name) == NULL && !can_be_loaded(where->proc, wanted[i].name))
-            used += (size_t)snprintf(missing + used, sizeof missing - used, " %s", wanted[i].name);
+            text_join(missing, sizeof missing, "", " %s", wanted[i].name);
     }
-    if (used == 0) {
+    if (missing[0] == '\0') {
         doctor_seen(f, "overlay, br_netfilter and vxlan are there");
         return;
     }
@@ -222,7 +221,6 @@ static void check_ports(const struct doctor_where *where, struct doctor_finding 
                   {{"tcp", "tcp6"}, 10250, false},
                   {{"udp", "udp6"}, 8472, false}};
     char taken[64] = "";
-    size_t used = 0;
 
     if (where->k3s_runs) {
         doctor_seen(f, "k3s runs");
@@ -232,9 +230,9 @@ static void check_ports(const struct doctor_where *where, struct doctor_finding 
         if ((where->k3s_server || !wanted[i].server) &&
             (is_port_in_use(where->proc, wanted[i].protocols[0], wanted[i].port) ||
              is_port_in_use(where->proc, wanted[i].protocols[1], wanted[i].port)))
-            used += (size_t)snprintf(taken + used, sizeof taken - used, " %u", wanted[i].port);
-    doctor_seen(f, used > 0 ? "taken:%s" : "they are free%s", taken);
-    if (used == 0)
+            text_join(taken, sizeof taken, "", " %u", wanted[i].port);
+    doctor_seen(f, taken[0] != '\0' ? "taken:%s" : "they are free%s", taken);
+    if (taken[0] == '\0')
         return;
     doctor_wrong(f, DOCTOR_BAD, "k3s is not running, and another process uses ports that it needs");
     doctor_fix(f, "ss -lntup shows the process; it may be k3s itself, if it is starting or was "

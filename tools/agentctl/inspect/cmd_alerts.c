@@ -63,9 +63,7 @@ static void print_alerts(const struct context *context, const json_t *document)
         const char *severity = json_is_false(json_object_get(alert, "fires"))
                                    ? "pending"
                                    : member_string(labels, "severity");
-        char since[64];
-        table_cell(table, TABLE_PLAIN, "%s",
-                   age(json_object_get(alert, "startsAt"), since, sizeof since));
+        table_age(table, json_object_get(alert, "startsAt"));
         table_cell(table,
                    strcmp(severity, "critical") == 0  ? TABLE_BAD
                    : strcmp(severity, "warning") == 0 ? TABLE_WARNING
@@ -96,7 +94,7 @@ static void add_manager_alerts(const struct context *context, json_t *document)
 {
     struct context server = *context;
     json_t *items = json_object_get(document, "items");
-    json_t *others = NULL, *alert;
+    json_t *others, *alert;
     char address[128];
     struct err err;
     size_t i;
@@ -105,11 +103,9 @@ static void add_manager_alerts(const struct context *context, json_t *document)
         address[0] == '\0')
         return;
     server.socket = address;
-    if (client_request(&server, "GET", "/api/v2/alerts?active=true&silenced=false", NULL, &others,
-                       NULL, &err) != ERR_NONE) {
+    others = client_get(&server, "/api/v2/alerts?active=true&silenced=false", &err);
+    if (others == NULL)
         fprintf(stderr, "agentctl: cannot list the alerts of " MANAGER ": %s\n", err.text);
-        return;
-    }
     json_array_foreach(others, i, alert)
     {
         const json_t *labels = json_object_get(alert, "labels");
@@ -136,7 +132,7 @@ static int test_sender(struct context *server, struct err *err)
 
     if (server->timeout_s < TEST_S)
         server->timeout_s = TEST_S;
-    if (client_request(server, "POST", "/v1/test", NULL, &answer, NULL, err) != ERR_NONE)
+    if (client_post(server, "/v1/test", NULL, &answer, err) != ERR_NONE)
         return fail(err);
     json_array_foreach(json_object_get(answer, "items"), i, item)
     {
@@ -157,10 +153,8 @@ static int test_manager(const struct context *server, struct err *err)
                                "severity", "info", "annotations", "summary",
                                "This is a test: alerts of the cluster reach you", "next",
                                "No action is needed; this alert ends in five minutes");
-    int rc = client_request(server, "POST", "/api/v2/alerts", alerts, NULL, NULL, err);
 
-    json_decref(alerts);
-    if (rc != ERR_NONE)
+    if (client_post(server, "/api/v2/alerts", alerts, NULL, err) != ERR_NONE)
         return fail(err);
     if (!server->quiet)
         puts(MANAGER ": a test alert was submitted; it should reach the configured receivers "
@@ -178,12 +172,10 @@ static int send_test(const struct context *context)
     if (find_server(context, SENDER, sender_at, sizeof sender_at, &err) != ERR_NONE ||
         find_server(context, MANAGER, manager_at, sizeof manager_at, &err) != ERR_NONE)
         return fail(&err);
-    if (sender_at[0] == '\0' && manager_at[0] == '\0') {
-        err_set(&err, ERR_NOTFOUND,
-                "alerts are not delivered: neither " SENDER " nor " MANAGER
-                " is ready. To enable notifications, see apps/alerts/alerts.yaml in the example");
-        return fail(&err);
-    }
+    if (sender_at[0] == '\0' && manager_at[0] == '\0')
+        return fail_with(ERR_NOTFOUND, "alerts are not delivered: neither " SENDER " nor " MANAGER
+                                       " is ready. To enable notifications, see "
+                                       "apps/alerts/alerts.yaml in the example");
     sender.socket = sender_at;
     manager.socket = manager_at;
     if (sender_at[0] != '\0')

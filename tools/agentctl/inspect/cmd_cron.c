@@ -25,8 +25,7 @@ static void print_run(struct table *table, const json_t *run)
     table_cell(table, run_color(state), "%s", state);
     table_cell(table, TABLE_PLAIN, "%lld", member_integer(run, "attempt"));
     table_integer(table, code, "");
-    table_cell(table, TABLE_PLAIN, "%s",
-               json_is_string(json_object_get(run, "ended")) ? member_string(run, "ended") : "-");
+    table_cell(table, TABLE_PLAIN, "%s", member_string(run, "ended"));
 }
 
 static void print_cron(const struct context *context, const json_t *document)

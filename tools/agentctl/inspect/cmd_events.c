@@ -5,10 +5,12 @@
 #include <string.h>
 #include <time.h>
 
+#include "agent/sys/os_clock.h"
 #include "agent/sys/os_terminal.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
-#define FOLLOW_S 1 /* between two polls of the local agent */
+#define FOLLOW_MS 1000 /* between two polls of the local agent */
 #define FOLLOW_REMOTE_EVERY                                                                        \
     10                    /* every tenth poll includes the other nodes, which costs WiFi traffic */
 #define WIDE_TERMINAL 140 /* in a narrower one, the text goes below the time and the subject */
@@ -16,19 +18,15 @@
 
 void show_event(const struct context *context, const json_t *event)
 {
-    static const char *const escape[] = {[TABLE_PLAIN] = "",
-                                         [TABLE_GOOD] = "",
-                                         [TABLE_WARNING] = TERMINAL_YELLOW,
-                                         [TABLE_BAD] = TERMINAL_RED};
     const char *severity = member_string(event, "severity");
-    enum table_color color = strcmp(severity, "error") == 0     ? TABLE_BAD
-                             : strcmp(severity, "warning") == 0 ? TABLE_WARNING
-                                                                : TABLE_PLAIN;
-    bool colored = context->color && color != TABLE_PLAIN;
+    const char *color = strcmp(severity, "error") == 0     ? TERMINAL_RED
+                        : strcmp(severity, "warning") == 0 ? TERMINAL_YELLOW
+                                                           : NULL;
+    bool colored = context->color && color != NULL;
     const char *node = member_string(event, "node");
     size_t also = json_array_size(json_object_get(event, "also"));
 
-    printf("%s  %s%-7s%s  ", member_string(event, "time"), colored ? escape[color] : "", severity,
+    printf("%s  %s%-7s%s  ", member_string(event, "time"), colored ? color : "", severity,
            colored ? TERMINAL_RESET : "");
     if (also > 0)
         printf("%s +%-*zu  ", node, strlen(node) < 6 ? 6 - (int)strlen(node) : 1, also);
@@ -46,21 +44,15 @@ void show_event(const struct context *context, const json_t *event)
 /* ---- cursors ---- */
 
 /* Percent-encodes the cursors as JSON for a query string. */
-static char *encode_cursors(const json_t *cursors)
+static void put_cursors(struct text *path, const json_t *cursors)
 {
-    char *text = json_dumps(cursors, JSON_COMPACT);
-    char *encoded = text != NULL ? malloc(3 * strlen(text) + 1) : NULL;
-    char *to = encoded;
+    char *json = json_dumps(cursors, JSON_COMPACT);
 
-    for (const char *at = text; encoded != NULL && *at != '\0'; at++)
-        if (isalnum((unsigned char)*at))
-            *to++ = *at;
-        else
-            to += sprintf(to, "%%%02X", (unsigned char)*at);
-    if (encoded != NULL)
-        *to = '\0';
-    free(text);
-    return encoded;
+    if (json != NULL)
+        text_put(path, "&after=");
+    for (const char *at = json; at != NULL && *at != '\0'; at++)
+        text_put(path, isalnum((unsigned char)*at) ? "%c" : "%%%02X", (unsigned char)*at);
+    free(json);
 }
 
 /* The initial cursors: a node that has no cursor yet is read from the current time on. */
@@ -91,23 +83,18 @@ struct event_query {
 static int fetch_events(const struct context *context, const struct event_query *query,
                         const json_t *cursors, json_t **document)
 {
-    char *after = cursors != NULL ? encode_cursors(cursors) : NULL;
-    char *path = NULL;
-    struct err err;
-    int status = 0;
+    struct text path = {0};
+    struct err err = {.code = ERR_NOMEM, .text = "out of memory"};
 
-    if (asprintf(&path, "/v1/events?flock=1&limit=%ld%s%s%s%s%s", query->limit,
-                 query->local_only ? "&near=1" : "", query->node != NULL ? "&node=" : "",
-                 query->node != NULL ? query->node : "", after != NULL ? "&after=" : "",
-                 after != NULL ? after : "") < 0)
-        path = NULL;
-    free(after);
-    if (path == NULL)
-        err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (path == NULL || client_request(context, "GET", path, NULL, document, NULL, &err) != 0)
-        status = fail(&err);
-    free(path);
-    return status;
+    text_put(&path, "/v1/events?flock=1&limit=%ld%s", query->limit,
+             query->local_only ? "&near=1" : "");
+    if (query->node != NULL)
+        text_put(&path, "&node=%s", query->node);
+    if (cursors != NULL)
+        put_cursors(&path, cursors);
+    *document = path.failed ? NULL : client_get(context, path.data, &err);
+    text_free(&path);
+    return *document != NULL ? 0 : fail(&err);
 }
 
 static void print_events(const struct context *context, const json_t *document)
@@ -148,13 +135,11 @@ static int follow(const struct context *context, struct event_query *query)
 
     query->limit = FOLLOW_MAX;
     for (unsigned poll = 1; status == 0; poll++) {
-        struct timespec pause = {.tv_sec = FOLLOW_S};
         keep_numbers_rising(document, &last);
         print_events(context, document);
         json_object_update(cursors, json_object_get(document, "places"));
         json_decref(document);
-        nanosleep(&pause, NULL);
-        document = NULL;
+        os_clock_sleep(FOLLOW_MS);
         query->local_only = query->node == NULL && poll % FOLLOW_REMOTE_EVERY != 0;
         status = fetch_events(context, query, cursors, &document);
     }

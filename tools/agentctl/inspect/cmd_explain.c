@@ -82,7 +82,7 @@ static void print_fields(const struct context *context, const struct schema_tabl
         normal_text(f, normal, sizeof normal);
         table_cell(out, TABLE_PLAIN, "%s%s", f->name, f->required ? " *" : "");
         table_cell(out, TABLE_PLAIN, "%s", types[f->type]);
-        table_cell(out, TABLE_PLAIN, "%s", normal[0] != '\0' ? normal : "-");
+        table_cell(out, TABLE_PLAIN, "%s", normal);
         table_cell(out, TABLE_PLAIN, "%s", f->help);
     }
     table_print(out);
@@ -105,23 +105,18 @@ static int list_kinds(const struct context *context)
     static const char *const columns[] = {"KIND", "MEANING", NULL};
     struct table *table = context->json ? NULL : table_new(context, columns);
     json_t *items = json_array();
-    json_t *document;
 
     for (int i = 0; i < KIND_COUNT; i++) {
         json_array_append_new(items, json_pack("{s:s, s:s}", "name", kinds[i].name, "description",
                                                kinds[i].table->help));
-        if (table != NULL) {
-            table_cell(table, TABLE_PLAIN, "%s", kinds[i].name);
-            table_cell(table, TABLE_PLAIN, "%s", kinds[i].table->help);
-        }
+        table_cell(table, TABLE_PLAIN, "%s", kinds[i].name);
+        table_cell(table, TABLE_PLAIN, "%s", kinds[i].table->help);
     }
-    document = json_pack("{s:s, s:s, s:o}", "apiVersion", "covey.dev/v1", "kind", "KindList",
-                         "items", items);
     if (context->json)
-        print_json(context, document);
+        print_document(context, "KindList", json_pack("{s:O}", "items", items));
     else
         table_print(table);
-    json_decref(document);
+    json_decref(items);
     return 0;
 }
 
@@ -187,14 +182,11 @@ static int cmd_explain(const struct context *context, int argc, char **argv)
         first = false;
     }
     if (context->json) {
-        json_t *document = json_pack("{s:s, s:s, s:s, s:s, s:o}", "apiVersion", "covey.dev/v1",
-                                     "kind", "Explanation", "path", argv[0], "description",
-                                     field != NULL ? field->help : kind->table->help, "fields",
-                                     fields_json(table));
-        if (field != NULL)
-            json_object_set_new(document, "field", field_json(field));
-        print_json(context, document);
-        json_decref(document);
+        print_document(context, "Explanation",
+                       json_pack("{s:s, s:s, s:o, s:o*}", "path", argv[0], "description",
+                                 field != NULL ? field->help : kind->table->help, "fields",
+                                 fields_json(table), "field",
+                                 field != NULL ? field_json(field) : NULL));
         return 0;
     }
     if (field != NULL)

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 void show_members(const struct context *context, const json_t *document)
@@ -69,14 +70,13 @@ static void print_net(const struct context *context, const json_t *document)
     {
         const json_t *rtt = json_object_get(path, "rttMs");
         bool hears = member_true(path, "hears");
-        const char *over = json_string_value(json_object_get(path, "over"));
+        const char *over = member_string(path, "over");
         long long loss = member_integer(path, "lossPercent");
 
         table_cell(table, TABLE_PLAIN, "%s", member_string(path, "to"));
         table_cell(table, hears ? TABLE_GOOD : TABLE_BAD, hears ? "yes" : "no");
         table_cell(table, TABLE_PLAIN, "%s", member_string(path, "from"));
-        table_cell(table, over != NULL && strcmp(over, "tcp") == 0 ? TABLE_WARNING : TABLE_PLAIN,
-                   "%s", over != NULL ? over : "-");
+        table_cell(table, strcmp(over, "tcp") == 0 ? TABLE_WARNING : TABLE_PLAIN, "%s", over);
         table_integer(table, rtt, " ms");
         table_cell(table, loss_color(loss), "%lld %%", loss);
     }
@@ -91,21 +91,15 @@ static int cmd_net(const struct context *context, int argc, char **argv)
     return show(context, "/v1/net", print_net);
 }
 
-static void ports_text(const json_t *ports, char *text, size_t size)
+static void put_ports(struct table *table, json_t *ports)
 {
+    char text[128] = "";
     const char *name;
     json_t *port;
-    size_t used = 0;
 
-    text[0] = '\0';
-    json_object_foreach((json_t *)ports, name, port)
-    {
-        int n = snprintf(text + used, size - used, "%s%s=%lld", used > 0 ? "," : "", name,
-                         (long long)json_integer_value(port));
-        if (n < 0 || (size_t)n >= size - used)
-            break;
-        used += (size_t)n;
-    }
+    json_object_foreach(ports, name, port)
+        text_join(text, sizeof text, ",", "%s=%lld", name, (long long)json_integer_value(port));
+    table_cell(table, TABLE_PLAIN, "%s", text);
 }
 
 const char *app_state_label(const json_t *app)
@@ -122,26 +116,19 @@ const char *app_state_label(const json_t *app)
 
 void show_suspended(const json_t *apps)
 {
-    const json_t *app, *before;
-    size_t i, k;
+    const json_t *app;
+    size_t i;
 
     json_array_foreach(apps, i, app)
     {
         const json_t *suspended = json_object_get(app, "suspended");
         const char *name = member_string(app, "app");
-        bool told = !json_is_object(suspended);
 
         if (member_true(app, "untried"))
             print_paragraph("%s is untried: no process has started with this version and become "
                             "ready",
                             member_string(app, "name"));
-        json_array_foreach(apps, k, before)
-        {
-            if (k >= i)
-                break;
-            told = told || strcmp(member_string(before, "app"), name) == 0;
-        }
-        if (told)
+        if (!json_is_object(suspended) || member_find(apps, "app", name) != app) /* once an app */
             continue;
         print_paragraph("%s is suspended by %s until %s: %s", name, member_string(suspended, "by"),
                         json_is_string(json_object_get(suspended, "until"))
@@ -217,7 +204,6 @@ void show_apps(const struct context *context, const json_t *document)
                                        "PID", "RESTARTS", "SINCE",    "REASON", NULL};
     bool more = context->form == FORM_WIDE;
     struct table *table = table_new(context, more ? wide : columns);
-    char ports[128];
     size_t i;
     const json_t *app;
     const char *pending, *word;
@@ -230,13 +216,12 @@ void show_apps(const struct context *context, const json_t *document)
         {
             bool alive = member_true(instance, "nodeAlive");
             const char *state = alive ? member_string(instance, "state") : "node dead";
-            ports_text(json_object_get(instance, "ports"), ports, sizeof ports);
             if (more)
                 print_origin(table, app);
             table_cell(table, TABLE_PLAIN, "%s", member_string(instance, "name"));
             table_cell(table, TABLE_PLAIN, "%s", member_string(instance, "node"));
             table_cell(table, alive ? state_color(state) : TABLE_BAD, "%s", state);
-            table_cell(table, TABLE_PLAIN, "%s", ports);
+            put_ports(table, json_object_get(instance, "ports"));
             table_cell(table, TABLE_PLAIN, "%lld", member_integer(instance, "pid"));
             table_cell(table, TABLE_PLAIN, "%lld", member_integer(instance, "restarts"));
             table_age(table, json_object_get(instance, "since"));

@@ -32,7 +32,7 @@ struct logs {
     char **last;     /* while the whole log is searched: a ring of the last .lines lines */
     size_t found;    /* lines that were put into it */
     char *cursor;
-    char *problem; /* that was told last */
+    json_t *problems; /* that were told last */
 };
 
 /* ---- how a line looks ---- */
@@ -75,17 +75,12 @@ static void put_value(const json_t *value)
     free(text);
 }
 
-/* The first of some keys that is a string, and which it was. */
-static const json_t *first_string(const json_t *fields, const char *const *keys, const char **key)
+/* The first of the @keys whose value is a string, or "". */
+static const char *find_string_key(const json_t *fields, const char *const *keys)
 {
-    for (; *keys != NULL; keys++) {
-        const json_t *value = json_object_get(fields, *keys);
-        if (json_is_string(value)) {
-            *key = *keys;
-            return value;
-        }
-    }
-    return NULL;
+    while (*keys != NULL && !json_is_string(json_object_get(fields, *keys)))
+        keys++;
+    return *keys != NULL ? *keys : "";
 }
 
 /* A line of JSON: level, message, then the other fields. */
@@ -94,14 +89,13 @@ static void put_fields(const char *level, const json_t *fields)
     static const char *const messages[] = {"msg", "message", "text", "event", NULL};
     static const char *const left_out[] = {"level", "severity",   "lvl",       "loglevel", "time",
                                            "ts",    "@timestamp", "timestamp", NULL};
-    const char *message_key = "";
-    const json_t *message = first_string(fields, messages, &message_key);
+    const char *message_key = find_string_key(fields, messages);
     const char *key;
     json_t *value;
 
     printf("%-7s ", level);
-    if (message != NULL)
-        put_string(message);
+    if (message_key[0] != '\0')
+        put_string(json_object_get(fields, message_key));
     json_object_foreach((json_t *)fields, key, value)
     {
         if (strcmp(key, message_key) == 0 || text_list_has(left_out, key))
@@ -211,21 +205,19 @@ static int end_search(struct logs *logs, int rc, struct err *err)
 /* To standard error, once until it changes. */
 static void tell_problems(struct logs *logs, const json_t *page)
 {
-    char *text = json_dumps(json_object_get(page, "problems"), JSON_COMPACT | JSON_ENCODE_ANY);
+    json_t *problems = json_object_get(page, "problems");
     const json_t *problem;
     size_t i;
 
-    if (text != NULL && logs->problem != NULL && strcmp(text, logs->problem) == 0) {
-        free(text);
+    if (json_equal(problems, logs->problems))
         return;
-    }
     fflush(stdout);
-    json_array_foreach(json_object_get(page, "problems"), i, problem)
+    json_array_foreach(problems, i, problem)
     {
         fprintf(stderr, "agentctl: %s\n", json_string_value(problem));
     }
-    free(logs->problem);
-    logs->problem = text;
+    json_decref(logs->problems);
+    logs->problems = json_incref(problems);
 }
 
 /* Takes the last line, the LogPage, off @text. NULL: there is none. */
@@ -306,8 +298,6 @@ static int ask(struct logs *logs, bool *more, struct err *err)
 /* An agent that restarts is waited for by whoever follows: the cursor is good for the next one. */
 static int run(struct logs *logs)
 {
-    const struct timespec pause = {.tv_nsec = FOLLOW_MS * 1000000L};
-    const struct timespec retry = {.tv_sec = RETRY_MS / 1000};
     struct err err;
     bool more = true;
     bool away = false;
@@ -321,9 +311,9 @@ static int run(struct logs *logs)
             fprintf(stderr, "agentctl: %s; waiting for it\n", err.text);
         away = rc != ERR_NONE;
         if (away)
-            nanosleep(&retry, NULL);
+            os_clock_sleep(RETRY_MS);
         else if (!more && logs->follow)
-            nanosleep(&pause, NULL);
+            os_clock_sleep(FOLLOW_MS);
     }
     if (logs->previous && !logs->any)
         fprintf(stderr, "agentctl: %s: no previous run has written a log line\n", logs->app);
@@ -462,7 +452,7 @@ static int cmd_logs(const struct context *context, int argc, char **argv)
         status = run(&logs);
     (void)end_search(&logs, ERR_IO, NULL);
     free(logs.cursor);
-    free(logs.problem);
+    json_decref(logs.problems);
     return status;
 }
 

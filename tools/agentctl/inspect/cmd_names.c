@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/mdns/os_query.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define ANSWERS_OF_NAME 8 /* the average number of answers kept per name */
@@ -88,7 +89,7 @@ static void print_answers(struct table *table, const json_t *item)
     const char *expected = member_string(item, "address");
     const json_t *answer;
     char text[256] = "";
-    size_t used = 0, i;
+    size_t i;
 
     if (json_array_size(json_object_get(item, "answers")) == 0) {
         const char *reason = member_string(item, "reason");
@@ -99,12 +100,8 @@ static void print_answers(struct table *table, const json_t *item)
     {
         const char *address = member_string(answer, "address");
         bool conflicts = strcmp(address, expected) != 0;
-        int n = snprintf(text + used, sizeof text - used, "%s%s%s%s", i > 0 ? ", " : "",
-                         member_string(answer, "from"), conflicts ? " says " : "",
-                         conflicts ? address : "");
-        if (n < 0 || (size_t)n >= sizeof text - used)
-            break;
-        used += (size_t)n;
+        text_join(text, sizeof text, ", ", "%s%s%s", member_string(answer, "from"),
+                  conflicts ? " says " : "", conflicts ? address : "");
     }
     table_cell(table, member_true(item, "good") ? TABLE_GOOD : TABLE_BAD, "%s", text);
 }
@@ -120,9 +117,8 @@ static void print_names(const struct context *context, const json_t *document, b
 
     json_array_foreach(json_object_get(document, "items"), i, item)
     {
-        const char *address = member_string(item, "address");
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "name"));
-        table_cell(table, TABLE_PLAIN, "%s", address[0] != '\0' ? address : "-");
+        table_cell(table, TABLE_PLAIN, "%s", member_string(item, "address"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "route"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "workload"));
         if (queried)
@@ -163,16 +159,15 @@ static int get_exit_status(const json_t *document)
 static int cmd_names(const struct context *context, int argc, char **argv)
 {
     bool hosts = option_given(context, "--hosts");
-    json_t *document = NULL, *status = NULL;
+    json_t *document, *status = NULL;
     struct err err;
     int rc;
 
     (void)argv;
     if (argc > 0)
         return usage("names", "takes no argument except --hosts");
-    if (client_request(context, "GET", "/v1/names", NULL, &document, NULL, &err) != ERR_NONE ||
-        (!hosts &&
-         client_request(context, "GET", "/v1/status", NULL, &status, NULL, &err) != ERR_NONE)) {
+    document = client_get(context, "/v1/names", &err);
+    if (document == NULL || (!hosts && (status = client_get(context, "/v1/status", &err)) == NULL)) {
         json_decref(document);
         return fail(&err);
     }

@@ -1,34 +1,21 @@
 /* agentctl routes: lists the host names and ports that the front door (HAProxy) serves. */
 #include <stdio.h>
 
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
-
-static void format_endpoints(const json_t *endpoints, char *text, size_t size)
-{
-    const json_t *endpoint;
-    size_t used = 0;
-    size_t i;
-
-    text[0] = '\0';
-    json_array_foreach(endpoints, i, endpoint)
-    {
-        int n = snprintf(text + used, size - used, "%s%s (%s)", i > 0 ? ", " : "",
-                         member_string(endpoint, "address"), member_string(endpoint, "node"));
-        if (n < 0 || (size_t)n >= size - used)
-            return;
-        used += (size_t)n;
-    }
-}
 
 static void print_route(struct table *table, const json_t *route)
 {
-    const json_t *endpoints = json_object_get(route, "endpoints");
+    const json_t *endpoints = json_object_get(route, "endpoints"), *endpoint;
     const json_t *rate = json_object_get(route, "requestsPerSecond");
     const json_t *p95 = json_object_get(route, "p95Ms");
     long long errors = member_integer(route, "errors");
-    char text[512];
+    char text[512] = "";
+    size_t i;
 
-    format_endpoints(endpoints, text, sizeof text);
+    json_array_foreach(endpoints, i, endpoint)
+        text_join(text, sizeof text, ", ", "%s (%s)", member_string(endpoint, "address"),
+                  member_string(endpoint, "node"));
     table_cell(table, TABLE_PLAIN, "%s", member_string(route, "at"));
     table_cell(table, TABLE_PLAIN, "%s", member_string(route, "workload"));
     if (json_is_real(rate))
@@ -90,18 +77,16 @@ static void print_open(const struct context *context, const json_t *items)
 
 static int show_open(const struct context *context)
 {
-    json_t *items, *document;
+    json_t *items;
     struct err err;
 
     if (open_list(context, &items, &err) != ERR_NONE)
         return fail(&err);
-    document = json_pack("{s:s, s:s, s:o}", "apiVersion", "covey.dev/v1", "kind", "OpenList",
-                         "items", items);
     if (context->json)
-        print_json(context, document);
+        print_document(context, "OpenList", json_pack("{s:O}", "items", items));
     else
-        print_open(context, json_object_get(document, "items"));
-    json_decref(document);
+        print_open(context, items);
+    json_decref(items);
     return 0;
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/sys/os_terminal.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/lib/agentctl.h"
 
@@ -66,11 +67,8 @@ static void print_off(const struct context *context, const json_t *apps)
 
     json_array_foreach(apps, i, app)
     {
-        const char *word = app_state_label(app);
-        size_t used = strlen(names);
-        if (word != NULL && strcmp(word, "off") == 0)
-            snprintf(names + used, sizeof names - used, "%s%s", used > 0 ? ", " : "",
-                     member_string(app, "name"));
+        if (member_true(app, "off"))
+            text_join(names, sizeof names, ", ", "%s", member_string(app, "name"));
     }
     if (names[0] == '\0')
         return;
@@ -95,12 +93,12 @@ static void print_apps(const struct context *context, const json_t *apps)
         long long desired = member_integer(app, "desired");
         long long ready = member_integer(app, "ready");
         const char *schedule = member_string(app, "schedule");
-        const char *word = app_state_label(app);
+        const char *word = app_state_label(app), *why = member_string(app, "pending");
         char where[512] = "";
         size_t k;
         const json_t *instance;
 
-        if (word != NULL && strcmp(word, "off") == 0)
+        if (member_true(app, "off"))
             continue;
         table_cell(table, TABLE_PLAIN, "%s", member_string(app, "name"));
         if (schedule[0] != '\0')
@@ -110,22 +108,15 @@ static void print_apps(const struct context *context, const json_t *apps)
                        desired);
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
-            size_t used = strlen(where);
             if (member_true(instance, "nodeAlive"))
-                snprintf(where + used, sizeof where - used, "%s%s (%s)", used > 0 ? ", " : "",
-                         member_string(instance, "node"), member_string(instance, "state"));
+                text_join(where, sizeof where, ", ", "%s (%s)", member_string(instance, "node"),
+                          member_string(instance, "state"));
         }
-        if (word != NULL) {
-            const char *why = member_string(app, "pending");
-            size_t used = strlen(where);
-            snprintf(where + used, sizeof where - used, "%s%s%s%s", used > 0 ? ", " : "", word,
-                     why[0] != '\0' ? ": " : "", why);
-        }
-        if (json_object_get(app, "namespace") != NULL) {
-            const char *why = member_string(app, "pending");
+        if (word != NULL)
+            text_join(where, sizeof where, ", ", "%s%s%s", word, why[0] != '\0' ? ": " : "", why);
+        if (json_object_get(app, "namespace") != NULL)
             snprintf(where, sizeof where, "k3s: %s %s%s%s", member_string(app, "kind"),
                      member_string(app, "namespace"), why[0] != '\0' ? ", " : "", why);
-        }
         table_cell(table, TABLE_PLAIN, "%s", where);
     }
     printf("\n");
@@ -245,18 +236,17 @@ static void print_status(const struct context *context, const json_t *document)
 
 static int cmd_status(const struct context *context, int argc, char **argv)
 {
-    json_t *document = NULL;
+    json_t *document;
     struct err err;
-    const char *health;
     int status;
 
     (void)argv;
     if (argc > 0)
         return usage("status", "takes no argument");
-    if (client_request(context, "GET", "/v1/status", NULL, &document, NULL, &err) != ERR_NONE)
+    document = client_get(context, "/v1/status", &err);
+    if (document == NULL)
         return fail(&err);
-    health = member_string(document, "health");
-    status = strcmp(health, "ok") == 0 ? 0 : err_exit_status(ERR_DEGRADED);
+    status = member_is(document, "health", "ok") ? 0 : err_exit_status(ERR_DEGRADED);
     if (context->json)
         print_json(context, document);
     else if (!context->quiet)

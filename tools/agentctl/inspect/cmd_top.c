@@ -1,11 +1,11 @@
 /* agentctl top: shows the resource usage of nodes and instances, the busiest first. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
+#include "agent/sys/os_clock.h"
 #include "tools/agentctl/lib/agentctl.h"
 
-#define SAMPLE_INTERVAL_S 1 /* between the two samples of the counters */
+#define SAMPLE_INTERVAL_MS 1000 /* between the two samples of the counters */
 #define MIB (1024.0 * 1024)
 
 struct row { /* a workload's instance */
@@ -14,15 +14,6 @@ struct row { /* a workload's instance */
     double cores; /* −1: not known */
     double memory;
 };
-
-static json_t *fetch_usage(const struct context *context, struct err *err)
-{
-    json_t *document = NULL;
-
-    return client_request(context, "GET", "/v1/usage", NULL, &document, NULL, err) == ERR_NONE
-               ? document
-               : NULL;
-}
 
 static double get_number(const json_t *object, const char *name)
 {
@@ -165,7 +156,6 @@ static void print_problems(const json_t *document)
 
 static int cmd_top(const struct context *context, int argc, char **argv)
 {
-    const struct timespec pause = {.tv_sec = SAMPLE_INTERVAL_S};
     json_t *before;
     json_t *now = NULL;
     struct err err;
@@ -176,10 +166,10 @@ static int cmd_top(const struct context *context, int argc, char **argv)
         return usage("top", "takes no argument");
     if (context->json)
         return show(context, "/v1/usage", NULL);
-    before = fetch_usage(context, &err);
+    before = client_get(context, "/v1/usage", &err);
     if (before != NULL) {
-        nanosleep(&pause, NULL);
-        now = fetch_usage(context, &err);
+        os_clock_sleep(SAMPLE_INTERVAL_MS);
+        now = client_get(context, "/v1/usage", &err);
     }
     if (now != NULL) {
         print_nodes(context, before, now);

@@ -1,31 +1,29 @@
 /* agentctl vip: the virtual addresses, and handing one over. */
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agent/sys/os_clock.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define MOVE_POLL_MS 20
 #define MOVE_AGAIN_MS 3000 /* well above the time that a hand-over is given (proto/lease) */
 
 /* "pi2 (for pi1)": voters that have refused this node. */
-static void refusals(const json_t *vip, char *text, size_t size)
+static void put_refusals(struct table *table, const json_t *vip)
 {
-    size_t used = 0;
-    size_t i;
+    char text[160] = "";
     const json_t *vote;
+    size_t i;
 
-    snprintf(text, size, "-");
     json_array_foreach(json_object_get(vip, "votes"), i, vote)
     {
-        const char *for_whom = member_string(vote, "refusedFor");
-        if (for_whom[0] == '\0' || used >= size)
-            continue;
-        used += (size_t)snprintf(text + used, size - used, "%s%s (for %s)", used > 0 ? ", " : "",
-                                 member_string(vote, "voter"), for_whom);
+        if (!member_is(vote, "refusedFor", ""))
+            text_join(text, sizeof text, ", ", "%s (for %s)", member_string(vote, "voter"),
+                      member_string(vote, "refusedFor"));
     }
+    table_cell(table, TABLE_PLAIN, "%s", text);
 }
 
 /* How two Pis that reach the gateway and not each other are kept apart. */
@@ -61,7 +59,6 @@ void show_vips(const struct context *context, const json_t *document)
     static const char *const columns[] = {"NAME",  "ADDRESS", "OWNER",   "EPOCH",  "LEASE",
                                           "SINCE", "BEFORE",  "REFUSED", "REASON", NULL};
     struct table *table = table_new(context, columns);
-    char refused[160];
     size_t i;
     const json_t *vip;
 
@@ -69,9 +66,7 @@ void show_vips(const struct context *context, const json_t *document)
     {
         const json_t *left = json_object_get(vip, "leaseLeftMs");
         const char *owner = member_string(vip, "owner");
-        const char *before = member_string(vip, "before");
 
-        refusals(vip, refused, sizeof refused);
         table_cell(table, TABLE_PLAIN, "%s", member_string(vip, "name"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(vip, "address"));
         table_cell(table, owner[0] != '\0' ? TABLE_GOOD : TABLE_BAD, "%s",
@@ -83,8 +78,8 @@ void show_vips(const struct context *context, const json_t *document)
         else
             table_cell(table, TABLE_PLAIN, "-");
         table_age(table, json_object_get(vip, "since"));
-        table_cell(table, TABLE_PLAIN, "%s", before[0] != '\0' ? before : "-");
-        table_cell(table, TABLE_PLAIN, "%s", refused);
+        table_cell(table, TABLE_PLAIN, "%s", member_string(vip, "before"));
+        put_refusals(table, vip);
         table_cell(table,
                    json_is_string(json_object_get(vip, "foreignMac")) ? TABLE_BAD : TABLE_PLAIN,
                    "%s", member_string(vip, "reason"));
@@ -104,10 +99,8 @@ static int ask(const struct context *context, const char *vip, const char *node,
                struct err *err)
 {
     json_t *body = json_pack("{s:s, s:s}", "vip", vip, "to", node);
-    int rc = client_request(context, "POST", "/v1/vips/move", body, answer, NULL, err);
 
-    json_decref(body);
-    return rc;
+    return client_post(context, "/v1/vips/move", body, answer, err);
 }
 
 /* Until the flock says so, at most the time that the context gives. A hand-over whose invited node
@@ -115,33 +108,29 @@ static int ask(const struct context *context, const char *vip, const char *node,
  * since the node does not answer, say, may pass. */
 static int wait_for_owner(const struct context *context, const char *address, const char *node)
 {
-    const struct timespec pause = {.tv_nsec = MOVE_POLL_MS * 1000000L};
     mono_t end = mono_add(os_clock_now(), context->timeout_s * 1000LL);
     mono_t again = mono_add(os_clock_now(), MOVE_AGAIN_MS);
     struct err why = {.code = ERR_NONE};
     struct err err;
 
     while (mono_before(os_clock_now(), end)) {
-        json_t *document = NULL;
-        bool there;
-        if (client_request(context, "GET", "/v1/vips", NULL, &document, NULL, &err) != ERR_NONE)
+        json_t *document = client_get(context, "/v1/vips", &err);
+        bool there = owned_by(document, address, node);
+
+        if (document == NULL)
             return fail(&err);
-        there = owned_by(document, address, node);
         json_decref(document);
         if (there)
             return 0;
         if (mono_reached(os_clock_now(), again)) {
-            json_t *answer = NULL;
-            why.code = ask(context, address, node, &answer, &why);
-            json_decref(answer);
+            why.code = ask(context, address, node, NULL, &why);
             again = mono_add(os_clock_now(), MOVE_AGAIN_MS);
         }
-        nanosleep(&pause, NULL);
+        os_clock_sleep(MOVE_POLL_MS);
     }
-    err_set(&err, ERR_TIMEOUT, "%s did not take %s within %ld s: %s", node, address,
-            context->timeout_s,
-            why.code != ERR_NONE ? why.text : "see agentctl vip and agentctl events");
-    return fail(&err);
+    return fail_with(ERR_TIMEOUT, "%s did not take %s within %ld s: %s", node, address,
+                     context->timeout_s,
+                     why.code != ERR_NONE ? why.text : "see agentctl vip and agentctl events");
 }
 
 static int move(const struct context *context, const char *vip, const char *node)

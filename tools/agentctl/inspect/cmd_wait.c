@@ -18,11 +18,10 @@ struct condition {
 
 static bool is_drained(const struct context *context, const json_t *status)
 {
-    json_t *apps = NULL;
-    const char *self = "";
+    const char *self = member_string(json_object_get(status, "self"), "name");
+    json_t *apps;
     const json_t *item;
     const json_t *instance;
-    struct err err;
     bool empty;
     size_t i;
     size_t k;
@@ -32,12 +31,8 @@ static bool is_drained(const struct context *context, const json_t *status)
         if (member_true(item, "here") && !member_true(item, "pair")) /* its instance counts */
             return false;
     }
-    json_array_foreach(json_object_get(status, "nodes"), i, item)
-    {
-        if (member_true(item, "self"))
-            self = member_string(item, "name");
-    }
-    empty = client_request(context, "GET", "/v1/apps", NULL, &apps, NULL, &err) == ERR_NONE;
+    apps = client_get(context, "/v1/apps", NULL);
+    empty = apps != NULL;
     json_array_foreach(json_object_get(apps, "items"), i, item)
     {
         json_array_foreach(json_object_get(item, "instances"), k, instance)
@@ -94,11 +89,11 @@ static const char *find_rolled_back(const struct context *context, const struct 
 }
 
 /* Polls until @c holds, or its commit is rolled back; says on a terminal what is still missing. */
-static int await(const struct context *context, const struct condition *c, long timeout_s)
+static int await(const struct context *context, const struct condition *c)
 {
     bool progress = !context->quiet && isatty(STDERR_FILENO);
     mono_t start = os_clock_now();
-    mono_t end = mono_add(start, timeout_s * 1000LL);
+    mono_t end = mono_add(start, context->timeout_s * 1000LL);
     char headline[ERR_TEXT_MAX] = "", tried[COMMIT_TEXT] = "";
     struct err err;
 
@@ -120,7 +115,7 @@ static int await(const struct context *context, const struct condition *c, long 
             snprintf(tried, sizeof tried, "%s", probation);
         /* The default timeout is shorter than a health check, so it starts when that ends. */
         if (probation != NULL && !context->timeout_given)
-            end = mono_min(mono_add(os_clock_now(), timeout_s * 1000LL),
+            end = mono_min(mono_add(os_clock_now(), context->timeout_s * 1000LL),
                            mono_add(start, VERDICT_WAIT_S * 1000LL));
         if (!met && progress && strcmp(headline, now) != 0)
             fprintf(stderr, "waiting: %s\n", now);
@@ -136,17 +131,15 @@ static int await(const struct context *context, const struct condition *c, long 
             return fail(&err);
         if (mono_reached(os_clock_now(), end))
             break;
-        verdict_pause();
+        os_clock_sleep(VERDICT_POLL_MS);
     }
-    err_set(&err, ERR_TIMEOUT, "after %lld s: %s", (long long)mono_diff(end, start) / 1000,
-            headline);
-    return fail(&err);
+    return fail_with(ERR_TIMEOUT, "after %lld s: %s", (long long)mono_diff(end, start) / 1000,
+                     headline);
 }
 
 static int cmd_wait(const struct context *context, int argc, char **argv)
 {
     struct condition c = {0};
-    long timeout_s = context->timeout_s;
 
     if (argc < 1)
         return usage("wait", "needs a condition: healthy, drained, members=N or commit=REV");
@@ -162,7 +155,7 @@ static int cmd_wait(const struct context *context, int argc, char **argv)
         else
             return usage("wait", "has no condition \"%s\"", argv[i]);
     }
-    return await(context, &c, timeout_s);
+    return await(context, &c);
 }
 
 static int cmd_sync(const struct context *context, int argc, char **argv)
@@ -179,8 +172,7 @@ static int cmd_sync(const struct context *context, int argc, char **argv)
         return usage("sync", "does not understand \"%s\"", argv[0]);
     if (patient.timeout_s < REMOTE_S)
         patient.timeout_s = REMOTE_S;
-    if (client_request(&patient, "POST", "/v1/sync?remotes=1", NULL, &document, NULL, &err) !=
-        ERR_NONE)
+    if (client_post(&patient, "/v1/sync?remotes=1", NULL, &document, &err) != ERR_NONE)
         return fail(&err);
     snprintf(commit, sizeof commit, "%s", member_string(document, "commit"));
     silent = member_string(document, "remoteError")[0] != '\0';
@@ -198,7 +190,7 @@ static int cmd_sync(const struct context *context, int argc, char **argv)
     json_decref(document);
     if (commit[0] != '\0')
         c.commit = commit;
-    return await(context, &c, context->timeout_s);
+    return await(context, &c);
 }
 
 static const struct command_option sync_options[] = {

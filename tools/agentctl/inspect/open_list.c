@@ -90,16 +90,11 @@ static void add_status_page(json_t *items, const json_t *machine)
 
 int open_list(const struct context *context, json_t **items, struct err *err)
 {
-    json_t *status = NULL, *files = NULL, *routes = NULL;
-    struct desired *desired = NULL;
-    int rc = client_request(context, "GET", "/v1/status", NULL, &status, NULL, err);
+    json_t *status = client_get(context, "/v1/status", err);
+    json_t *routes = status != NULL ? client_get(context, "/v1/routes", err) : NULL;
+    struct desired *desired = routes != NULL ? fetch_desired(context, "/v1/files", NULL, err) : NULL;
+    int rc = desired != NULL ? ERR_NONE : err->code;
 
-    if (rc == ERR_NONE)
-        rc = client_request(context, "GET", "/v1/routes", NULL, &routes, NULL, err);
-    if (rc == ERR_NONE)
-        rc = client_request(context, "GET", "/v1/files", NULL, &files, NULL, err);
-    if (rc == ERR_NONE)
-        rc = parse_commit_files(files, NULL, NULL, &desired, err);
     *items = rc == ERR_NONE ? json_array() : NULL;
     if (rc == ERR_NONE) {
         struct open_list listing = {.items = *items, .apps = json_object_get(status, "apps")};
@@ -108,7 +103,6 @@ int open_list(const struct context *context, json_t **items, struct err *err)
         add_status_page(*items, json_object_get(status, "machine"));
     }
     desired_free(desired);
-    json_decref(files);
     json_decref(routes);
     json_decref(status);
     return rc;

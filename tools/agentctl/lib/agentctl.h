@@ -56,7 +56,7 @@ struct command {
     enum watch_mode watch;
     bool runs_program; /* unknown options after the first argument belong to another program */
     bool hidden;       /* left out of the command list, the manual page and completion */
-    /* Gets the positional arguments, and returns the exit status. */
+    /* Gets the positional arguments, with a NULL after them, and returns the exit status. */
     int (*run)(const struct context *context, int argc, char **argv);
 };
 
@@ -88,21 +88,21 @@ void show_event(const struct context *context, const json_t *event);
 const char *app_state_label(const json_t *app);
 void show_suspended(const json_t *apps); /* a line for each suspended app */
 
-/* cmd_trust.c: submits the commit that the agent proposed, signed with @key unless that is NULL.
- * *@done is the agent's answer. Errors: ERR_CONFLICT (the agent refused it). */
-int submit_commit(const struct context *context, const json_t *proposal, const char *key,
-                  json_t **done, struct err *err);
+/* cmd_trust.c: commits the changes in @body, a request for POST /v1/files, and releases it. The
+ * commit is signed if --key is given. Unless @parent is NULL, the branch must still stand at that
+ * commit, or have none. *@done is the agent's answer. Errors: ERR_CONFLICT (it was refused). */
+int submit_files(const struct context *context, json_t *body, const char *parent, json_t **done,
+                 struct err *err);
 
-/* cmd_run.c: the same for the changes in @body, a request for POST /v1/files. Unless @parent is
- * NULL, the branch must still stand at that commit, or have none. */
-int submit_files(const struct context *context, const json_t *body, const char *parent,
-                 const char *key, json_t **done, struct err *err);
-
-/* cmd_run.c: parses @document, the answer to GET /v1/files, plus a file @path with @text unless
- * @path is NULL. Free *@desired with desired_free. */
+/* commit_files.c: parses @document, the answer to GET /v1/files. Free *@desired with desired_free.
+ */
 struct desired;
-int parse_commit_files(json_t *document, const char *path, const char *text,
-                       struct desired **desired, struct err *err);
+int parse_commit_files(json_t *document, struct desired **desired, struct err *err);
+
+/* The same for the files that the agent has at @path. NULL: @err says why. Unless @document is
+ * NULL, it is set to the agent's answer or to NULL, and the caller releases it. */
+struct desired *fetch_desired(const struct context *context, const char *path, json_t **document,
+                              struct err *err);
 
 /* open_list.c: sets *@items to an array of what is reachable without a password. Each item has
  * "from" ("lan", or "internet" with "tunnel"), "at", "workload" and "note". */
@@ -138,8 +138,9 @@ int help_manual(void);              /* agentctl(1), for man */
  * names. */
 int complete(const struct context *context, int argc, char **argv);
 
-/* cmd_others.c: agentctl upgrade --all and doctor --report. They return only on failure. */
+/* cmd_others.c: upgrade --all, ssh-key --all and doctor --report. They return only on failure. */
 int others_upgrade(const struct context *context);
+int others_ssh_key(const struct context *context);
 int others_report(const struct context *context);
 
 /* Finds the program @name next to agentctl, or else where the package installs it. @path holds
@@ -159,6 +160,13 @@ json_int_t duration(const char *text);
 int client_request(const struct context *context, const char *method, const char *path,
                    const json_t *body, json_t **answer, char **text, struct err *err);
 
+/* The answer to GET @path. NULL: @err, which may be NULL, says why. */
+json_t *client_get(const struct context *context, const char *path, struct err *err);
+
+/* POSTs @body, which it releases. @body and @answer may be NULL. */
+int client_post(const struct context *context, const char *path, json_t *body, json_t **answer,
+                struct err *err);
+
 /* Replaces @list, which begins as {0}, by the list of data folders at @path. It is empty after a
  * failure. Free it with listing_free. */
 int client_get_data(const struct context *context, const char *path, struct listing *list,
@@ -170,6 +178,7 @@ int client_send(const struct context *context, const char *path, const char *tex
 
 /* Prints "agentctl: …" and returns the exit status of the error. */
 int fail(const struct err *err);
+int fail_with(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints "agentctl NAME: …" and how to get help; returns 2. */
 int usage(const char *name, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
@@ -189,9 +198,9 @@ bool can_confirm(void); /* there is a terminal to ask at */
 
 /* ---- document.c ---- */
 
-/* POSTs @body (NULL: none) to @path and prints the answer, as JSON or only its member @field.
- * Returns the exit status. */
-int post(const struct context *context, const char *path, const json_t *body, const char *field);
+/* As client_post, and prints the answer, as JSON or only its member @field. Returns the exit
+ * status. */
+int post(const struct context *context, const char *path, json_t *body, const char *field);
 
 /* GETs @path and prints it as JSON (context->json) or with @print. Returns the exit status. */
 int show(const struct context *context, const char *path,
@@ -199,7 +208,8 @@ int show(const struct context *context, const char *path,
 void print_json(const struct context *context, const json_t *document); /* in the format of -o */
 /* Prints one document of a stream. */
 void print_next(const struct context *context, const json_t *document);
-/* Prints a document of @kind with a single member. */
+/* Prints a document of @kind with the object @members, which it releases, or with one member. */
+void print_document(const struct context *context, const char *kind, json_t *members);
 void print_member(const struct context *context, const char *kind, const char *name,
                   const char *value);
 
@@ -227,6 +237,9 @@ size_t terminal_width(void);
 void print_wrapped(size_t column, size_t indent, const char *text);
 void print_paragraph(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* Prints each of the @lines, which may be NULL, to standard error after @prefix. */
+void print_notes(const char *prefix, const char *lines);
+
 /* Replaces line breaks and tabs by '?' in place, so that @text stays one cell of one line. The
  * output filter (agent/sys/os_terminal.h) handles the other control characters. Returns @text. */
 char *harmless(char *text);
@@ -237,6 +250,7 @@ const char *age_of(const char *text, char *buffer, size_t size);
 enum table_color state_color(const char *state);
 const char *member_string(const json_t *object, const char *name); /* "" if it is none */
 long long member_integer(const json_t *object, const char *name);  /* 0 if it is none */
+int64_t member_time(const json_t *object, const char *name);       /* as rfc3339_read */
 bool member_true(const json_t *object, const char *name);
 bool member_is(const json_t *object, const char *name, const char *value);
 /* The first object in the array @list whose member @name is @value, or NULL. */

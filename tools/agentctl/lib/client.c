@@ -22,70 +22,53 @@ static bool is_address(const char *socket)
     return socket[0] != '/' && strchr(socket, '/') == NULL && strchr(socket, ':') != NULL;
 }
 
-static int connect_server(const struct context *context, int *fd, struct err *err)
+/* The caller closes *@fd unless it is -1, also after an error. */
+static int open_socket(const struct context *context, int family, int *fd, struct err *err)
 {
     struct timeval timeout = {.tv_sec = context->timeout_s};
+
+    *fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (*fd < 0)
+        return err_errno(err, ERR_IO, errno, "create a socket");
+    if (setsockopt(*fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
+        setsockopt(*fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0)
+        return err_errno(err, ERR_IO, errno, "set the time limit");
+    return ERR_NONE;
+}
+
+static int connect_server(const struct context *context, int fd, struct err *err)
+{
     struct sockaddr_in to = {.sin_family = AF_INET};
     const char *colon = strchr(context->socket, ':');
     char host[64];
 
     snprintf(host, sizeof host, "%.*s", (int)(colon - context->socket), context->socket);
     to.sin_port = htons((uint16_t)strtoul(colon + 1, NULL, 10));
-    *fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (*fd < 0)
-        return err_errno(err, ERR_IO, errno, "create a socket");
-    if (setsockopt(*fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
-        setsockopt(*fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0)
-        return err_errno(err, ERR_IO, errno, "set the time limit");
     if (inet_pton(AF_INET, host, &to.sin_addr) != 1 ||
-        connect(*fd, (struct sockaddr *)&to, sizeof to) != 0)
+        connect(fd, (struct sockaddr *)&to, sizeof to) != 0)
         return err_errno(err, ERR_UNREACHABLE, errno, "connect to %s", context->socket);
     return ERR_NONE;
 }
 
-static int connect_agent(const struct context *context, int *fd, struct err *err)
+static int connect_agent(const struct context *context, int fd, struct err *err)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    struct timeval timeout = {.tv_sec = context->timeout_s};
-    int code = ERR_UNREACHABLE;
-    int s;
 
     if (strlen(context->socket) >= sizeof address.sun_path)
         return err_set(err, ERR_USAGE, "--socket: the path is longer than %zu bytes",
                        sizeof address.sun_path - 1);
     snprintf(address.sun_path, sizeof address.sun_path, "%s", context->socket);
-    s = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (s < 0)
-        return err_errno(err, ERR_IO, errno, "create a socket");
-    if (setsockopt(s, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
-        setsockopt(s, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0) {
-        err_errno(err, ERR_IO, errno, "set the time limit");
-        close(s);
-        return ERR_IO;
-    }
-    if (connect(s, (struct sockaddr *)&address, sizeof address) == 0) {
-        *fd = s;
+    if (connect(fd, (struct sockaddr *)&address, sizeof address) == 0)
         return ERR_NONE;
-    }
     if (errno == EACCES || errno == EPERM)
-        code = err_set(err, ERR_DENIED,
+        return err_set(err, ERR_DENIED,
                        "this user may not access the agent at %s: use sudo, or become a member of "
                        "the group covey",
                        context->socket);
-    else
-        err_set(err, code,
-                "no agent answers at %s (%s). Is it running? systemctl status agentd; or give "
-                "another socket with --socket",
-                context->socket, strerror(errno));
-    close(s);
-    return code;
-}
-
-static int send_all(int fd, const char *data, size_t size, struct err *err)
-{
-    if (!os_send_all(fd, data, size))
-        return err_errno(err, ERR_UNREACHABLE, errno, "talk to the agent");
-    return ERR_NONE;
+    return err_set(err, ERR_UNREACHABLE,
+                   "no agent answers at %s (%s). Is it running? systemctl status agentd; or give "
+                   "another socket with --socket",
+                   context->socket, strerror(errno));
 }
 
 /* Everything until the agent closes; a zero behind it. */
@@ -200,11 +183,12 @@ static int request(const struct context *context, const char *method, const char
         free(payload);
         return err_set(err, ERR_USAGE, "the request is too long");
     }
-    rc = server ? connect_server(context, &fd, err) : connect_agent(context, &fd, err);
+    rc = open_socket(context, server ? AF_INET : AF_UNIX, &fd, err);
     if (rc == ERR_NONE)
-        rc = send_all(fd, header, (size_t)n, err);
-    if (rc == ERR_NONE && payload != NULL)
-        rc = send_all(fd, payload, payload_size, err);
+        rc = server ? connect_server(context, fd, err) : connect_agent(context, fd, err);
+    if (rc == ERR_NONE &&
+        (!os_send_all(fd, header, (size_t)n) || !os_send_all(fd, payload, payload_size)))
+        rc = err_errno(err, ERR_UNREACHABLE, errno, "talk to the agent");
     if (rc == ERR_NONE)
         rc = receive_all(fd, &data, &size, err);
     if (rc == ERR_NONE)
@@ -221,6 +205,23 @@ int client_request(const struct context *context, const char *method, const char
 {
     return request(context, method, path, body != NULL ? json_dumps(body, JSON_COMPACT) : NULL,
                    answer, text, err);
+}
+
+json_t *client_get(const struct context *context, const char *path, struct err *err)
+{
+    json_t *answer = NULL;
+
+    (void)request(context, "GET", path, NULL, &answer, NULL, err);
+    return answer;
+}
+
+int client_post(const struct context *context, const char *path, json_t *body, json_t **answer,
+                struct err *err)
+{
+    int rc = client_request(context, "POST", path, body, answer, NULL, err);
+
+    json_decref(body);
+    return rc;
 }
 
 int client_get_data(const struct context *context, const char *path, struct listing *list,

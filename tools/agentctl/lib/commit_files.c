@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "proto/base/encoding.h"
+#include "tools/agentctl/lib/agentctl.h"
 
 static void add_file(struct commit_files *files, const char *path, const char *data, size_t size)
 {
@@ -59,4 +60,30 @@ void commit_files_free(struct commit_files *files)
     free(files->list);
     free(files->decoded);
     json_decref(files->document);
+}
+
+int parse_commit_files(json_t *document, struct desired **desired, struct err *err)
+{
+    struct commit_files files;
+    int rc = commit_files_read(document, &files, err);
+
+    if (rc == ERR_NONE)
+        rc = desired_parse(NO_COMMIT, files.list, files.count, desired, NULL, err);
+    commit_files_free(&files);
+    return rc;
+}
+
+struct desired *fetch_desired(const struct context *context, const char *path, json_t **document,
+                              struct err *err)
+{
+    json_t *files = client_get(context, path, err);
+    struct desired *desired = NULL;
+
+    if (files != NULL)
+        (void)parse_commit_files(files, &desired, err);
+    if (document != NULL)
+        *document = files;
+    else
+        json_decref(files);
+    return desired;
 }

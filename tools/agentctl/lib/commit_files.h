@@ -8,8 +8,10 @@
 #include "agent/desired/desired.h"
 #include "proto/base/err.h"
 
+#define NO_COMMIT "0000000000000000000000000000000000000000"
+
 struct commit_files {
-    struct desired_file *list; /* has room for one more */
+    struct desired_file *list;
     size_t count;
     json_t *document; /* holds the paths and the texts */
     char *decoded;    /* holds the binary files */

@@ -123,14 +123,18 @@ void print_json(const struct context *context, const json_t *document)
     }
 }
 
+void print_document(const struct context *context, const char *kind, json_t *members)
+{
+    json_t *document = json_pack("{s:s, s:s}", "apiVersion", "covey.dev/v1", "kind", kind);
+
+    print_json(context, json_object_update_new(document, members) == 0 ? document : NULL);
+    json_decref(document);
+}
+
 void print_member(const struct context *context, const char *kind, const char *name,
                   const char *value)
 {
-    json_t *document =
-        json_pack("{s:s, s:s, s:s}", "apiVersion", "covey.dev/v1", "kind", kind, name, value);
-
-    print_json(context, document);
-    json_decref(document);
+    print_document(context, kind, json_pack("{s:s}", name, value));
 }
 
 void print_next(const struct context *context, const json_t *document)
@@ -155,14 +159,14 @@ bool confirm(const char *question)
     return fgets(answer, sizeof answer, stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
 }
 
-int post(const struct context *context, const char *path, const json_t *body, const char *field)
+int post(const struct context *context, const char *path, json_t *body, const char *field)
 {
     json_t *document = NULL;
     struct err err;
 
-    if (client_request(context, "POST", path, body, &document, NULL, &err) != ERR_NONE)
+    if (client_post(context, path, body, &document, &err) != ERR_NONE)
         return fail(&err);
-    if (context->json && document != NULL)
+    if (context->json)
         print_json(context, document);
     else if (!context->quiet)
         printf("%s\n", member_string(document, field));
@@ -173,10 +177,10 @@ int post(const struct context *context, const char *path, const json_t *body, co
 int show(const struct context *context, const char *path,
          void (*print)(const struct context *context, const json_t *document))
 {
-    json_t *document = NULL;
     struct err err;
+    json_t *document = client_get(context, path, &err);
 
-    if (client_request(context, "GET", path, NULL, &document, NULL, &err) != ERR_NONE)
+    if (document == NULL)
         return fail(&err);
     if (context->json || print == NULL)
         print_json(context, document);

@@ -47,16 +47,11 @@ static int check_member(const struct desired *before, const struct desired *desi
 int downloads_check(const struct context *context, const struct git_repo *repo, const char *before,
                     const struct desired *desired, struct err *err)
 {
-    struct desired *old;
-    json_t *members = NULL;
-    const json_t *items;
+    json_t *members = has_downloads(desired) ? client_get(context, "/v1/members", NULL) : NULL;
+    const json_t *items = json_object_get(members, "items");
+    struct desired *old = members != NULL ? git_load_desired(repo, before) : NULL;
     int rc = ERR_NONE;
 
-    if (!has_downloads(desired) ||
-        client_request(context, "GET", "/v1/members", NULL, &members, NULL, NULL) != ERR_NONE)
-        return ERR_NONE;
-    old = git_load_desired(repo, before);
-    items = json_object_get(members, "items");
     for (size_t i = 0; i < json_array_size(items) && rc == ERR_NONE; i++)
         rc = check_member(old, desired, json_array_get(items, i), err);
     desired_free(old);

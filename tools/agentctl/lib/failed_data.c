@@ -6,17 +6,6 @@
 
 #include "proto/base/rfc3339.h"
 
-#define SECOND_US INT64_C(1000000)
-
-/* Microseconds since 1970; 0: there is no such time. */
-static int64_t read_time(const json_t *object, const char *name)
-{
-    const char *text = member_string(object, name);
-    int64_t us;
-
-    return rfc3339_parse(text, strlen(text), &us) ? us : 0;
-}
-
 /* Whether the instance of @folder has been started or stopped since @time. */
 static bool has_changed(const json_t *status, const struct listing_item *folder, int64_t time)
 {
@@ -27,7 +16,7 @@ static bool has_changed(const json_t *status, const struct listing_item *folder,
     {
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
-            if (member_is(instance, "name", folder->name) && read_time(instance, "since") >= time)
+            if (member_is(instance, "name", folder->name) && member_time(instance, "since") >= time)
                 return true;
         }
     }
@@ -48,10 +37,10 @@ static const struct listing_entry *find_copy(const struct listing_item *folder, 
  * that version has waited for the first copy since then. */
 static int64_t estimate_start(const struct listing_item *folder, int64_t applied)
 {
-    int64_t start = applied - SECOND_US;
+    int64_t start = applied - RFC3339_SECOND;
 
     for (const struct listing_entry *copy = folder->copies; copy != NULL; copy = copy->next) {
-        if (folder->before_update && copy->time_us >= applied - SECOND_US)
+        if (folder->before_update && copy->time_us >= applied - RFC3339_SECOND)
             start = copy->time_us;
     }
     return start;
@@ -79,26 +68,26 @@ void failed_data_print(const struct context *context, const json_t *failure, con
 {
     const char *log = member_string(failure, "log");
     struct listing list = {0};
-    json_t *status = NULL, *history = NULL;
+    json_t *status, *history;
     char failed[INSTANCE_MAX];
     int64_t applied;
 
     if (log[0] == '\0') /* the version has not run */
         return;
     snprintf(failed, sizeof failed, "%.*s", (int)strcspn(log, "_"), log);
-    (void)client_request(context, "GET", "/v1/history", NULL, &history, NULL, NULL);
-    (void)client_request(context, "GET", "/v1/status", NULL, &status, NULL, NULL);
+    history = client_get(context, "/v1/history", NULL);
+    status = client_get(context, "/v1/status", NULL);
     (void)client_get_data(context, "/v1/data", &list, NULL);
-    applied = read_time(member_find(json_object_get(history, "deployments"), "commit",
-                                    member_string(failure, "commit")),
-                        "time");
+    applied = member_time(member_find(json_object_get(history, "deployments"), "commit",
+                                      member_string(failure, "commit")),
+                          "time");
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
 
         if (folder->data != LISTING_KEEP || !folder->claim.exists)
             continue;
         if (strcmp(folder->name, failed) == 0)
-            print_folder(folder, read_time(failure, "since") + SECOND_US, prefix);
+            print_folder(folder, member_time(failure, "since") + RFC3339_SECOND, prefix);
         else if (applied != 0 && has_changed(status, folder, applied))
             print_folder(folder, estimate_start(folder, applied), prefix);
     }

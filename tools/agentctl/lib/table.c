@@ -144,6 +144,14 @@ void print_paragraph(const char *format, ...)
     text_free(&text);
 }
 
+void print_notes(const char *prefix, const char *lines)
+{
+    for (size_t len; lines != NULL && *lines != '\0'; lines += len + (lines[len] == '\n')) {
+        len = strcspn(lines, "\n");
+        fprintf(stderr, "%s%.*s\n", prefix, (int)len, lines);
+    }
+}
+
 /* The number of columns that fit side by side. The table's last column may be wrapped. */
 static size_t count_fitting(const struct table *table)
 {
@@ -255,6 +263,11 @@ enum table_color state_color(const char *state)
 long long member_integer(const json_t *object, const char *name)
 {
     return json_integer_value(json_object_get(object, name));
+}
+
+int64_t member_time(const json_t *object, const char *name)
+{
+    return rfc3339_read(member_string(object, name));
 }
 
 bool member_true(const json_t *object, const char *name)

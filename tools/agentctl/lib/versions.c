@@ -24,10 +24,9 @@ void read_outdated(const json_t *network, struct outdated_members *members)
 bool cluster_knows(const struct context *context, unsigned schema)
 {
     struct outdated_members members;
-    json_t *network = NULL;
+    json_t *network = client_get(context, "/v1/network", NULL);
     bool knows = true;
 
-    (void)client_request(context, "GET", "/v1/network", NULL, &network, NULL, NULL);
     read_outdated(network, &members);
     json_decref(network);
     for (size_t i = 0; i < members.count; i++)
