@@ -210,12 +210,12 @@ def http_api() -> list[str]:
 
 
 def metrics() -> list[str]:
-    """In the source, a metric's name is followed by its type, if that is given, and its help."""
+    """In the source, a metric's name is followed by its help."""
     source = "".join(path.read_text("utf-8") for path in sorted(API.glob("*.c")))
     rows = []
     for match in re.finditer(r'(exposition_histogram\(e,\s*)?"((?:covey|process)_\w+)"', source):
         histogram, name = match.groups()
-        rest = re.match(rf",\s*(?:EXPOSITION_\w+,\s*)?((?:{LITERAL}\s*)+)", source[match.end():])
+        rest = re.match(rf",\s*((?:{LITERAL}\s*)+)", source[match.end():])
         if rest is None:
             sys.exit(f"{API}: no help text follows the name of the metric {name}")
         kind = "histogram" if histogram else "counter" if name.endswith("_total") else "gauge"

@@ -123,7 +123,7 @@ void exchange_answer(struct exchange *exchange, unsigned status, const char *typ
 static void exchange_free(struct exchange *exchange)
 {
     free(exchange->path);
-    free(exchange->body);
+    text_free(&exchange->body);
     free(exchange);
 }
 
@@ -266,18 +266,9 @@ static enum MHD_Result append_body(struct exchange *exchange, const char *data, 
         request->cut = true;
         return MHD_YES;
     }
-    if (whole >= exchange->body_capacity) {
-        size_t capacity =
-            whole < 2 * exchange->body_capacity ? 2 * exchange->body_capacity : whole + 1;
-        char *grown = realloc(exchange->body, capacity);
-        if (grown == NULL)
-            return MHD_NO;
-        exchange->body = grown;
-        exchange->body_capacity = capacity;
-    }
-    memcpy(exchange->body + request->size, data, size);
-    exchange->body[whole] = '\0';
-    request->body = exchange->body;
+    if (!text_append(&exchange->body, data, size))
+        return MHD_NO;
+    request->body = exchange->body.data;
     request->size = whole;
     return MHD_YES;
 }
@@ -341,9 +332,7 @@ static void on_ended(void *context, struct MHD_Connection *connection, void **sl
     if (exchange->response != NULL)
         MHD_destroy_response(exchange->response);
     exchange->response = NULL;
-    free(exchange->body);
-    exchange->body = NULL;
-    exchange->body_capacity = 0;
+    text_free(&exchange->body);
     exchange->stage = EXCHANGE_IDLE;
 }
 
@@ -365,7 +354,6 @@ static void *open_exchange(struct http_server *server, struct MHD_Connection *co
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
     exchange->deadline = set_deadline(server, config->request_ms);
     exchange->retry_at = HTTP_NEVER;
-    exchange->request.local = config->unix_socket;
     exchange->request.uid = (uid_t)-1;
     if (config->unix_socket &&
         getsockopt(exchange->fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_size) == 0)

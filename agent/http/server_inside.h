@@ -5,6 +5,7 @@
 #include <microhttpd.h>
 
 #include "agent/http/server.h"
+#include "proto/base/text.h"
 
 #define HTTP_NEVER INT64_MAX
 
@@ -30,8 +31,7 @@ struct exchange {
     int64_t deadline; /* microseconds, like all times here */
     int64_t retry_at; /* set by http_retry_in; otherwise HTTP_NEVER */
     char *path;       /* of a request that outlives its connection */
-    char *body;
-    size_t body_capacity;
+    struct text body;
     size_t body_seen; /* bytes received, including discarded ones */
     struct MHD_Response *response;
     unsigned status;

@@ -2,42 +2,22 @@
 
 #include <math.h>
 #include <stdarg.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "proto/base/err.h"
-#include "proto/base/text.h"
 
 #define TOTAL "_total"
 
-struct exposition {
-    bool open_metrics;
-    const char *name;
-    struct text out;
-};
-
-struct exposition *exposition_create(bool open_metrics)
+void exposition_family(struct exposition *e, const char *name, const char *help)
 {
-    struct exposition *e = calloc(1, sizeof *e);
-
-    if (e == NULL)
-        return NULL;
-    e->open_metrics = open_metrics;
-    return e;
-}
-
-void exposition_family(struct exposition *e, const char *name, enum exposition_type type,
-                       const char *help)
-{
-    static const char *const types[] = {
-        [EXPOSITION_GAUGE] = "gauge", [EXPOSITION_COUNTER] = "counter"};
+    bool is_counter = text_ends_with(name, TOTAL);
     size_t len = strlen(name);
 
     /* OpenMetrics names the family of a counter without what its samples end in. */
-    if (e->open_metrics && type == EXPOSITION_COUNTER)
+    if (e->open_metrics && is_counter)
         len -= sizeof TOTAL - 1;
     text_put(&e->out, "# HELP %.*s %s\n# TYPE %.*s %s\n", (int)len, name, help, (int)len, name,
-             types[type]);
+             is_counter ? "counter" : "gauge");
     e->name = name;
 }
 
@@ -98,7 +78,6 @@ int exposition_finish(struct exposition *e, char **text, size_t *size)
         text_put(&e->out, "# EOF\n");
     *size = e->out.size;
     *text = text_take(&e->out);
-    free(e);
     return *text != NULL ? ERR_NONE : ERR_NOMEM;
 }
 

@@ -164,6 +164,26 @@ void html_badge(struct html *html, const char *tone, const char *symbol, const c
              tone, symbol, word);
 }
 
+void html_card(struct html *html, const char *id, const char *title)
+{
+    html_put(html, "<section class=\"card\" aria-labelledby=\"%s\"><h2 id=\"%s\">%s</h2>", id, id,
+             title);
+}
+
+void html_table(struct html *html, const char *id, const struct html_column *columns)
+{
+    html_put(html,
+             "<table role=\"table\" aria-labelledby=\"%s\"><thead role=\"rowgroup\">"
+             "<tr role=\"row\">",
+             id);
+    for (; columns->name != NULL; columns++) {
+        html_raw(html, "<th role=\"columnheader\" scope=\"col\"");
+        html_raw(html, columns->attributes);
+        html_put(html, ">%s</th>", columns->name);
+    }
+    html_raw(html, "</tr></thead><tbody role=\"rowgroup\">\n");
+}
+
 void html_ip(struct html *html, const struct addr *addr)
 {
     char text[ADDR_TEXT] = "";

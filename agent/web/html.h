@@ -34,6 +34,19 @@ void html_time(struct html *html, int64_t now, int64_t at, const char *none);
 /* @symbol is an id of the page's sprite (without "i-"), @tone a class: never colour alone. */
 void html_badge(struct html *html, const char *tone, const char *symbol, const char *word);
 
+/* Opens a section with the look of a card, and writes its heading. */
+void html_card(struct html *html, const char *id, const char *title);
+
+#define HTML_NUMBER " class=\"number\""
+
+struct html_column {
+    const char *name;       /* NULL after the last column */
+    const char *attributes; /* markup: "", or such as HTML_NUMBER */
+};
+
+/* Opens a table, which the heading @id names, and its body. */
+void html_table(struct html *html, const char *id, const struct html_column *columns);
+
 /* "10.0.0.1", or nothing for no address. */
 void html_ip(struct html *html, const struct addr *addr);
 

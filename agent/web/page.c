@@ -60,11 +60,6 @@ const struct status_node *page_find_node(const struct status *status, node_id id
 
 #define OTHERS_SHOWN 8
 
-static void overview(struct html *html, const struct page *page)
-{
-    page_overview(html, page);
-}
-
 static void nodes(struct html *html, const struct page *page)
 {
     page_nodes(html, page);
@@ -95,7 +90,7 @@ static const struct view {
     const char *path;
     const char *name;
     void (*put)(struct html *html, const struct page *page);
-} views[] = {{"/", "Overview", overview},  {"/deployments", "Deployments", page_deployments},
+} views[] = {{"/", "Overview", page_overview},  {"/deployments", "Deployments", page_deployments},
              {"/apps", "Apps", apps},      {"/data", "Data", page_data},
              {"/nodes", "Nodes", nodes},   {"/addresses", "Addresses", addresses},
              {"/events", "Events", events}};
@@ -195,9 +190,9 @@ static void put_outside(struct html *html, const struct page *page)
     put_brand(html, "", page->self_name);
     html_raw(html, "</header>\n<main id=\"page\">");
     put_headline(html, &look, "This node is not in a cluster yet");
+    html_card(html, "begin", "Begin here");
     html_put(html,
-             "<section class=\"card\" aria-labelledby=\"begin\"><h2 id=\"begin\">Begin "
-             "here</h2><dl class=\"steps\"><dt>Create a cluster</dt><dd><code>agentctl init</code> "
+             "<dl class=\"steps\"><dt>Create a cluster</dt><dd><code>agentctl init</code> "
              "on %s</dd><dt>Or join one</dt><dd><code>agentctl token create</code> on the first "
              "node, then <code>agentctl join TOKEN</code> on %s</dd></dl></section>\n",
              page->self_name, page->self_name);
@@ -244,13 +239,9 @@ static void put_inside(struct html *html, const struct page *page, const struct 
 
 static int finish(struct html *html, char **out, size_t *size)
 {
-    if (html->text.failed) {
-        free(html->text.data);
-        return ERR_NOMEM;
-    }
-    *out = html->text.data;
     *size = html->text.size;
-    return ERR_NONE;
+    *out = text_take(&html->text);
+    return *out != NULL ? ERR_NONE : ERR_NOMEM;
 }
 
 int page_render(const struct page *page, const char *path, char **out, size_t *size,

@@ -1,24 +1,9 @@
 /* The status page's view of data folders and their copies: what agentctl data prints. */
-#include <string.h>
-
 #include "agent/core/machine/pair.h"
 #include "agent/data/listing.h"
 #include "agent/web/page_parts.h"
 #include "proto/base/encoding.h"
 #include "proto/base/rfc3339.h"
-
-static void begin_table(struct html *html, const char *id, const char *title,
-                        const char *const *columns)
-{
-    html_put(html,
-             "<section class=\"card\" aria-labelledby=\"%s\"><h2 id=\"%s\">%s</h2>"
-             "<table role=\"table\" aria-labelledby=\"%s\"><thead role=\"rowgroup\">"
-             "<tr role=\"row\">",
-             id, id, title, id);
-    for (; *columns != NULL; columns++)
-        html_put(html, "<th role=\"columnheader\" scope=\"col\">%s</th>", *columns);
-    html_raw(html, "</tr></thead><tbody role=\"rowgroup\">\n");
-}
 
 static void begin_cell(struct html *html, const char *label)
 {
@@ -44,10 +29,7 @@ static void begin_row(struct html *html, const char *name, const char *node, con
 /* @text may be NULL. */
 static void put_time(struct html *html, const struct status *status, const char *text)
 {
-    int64_t us = 0;
-    bool is_valid = text != NULL && rfc3339_parse(text, strlen(text), &us);
-
-    html_time(html, status->now, is_valid ? us / RFC3339_SECOND : 0, "none");
+    html_time(html, status->now, rfc3339_read(text) / RFC3339_SECOND, "none");
 }
 
 static void put_item(struct html *html, const struct status *status,
@@ -84,14 +66,17 @@ static void put_item(struct html *html, const struct status *status,
 
 static void put_others(struct html *html, const struct status *status, const struct listing *list)
 {
-    static const char *const columns[] = {"Name", "Node", "Size", "Since", "Copy", NULL};
+    static const struct html_column columns[] = {{"Name", ""},  {"Node", ""}, {"Size", ""},
+                                                 {"Since", ""}, {"Copy", ""}, {0}};
     size_t count = 0;
 
     for (size_t i = 0; i < list->count; i++) {
         for (const struct listing_entry *entry = list->items[i].others; entry != NULL;
              entry = entry->next) {
-            if (count++ == 0)
-                begin_table(html, "unused", "Folders that are not in use", columns);
+            if (count++ == 0) {
+                html_card(html, "unused", "Folders that are not in use");
+                html_table(html, "unused", columns);
+            }
             begin_row(html, entry->name, entry->node, entry->id, entry->size);
             begin_cell(html, "Since");
             put_time(html, status, entry->time);
@@ -107,11 +92,13 @@ static void put_others(struct html *html, const struct status *status, const str
 
 static void put_pairs(struct html *html, const struct status *status)
 {
-    static const char *const columns[] = {"Name", "Primary", "Standby", "State", NULL};
+    static const struct html_column columns[] = {
+        {"Name", ""}, {"Primary", ""}, {"Standby", ""}, {"State", ""}, {0}};
 
     if (status->pair_count == 0)
         return;
-    begin_table(html, "pairs", "Pairs", columns);
+    html_card(html, "pairs", "Pairs");
+    html_table(html, "pairs", columns);
     for (size_t i = 0; i < status->pair_count; i++) {
         const struct status_pair *pair = &status->pairs[i];
         const char *tone = pair->state == PAIR_PAIRED ? "ok" : pair->serves ? "warn" : "bad";
@@ -133,19 +120,19 @@ static void put_pairs(struct html *html, const struct status *status)
 
 void page_data(struct html *html, const struct page *page)
 {
-    static const char *const columns[] = {"Name",        "Node",          "Size",  "Data", "Copies",
-                                          "Last backup", "Last verified", "State", NULL};
+    static const struct html_column columns[] = {
+        {"Name", ""}, {"Node", ""}, {"Size", ""}, {"Data", ""}, {"Copies", ""},
+        {"Last backup", ""}, {"Last verified", ""}, {"State", ""}, {0}};
     struct listing list;
     bool is_known = listing_read((json_t *)page->data, &list) && page->data != NULL;
 
     put_pairs(html, page->status);
+    html_card(html, "data", "Data folders");
     if (list.count == 0) {
-        html_put(html,
-                 "<section class=\"card\" aria-labelledby=\"data\"><h2 id=\"data\">Data folders"
-                 "</h2><p class=\"empty\">%s</p>",
+        html_put(html, "<p class=\"empty\">%s</p>",
                  is_known ? "No workload has stored any data." : "The folders are being measured.");
     } else {
-        begin_table(html, "data", "Data folders", columns);
+        html_table(html, "data", columns);
         for (size_t i = 0; i < list.count; i++)
             put_item(html, page->status, &list.items[i]);
         html_raw(html, "</tbody></table>");

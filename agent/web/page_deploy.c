@@ -156,7 +156,6 @@ static void put_deployment(struct html *html, const struct status *status, const
     const struct result *result = results, *last = &results[sizeof results / sizeof results[0] - 1];
     const char *commit = page_json_text(entry, "commit"), *time = page_json_text(entry, "time");
     const char *reason = page_json_text(entry, "reason");
-    int64_t us = 0;
 
     while (result < last && strcmp(result->look.word, page_json_text(entry, "result")) != 0)
         result++;
@@ -173,24 +172,20 @@ static void put_deployment(struct html *html, const struct status *status, const
     html_raw(html, "</td><td role=\"cell\" data-label=\"Duration\" class=\"number\">");
     put_duration(html, json_object_get(entry, "seconds"));
     html_raw(html, "</td><td role=\"cell\" data-label=\"Arrived\">");
-    html_time(html, status->now, rfc3339_parse(time, strlen(time), &us) ? us / RFC3339_SECOND : 0,
-              "");
+    html_time(html, status->now, rfc3339_read(time) / RFC3339_SECOND, "");
     html_raw(html, "</td></tr>\n");
 }
 
 static void put_recent(struct html *html, const struct page *page)
 {
+    static const struct html_column columns[] = {
+        {"Commit", ""}, {"Result", ""}, {"Duration", HTML_NUMBER}, {"Arrived", ""}, {0}};
+
     if (json_array_size(page->deployments) == 0)
         return;
-    html_raw(html,
-             "<section class=\"card\" data-key=\"recent\" aria-labelledby=\"recent\"><h2 "
-             "id=\"recent\">Recent commits</h2><table role=\"table\" aria-labelledby=\"recent\">"
-             "<thead role=\"rowgroup\"><tr role=\"row\">"
-             "<th role=\"columnheader\" scope=\"col\">Commit</th>"
-             "<th role=\"columnheader\" scope=\"col\">Result</th>"
-             "<th role=\"columnheader\" scope=\"col\" class=\"number\">Duration</th>"
-             "<th role=\"columnheader\" scope=\"col\">Arrived</th></tr></thead>"
-             "<tbody role=\"rowgroup\">\n");
+    html_raw(html, "<section class=\"card\" data-key=\"recent\" aria-labelledby=\"recent\"><h2 "
+                   "id=\"recent\">Recent commits</h2>");
+    html_table(html, "recent", columns);
     for (size_t i = 0; i < json_array_size(page->deployments); i++)
         put_deployment(html, page->status, json_array_get(page->deployments, i));
     html_raw(html, "</tbody></table></section>\n");

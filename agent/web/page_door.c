@@ -93,26 +93,22 @@ static void put_route(struct html *html, const struct status *status, const json
 
 void page_door(struct html *html, const struct page *page)
 {
-    static const char *const columns[] = {"At",         "routes to", "ready on",
-                                          "requests/s", "errors",    "p95"};
+    static const struct html_column columns[] = {
+        {"At", ""}, {"routes to", ""}, {"ready on", ""}, {"requests/s", ""}, {"errors", ""},
+        {"p95", ""}, {0}};
     const json_t *items = json_object_get(page->routes, "items");
     const json_t *route;
     size_t i;
 
     if (json_array_size(items) == 0)
         return;
-    html_raw(html,
-             "<section class=\"card\" aria-labelledby=\"door\"><h2 id=\"door\">Reverse proxy</h2>");
+    html_card(html, "door", "Reverse proxy");
     if (page_json_text(page->routes, "problem")[0] != '\0')
         html_put(html, "<p>%s</p>", page_json_text(page->routes, "problem"));
     if (page_json_text(page->routes, "ca")[0] != '\0')
         html_raw(html, "<p>For HTTPS without a warning, install the <a href=\"/ca.crt\">cluster "
                        "CA's certificate</a> once on each device.</p>");
-    html_raw(html, "<table role=\"table\" aria-labelledby=\"door\"><thead role=\"rowgroup\">"
-                   "<tr role=\"row\">");
-    for (i = 0; i < sizeof columns / sizeof columns[0]; i++)
-        html_put(html, "<th role=\"columnheader\" scope=\"col\">%s</th>", columns[i]);
-    html_raw(html, "</tr></thead><tbody role=\"rowgroup\">\n");
+    html_table(html, "door", columns);
     for (int off = 0; off < 2; off++) /* disabled routes come last */
         json_array_foreach(items, i, route) if (json_is_true(json_object_get(route, "off")) ==
                                                 (off == 1)) put_route(html, page->status, route);

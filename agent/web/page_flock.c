@@ -1,11 +1,7 @@
 /* Nodes, virtual addresses and the commit that the flock applies. */
 #include "agent/web/page_parts.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
-
-#define COMMIT_SHORT 10
 
 struct page_look page_look_node(enum status_member_state state)
 {
@@ -20,14 +16,10 @@ struct page_look page_look_node(enum status_member_state state)
 /* "3f2a91c0", the whole id in the tooltip. */
 static void put_commit(struct html *html, const char *commit)
 {
-    char text[COMMIT_SHORT + 1];
-
-    if (commit[0] == '\0') {
+    if (commit[0] == '\0')
         html_raw(html, "none");
-        return;
-    }
-    snprintf(text, sizeof text, "%.*s", COMMIT_SHORT, commit);
-    html_put(html, "<code title=\"%s\">%s</code>", commit, text);
+    else
+        html_put(html, "<code title=\"%s\">%.10s</code>", commit, commit);
 }
 
 static void put_commit_trouble(struct html *html, const struct value_commit *commit,
@@ -51,17 +43,14 @@ static void put_commit_trouble(struct html *html, const struct value_commit *com
 
 static void put_duration_ms(struct html *html, int64_t ms)
 {
-    char text[32];
-
     if (ms < 0)
-        snprintf(text, sizeof text, "never");
+        html_raw(html, "never");
     else if (ms < 10000)
-        snprintf(text, sizeof text, "%" PRId64 ".%" PRId64 " s ago", ms / 1000, ms % 1000 / 100);
+        html_put(html, "%d.%d s ago", (int)(ms / 1000), (int)(ms % 1000 / 100));
     else if (ms < 120000)
-        snprintf(text, sizeof text, "%" PRId64 " s ago", ms / 1000);
+        html_put(html, "%d s ago", (int)(ms / 1000));
     else
-        snprintf(text, sizeof text, "%" PRId64 " min ago", ms / 60000);
-    html_put(html, "%s", text);
+        html_put(html, "%d min ago", (int)(ms / 60000));
 }
 
 static void put_node_name(struct html *html, const struct status_node *n)
@@ -77,14 +66,6 @@ static void put_node_name(struct html *html, const struct status_node *n)
     if (n->facts.draining)
         html_raw(html, " <span class=\"tag\">draining</span>");
     html_raw(html, "</th>");
-}
-
-static void put_node_commit(struct html *html, const struct status_node *n)
-{
-    html_raw(html, "<td role=\"cell\" data-label=\"Commit\">");
-    put_commit(html, n->commit.commit);
-    put_commit_trouble(html, &n->commit, NULL);
-    html_raw(html, "</td>");
 }
 
 static void put_node(struct html *html, const struct page *page, const struct status_node *n)
@@ -114,9 +95,10 @@ static void put_node(struct html *html, const struct page *page, const struct st
     else
         put_duration_ms(html, n->heard_ms);
     html->calm = false;
-    html_raw(html, "</td>");
-    put_node_commit(html, n);
-    html_raw(html, "<td role=\"cell\" data-label=\"Started\">");
+    html_raw(html, "</td><td role=\"cell\" data-label=\"Commit\">");
+    put_commit(html, n->commit.commit);
+    put_commit_trouble(html, &n->commit, NULL);
+    html_raw(html, "</td><td role=\"cell\" data-label=\"Started\">");
     html_time(html, page->status->now, n->facts.started, "unknown");
     html_put(html,
              "</td><td role=\"cell\" data-label=\"Machine\">%u CPU%s, %u MiB"
@@ -127,20 +109,13 @@ static void put_node(struct html *html, const struct page *page, const struct st
 
 void page_nodes(struct html *html, const struct page *page)
 {
+    static const struct html_column columns[] = {
+        {"Node", ""}, {"State", ""}, {"Address", ""}, {"RTT", HTML_NUMBER}, {"Heard", HTML_NUMBER},
+        {"Commit", ""}, {"Started", ""}, {"Machine", ""}, {0}};
     const struct status *status = page->status;
 
-    html_raw(html, "<section class=\"card\" aria-labelledby=\"nodes\"><h2 id=\"nodes\">Nodes</h2>"
-                   "<table role=\"table\" aria-labelledby=\"nodes\"><thead role=\"rowgroup\">"
-                   "<tr role=\"row\">"
-                   "<th role=\"columnheader\" scope=\"col\">Node</th>"
-                   "<th role=\"columnheader\" scope=\"col\">State</th>"
-                   "<th role=\"columnheader\" scope=\"col\">Address</th>"
-                   "<th role=\"columnheader\" scope=\"col\" class=\"number\">RTT</th>"
-                   "<th role=\"columnheader\" scope=\"col\" class=\"number\">Heard</th>"
-                   "<th role=\"columnheader\" scope=\"col\">Commit</th>"
-                   "<th role=\"columnheader\" scope=\"col\">Started</th>"
-                   "<th role=\"columnheader\" scope=\"col\">Machine</th></tr></thead>"
-                   "<tbody role=\"rowgroup\">\n");
+    html_card(html, "nodes", "Nodes");
+    html_table(html, "nodes", columns);
     for (size_t i = 0; i < status->node_count; i++)
         put_node(html, page, &status->nodes[i]);
     html_raw(html, "</tbody></table></section>\n");
@@ -212,8 +187,7 @@ void page_vips(struct html *html, const struct page *page)
 {
     const struct status *status = page->status;
 
-    html_raw(html,
-             "<section class=\"card\" aria-labelledby=\"vips\"><h2 id=\"vips\">Virtual IPs</h2>");
+    html_card(html, "vips", "Virtual IPs");
     if (status->vip_count == 0)
         html_raw(html, "<p class=\"empty\">No virtual IP is defined.</p>");
     else

@@ -62,11 +62,11 @@ static void put_row(struct html *html, const struct status *status, const char *
 
 static void put_matrix(struct html *html, const struct status *status)
 {
-    html_raw(html, "<table role=\"table\" aria-labelledby=\"net\"><thead role=\"rowgroup\">"
-                   "<tr role=\"row\"><th role=\"columnheader\" scope=\"col\">hears</th>");
+    struct html_column columns[MATRIX_MAX + 2] = {{"hears", ""}};
+
     for (size_t i = 0; i < status->node_count; i++)
-        html_put(html, "<th role=\"columnheader\" scope=\"col\">%s</th>", status->nodes[i].name);
-    html_raw(html, "</tr></thead><tbody role=\"rowgroup\">\n");
+        columns[i + 1] = (struct html_column){status->nodes[i].name, ""};
+    html_table(html, "net", columns);
     for (size_t i = 0; i < status->node_count; i++)
         put_row(html, status, status->nodes[i].name);
     html_raw(html, "</tbody></table>");
@@ -97,8 +97,7 @@ void page_net(struct html *html, const struct status *status)
 {
     if (status->path_count == 0)
         return;
-    html_raw(html,
-             "<section class=\"card\" aria-labelledby=\"net\"><h2 id=\"net\">Connectivity</h2>");
+    html_card(html, "net", "Connectivity");
     if (status->node_count <= MATRIX_MAX)
         put_matrix(html, status);
     else

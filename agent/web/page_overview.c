@@ -92,14 +92,12 @@ static void put_links(struct html *html, const struct page *page, const char *ap
 
 static void put_tile(struct html *html, const struct page *page, const struct tile *tile)
 {
-    static const struct page_look tones[] = {
-        {"ok", "ok", ""}, {"warn", "warn", ""}, {"bad", "bad", ""}};
-    const struct page_look *style = &tones[tile->state];
+    static const char *const tones[] = {[HEALTHY] = "ok", [DEGRADED] = "warn", [DOWN] = "bad"};
 
     html_put(html,
              "<li class=\"tile %s\" data-key=\"app-%s\"><h3><a href=\"/apps#app-%s\">%s</a></h3>"
              "<p class=\"state\"><svg class=\"i\" aria-hidden=\"true\"><use href=\"#i-%s\"/></svg>",
-             style->tone, tile->app, tile->first, tile->app, style->symbol);
+             tones[tile->state], tile->app, tile->first, tile->app, tones[tile->state]);
     if (tile->desired > 0) {
         html_put(html, "%u of %u ready", tile->ready, tile->desired);
     } else if (tile->cron != NULL) {
@@ -117,7 +115,7 @@ static void put_tile(struct html *html, const struct page *page, const struct ti
 static void put_apps(struct html *html, const struct page *page)
 {
     const struct status *status = page->status;
-    size_t shown = 0, more = 0;
+    size_t shown = 0;
 
     html_raw(html, "<section aria-labelledby=\"apps\"><h2 id=\"apps\">Apps</h2>");
     if (status->app_count == 0)
@@ -132,12 +130,10 @@ static void put_apps(struct html *html, const struct page *page)
                 continue;
             if (shown++ < APPS_SHOWN)
                 put_tile(html, page, &tile);
-            else
-                more++;
         }
     html_raw(html, status->app_count == 0 ? "" : "</ul>");
-    if (more > 0)
-        html_put(html, "<p><a href=\"/apps\">%zu more</a></p>", more);
+    if (shown > APPS_SHOWN)
+        html_put(html, "<p><a href=\"/apps\">%zu more</a></p>", shown - APPS_SHOWN);
     html_raw(html, "</section>\n");
 }
 

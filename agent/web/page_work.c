@@ -142,6 +142,8 @@ static void put_instance(struct html *html, const struct page *page,
 static void put_readiness(struct html *html, const struct status *status,
                           const struct status_app *a)
 {
+    const char *tone = a->ready >= a->desired ? "ok" : a->ready > 0 ? "warn" : "bad";
+
     if (a->schedule != NULL) {
         html_put(html, "<p class=\"ready busy\"><code title=\"schedule\">%s</code> next run ",
                  a->schedule);
@@ -152,13 +154,7 @@ static void put_readiness(struct html *html, const struct status *status,
     html_put(html,
              "<p class=\"ready %s\"><svg class=\"i\" aria-hidden=\"true\"><use "
              "href=\"#i-%s\"/></svg><b>%u of %u</b> ready</p>",
-             a->ready >= a->desired ? "ok"
-             : a->ready > 0         ? "warn"
-                                    : "bad",
-             a->ready >= a->desired ? "ok"
-             : a->ready > 0         ? "warn"
-                                    : "bad",
-             (unsigned)a->ready, (unsigned)a->desired);
+             tone, tone, (unsigned)a->ready, (unsigned)a->desired);
 }
 
 /* That commits do not reach it shall not be forgotten. */
@@ -195,6 +191,8 @@ static void put_object(struct html *html, const struct page *page, const struct 
     const json_t *pod;
     size_t i;
 
+    if (a->pending != NULL)
+        html_put(html, "<p class=\"reason\">%s</p>", a->pending);
     html_put(html, "<p class=\"empty\">%s in k3s",
              status_instance_state_name(a->object->value.state));
     if (a->object->space[0] != '\0')
@@ -219,14 +217,17 @@ static void put_object(struct html *html, const struct page *page, const struct 
 
 static void put_app(struct html *html, const struct page *page, const struct status_app *a)
 {
+    static const struct html_column columns[] = {
+        {"Instance", ""}, {"Node", ""}, {"State", ""}, {"CPU", HTML_NUMBER " title=\"of one core\""},
+        {"Memory", HTML_NUMBER}, {"Restarts", HTML_NUMBER}, {"Ports", ""}, {0}};
     const struct status *status = page->status;
-    char key[3 * RECORD_KEY_MAX]; /* objects of k3s may share their name */
+    char key[3 * RECORD_KEY_MAX + 4]; /* objects of k3s may share their name */
 
-    snprintf(key, sizeof key, "%s%s%s", a->name, a->object != NULL ? a->kind : "",
+    snprintf(key, sizeof key, "app-%s%s%s", a->name, a->object != NULL ? a->kind : "",
              a->object != NULL ? a->object->space : "");
     html_put(html,
-             "<article class=\"app\" data-key=\"app-%s\" aria-labelledby=\"app-%s\">"
-             "<header><h3 id=\"app-%s\">%s</h3>",
+             "<article class=\"app\" data-key=\"%s\" aria-labelledby=\"%s\">"
+             "<header><h3 id=\"%s\">%s</h3>",
              key, key, key, a->name);
     put_readiness(html, status, a);
     html_put(html, "<p class=\"quiet source\">%s · app %s<code>%s</code></p>", a->kind, a->app,
@@ -236,33 +237,18 @@ static void put_app(struct html *html, const struct page *page, const struct sta
     page_trend(html, page, HISTORY_RESTARTS, a->name);
     html_raw(html, "</header>");
     put_suspended(html, status, a->suspended);
-    if (a->object == NULL)
-        put_unplaced(html, a);
-    else if (a->pending != NULL)
-        html_put(html, "<p class=\"reason\">%s</p>", a->pending);
     if (a->object != NULL) {
         put_object(html, page, a);
         return;
     }
+    put_unplaced(html, a);
     if (a->count == 0) {
         html_raw(html, a->schedule != NULL
                            ? "<p class=\"empty\">It has not run yet.</p></article>\n"
                            : "</article>\n");
         return;
     }
-    html_put(
-        html,
-        "<table role=\"table\" aria-labelledby=\"app-%s\"><thead role=\"rowgroup\">"
-        "<tr role=\"row\">"
-        "<th role=\"columnheader\" scope=\"col\">Instance</th>"
-        "<th role=\"columnheader\" scope=\"col\">Node</th>"
-        "<th role=\"columnheader\" scope=\"col\">State</th>"
-        "<th role=\"columnheader\" scope=\"col\" class=\"number\" title=\"of one core\">CPU</th>"
-        "<th role=\"columnheader\" scope=\"col\" class=\"number\">Memory</th>"
-        "<th role=\"columnheader\" scope=\"col\" class=\"number\">Restarts</th>"
-        "<th role=\"columnheader\" scope=\"col\">Ports</th></tr></thead>"
-        "<tbody role=\"rowgroup\">\n",
-        a->name);
+    html_table(html, key, columns);
     for (size_t i = 0; i < a->count; i++)
         put_instance(html, page, &status->instances[a->first + i]);
     html_raw(html, "</tbody></table></article>\n");
@@ -292,10 +278,8 @@ void page_workloads(struct html *html, const struct page *page)
 {
     const struct status *status = page->status;
 
-    html_raw(
-        html,
-        "<section class=\"card\" aria-labelledby=\"workloads\"><h2 id=\"workloads\">Workloads</h2>"
-        "<div class=\"apps\">\n");
+    html_card(html, "workloads", "Workloads");
+    html_raw(html, "<div class=\"apps\">\n");
     if (status->app_count == 0)
         html_raw(html, "<p class=\"empty\">Nothing to run yet. A workload is a file below "
                        "<code>apps/</code> in the repository.</p>");
@@ -311,8 +295,8 @@ static void put_troubles(struct html *html, const struct status *status)
 {
     if (status->trouble_count == 0)
         return;
-    html_raw(html, "<section class=\"card\" aria-labelledby=\"troubles\"><h2 id=\"troubles\">"
-                   "Troubles</h2><ul class=\"plain\">\n");
+    html_card(html, "troubles", "Troubles");
+    html_raw(html, "<ul class=\"plain\">\n");
     for (size_t i = 0; i < status->trouble_count; i++) {
         const struct status_trouble *t = &status->troubles[i];
         html_put(html, "<li data-key=\"trouble-%s-%s\">", t->subject, t->node_name);
@@ -377,8 +361,8 @@ void page_drift(struct html *html, const struct status *status)
 {
     if (status->drift_count == 0)
         return;
-    html_raw(html, "<section class=\"card\" aria-labelledby=\"drift\"><h2 "
-                   "id=\"drift\">Drift</h2><p class=\"quiet\">Manual changes that were kept: "
+    html_card(html, "drift", "Drift");
+    html_raw(html, "<p class=\"quiet\">Manual changes that were kept: "
                    "<code>drift: warn</code></p><ul class=\"plain\">\n");
     for (size_t i = 0; i < status->drift_count; i++) {
         const struct status_drift *d = &status->drifts[i];
@@ -395,14 +379,13 @@ void page_waiting(struct html *html, const struct status *status)
 {
     if (status->foreign_count == 0)
         return;
-    html_raw(html, "<section class=\"card\" aria-labelledby=\"waiting\"><h2 id=\"waiting\">Waiting"
-                   "</h2><ul class=\"plain waiting\">\n");
+    html_card(html, "waiting", "Waiting");
+    html_raw(html, "<ul class=\"plain waiting\">\n");
     for (size_t i = 0; i < status->foreign_count; i++) {
         const struct desired_foreign *f = &status->foreign[i];
         html_put(html, "<li><b>%s %s</b> <code>%s:%d</code> ", f->kind, f->name, f->file, f->line);
-        html_raw(html, "<span class=\"badge idle\"><svg class=\"i\" aria-hidden=\"true\">"
-                       "<use href=\"#i-busy\"/></svg>");
-        html_raw(html, "waiting for k3s</span></li>\n");
+        html_badge(html, "idle", "busy", "waiting for k3s");
+        html_raw(html, "</li>\n");
     }
     html_raw(html, "</ul></section>\n");
 }
@@ -424,8 +407,7 @@ void page_events(struct html *html, const struct page *page, size_t most)
     size_t count = page->event_count < most ? page->event_count : most;
     int64_t now = page->status != NULL ? page->status->now : 0;
 
-    html_raw(html, "<section class=\"card\" aria-labelledby=\"events\"><h2 id=\"events\">Events"
-                   "</h2>");
+    html_card(html, "events", "Events");
     if (count == 0) {
         html_raw(html, "<p class=\"empty\">No events since this agent started.</p></section>\n");
         return;

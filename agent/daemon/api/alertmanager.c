@@ -30,18 +30,11 @@ static const char *get_text(const json_t *alert, const char *part, const char *n
     return text != NULL ? text : fallback;
 }
 
-/* Converts an RFC 3339 time to Unix seconds; 0 if it is missing or invalid. */
-static json_int_t parse_time(const char *text)
-{
-    int64_t us;
-
-    return text != NULL && rfc3339_parse(text, strlen(text), &us) ? us / RFC3339_SECOND : 0;
-}
-
 static void add_alert(json_t *alerts, const json_t *alert)
 {
     const char *severity = get_text(alert, "labels", "severity", "warning");
     const char *name = get_text(alert, "labels", "alertname", NULL);
+    int64_t since = rfc3339_read(json_string_value(json_object_get(alert, "startsAt")));
 
     if (name == NULL || strcmp(severity, "none") == 0)
         return;
@@ -49,7 +42,7 @@ static void add_alert(json_t *alerts, const json_t *alert)
         alerts, json_pack("{s:s, s:s, s:s, s:I}", "severity", severity, "summary",
                           get_text(alert, "annotations", "summary", name), "next",
                           get_text(alert, "annotations", "next", ""), "since",
-                          parse_time(json_string_value(json_object_get(alert, "startsAt")))));
+                          (json_int_t)(since / RFC3339_SECOND)));
 }
 
 static void fetch_alerts(void *value, struct store *store)

@@ -77,16 +77,14 @@ json_t *api_message(const char *kind, const char *format, ...)
     return json_pack("{s:s, s:s, s:o}", "apiVersion", API_VERSION, "kind", kind, "message", text);
 }
 
-char *api_body_string(struct http_request *request, const char *name, const char *example)
+const char *api_body_string(const struct api *api, struct http_request *request, const char *name,
+                            const char *example)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
-    const char *value = json_string_value(json_object_get(body, name));
-    char *copy = value != NULL ? strdup(value) : NULL;
+    const char *value = json_string_value(json_object_get(api->body, name));
 
-    json_decref(body);
-    if (copy == NULL)
+    if (value == NULL)
         uv_http_text(request, 400, "expected {\"%s\": \"%s\"}\n", name, example);
-    return copy;
+    return value;
 }
 
 struct status *api_take_status(struct api *api, struct http_request *request)
@@ -199,11 +197,8 @@ json_t *api_status(struct api *api)
     if (status == NULL)
         return NULL;
     document = status_json(status);
-    if (document != NULL)
-        json_object_set_new(document, "k3s", api_k3s(api, status));
+    json_object_set_new(document, "k3s", api_k3s(api, status));
     status_free(status);
-    if (document == NULL)
-        return NULL;
     json_object_set_new(document, "wire", wire_json(api));
     json_object_set_new(document, "machine", machine_json(api));
     if (api->self->revoked) {
@@ -234,30 +229,25 @@ static json_t *lease_wait_ms(const struct node *node)
     return json_integer(mono_diff(mono_max(end, now), now));
 }
 
-static void get_list(struct api *api, struct http_request *request)
+static json_t *list_members(struct api *api, const struct status *status)
 {
-    static const struct {
-        const char *path, *kind;
-        json_t *(*items)(const struct status *status);
-    } lists[] = {{"/v1/members", "MemberList", status_json_nodes},
-                 {"/v1/net", "PathList", status_json_paths},
-                 {"/v1/vips", "VirtualIPList", status_json_vips}};
-    struct status *status = api_take_status(api, request);
+    json_t *list = status_json_list("MemberList", status_json_nodes(status));
 
-    for (size_t i = 0; status != NULL && i < sizeof lists / sizeof lists[0]; i++) {
-        json_t *list;
+    json_object_set_new(list, "votersAlive", json_boolean(node_voters_alive(api->self->node)));
+    json_object_set_new(list, "leaseWaitMs", lease_wait_ms(api->self->node));
+    return list;
+}
 
-        if (strcmp(lists[i].path, request->path) != 0)
-            continue;
-        list = status_json_list(lists[i].kind, lists[i].items(status));
-        if (lists[i].items == status_json_nodes) {
-            json_object_set_new(list, "votersAlive",
-                                json_boolean(node_voters_alive(api->self->node)));
-            json_object_set_new(list, "leaseWaitMs", lease_wait_ms(api->self->node));
-        }
-        api_reply_json(request, list);
-    }
-    status_free(status);
+static json_t *list_paths(struct api *api, const struct status *status)
+{
+    (void)api;
+    return status_json_list("PathList", status_json_paths(status));
+}
+
+static json_t *list_vips(struct api *api, const struct status *status)
+{
+    (void)api;
+    return status_json_list("VirtualIPList", status_json_vips(status));
 }
 
 long api_query_number(const struct http_request *request, const char *name, long otherwise)
@@ -272,135 +262,151 @@ long api_query_number(const struct http_request *request, const char *name, long
 /* ---- routes ---- */
 
 /* tools/reference.py puts the comment above each row into the manual. */
-static const struct {
+static const struct route {
     const char *method;
     const char *path;
     api_handler *handle;
-    bool needs_flock;
+    api_lister *list;   /* in place of a handler */
+    bool without_cluster; /* it also works on a node that has not joined, or is revoked */
 } routes[] = {
     /* The health of the cluster, with its nodes, virtual IPs and apps. */
-    {"GET", "/v1/status", get_status, false},
+    {"GET", "/v1/status", .handle = get_status, .without_cluster = true},
     /* The nodes and their state, whether all voters are alive, and the wait for leases. */
-    {"GET", "/v1/members", get_list, true},
+    {"GET", "/v1/members", .list = list_members},
     /* The measured paths between nodes, with round-trip time and loss. */
-    {"GET", "/v1/net", get_list, true},
+    {"GET", "/v1/net", .list = list_paths},
     /* The cluster's subnet, which a push is checked against. */
-    {"GET", "/v1/network", api_get_network, false},
+    {"GET", "/v1/network", .handle = api_get_network, .without_cluster = true},
     /* Workloads, instances and k3s objects. Query: name; pods=1 adds the pods. */
-    {"GET", "/v1/apps", api_get_apps, true},
+    {"GET", "/v1/apps", .handle = api_get_apps},
     /* The virtual IPs and their holders. */
-    {"GET", "/v1/vips", get_list, true},
+    {"GET", "/v1/vips", .list = list_vips},
     /* The host names and ports of the reverse proxy, with their backends. */
-    {"GET", "/v1/routes", api_get_routes, true},
+    {"GET", "/v1/routes", .list = api_routes},
     /* The .local names that are announced over mDNS. */
-    {"GET", "/v1/names", api_get_names, true},
+    {"GET", "/v1/names", .handle = api_get_names},
     /* The kubeconfig of k3s. */
-    {"GET", "/v1/k3s/kubeconfig", api_get_kubeconfig, true},
+    {"GET", "/v1/k3s/kubeconfig", .handle = api_get_kubeconfig},
     /* The settings with which commits are applied to k3s. Query: any=1, also if Flux applies. */
-    {"GET", "/v1/k3s/applier", api_get_applier, true},
+    {"GET", "/v1/k3s/applier", .handle = api_get_applier},
     /* Starts a k3s backup or restore, or reports the last one. Body: node, verb, name, copy. */
-    {"POST", "/v1/k3s/job", api_post_k3s_job, true},
+    {"POST", "/v1/k3s/job", .handle = api_post_k3s_job},
     /* Internal, root only: gets the key of an encrypted copy of the k3s datastore. */
-    {"POST", "/v1/k3s/key", api_post_k3s_key, true},
+    {"POST", "/v1/k3s/key", .handle = api_post_k3s_key},
     /* Internal, root only: transfers a k3s backup between nodes. */
-    {"POST", "/v1/k3s/copy", api_post_k3s_copy, true},
+    {"POST", "/v1/k3s/copy", .handle = api_post_k3s_copy},
     /* This node's events. Query: limit, since; flock=1 for all nodes, with node and after. */
-    {"GET", "/v1/events", api_get_events, false},
+    {"GET", "/v1/events", .handle = api_get_events, .without_cluster = true},
     /* Scrape targets, in the format of Prometheus' HTTP service discovery. */
-    {"GET", "/v1/targets", api_get_targets, true},
+    {"GET", "/v1/targets", .handle = api_get_targets},
     /* The agent's alerts, in Alertmanager's format. */
-    {"GET", "/v1/alerts", api_get_alerts, true},
+    {"GET", "/v1/alerts", .handle = api_get_alerts},
     /* Log lines, as JSON Lines. Query: name, lines, since, level, node, follow, after. */
-    {"GET", "/v1/logs", api_get_logs, true},
+    {"GET", "/v1/logs", .handle = api_get_logs},
     /* The nodes that are admitted, revoked or waiting for approval. */
-    {"GET", "/v1/nodes", api_get_nodes, true},
+    {"GET", "/v1/nodes", .list = api_nodes},
     /* The join tokens. */
-    {"GET", "/v1/tokens", api_get_tokens, true},
+    {"GET", "/v1/tokens", .handle = api_get_tokens},
     /* The epoch of the traffic keys on each node. */
-    {"GET", "/v1/keys", api_get_keys, true},
+    {"GET", "/v1/keys", .list = api_keys},
     /* Stops applying commits to an app. Body: app, reason, forSeconds. */
-    {"POST", "/v1/suspend", api_post_suspend, true},
+    {"POST", "/v1/suspend", .handle = api_post_suspend},
     /* Resumes a suspended app. Body: app. */
-    {"POST", "/v1/resume", api_post_resume, true},
+    {"POST", "/v1/resume", .handle = api_post_resume},
     /* The nodes' public keys, for sealing secrets. */
-    {"GET", "/v1/secrets/keys", api_get_secret_keys, true},
+    {"GET", "/v1/secrets/keys", .list = api_secret_keys},
     /* Seals a SealedSecret again for other nodes, without revealing its values. */
-    {"POST", "/v1/secrets/reseal", api_post_reseal, true},
+    {"POST", "/v1/secrets/reseal", .handle = api_post_reseal},
     /* The files of the applied commit. Query: rev for another commit. binaryFiles is base64. */
-    {"GET", "/v1/files", api_get_files, false},
+    {"GET", "/v1/files", .handle = api_get_files, .without_cluster = true},
     /* Prepares a commit that adds a file, for /v1/commit. Body: path, content, subject. */
-    {"POST", "/v1/files", api_post_files, true},
+    {"POST", "/v1/files", .handle = api_post_files},
     /* The applied manifests. Query: kind, name. */
-    {"GET", "/v1/objects", api_get_objects, true},
+    {"GET", "/v1/objects", .handle = api_get_objects},
     /* The allowed signers of commits. */
-    {"GET", "/v1/trust", api_get_trust, false},
+    {"GET", "/v1/trust", .handle = api_get_trust, .without_cluster = true},
     /* Root only: sets the allowed signers. Body: signers (empty allows every commit). */
-    {"POST", "/v1/trust", api_post_trust, false},
+    {"POST", "/v1/trust", .handle = api_post_trust, .without_cluster = true},
     /* Prepares a commit that restores an earlier one, for /v1/commit. Query: rev. */
-    {"GET", "/v1/rollback", api_get_rollback, true},
+    {"GET", "/v1/rollback", .handle = api_get_rollback},
     /* The repository's path and branch, and whether it needs signatures or pulls from a remote. */
-    {"GET", "/v1/repository", api_get_repository, true},
+    {"GET", "/v1/repository", .handle = api_get_repository},
     /* Submits a commit. The body is the text of the Git commit object. */
-    {"POST", "/v1/commit", api_post_commit, true},
+    {"POST", "/v1/commit", .handle = api_post_commit},
     /* The commits that were applied or failed. Query: limit. */
-    {"GET", "/v1/history", api_get_history, false},
+    {"GET", "/v1/history", .handle = api_get_history, .without_cluster = true},
     /* The state of an upgrade of agentd on this node. */
-    {"GET", "/v1/upgrade", api_get_upgrade, false},
+    {"GET", "/v1/upgrade", .handle = api_get_upgrade, .without_cluster = true},
     /* Root only: replaces the running agentd. Body: program (optional). */
-    {"POST", "/v1/upgrade", api_post_upgrade, false},
+    {"POST", "/v1/upgrade", .handle = api_post_upgrade, .without_cluster = true},
     /* Creates a cluster with this node as its first member. */
-    {"POST", "/v1/init", api_post_init, false},
+    {"POST", "/v1/init", .handle = api_post_init, .without_cluster = true},
     /* Copies this node's state database, for `agentctl backup`. */
-    {"POST", "/v1/backup", api_post_backup, true},
+    {"POST", "/v1/backup", .handle = api_post_backup},
     /* The off-site backup's settings and credentials. Query: optional=1. Root only. */
-    {"GET", "/v1/offsite", api_get_offsite, true},
+    {"GET", "/v1/offsite", .handle = api_get_offsite},
     /* Records an off-site backup. Body: problem (empty after success) or warning. Root only. */
-    {"POST", "/v1/offsite", api_post_offsite, true},
+    {"POST", "/v1/offsite", .handle = api_post_offsite},
     /* Creates a join token. Body: ttlSeconds, uses, token, replaces (all optional). */
-    {"POST", "/v1/tokens", api_post_tokens, true},
+    {"POST", "/v1/tokens", .handle = api_post_tokens},
     /* Revokes a join token. Body: id. */
-    {"POST", "/v1/tokens/revoke", api_post_token_revoke, true},
+    {"POST", "/v1/tokens/revoke", .handle = api_post_token_revoke},
     /* Admits a node that is waiting for approval. Body: fingerprint. */
-    {"POST", "/v1/nodes/approve", api_post_approve, true},
+    {"POST", "/v1/nodes/approve", .handle = api_post_approve},
     /* Removes a node from the cluster permanently. Body: node. */
-    {"POST", "/v1/nodes/revoke", api_post_revoke, true},
+    {"POST", "/v1/nodes/revoke", .handle = api_post_revoke},
     /* Rotates the traffic keys. */
-    {"POST", "/v1/keys/rotate", api_post_rotate, true},
+    {"POST", "/v1/keys/rotate", .handle = api_post_rotate},
     /* Joins a cluster. Body: token. */
-    {"POST", "/v1/join", api_post_join, false},
+    {"POST", "/v1/join", .handle = api_post_join, .without_cluster = true},
     /* Moves a virtual IP to another node. Body: vip, to. */
-    {"POST", "/v1/vips/move", api_post_move, true},
+    {"POST", "/v1/vips/move", .handle = api_post_move},
     /* Applies the head of the branch now. Query: remotes=1 fetches the Git remotes first. */
-    {"POST", "/v1/sync", api_post_sync, false},
+    {"POST", "/v1/sync", .handle = api_post_sync, .without_cluster = true},
     /* Drains or undrains a node. Body: drain (true or false), node (default: this one). */
-    {"POST", "/v1/drain", api_post_drain, true},
+    {"POST", "/v1/drain", .handle = api_post_drain},
     /* Restarts a workload on one node. Body: name, node. */
-    {"POST", "/v1/restart", api_post_restart, true},
+    {"POST", "/v1/restart", .handle = api_post_restart},
     /* Repeats the failed orders of certificates now, within the CA's rate limits. */
-    {"POST", "/v1/certificates/renew", api_post_renew, true},
+    {"POST", "/v1/certificates/renew", .handle = api_post_renew},
     /* Runs a CronWorkload now. Body: name. With node and id, it only reports on that run. */
-    {"POST", "/v1/run", api_post_run, true},
+    {"POST", "/v1/run", .handle = api_post_run},
     /* The data folders and their copies on all nodes. Query: all=1; for root also name, path. */
-    {"GET", "/v1/data", api_get_data, true},
+    {"GET", "/v1/data", .handle = api_get_data},
     /* The progress of a data operation. Query: node, id. */
-    {"GET", "/v1/data/operations", api_get_data_operation, true},
+    {"GET", "/v1/data/operations", .handle = api_get_data_operation},
     /* Starts a data operation, such as a move or a restore (agent/data/machine/machine.h). */
-    {"POST", "/v1/data/operations", api_post_data, true},
+    {"POST", "/v1/data/operations", .handle = api_post_data},
     /* Cancels a data operation. Body: node, id. */
-    {"POST", "/v1/data/cancel", api_post_data, true},
+    {"POST", "/v1/data/cancel", .handle = api_post_data},
     /* Forgets where the data of a removed workload's instance is. Body: name. */
-    {"POST", "/v1/data/forget", api_post_data, true},
+    {"POST", "/v1/data/forget", .handle = api_post_data},
     /* Swaps the primary and the standby of a pair. Body: name, node. */
-    {"POST", "/v1/data/switchover", api_post_data, true},
+    {"POST", "/v1/data/switchover", .handle = api_post_data},
     /* Forces a copy of a pair to become the primary, which can lose data. Body: name, node. */
-    {"POST", "/v1/data/promote", api_post_data, true},
+    {"POST", "/v1/data/promote", .handle = api_post_data},
     /* The CPU and memory use of nodes and instances. Query: node. */
-    {"GET", "/v1/usage", api_get_usage, true},
+    {"GET", "/v1/usage", .handle = api_get_usage},
     /* The builds and downloads of all live nodes. Query: node. */
-    {"GET", "/v1/builds", api_get_builds, true},
+    {"GET", "/v1/builds", .handle = api_get_builds},
     /* The end of the log of a build or download. Query: node, id. */
-    {"GET", "/v1/builds/log", api_get_build_log, true},
+    {"GET", "/v1/builds/log", .handle = api_get_build_log},
 };
+
+static void run_route(struct api *api, const struct route *route, struct http_request *request)
+{
+    if (route->list != NULL) {
+        struct status *status = self_status(api->self);
+
+        api_reply_json(request, status != NULL ? route->list(api, status) : NULL);
+        status_free(status);
+        return;
+    }
+    api->body = json_loadb(request->body, request->size, 0, NULL);
+    route->handle(api, request);
+    json_decref(api->body);
+    api->body = NULL;
+}
 
 static void handle_control(void *context, struct http_request *request)
 {
@@ -417,14 +423,14 @@ static void handle_control(void *context, struct http_request *request)
         known = true;
         if (strcmp(routes[i].method, request->method) != 0)
             continue;
-        if (routes[i].needs_flock && api->self->revoked)
+        if (!routes[i].without_cluster && api->self->revoked)
             uv_http_text(request, 403, TRUST_REVOKED_TEXT "\n");
-        else if (routes[i].needs_flock && api->self->node == NULL)
+        else if (!routes[i].without_cluster && api->self->node == NULL)
             uv_http_text(request, 409,
                          "this node is not in a cluster yet: agentctl init creates one, agentctl "
                          "join TOKEN joins one\n");
         else
-            routes[i].handle(api, request);
+            run_route(api, &routes[i], request);
         return;
     }
     uv_http_text(request, known ? 405 : 404, "this agent has no endpoint %s %s\n", request->method,

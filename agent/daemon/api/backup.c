@@ -54,14 +54,11 @@ void api_get_offsite(struct api *api, struct http_request *request)
 
 void api_post_offsite(struct api *api, struct http_request *request)
 {
-    const char *problem, *warning;
-    json_t *body;
+    const char *problem = json_string_value(json_object_get(api->body, "problem"));
+    const char *warning = json_string_value(json_object_get(api->body, "warning"));
 
     if (!require_root(request))
         return;
-    body = json_loadb(request->body, request->size, 0, NULL);
-    problem = json_string_value(json_object_get(body, "problem"));
-    warning = json_string_value(json_object_get(body, "warning"));
     if (warning != NULL)
         journal_note(api->offsite->journal, EFFECT_WARNING, "offsite", warning);
     if (problem != NULL)
@@ -70,5 +67,4 @@ void api_post_offsite(struct api *api, struct http_request *request)
         api_reply_json(request, api_message("Offsite", "the result is recorded"));
     else
         uv_http_text(request, 400, "expected {\"problem\": \"\"}\n");
-    json_decref(body);
 }

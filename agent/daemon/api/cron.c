@@ -59,17 +59,15 @@ static void reply_run(struct api *api, struct http_request *request, const json_
 
 void api_post_run(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     const char *name = NULL, *node = NULL;
     json_int_t id = 0;
     struct err err;
 
-    if (json_unpack(body, "{s:s, s?s, s?I}", "name", &name, "node", &node, "id", &id) != 0)
+    if (json_unpack(api->body, "{s:s, s?s, s?I}", "name", &name, "node", &node, "id", &id) != 0)
         uv_http_text(request, 400, "expected {\"name\": \"batch-job\"}\n");
     else if (node == NULL && node_cron_owner(api->self->node, name, &node, &err) != ERR_NONE)
         uv_http_text(request, err.code == ERR_NOTFOUND ? 404 : 409, "%s\n", err.text);
     else
         api_query_nodes(api, request, "run", json_pack("{s:s, s:I}", "name", name, "id", id), node,
                         reply_run);
-    json_decref(body);
 }

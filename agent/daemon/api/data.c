@@ -132,14 +132,10 @@ static void cache_list(struct api *api, struct http_request *request, const json
         json_decref(api->folders);
         api->folders = make_list(api, answers, false);
     }
-    if (request != NULL && api->self->stopping)
-        uv_http_text(request, 503, "agentd is stopping\n");
-    else if (request != NULL)
-        api_get_page(api, request);
+    api_refreshed(api, request);
 }
 
-/* Starts a refresh if the cached list is old; @request, which may be NULL, is answered after it. */
-static bool refresh_list(struct api *api, struct http_request *request)
+bool api_refresh_data(struct api *api, struct http_request *request)
 {
     int64_t now = os_clock_now().ms;
 
@@ -149,18 +145,6 @@ static bool refresh_list(struct api *api, struct http_request *request)
     api->folders_queried_ms = now;
     api_query_nodes(api, request, "inventory", json_object(), NULL, cache_list);
     return true;
-}
-
-const json_t *api_data(struct api *api)
-{
-    refresh_list(api, NULL);
-    return api->folders;
-}
-
-void api_get_data_page(struct api *api, struct http_request *request)
-{
-    if (!refresh_list(api, request))
-        api_get_page(api, request);
 }
 
 /* ---- operations ---- */
@@ -215,6 +199,5 @@ void api_post_data(struct api *api, struct http_request *request)
 {
     const char *verb = strrchr(request->path, '/') + 1;
 
-    forward(api, request, strcmp(verb, "operations") == 0 ? "start" : verb,
-            json_loadb(request->body, request->size, 0, NULL));
+    forward(api, request, strcmp(verb, "operations") == 0 ? "start" : verb, json_incref(api->body));
 }

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "agent/certificates/wanted.h"
-#include "agent/daemon/api/ca.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/web/exposition.h"
 
@@ -167,16 +166,6 @@ void api_get_ca(struct api *api, struct http_request *request)
         uv_http_reply(request, 200, "application/x-x509-ca-cert", copy, strlen(copy), headers);
 }
 
-void api_get_routes(struct api *api, struct http_request *request)
-{
-    struct status *status = api_take_status(api, request);
-
-    if (status == NULL)
-        return;
-    api_reply_json(request, api_routes(api, status));
-    status_free(status);
-}
-
 /* Omits workloads that are scaled to zero, so that 0 endpoints always means an outage. */
 static void write_endpoints(const struct api *api, struct exposition *e)
 {
@@ -185,7 +174,7 @@ static void write_endpoints(const struct api *api, struct exposition *e)
 
     if (door_current_plan(api->door, &replicas, &plan) != ERR_NONE)
         return;
-    exposition_family(e, "covey_door_endpoints", EXPOSITION_GAUGE,
+    exposition_family(e, "covey_door_endpoints",
                       "Ready replicas behind a port of the reverse proxy.");
     for (size_t i = 0; i < plan.service_count; i++)
         if (!plan.services[i].raw &&
@@ -204,20 +193,20 @@ void api_door_metrics(const struct api *api, struct exposition *e)
 
     if (!door->serves)
         return;
-    exposition_family(e, "covey_door_open", EXPOSITION_GAUGE,
+    exposition_family(e, "covey_door_open",
                       "1 while this node's reverse proxy is in sync with the desired state.");
     exposition_sample(e, door->err.code == ERR_NONE, NULL);
     write_endpoints(api, e);
     exposition_family(
-        e, "covey_door_requests_total", EXPOSITION_COUNTER,
+        e, "covey_door_requests_total",
         "Requests (TCP: connections) to a workload's port through the reverse proxy.");
     for (size_t i = 0; i < stats->count; i++)
         exposition_sample(e, (double)stats->list[i].requests, "service", stats->list[i].name, NULL);
-    exposition_family(e, "covey_door_errors_total", EXPOSITION_COUNTER,
+    exposition_family(e, "covey_door_errors_total",
                       "Responses with status 500 or above, and failed connections to replicas.");
     for (size_t i = 0; i < stats->count; i++)
         exposition_sample(e, (double)stats->list[i].errors, "service", stats->list[i].name, NULL);
-    exposition_family(e, "covey_door_p95_seconds", EXPOSITION_GAUGE,
+    exposition_family(e, "covey_door_p95_seconds",
                       "95th percentile of the response time over the last minute.");
     for (size_t i = 0; i < stats->count; i++)
         if (stats->list[i].p95_ms >= 0)
@@ -253,14 +242,12 @@ void api_get_names(struct api *api, struct http_request *request)
     const struct names *names = api->executor->names;
     size_t count, left_out;
     struct names_entry *list = names_list_current(names, &count, &left_out);
-    json_t *items = json_array();
+    json_t *items = list != NULL ? json_array() : NULL;
     json_t *document;
 
     for (size_t i = 0; list != NULL && i < count; i++)
         json_array_append_new(items, name_json(names->published, &list[i]));
-    document = list != NULL ? status_json_list("NameList", items) : NULL;
-    if (list == NULL)
-        json_decref(items);
+    document = status_json_list("NameList", items);
     json_object_set_new(document, "missing", json_string(uv_names_missing(names->published)));
     json_object_set_new(document, "interface", json_string(api->self->config->interface));
     free(list);

@@ -94,19 +94,17 @@ static void reply_drained(struct api *api, struct http_request *request, const j
 
 void api_post_drain(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     const char *node = NULL;
     int drain = 0;
     struct err err;
 
-    if (json_unpack(body, "{s:b, s?s}", "drain", &drain, "node", &node) != 0)
+    if (json_unpack(api->body, "{s:b, s?s}", "drain", &drain, "node", &node) != 0)
         uv_http_text(request, 400, "expected {\"drain\": true, \"node\": \"pi2\"}\n");
     else if (node == NULL)
-        api_reply_json(request, set_drain(api, body, &err));
+        api_reply_json(request, set_drain(api, api->body, &err));
     else
         api_query_nodes(api, request, "drain", json_pack("{s:b}", "drain", drain), node,
                         reply_drained);
-    json_decref(body);
 }
 
 /* ---- restart ---- */
@@ -132,14 +130,12 @@ static void reply_restarted(struct api *api, struct http_request *request, const
 
 void api_post_restart(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     const char *name = NULL;
     const char *node = NULL;
 
-    if (json_unpack(body, "{s:s, s:s}", "name", &name, "node", &node) != 0)
+    if (json_unpack(api->body, "{s:s, s:s}", "name", &name, "node", &node) != 0)
         uv_http_text(request, 400, "expected {\"name\": \"rest-api\", \"node\": \"pi2\"}\n");
     else
         api_query_nodes(api, request, "restart", json_pack("{s:s}", "name", name), node,
                         reply_restarted);
-    json_decref(body);
 }

@@ -157,7 +157,8 @@ static bool merge_duplicate(json_t *items, const json_t *item, const char *node)
     return false;
 }
 
-/* Appends the events of all nodes but @except (may be NULL) to @items, ordered by time. */
+/* Appends the events of all nodes but @except to @items, ordered by time. @except and @problems may
+ * be NULL. */
 static void merge_events(json_t *items, const json_t *answers, const char *except, json_t *cursors,
                          json_t *problems)
 {
@@ -248,14 +249,11 @@ void api_get_events(struct api *api, struct http_request *request)
 
 static void cache_others(struct api *api, struct http_request *request, const json_t *answers)
 {
-    json_t *problems = json_array();
-
     (void)request;
     if (api->others != NULL && !api->self->stopping) {
-        merge_events(api->others, answers, api->self->name, api->others_cursors, problems);
+        merge_events(api->others, answers, api->self->name, api->others_cursors, NULL);
         keep_newest(api->others, API_LIST_DEFAULT);
     }
-    json_decref(problems);
 }
 
 const json_t *api_others_events(struct api *api)

@@ -30,16 +30,12 @@ static void add_node(json_t *items, const struct api *api, const uint8_t public_
     json_array_append_new(items, flock_json_node(&node));
 }
 
-void api_get_nodes(struct api *api, struct http_request *request)
+json_t *api_nodes(struct api *api, const struct status *status)
 {
-    struct status *status = api_take_status(api, request);
     const struct pending_join *pending;
-    json_t *items;
+    json_t *items = json_array();
     size_t count;
 
-    if (status == NULL)
-        return;
-    items = json_array();
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *n = &status->nodes[i];
         add_node(
@@ -51,7 +47,6 @@ void api_get_nodes(struct api *api, struct http_request *request)
                                      .self = n->self,
                                      .holder = n->keys.holder});
     }
-    status_free(status);
     pending = trust_pending_joins(api->trust, &count);
     for (size_t i = 0; i < count; i++)
         if (!pending[i].approved)
@@ -66,7 +61,7 @@ void api_get_nodes(struct api *api, struct http_request *request)
             (struct flock_json_node){
                 .name = r->name, .state = "revoked", .member = "", .role = "", .since = r->time});
     }
-    api_reply_json(request, status_json_list("NodeList", items));
+    return status_json_list("NodeList", items);
 }
 
 /* Finds a node by its name, id or fingerprint. */
@@ -100,18 +95,17 @@ static int find_node(struct api *api, const char *wanted, uint8_t public_key[KEY
 
 void api_post_approve(struct api *api, struct http_request *request)
 {
-    char *fingerprint = api_body_string(request, "fingerprint", "ABCD-EFGH-IJKL-MNOP-QRST");
+    const char *wanted = api_body_string(api, request, "fingerprint", "ABCD-EFGH-IJKL-MNOP-QRST");
     char name[NODE_NAME_MAX + 1];
     struct err err;
 
-    if (fingerprint == NULL)
+    if (wanted == NULL)
         return;
-    if (trust_approve(api->trust, fingerprint, name, &err) != ERR_NONE)
+    if (trust_approve(api->trust, wanted, name, &err) != ERR_NONE)
         api_reply_error(request, &err);
     else
         api_reply_json(request,
                        api_message("NodeApprove", "%s is approved: it joins within seconds", name));
-    free(fingerprint);
 }
 
 static json_t *run_revoked(struct api *api, void *text, struct store *store, struct err *err)
@@ -124,20 +118,16 @@ static json_t *run_revoked(struct api *api, void *text, struct store *store, str
 
 void api_post_revoke(struct api *api, struct http_request *request)
 {
-    char *wanted = api_body_string(request, "node", "pi2");
+    const char *wanted = api_body_string(api, request, "node", "pi2");
     uint8_t public_key[KEYS_PUBLIC];
     char name[NODE_NAME_MAX + 1];
     char text[256];
     struct err err;
-    int rc;
 
     if (wanted == NULL)
         return;
-    rc = find_node(api, wanted, public_key, name, &err);
-    free(wanted);
-    if (rc == ERR_NONE)
-        rc = trust_revoke(api->trust, public_key, name, &err);
-    if (rc != ERR_NONE) {
+    if (find_node(api, wanted, public_key, name, &err) != ERR_NONE ||
+        trust_revoke(api->trust, public_key, name, &err) != ERR_NONE) {
         api_reply_error(request, &err);
         return;
     }
@@ -151,16 +141,12 @@ void api_post_revoke(struct api *api, struct http_request *request)
 /* ---- keys ---- */
 
 /* Lists the key epoch that each node reports, and whether it matches this node's. */
-void api_get_keys(struct api *api, struct http_request *request)
+json_t *api_keys(struct api *api, const struct status *status)
 {
-    struct status *status = api_take_status(api, request);
-    json_t *items;
+    json_t *items = json_array();
     uint32_t epoch = channel_epoch(api->wire->channel);
     bool agreed = true;
 
-    if (status == NULL)
-        return;
-    items = json_array();
     for (size_t i = 0; i < status->node_count; i++) {
         const struct status_node *n = &status->nodes[i];
         struct keyring_peer peer = {.known = true, .epoch = epoch, .current = true};
@@ -178,9 +164,7 @@ void api_get_keys(struct api *api, struct http_request *request)
                                          .holder = n->keys.holder,
                                          .self = n->self}));
     }
-    status_free(status);
-    api_reply_json(request,
-                   flock_json_keys(epoch, agreed, keyring_revoked_count(api->trust->ring), items));
+    return flock_json_keys(epoch, agreed, keyring_revoked_count(api->trust->ring), items);
 }
 
 void api_post_rotate(struct api *api, struct http_request *request)

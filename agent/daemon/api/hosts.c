@@ -17,11 +17,9 @@ int api_hosts(struct api *api, struct err *err)
     const char *const *configured = api->self->config->web.hosts;
     char host[256] = "";
     const char *const own[] = {api->self->name, host};
-    size_t count = 0, more = 0;
+    size_t count = 0, more = text_list_count(configured);
     char(*names)[NAME_SIZE];
 
-    while (configured[more] != NULL)
-        more++;
     api->hosts = calloc(2 * DOMAINS + more + 1, sizeof *api->hosts);
     api->names = names = calloc(2 * DOMAINS, sizeof *names);
     if (api->hosts == NULL || names == NULL)

@@ -21,8 +21,9 @@ void api_reply_nomem(struct http_request *request);
 json_t *api_message(const char *kind, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Returns the string @name of the JSON body (free). If it is missing, replies and returns NULL. */
-char *api_body_string(struct http_request *request, const char *name, const char *example);
+/* Returns the string @name of api->body. If it is missing, replies and returns NULL. */
+const char *api_body_string(const struct api *api, struct http_request *request, const char *name,
+                            const char *example);
 
 /* Returns the query parameter @name, or @otherwise if it is missing or not a number. */
 long api_query_number(const struct http_request *request, const char *name, long otherwise);
@@ -73,12 +74,12 @@ int api_hosts(struct api *api, struct err *err);
 
 /* page.c */
 void api_page(void *api, struct http_request *request);
-void api_get_page(struct api *api, struct http_request *request); /* the view at its path */
-/* These views first refresh what they show. The cached documents are borrowed, and may be NULL. */
-void api_get_apps_page(struct api *api, struct http_request *request);
-void api_get_deployments_page(struct api *api, struct http_request *request);
-const json_t *api_usage(struct api *api);
-const json_t *api_deployments(struct api *api);
+/* Each starts to refresh what one view shows: api->folders, api->usage or api->deployments. It then
+ * passes @request, which may be NULL, to api_refreshed. False: no refresh is due. */
+bool api_refresh_data(struct api *api, struct http_request *request);
+bool api_refresh_usage(struct api *api, struct http_request *request);
+bool api_refresh_deployments(struct api *api, struct http_request *request);
+void api_refreshed(struct api *api, struct http_request *request); /* replies with its view */
 /* Replies to GET /log?name=NAME with @lines or, if that is NULL, with @problem. */
 void api_log_page(struct api *api, struct http_request *request, const char *name,
                   const char *lines, const char *problem);
@@ -86,9 +87,12 @@ void api_log_page(struct api *api, struct http_request *request, const char *nam
 /* ---- handlers of the control socket's routes ---- */
 
 typedef void api_handler(struct api *api, struct http_request *request);
+/* Builds a reply that depends on nothing in the request. NULL: out of memory. */
+typedef json_t *api_lister(struct api *api, const struct status *status);
 
 /* flock.c */
-api_handler api_get_nodes, api_post_approve, api_post_revoke, api_get_keys, api_post_rotate;
+api_lister api_nodes, api_keys;
+api_handler api_post_approve, api_post_revoke, api_post_rotate, api_get_network;
 /* join.c */
 api_handler api_post_init, api_post_join, api_post_tokens, api_get_tokens, api_post_token_revoke;
 /* backup.c */
@@ -103,10 +107,9 @@ api_handler api_post_drain, api_post_restart, api_post_run;
 api_handler api_post_renew;
 /* data.c: GET /v1/data[?all=1], GET /v1/data/operations?node=NODE&id=ID, and the POST requests of
  * agent/data/machine/machine.h */
-api_handler api_get_data, api_get_data_operation, api_post_data, api_get_data_page;
+api_handler api_get_data, api_get_data_operation, api_post_data;
 api_answer api_answer_data;
 void api_answer_inventory(struct api *api, const char *arguments, wire_done *done, void *context);
-const json_t *api_data(struct api *api); /* the cached list for the page; borrowed, may be NULL */
 /* apps.c: GET /v1/apps[?name=NAME][&pods=1]; pods=1 adds the pods of k3s objects */
 api_handler api_get_apps;
 api_answer api_answer_pods;
@@ -118,10 +121,11 @@ api_handler api_get_usage;
 api_handler api_get_builds, api_get_build_log;
 api_answer api_answer_builds, api_answer_build_log;
 /* secret.c */
-api_handler api_get_secret_keys, api_post_reseal;
+api_lister api_secret_keys;
+api_handler api_post_reseal;
 /* door.c */
-api_handler api_get_routes;
-json_t *api_routes(struct api *api, const struct status *status); /* a RouteList */
+api_lister api_routes;
+api_handler api_get_names, api_get_ca;
 struct exposition;
 void api_door_metrics(const struct api *api, struct exposition *e);
 /* events.c: GET /v1/events[?limit=N][&since=NUMBER] lists this node's events. With
@@ -139,10 +143,6 @@ api_answer api_answer_k3s;
 api_handler api_post_k3s_job, api_post_k3s_key, api_post_k3s_copy;
 api_answer api_answer_k3s_job, api_answer_k3s_key;
 json_t *api_k3s(const struct api *api, const struct status *status); /* the state on each node */
-/* door.c */
-api_handler api_get_names;
-/* flock.c */
-api_handler api_get_network;
 /* trust.c */
 api_handler api_get_trust, api_post_trust, api_get_rollback, api_post_commit, api_post_webhook;
 api_handler api_get_repository;

@@ -38,17 +38,11 @@ static void join_done(void *request, int code, const char *text)
 
 void api_post_join(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
-    const char *token = NULL;
+    const char *token = api_body_string(api, request, "token", "covey1-…");
     struct err err;
 
-    if (json_unpack(body, "{s:s}", "token", &token) != 0)
-        err_set(&err, ERR_INVALID, "expected {\"token\": \"covey1-…\"}");
-    else if (api_open_node(api, &err) == ERR_NONE &&
-             trust_join(api->trust, token, join_done, request, &err) == ERR_NONE)
-        err.code = ERR_NONE;
-    json_decref(body);
-    if (err.code != ERR_NONE)
+    if (token != NULL && (api_open_node(api, &err) != ERR_NONE ||
+                          trust_join(api->trust, token, join_done, request, &err) != ERR_NONE))
         api_reply_error(request, &err);
 }
 
@@ -115,7 +109,6 @@ static int make_token(struct api *api, struct new_token *t, const char *known, j
 
 void api_post_tokens(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     struct new_token t = {0};
     struct err err;
     const char *known = NULL;
@@ -124,7 +117,7 @@ void api_post_tokens(struct api *api, struct http_request *request)
     json_int_t uses = 1;
     int rc;
 
-    if (json_unpack(body, "{s?I, s?I, s?s, s?s}", "ttlSeconds", &ttl_s, "uses", &uses, "token",
+    if (json_unpack(api->body, "{s?I, s?I, s?s, s?s}", "ttlSeconds", &ttl_s, "uses", &uses, "token",
                     &known, "replaces", &replaces) != 0 ||
         (replaces != NULL && !name_valid(replaces)))
         rc = err_set(&err, ERR_INVALID, "expected {\"ttlSeconds\": 3600, \"uses\": 1}");
@@ -132,7 +125,6 @@ void api_post_tokens(struct api *api, struct http_request *request)
         rc = make_token(api, &t, known, ttl_s, uses, &err);
     if (rc == ERR_NONE && replaces != NULL)
         rc = trust_allow_keys(api->trust, replaces, &err);
-    json_decref(body);
     if (rc == ERR_NONE)
         api_run(api, request, api->persist->store, run_create, NULL, &t, sizeof t);
     else
@@ -195,9 +187,8 @@ static json_t *run_revoke(struct api *api, void *id, struct store *store, struct
 
 void api_post_token_revoke(struct api *api, struct http_request *request)
 {
-    char *id = api_body_string(request, "id", "0123456789abcdef");
+    const char *id = api_body_string(api, request, "id", "0123456789abcdef");
 
     if (id != NULL)
         api_run(api, request, api->persist->store, run_revoke, NULL, id, strlen(id) + 1);
-    free(id);
 }

@@ -188,7 +188,7 @@ struct metrics_fetch {
     const char *program, *kubeconfig;
     char path[160];
     mono_t until; /* includes the time in the queue, so that slow fetches do not pile up */
-    struct child_result *result; /* NULL after a failure; see err */
+    struct child_result result; /* unless err has a code */
     struct err err;
 };
 
@@ -201,35 +201,25 @@ static void run_fetch(void *value, struct store *store)
         .argv = argv, .output_max = METRICS_BYTES_MAX, .timeout_ms = left_ms};
 
     (void)store;
-    if (left_ms <= 0) {
+    if (left_ms <= 0)
         err_set(&f->err, ERR_TIMEOUT, "k3s is still busy with earlier requests for metrics");
-        return;
-    }
-    f->result = calloc(1, sizeof *f->result);
-    if (f->result == NULL) {
-        err_set(&f->err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    } else if (child_run(&spec, f->result, &f->err) != ERR_NONE) {
-        free(f->result);
-        f->result = NULL;
-    }
+    else
+        f->err.code = child_run(&spec, &f->result, &f->err);
 }
 
 static void on_fetched(void *value)
 {
     struct metrics_fetch *f = value;
 
-    if (f->result == NULL) {
+    if (f->err.code != ERR_NONE) {
         uv_http_text(f->request, 503, "%s\n", f->err.text);
-        return;
-    }
-    if (f->result->status != 0) {
-        uv_http_text(f->request, 503, "%.300s", f->result->errors);
-        child_result_free(f->result);
+    } else if (f->result.status != 0) {
+        uv_http_text(f->request, 503, "%.300s", f->result.errors);
+        child_result_free(&f->result);
     } else { /* the reply takes ownership of the output */
-        uv_http_reply(f->request, 200, "text/plain; version=0.0.4; charset=utf-8",
-                      f->result->output, f->result->output_size, NULL);
+        uv_http_reply(f->request, 200, "text/plain; version=0.0.4; charset=utf-8", f->result.output,
+                      f->result.output_size, NULL);
     }
-    free(f->result);
 }
 
 void api_get_k3s_metrics(struct api *api, struct http_request *request)

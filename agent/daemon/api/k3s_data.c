@@ -54,12 +54,11 @@ json_t *api_answer_k3s_job(struct api *api, const json_t *arguments, struct err 
 
 void api_post_k3s_job(struct api *api, struct http_request *request)
 {
-    char *node = api_body_string(request, "node", "pi1");
+    const char *node = api_body_string(api, request, "node", "pi1");
 
     if (node != NULL)
-        api_query_nodes(api, request, "k3s-job", json_loadb(request->body, request->size, 0, NULL),
-                        node, api_reply_only_answer);
-    free(node);
+        api_query_nodes(api, request, "k3s-job", json_incref(api->body), node,
+                        api_reply_only_answer);
 }
 
 /* ---- the key of a sealed copy ---- */
@@ -103,10 +102,8 @@ static void reply_keys(struct api *api, struct http_request *request, const json
 void api_post_k3s_key(struct api *api, struct http_request *request)
 {
     if (require_root(request))
-        api_query_nodes(
-            api, request, "k3s-key",
-            json_pack("{s:o}", "key", json_loadb(request->body, request->size, 0, NULL)), NULL,
-            reply_keys);
+        api_query_nodes(api, request, "k3s-key", json_pack("{s:O}", "key", api->body), NULL,
+                        reply_keys);
 }
 
 /* ---- transfers ---- */
@@ -129,8 +126,8 @@ static void on_copied(void *request, const struct copy_result *result)
         api_reply_json(request, json_pack("{s:s}", "id", result->id));
 }
 
-static int start_copy(struct api *api, struct http_request *request, json_t *body,
-                      const struct status *status, struct err *err)
+static int start_copy(struct api *api, struct http_request *request, const struct status *status,
+                      struct err *err)
 {
     const struct copy_watcher watcher = {.done = on_copied, .context = request};
     const char *from_name, *to_name, *source, *name, *folder;
@@ -138,7 +135,7 @@ static int start_copy(struct api *api, struct http_request *request, json_t *bod
     int kind, live, keep;
     node_id from, to;
 
-    if (json_unpack(body, "{s:s, s:s, s:s, s:s, s:s, s:i, s:b, s:i}", "from", &from_name, "to",
+    if (json_unpack(api->body, "{s:s, s:s, s:s, s:s, s:s, s:i, s:b, s:i}", "from", &from_name, "to",
                     &to_name, "source", &source, "name", &name, "folder", &folder, "kind", &kind,
                     "live", &live, "keep", &keep) != 0 ||
         kind < 0 || kind >= COPY_KINDS || keep < 0 || strlen(source) >= sizeof copy.source ||
@@ -159,11 +156,9 @@ static int start_copy(struct api *api, struct http_request *request, json_t *bod
 void api_post_k3s_copy(struct api *api, struct http_request *request)
 {
     struct status *status = require_root(request) ? api_take_status(api, request) : NULL;
-    json_t *body = status != NULL ? json_loadb(request->body, request->size, 0, NULL) : NULL;
     struct err err;
 
-    if (status != NULL && start_copy(api, request, body, status, &err) != ERR_NONE)
+    if (status != NULL && start_copy(api, request, status, &err) != ERR_NONE)
         api_reply_error(request, &err);
-    json_decref(body);
     status_free(status);
 }

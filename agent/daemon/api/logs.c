@@ -188,7 +188,7 @@ static void merged(void *value)
     bool empty = g->sources == 0 && (g->missing == 0 || !g->known || is_page(g->request));
 
     if (text == NULL) {
-        uv_http_text(g->request, 500, "%s\n", err_text(ERR_NOMEM));
+        api_reply_nomem(g->request);
     } else if (empty && (!g->query.follow || (!g->known && g->cursor[0] == '\0'))) {
         const char *problem = g->known ? "it has logged nothing yet"
                                        : "there is no workload or instance of that name. See "

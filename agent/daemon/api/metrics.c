@@ -12,20 +12,11 @@
 
 enum { ALWAYS = -1, UNLESS_0 = -2 };
 
-/* Counters end in _total. */
-static void write_family(struct exposition *e, const char *name, const char *help)
-{
-    size_t len = strlen(name);
-    bool counts = len > 6 && strcmp(name + len - 6, "_total") == 0;
-
-    exposition_family(e, name, counts ? EXPOSITION_COUNTER : EXPOSITION_GAUGE, help);
-}
-
 static void write_number(struct exposition *e, const char *name, const char *help, double value)
 {
     if (isnan(value))
         return; /* not available on this machine */
-    write_family(e, name, help);
+    exposition_family(e, name, help);
     exposition_sample(e, value, NULL);
 }
 
@@ -72,7 +63,7 @@ static void write_agent(struct exposition *e, const struct api *api, const struc
     }
     for (size_t i = 0; i < status->vip_count; i++)
         held += status->vips[i].here;
-    write_family(e, "covey_build_info", "Version of agentd.");
+    exposition_family(e, "covey_build_info", "Version of agentd.");
     exposition_sample(e, 1, "version", COVEY_VERSION, "node", api->self->name, NULL);
     write_number(e, "covey_logs_bytes", "Total size of workload logs on disk.",
                  (double)api->retention->bytes);
@@ -96,7 +87,7 @@ static void write_agent(struct exposition *e, const struct api *api, const struc
     exposition_histogram(e, "covey_event_loop_lag_seconds",
                          "Duration of one iteration of agentd's event loop.", lag_bounds,
                          LAG_BOUNDS, api->self->lag.counts, api->self->lag.sum);
-    write_family(e, "covey_datagrams_total", "Datagrams received, by result.");
+    exposition_family(e, "covey_datagrams_total", "Datagrams received, by result.");
     for (int reason = 0; reason < WIRE_REASONS; reason++)
         exposition_sample(e, (double)wire->count[reason], "result", wire_reason_name(reason), NULL);
 }
@@ -120,20 +111,20 @@ static void write_replicas(struct exposition *e, const struct status_app *app, s
 
 static void write_states(struct exposition *e, const struct status *status)
 {
-    write_family(e, "covey_instance_state", "1 for the state that the instance is in.");
+    exposition_family(e, "covey_instance_state", "1 for the state that the instance is in.");
     for (size_t i = 0; i < status->instance_count; i++)
         if (is_here(status, &status->instances[i]))
             exposition_sample(e, 1, "instance", status->instances[i].name, "state",
                               status_instance_state_name(status->instances[i].value.state), NULL);
-    write_family(e, "covey_instance_restarts_total", "Starts after the first.");
+    exposition_family(e, "covey_instance_restarts_total", "Starts after the first.");
     for (size_t i = 0; i < status->instance_count; i++)
         if (is_here(status, &status->instances[i]))
             exposition_sample(e, status->instances[i].value.restarts, "instance",
                               status->instances[i].name, NULL);
-    write_family(e, "covey_workload_replicas", "Replicas that the desired state asks for.");
+    exposition_family(e, "covey_workload_replicas", "Replicas that the desired state asks for.");
     for (size_t i = 0; i < status->app_count; i++)
         write_replicas(e, &status->apps[i], status->apps[i].desired);
-    write_family(e, "covey_workload_replicas_ready",
+    exposition_family(e, "covey_workload_replicas_ready",
                  "Replicas that are ready, in the whole cluster.");
     for (size_t i = 0; i < status->app_count; i++)
         write_replicas(e, &status->apps[i], status->apps[i].ready);
@@ -141,7 +132,7 @@ static void write_states(struct exposition *e, const struct status *status)
 
 static void write_addresses(struct exposition *e, const struct status *status)
 {
-    write_family(e, "covey_vip_held", "1 while this node holds the virtual IP, else 0.");
+    exposition_family(e, "covey_vip_held", "1 while this node holds the virtual IP, else 0.");
     for (size_t i = 0; i < status->vip_count; i++)
         exposition_sample(e, status->vips[i].here, "vip", status->vips[i].name, NULL);
 }
@@ -150,18 +141,18 @@ static void write_pairs(struct exposition *e, const struct status *status)
 {
     if (status->pair_count == 0)
         return;
-    write_family(e, "covey_pair_state", "1 for the state that the pair is in, else 0.");
+    exposition_family(e, "covey_pair_state", "1 for the state that the pair is in, else 0.");
     for (size_t i = 0; i < status->pair_count; i++)
         for (enum pair_state state = 0; state < PAIR_STATES; state++)
             exposition_sample(e, status->pairs[i].state == state, "workload", status->pairs[i].name,
                               "state", pair_state_name(state), NULL);
-    write_family(e, "covey_pair_term", "Rises with each failover, switchover and restore.");
+    exposition_family(e, "covey_pair_term", "Rises with each failover, switchover and restore.");
     for (size_t i = 0; i < status->pair_count; i++)
         exposition_sample(e, status->pairs[i].term, "workload", status->pairs[i].name, NULL);
-    write_family(e, "covey_pair_automatic", "1 if the pair has automatic failover, else 0.");
+    exposition_family(e, "covey_pair_automatic", "1 if the pair has automatic failover, else 0.");
     for (size_t i = 0; i < status->pair_count; i++)
         exposition_sample(e, status->pairs[i].automatic, "workload", status->pairs[i].name, NULL);
-    write_family(e, "covey_pair_copied_ratio", "Progress of the copy to the standby, from 0 to 1.");
+    exposition_family(e, "covey_pair_copied_ratio", "Progress of the copy to the standby, from 0 to 1.");
     for (size_t i = 0; i < status->pair_count; i++)
         if (status->pairs[i].copied_percent >= 0)
             exposition_sample(e, status->pairs[i].copied_percent / 100.0, "workload",
@@ -171,7 +162,7 @@ static void write_pairs(struct exposition *e, const struct status *status)
 /* Runs are listed newest first. */
 static void write_crons(struct exposition *e, const struct status *status)
 {
-    write_family(e, "covey_cron_succeeded_timestamp_seconds",
+    exposition_family(e, "covey_cron_succeeded_timestamp_seconds",
                  "Time of the CronWorkload's last successful run in its history.");
     for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *app = &status->apps[i];
@@ -186,7 +177,7 @@ static void write_crons(struct exposition *e, const struct status *status)
 
 static void write_drift(struct exposition *e, const struct status *status)
 {
-    write_family(e, "covey_drift",
+    exposition_family(e, "covey_drift",
                  "1 for each manual change on this node that drift: warn leaves in place.");
     for (size_t i = 0; i < status->drift_count; i++)
         if (strcmp(status->drifts[i].node_name, status->self_name) == 0)
@@ -196,15 +187,15 @@ static void write_drift(struct exposition *e, const struct status *status)
 
 static void write_troubles(struct exposition *e, const struct api *api, const struct status *status)
 {
-    write_family(e, "covey_health",
+    exposition_family(e, "covey_health",
                  "Cluster health as in agentctl status: 0 all good, 1 degraded, 2 failed.");
     exposition_sample(e, status->health, NULL);
-    write_family(e, "covey_alert_firing", "1 for each of the agent's own alerts that fires.");
+    exposition_family(e, "covey_alert_firing", "1 for each of the agent's own alerts that fires.");
     for (size_t i = 0; i < api->alerts.count; i++)
         if (api->alerts.list[i].fires)
             exposition_sample(e, 1, "name", api->alerts.list[i].condition->name, "subject",
                               api->alerts.list[i].subject, NULL);
-    write_family(e, "covey_trouble",
+    exposition_family(e, "covey_trouble",
                  "1 for each problem of this node itself: its disk, its Git remotes.");
     for (size_t i = 0; i < status->trouble_count; i++)
         if (strcmp(status->troubles[i].node_name, status->self_name) == 0)
@@ -251,7 +242,7 @@ static void write_instances(struct exposition *e, const struct instance_stats *s
 
     for (size_t c = 0; c < sizeof columns / sizeof columns[0]; c++) {
         int from = columns[c].from;
-        write_family(e, columns[c].name, columns[c].help);
+        exposition_family(e, columns[c].name, columns[c].help);
         for (size_t i = 0; i < count; i++) {
             uint64_t value;
             memcpy(&value, (const char *)&stats[i] + columns[c].at, sizeof value);
@@ -260,7 +251,7 @@ static void write_instances(struct exposition *e, const struct instance_stats *s
                                   NULL);
         }
     }
-    write_family(e, "covey_instance_probe_seconds", "Duration of the latest probe.");
+    exposition_family(e, "covey_instance_probe_seconds", "Duration of the latest probe.");
     for (size_t i = 0; i < count; i++)
         for (int which = 0; which < HEALTH_PROBES; which++)
             if (stats[i].probe_ms[which] >= 0)
@@ -271,7 +262,7 @@ static void write_instances(struct exposition *e, const struct instance_stats *s
 void api_get_metrics(struct api *api, struct http_request *request)
 {
     bool open_metrics = exposition_wants_open_metrics(http_header(request, "Accept"));
-    struct exposition *e = exposition_create(open_metrics);
+    struct exposition exposition = {.open_metrics = open_metrics}, *e = &exposition;
     struct instance_stats *stats = NULL;
     struct status *status;
     struct os_host host;
@@ -279,10 +270,6 @@ void api_get_metrics(struct api *api, struct http_request *request)
     char *text;
     size_t size;
 
-    if (e == NULL) {
-        api_reply_nomem(request);
-        return;
-    }
     os_host_read("", api->self->config->state_dir, &host);
     write_host(e, &host);
     status = self_status(api->self);

@@ -87,8 +87,8 @@ struct pending_move {
     char warning[ERR_TEXT_MAX]; /* "": none */
 };
 
-static int read_move(struct api *api, const json_t *body, struct node_event_move *move,
-                     struct pending_move *pending, struct err *err)
+static int read_move(struct api *api, struct node_event_move *move, struct pending_move *pending,
+                     struct err *err)
 {
     const struct status_vip *vip;
     struct status *status = NULL;
@@ -96,7 +96,7 @@ static int read_move(struct api *api, const json_t *body, struct node_event_move
     const char *to = NULL;
     int rc = ERR_NONE;
 
-    if (json_unpack((json_t *)body, "{s:s, s:s}", "vip", &name, "to", &to) != 0)
+    if (json_unpack(api->body, "{s:s, s:s}", "vip", &name, "to", &to) != 0)
         return err_set(err, ERR_INVALID, "expected {\"vip\": \"10.0.0.210\", \"to\": \"pi2\"}");
     status = self_status(api->self);
     if (status == NULL)
@@ -142,12 +142,11 @@ static void on_moved(void *context, int code, uint8_t *data, size_t size, const 
 
 void api_post_move(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     struct node_event_move move = {.to = NODE_NONE};
     struct pending_move *pending = calloc(1, sizeof *pending);
     struct err err = {.code = ERR_NOMEM, .text = "out of memory"};
 
-    if (pending == NULL || read_move(api, body, &move, pending, &err) != ERR_NONE) {
+    if (pending == NULL || read_move(api, &move, pending, &err) != ERR_NONE) {
         api_reply_error(request, &err);
         free(pending);
     } else {
@@ -155,7 +154,6 @@ void api_post_move(struct api *api, struct http_request *request)
         addr_format_ip(&move.address, pending->address);
         wire_move(api->wire, &move, on_moved, pending);
     }
-    json_decref(body);
 }
 
 /* ---- apps ---- */
@@ -193,12 +191,11 @@ static bool require_app(struct api *api, struct http_request *request, const cha
 
 void api_post_suspend(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     struct node_event event = {.type = NODE_SUSPEND};
     const char *app = NULL, *reason = NULL;
     json_int_t for_s = 0;
 
-    if (json_unpack(body, "{s:s, s:s, s?I}", "app", &app, "reason", &reason, "forSeconds",
+    if (json_unpack(api->body, "{s:s, s:s, s?I}", "app", &app, "reason", &reason, "forSeconds",
                     &for_s) != 0 ||
         reason[0] == '\0' || for_s < 0 || for_s > FOR_MAX_S) {
         uv_http_text(request, 400,
@@ -220,13 +217,11 @@ void api_post_suspend(struct api *api, struct http_request *request)
                                        app, app,
                                        for_s > 0 ? ", or until the suspension expires" : ""));
     }
-    json_decref(body);
 }
 
 void api_post_resume(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
-    const char *app = json_string_value(json_object_get(body, "app"));
+    const char *app = json_string_value(json_object_get(api->body, "app"));
 
     if (require_app(api, request, app)) {
         bool suspended = node_suspended(api->self->node, app) != NULL;
@@ -239,7 +234,6 @@ void api_post_resume(struct api *api, struct http_request *request)
                                              : "%s is not suspended: nothing has changed",
                                    app));
     }
-    json_decref(body);
 }
 
 /* ---- upgrade ---- */
@@ -263,17 +257,15 @@ static void reply_upgrade(void *request, int code, const char *text)
 
 void api_post_upgrade(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     const char *program = NULL;
 
     if (request->uid != 0 && request->uid != geteuid())
         uv_http_text(request, 403, "only root may upgrade agentd\n");
     else if (api->upgrade->under_way)
         uv_http_text(request, 409, "an upgrade is under way\n");
-    else if (json_unpack(body, "{s?s}", "program", &program) != 0 ||
+    else if (json_unpack(api->body, "{s?s}", "program", &program) != 0 ||
              (program != NULL && (program[0] != '/' || strlen(program) >= 4096)))
         uv_http_text(request, 400, "expected {\"program\": \"/path/of/agentd\"}\n");
     else
         upgrade_begin(api->upgrade, program, reply_upgrade, request);
-    json_decref(body);
 }

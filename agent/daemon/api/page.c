@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/daemon/api/ca.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/web/uv_gzip.h"
 #include "agent/web/page.h"
@@ -100,6 +99,9 @@ static bool gather_page(struct api *api, struct page_data *data)
                           .events = data->events,
                           .routes = data->routes,
                           .pods = api_pods(api),
+                          .data = api->folders,
+                          .usage = api->usage,
+                          .deployments = api->deployments,
                           .history = &api->recorder->history,
                           .alerts = &api->alerts,
                           .firing = api_firing(api, data->status),
@@ -114,25 +116,30 @@ static void release_page(struct page_data *data)
     status_free(data->status);
 }
 
+/* What only one view shows is read only for that view. False: no refresh has started. */
+static bool refresh_view(struct api *api, const char *view, struct http_request *request)
+{
+    if (strcmp(view, "/data") == 0)
+        return api_refresh_data(api, request);
+    if (strcmp(view, "/apps") == 0)
+        return api_refresh_usage(api, request);
+    return strcmp(view, "/deployments") == 0 && api_refresh_deployments(api, request);
+}
+
 /* Returns NULL if memory runs out. */
 static char *render_view(struct api *api, const char *view, size_t *size, uint64_t *digest)
 {
     struct page_data data;
     char *html = NULL;
-    /* Only this view may have the folders measured. */
-    const json_t *folders = strcmp(view, "/data") == 0 ? api_data(api) : NULL;
-    bool gathered = gather_page(api, &data);
 
-    data.page.data = folders;
-    data.page.usage = strcmp(view, "/apps") == 0 ? api_usage(api) : NULL;
-    data.page.deployments = strcmp(view, "/deployments") == 0 ? api_deployments(api) : NULL;
-    if (gathered && page_render(&data.page, view, &html, size, digest) != ERR_NONE)
+    (void)refresh_view(api, view, NULL);
+    if (gather_page(api, &data) && page_render(&data.page, view, &html, size, digest) != ERR_NONE)
         html = NULL;
     release_page(&data);
     return html;
 }
 
-void api_get_page(struct api *api, struct http_request *request)
+static void reply_view(struct api *api, struct http_request *request)
 {
     size_t size;
     char *html = render_view(api, request->path, &size, NULL);
@@ -141,6 +148,20 @@ void api_get_page(struct api *api, struct http_request *request)
         api_reply_nomem(request);
     else
         gzip_reply(request, HTML, html, size, page_headers());
+}
+
+void api_refreshed(struct api *api, struct http_request *request)
+{
+    if (request != NULL && api->self->stopping)
+        uv_http_text(request, 503, "agentd is stopping\n");
+    else if (request != NULL)
+        reply_view(api, request);
+}
+
+static void get_view(struct api *api, struct http_request *request)
+{
+    if (!refresh_view(api, request->path, request))
+        reply_view(api, request);
 }
 
 void api_log_page(struct api *api, struct http_request *request, const char *name,
@@ -314,9 +335,6 @@ static void get_asset(struct http_request *request, const struct page_asset *ass
 /* tools/reference.py puts these lines into the manual, and requires one for each path below.
  *
  * GET /ca.crt: The certificate of the cluster CA, if a Route uses it.
- * GET /apps: The status page's view of workloads.
- * GET /deployments: The status page's view of commits.
- * GET /data: The status page's view of data folders and copies.
  * GET /live: Server-sent events with the HTML of a view of the status page. Query: view.
  * GET /log: A page with the last log lines of a workload, if web.logs is true. Query: name, search.
  * GET /v1/status: The same document as on the control socket.
@@ -338,14 +356,8 @@ void api_page(void *context, struct http_request *request)
         uv_http_text(request, 405, "the page is read-only: use agentctl to change something\n");
     else if (strcmp(request->path, "/ca.crt") == 0)
         api_get_ca(api, request);
-    else if (strcmp(request->path, "/data") == 0)
-        api_get_data_page(api, request);
-    else if (strcmp(request->path, "/apps") == 0)
-        api_get_apps_page(api, request);
-    else if (strcmp(request->path, "/deployments") == 0)
-        api_get_deployments_page(api, request);
     else if (known_view(request->path) != NULL)
-        api_get_page(api, request);
+        get_view(api, request);
     else if (strcmp(request->path, "/live") == 0)
         get_live(api, request);
     else if (strcmp(request->path, "/log") == 0 && api->self->node != NULL &&

@@ -78,11 +78,11 @@ struct query {
     const char *what;
     json_t *arguments;
     json_t *answers; /* received so far */
-    struct queried_node *nodes;
     size_t count;
     size_t next;    /* the first node that was not queried yet */
     size_t waiting; /* outstanding answers */
     uv_timer_t timer;
+    struct queried_node nodes[]; /* room for every node */
 };
 
 static void free_query(uv_handle_t *timer)
@@ -90,7 +90,6 @@ static void free_query(uv_handle_t *timer)
     struct query *a = timer->data;
 
     json_decref(a->answers);
-    free(a->nodes);
     json_decref(a->arguments);
     free(a);
 }
@@ -202,16 +201,15 @@ void api_query_nodes(struct api *api, struct http_request *request, const char *
                      json_t *arguments, const char *only, api_answered *done)
 {
     struct status *status = self_status(api->self);
-    struct query *a = calloc(1, sizeof *a);
-    struct queried_node *nodes = calloc(status != NULL ? status->node_count + 1 : 1, sizeof *nodes);
+    struct query *a =
+        status != NULL ? calloc(1, sizeof *a + status->node_count * sizeof a->nodes[0]) : NULL;
     json_t *answers = json_array();
 
-    if (status == NULL || a == NULL || nodes == NULL || answers == NULL || arguments == NULL) {
+    if (a == NULL || answers == NULL || arguments == NULL) {
         if (request != NULL)
             api_reply_nomem(request);
         json_decref(arguments);
         json_decref(answers);
-        free(nodes);
         free(a);
         status_free(status);
         return;
@@ -221,8 +219,7 @@ void api_query_nodes(struct api *api, struct http_request *request, const char *
                         .done = done,
                         .what = what,
                         .arguments = arguments,
-                        .answers = answers,
-                        .nodes = nodes};
+                        .answers = answers};
     select_nodes(a, status, only);
     status_free(status);
     if (only != NULL && a->count == 0 && json_array_size(answers) == 0) {

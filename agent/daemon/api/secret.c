@@ -7,14 +7,11 @@
 #include "proto/keys/seal.h"
 
 /* Nodes that run workloads; the revoked are no members. */
-void api_get_secret_keys(struct api *api, struct http_request *request)
+json_t *api_secret_keys(struct api *api, const struct status *status)
 {
-    struct status *status = api_take_status(api, request);
-    json_t *items;
+    json_t *items = json_array();
 
-    if (status == NULL)
-        return;
-    items = json_array();
+    (void)api;
     for (size_t i = 0; i < status->node_count; i++) {
         char key[SEAL_PUBLIC_TEXT];
         if (status->nodes[i].role == VALUE_ROLE_WITNESS)
@@ -23,8 +20,7 @@ void api_get_secret_keys(struct api *api, struct http_request *request)
         json_array_append_new(items,
                               json_pack("{s:s, s:s}", "node", status->nodes[i].name, "key", key));
     }
-    status_free(status);
-    api_reply_json(request, status_json_list("NodeKeyList", items));
+    return status_json_list("NodeKeyList", items);
 }
 
 /* ---- sealing anew ---- */
@@ -154,11 +150,10 @@ static int reseal(struct api *api, const json_t *body, json_t *recipients, json_
 
 void api_post_reseal(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     json_t *recipients = json_array(), *data = json_object();
     struct err err;
 
-    if (reseal(api, body, recipients, data, &err) == ERR_NONE) {
+    if (reseal(api, api->body, recipients, data, &err) == ERR_NONE) {
         api_reply_json(request,
                        json_pack("{s:s, s:s, s:O, s:O}", "apiVersion", API_VERSION, "kind",
                                  "Resealed", "recipients", recipients, "encryptedData", data));
@@ -167,5 +162,4 @@ void api_post_reseal(struct api *api, struct http_request *request)
     }
     json_decref(recipients);
     json_decref(data);
-    json_decref(body);
 }

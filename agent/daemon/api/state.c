@@ -31,39 +31,34 @@ static json_t *file_json(const struct desired_file *file)
     return string;
 }
 
-static json_t *files_json(const struct git_tree *tree)
+static json_t *encode_base64(const struct desired_file *file)
 {
-    json_t *list = json_object();
-    size_t count;
-    const struct desired_file *files = git_tree_files(tree, &count);
+    char *text = malloc(BASE64_TEXT(file->size));
+    json_t *string = NULL;
 
-    for (size_t i = 0; i < count; i++)
-        if (desired_wants(files[i].path))
-            json_object_set_new(list, files[i].path, file_json(&files[i]));
-    return list;
+    if (text != NULL) {
+        base64_encode(BASE64_STANDARD, file->data, file->size, text);
+        string = json_string_nocheck(text);
+    }
+    free(text);
+    return string;
 }
 
-/* The exact bytes, in base64, of the files that @texts lacks or has converted from UTF-16. */
-static json_t *binaries_json(const struct git_tree *tree, const json_t *texts)
+/* "binaryFiles" has the exact bytes of the files that "files" lacks or has converted from UTF-16.
+ */
+static json_t *files_json(const char *commit, const struct git_tree *tree)
 {
-    json_t *list = json_object();
+    json_t *texts = json_object(), *binaries = json_object();
     size_t count;
     const struct desired_file *files = git_tree_files(tree, &count);
 
-    for (const struct desired_file *file = files; file < files + count; file++) {
-        char *text;
-
-        if (!desired_wants(file->path) ||
-            (json_object_get(texts, file->path) != NULL && !utf16_has_bom(file->data, file->size)))
-            continue;
-        text = malloc(BASE64_TEXT(file->size));
-        if (text != NULL) {
-            base64_encode(BASE64_STANDARD, file->data, file->size, text);
-            json_object_set_new(list, file->path, json_string_nocheck(text));
-        }
-        free(text);
-    }
-    return list;
+    for (const struct desired_file *file = files; file < files + count; file++)
+        if (desired_wants(file->path) &&
+            (json_object_set_new(texts, file->path, file_json(file)) != 0 ||
+             utf16_has_bom(file->data, file->size)))
+            json_object_set_new(binaries, file->path, encode_base64(file));
+    return json_pack("{s:s, s:s, s:s, s:o, s:o}", "apiVersion", API_VERSION, "kind", "Files",
+                     "commit", commit, "files", texts, "binaryFiles", binaries);
 }
 
 static void add_blob(void *blobs, const char *path, const char *id)
@@ -97,11 +92,7 @@ static json_t *run_files(struct api *api, void *value, struct store *store, stru
     if (rc == ERR_NONE)
         rc = git_read_tree(repo, commit, &tree, err);
     if (rc == ERR_NONE)
-        document = json_pack("{s:s, s:s, s:s, s:o}", "apiVersion", API_VERSION, "kind", "Files",
-                             "commit", commit, "files", files_json(tree));
-    if (document != NULL)
-        json_object_set_new(document, "binaryFiles",
-                            binaries_json(tree, json_object_get(document, "files")));
+        document = files_json(commit, tree);
     git_tree_free(tree);
     if (document != NULL && has_kustomization(json_object_get(document, "files"))) {
         json_t *blobs = json_object();
@@ -243,15 +234,12 @@ static void cache_deployments(void *value)
     api->deployments =
         api->self->stopping ? NULL : json_incref(json_object_get(task->history, "deployments"));
     json_decref(task->history);
-    if (task->request != NULL && api->self->stopping)
-        uv_http_text(task->request, 503, "agentd is stopping\n");
-    else if (task->request != NULL)
-        api_get_page(api, task->request);
+    api_refreshed(api, task->request);
     api->reading_deployments = false;
 }
 
 /* One read at a time, so that visitors of the page cannot fill the store's queue. */
-static bool refresh_deployments(struct api *api, struct http_request *request)
+bool api_refresh_deployments(struct api *api, struct http_request *request)
 {
     struct deployments_task task = {.api = api, .request = request};
     struct err err;
@@ -262,16 +250,4 @@ static bool refresh_deployments(struct api *api, struct http_request *request)
     api->reading_deployments = task_start(api->persist->store, run_deployments, cache_deployments,
                                           &task, sizeof task, &err) == ERR_NONE;
     return api->reading_deployments;
-}
-
-const json_t *api_deployments(struct api *api)
-{
-    refresh_deployments(api, NULL);
-    return api->deployments;
-}
-
-void api_get_deployments_page(struct api *api, struct http_request *request)
-{
-    if (!refresh_deployments(api, request))
-        api_get_page(api, request);
 }

@@ -50,12 +50,11 @@ static bool are_signers(const char *text)
 
 void api_post_trust(struct api *api, struct http_request *request)
 {
-    json_t *body = json_loadb(request->body, request->size, 0, NULL);
     const char *signers = NULL;
     char path[SIGNERS_PATH];
     struct err err = {.code = ERR_NONE};
 
-    if (json_unpack(body, "{s:s}", "signers", &signers) != 0)
+    if (json_unpack(api->body, "{s:s}", "signers", &signers) != 0)
         err_set(&err, ERR_INVALID, "expected {\"signers\": \"ann@home ssh-ed25519 AAAA…\"}");
     else if (request->uid != 0 && request->uid != geteuid())
         err_set(&err, ERR_DENIED, "only root may change the allowed signers: use sudo");
@@ -70,7 +69,6 @@ void api_post_trust(struct api *api, struct http_request *request)
                 "(ssh-keygen(1), ALLOWED SIGNERS)");
     else
         os_file_replace(AT_FDCWD, path, signers, strlen(signers), 0644, OS_DURABLE, &err);
-    json_decref(body);
     if (err.code != ERR_NONE) {
         api_reply_error(request, &err);
         return;

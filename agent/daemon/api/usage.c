@@ -119,14 +119,10 @@ static void cache_usage(struct api *api, struct http_request *request, const jso
     }
     json_decref(api->usage);
     api->usage = usage;
-    if (request != NULL && api->self->stopping)
-        uv_http_text(request, 503, "agentd is stopping\n");
-    else if (request != NULL)
-        api_get_page(api, request);
+    api_refreshed(api, request);
 }
 
-/* Starts a refresh if one is due; @request, which may be NULL, is answered after it. */
-static bool refresh_usage(struct api *api, struct http_request *request)
+bool api_refresh_usage(struct api *api, struct http_request *request)
 {
     int64_t now = os_clock_now().ms;
 
@@ -138,16 +134,4 @@ static bool refresh_usage(struct api *api, struct http_request *request)
                                                                                          : PAGE_MS);
     api_query_nodes(api, request, "usage", json_object(), NULL, cache_usage);
     return true;
-}
-
-const json_t *api_usage(struct api *api)
-{
-    refresh_usage(api, NULL);
-    return api->usage;
-}
-
-void api_get_apps_page(struct api *api, struct http_request *request)
-{
-    if (!refresh_usage(api, request))
-        api_get_page(api, request);
 }

@@ -86,7 +86,8 @@ static void get(struct bench *bench, struct http_request *request)
     } else if (strcmp(request->path, "/cached") == 0) {
         uv_http_reply(request, 200, "text/css", strdup("{}"), 2, cached);
     } else if (strcmp(request->path, "/who") == 0) {
-        uv_http_text(request, 200, request->local ? "local %u" : "remote", (unsigned)request->uid);
+        uv_http_text(request, 200, request->uid != (uid_t)-1 ? "local %u" : "remote",
+                     (unsigned)request->uid);
     } else if (strcmp(request->path, "/args") == 0) {
         uv_http_text(request, 200, "%s", name != NULL ? name : "none");
     } else if (strcmp(request->path, "/hang") == 0) {

@@ -13,15 +13,14 @@
 
 static void expect(bool open_metrics, const char *expected)
 {
-    struct exposition *e = exposition_create(open_metrics);
+    struct exposition *e = &(struct exposition){.open_metrics = open_metrics};
     char *text;
     size_t size;
 
-    assert_non_null(e);
-    exposition_family(e, "a_total", EXPOSITION_COUNTER, "Things.");
+    exposition_family(e, "a_total", "Things.");
     exposition_sample(e, 3, NULL);
     exposition_sample(e, 12345678901234, "x", "1", "y", "q\"b\\n\n", NULL);
-    exposition_family(e, "b_seconds", EXPOSITION_GAUGE, "Time.");
+    exposition_family(e, "b_seconds", "Time.");
     exposition_sample(e, 0.25, NULL);
     exposition_sample(e, NAN, "z", "", NULL);
     assert_int_equal(exposition_finish(e, &text, &size), ERR_NONE);
