@@ -114,6 +114,13 @@ class Options(unittest.TestCase):
         ):
             self.assertEqual(shlex.split(self.agentctl(line).stdout)[7:], remote.split())
 
+    def test_run_refuses_an_argument_that_is_not_utf8(self):
+        latin1 = os.fsdecode(b"\xe4")
+        for line in (f"run a --yes -- cat {latin1}", f"run a --yes --env A={latin1} -- env"):
+            result = self.agentctl(line)
+            self.assertEqual((result.returncode, result.stdout), (2, ""))
+            self.assertIn("must be UTF-8", result.stderr)
+
     def test_completion_reads_the_option_table(self):
         self.assertEqual(
             self.agentctl("__complete secret rotate f --").stdout.split(),

@@ -6,6 +6,7 @@
 
 #include "agent/desired/desired.h"
 #include "agent/desired/versions.h"
+#include "tools/agentctl/apps/manifest.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define ENV_MAX 32
@@ -25,41 +26,36 @@ struct run_spec {
 
 /* ---- the document ---- */
 
-/* Writes @text as a JSON string, which is valid YAML too. */
-static void write_string(FILE *out, const char *text)
+/* Returns the text (free). NULL: an argument is not UTF-8, or memory ran out. */
+static char *write_document(const struct run_spec *spec)
 {
-    json_t *string = json_string(text);
+    struct text out = {0};
 
-    json_dumpf(string, out, JSON_ENCODE_ANY);
-    json_decref(string);
-}
-
-static void write_document(FILE *out, const struct run_spec *spec)
-{
-    fprintf(out,
-            "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: %s}\nspec:\n  command: [",
-            spec->name);
+    text_put(&out,
+             "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: %s}\nspec:\n  command: [",
+             spec->name);
     for (int i = 0; i < spec->command_count; i++) {
-        fputs(i > 0 ? ", " : "", out);
-        write_string(out, spec->command[i]);
+        text_put(&out, "%s", i > 0 ? ", " : "");
+        manifest_put_string(&out, spec->command[i]);
     }
-    fputs("]\n", out);
+    text_put(&out, "]\n");
     if (spec->replicas > 0)
-        fprintf(out, "  replicas: %ld\n", spec->replicas);
+        text_put(&out, "  replicas: %ld\n", spec->replicas);
     if (spec->keep_once_written)
-        fputs("  data: auto # it stays with its folder once it has written a file\n", out);
+        text_put(&out, "  data: auto # it stays with its folder once it has written a file\n");
     if (spec->port > 0) /* also served on the virtual addresses */
-        fprintf(out, "  listen: all\n  ports: [{name: http, port: %ld}]\n", spec->port);
+        text_put(&out, "  listen: all\n  ports: [{name: http, port: %ld}]\n", spec->port);
     if (spec->node != NULL)
-        fprintf(out, "  nodeSelector: {covey.dev/node: %s}\n", spec->node);
-    fputs(spec->variable_count > 0 ? "  env:\n" : "", out);
+        text_put(&out, "  nodeSelector: {covey.dev/node: %s}\n", spec->node);
+    text_put(&out, "%s", spec->variable_count > 0 ? "  env:\n" : "");
     for (size_t i = 0; i < spec->variable_count; i++) {
         const char *value = strchr(spec->variables[i], '=') + 1;
-        fprintf(out, "    - {name: %.*s, value: ", (int)(value - spec->variables[i] - 1),
-                spec->variables[i]);
-        write_string(out, value);
-        fputs("}\n", out);
+        text_put(&out, "    - {name: %.*s, value: ", (int)(value - spec->variables[i] - 1),
+                 spec->variables[i]);
+        manifest_put_string(&out, value);
+        text_put(&out, "}\n");
     }
+    return text_take(&out);
 }
 
 /* The name may be in use in another file, so the document is parsed together with the branch. */
@@ -157,10 +153,8 @@ static int cmd_run(const struct context *context, int argc, char **argv)
 {
     struct run_spec spec = {.name = argv[0], .command = argv + 1, .command_count = argc - 1};
     char path[200];
-    char *text = NULL;
+    char *text;
     struct err err;
-    size_t size;
-    FILE *out;
     int status = 0;
 
     for (size_t i = 0; i < context->line->option_count; i++) {
@@ -172,15 +166,9 @@ static int cmd_run(const struct context *context, int argc, char **argv)
     if (context->line->separator != 1 || !name_valid(spec.name) || spec.command_count < 1)
         return usage("run", "needs a name (a-z, 0-9 and \"-\"), then -- and the command");
     spec.keep_once_written = needs_data_setting(context, &spec);
-    out = open_memstream(&text, &size);
-    if (out != NULL) {
-        write_document(out, &spec);
-        fclose(out);
-    }
-    if (text == NULL) {
-        err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-        return fail(&err);
-    }
+    text = write_document(&spec);
+    if (text == NULL)
+        return usage("run", "the command and the variables must be UTF-8");
     snprintf(path, sizeof path, "apps/%s/%s.yaml", spec.name, spec.name);
     fputs(text, stdout);
     fflush(stdout);
