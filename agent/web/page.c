@@ -90,9 +90,9 @@ static const struct view {
     const char *path;
     const char *name;
     void (*put)(struct html *html, const struct page *page);
-} views[] = {{"/", "Overview", page_overview},  {"/deployments", "Deployments", page_deployments},
-             {"/apps", "Apps", apps},      {"/data", "Data", page_data},
-             {"/nodes", "Nodes", nodes},   {"/addresses", "Addresses", addresses},
+} views[] = {{"/", "Overview", page_overview}, {"/deployments", "Deployments", page_deployments},
+             {"/apps", "Apps", apps},          {"/data", "Data", page_data},
+             {"/nodes", "Nodes", nodes},       {"/addresses", "Addresses", addresses},
              {"/events", "Events", events}};
 #define VIEWS (sizeof views / sizeof views[0])
 

@@ -121,7 +121,7 @@ static void put_pairs(struct html *html, const struct status *status)
 void page_data(struct html *html, const struct page *page)
 {
     static const struct html_column columns[] = {
-        {"Name", ""}, {"Node", ""}, {"Size", ""}, {"Data", ""}, {"Copies", ""},
+        {"Name", ""},        {"Node", ""},          {"Size", ""},  {"Data", ""}, {"Copies", ""},
         {"Last backup", ""}, {"Last verified", ""}, {"State", ""}, {0}};
     struct listing list;
     bool is_known = listing_read((json_t *)page->data, &list) && page->data != NULL;

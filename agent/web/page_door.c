@@ -93,9 +93,13 @@ static void put_route(struct html *html, const struct status *status, const json
 
 void page_door(struct html *html, const struct page *page)
 {
-    static const struct html_column columns[] = {
-        {"At", ""}, {"routes to", ""}, {"ready on", ""}, {"requests/s", ""}, {"errors", ""},
-        {"p95", ""}, {0}};
+    static const struct html_column columns[] = {{"At", ""},
+                                                 {"routes to", ""},
+                                                 {"ready on", ""},
+                                                 {"requests/s", ""},
+                                                 {"errors", ""},
+                                                 {"p95", ""},
+                                                 {0}};
     const json_t *items = json_object_get(page->routes, "items");
     const json_t *route;
     size_t i;

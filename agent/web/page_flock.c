@@ -110,8 +110,9 @@ static void put_node(struct html *html, const struct page *page, const struct st
 void page_nodes(struct html *html, const struct page *page)
 {
     static const struct html_column columns[] = {
-        {"Node", ""}, {"State", ""}, {"Address", ""}, {"RTT", HTML_NUMBER}, {"Heard", HTML_NUMBER},
-        {"Commit", ""}, {"Started", ""}, {"Machine", ""}, {0}};
+        {"Node", ""},         {"State", ""},          {"Address", ""},
+        {"RTT", HTML_NUMBER}, {"Heard", HTML_NUMBER}, {"Commit", ""},
+        {"Started", ""},      {"Machine", ""},        {0}};
     const struct status *status = page->status;
 
     html_card(html, "nodes", "Nodes");

@@ -218,8 +218,10 @@ static void put_object(struct html *html, const struct page *page, const struct 
 static void put_app(struct html *html, const struct page *page, const struct status_app *a)
 {
     static const struct html_column columns[] = {
-        {"Instance", ""}, {"Node", ""}, {"State", ""}, {"CPU", HTML_NUMBER " title=\"of one core\""},
-        {"Memory", HTML_NUMBER}, {"Restarts", HTML_NUMBER}, {"Ports", ""}, {0}};
+        {"Instance", ""},        {"Node", ""},
+        {"State", ""},           {"CPU", HTML_NUMBER " title=\"of one core\""},
+        {"Memory", HTML_NUMBER}, {"Restarts", HTML_NUMBER},
+        {"Ports", ""},           {0}};
     const struct status *status = page->status;
     char key[3 * RECORD_KEY_MAX + 4]; /* objects of k3s may share their name */
 

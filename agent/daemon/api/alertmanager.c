@@ -38,11 +38,10 @@ static void add_alert(json_t *alerts, const json_t *alert)
 
     if (name == NULL || strcmp(severity, "none") == 0)
         return;
-    json_array_append_new(
-        alerts, json_pack("{s:s, s:s, s:s, s:I}", "severity", severity, "summary",
-                          get_text(alert, "annotations", "summary", name), "next",
-                          get_text(alert, "annotations", "next", ""), "since",
-                          (json_int_t)(since / RFC3339_SECOND)));
+    json_array_append_new(alerts, json_pack("{s:s, s:s, s:s, s:I}", "severity", severity, "summary",
+                                            get_text(alert, "annotations", "summary", name), "next",
+                                            get_text(alert, "annotations", "next", ""), "since",
+                                            (json_int_t)(since / RFC3339_SECOND)));
 }
 
 static void fetch_alerts(void *value, struct store *store)

@@ -266,7 +266,7 @@ static const struct route {
     const char *method;
     const char *path;
     api_handler *handle;
-    api_lister *list;   /* in place of a handler */
+    api_lister *list;     /* in place of a handler */
     bool without_cluster; /* it also works on a node that has not joined, or is revoked */
 } routes[] = {
     /* The health of the cluster, with its nodes, virtual IPs and apps. */

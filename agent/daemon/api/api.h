@@ -50,8 +50,8 @@ struct api {
 
     struct worker *fetcher; /* waits for other programs, so that urgent workers do not */
     struct uv_http *control;
-    json_t *body; /* of its request, while the handler runs; NULL: that is not JSON */
-    struct uv_http *page;                /* NULL if it is disabled or failed to open */
+    json_t *body;         /* of its request, while the handler runs; NULL: that is not JSON */
+    struct uv_http *page; /* NULL if it is disabled or failed to open */
     char page_problem[VALUE_REASON_MAX]; /* why the page failed to open, or "" */
     const char **hosts;                  /* allowed Host names of the page; NULL-terminated */
     void *names;                         /* memory that hosts points into */

@@ -125,7 +125,7 @@ static void write_states(struct exposition *e, const struct status *status)
     for (size_t i = 0; i < status->app_count; i++)
         write_replicas(e, &status->apps[i], status->apps[i].desired);
     exposition_family(e, "covey_workload_replicas_ready",
-                 "Replicas that are ready, in the whole cluster.");
+                      "Replicas that are ready, in the whole cluster.");
     for (size_t i = 0; i < status->app_count; i++)
         write_replicas(e, &status->apps[i], status->apps[i].ready);
 }
@@ -152,7 +152,8 @@ static void write_pairs(struct exposition *e, const struct status *status)
     exposition_family(e, "covey_pair_automatic", "1 if the pair has automatic failover, else 0.");
     for (size_t i = 0; i < status->pair_count; i++)
         exposition_sample(e, status->pairs[i].automatic, "workload", status->pairs[i].name, NULL);
-    exposition_family(e, "covey_pair_copied_ratio", "Progress of the copy to the standby, from 0 to 1.");
+    exposition_family(e, "covey_pair_copied_ratio",
+                      "Progress of the copy to the standby, from 0 to 1.");
     for (size_t i = 0; i < status->pair_count; i++)
         if (status->pairs[i].copied_percent >= 0)
             exposition_sample(e, status->pairs[i].copied_percent / 100.0, "workload",
@@ -163,7 +164,7 @@ static void write_pairs(struct exposition *e, const struct status *status)
 static void write_crons(struct exposition *e, const struct status *status)
 {
     exposition_family(e, "covey_cron_succeeded_timestamp_seconds",
-                 "Time of the CronWorkload's last successful run in its history.");
+                      "Time of the CronWorkload's last successful run in its history.");
     for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *app = &status->apps[i];
         size_t run = 0;
@@ -178,7 +179,7 @@ static void write_crons(struct exposition *e, const struct status *status)
 static void write_drift(struct exposition *e, const struct status *status)
 {
     exposition_family(e, "covey_drift",
-                 "1 for each manual change on this node that drift: warn leaves in place.");
+                      "1 for each manual change on this node that drift: warn leaves in place.");
     for (size_t i = 0; i < status->drift_count; i++)
         if (strcmp(status->drifts[i].node_name, status->self_name) == 0)
             exposition_sample(e, 1, "subject", status->drifts[i].subject, "app",
@@ -188,7 +189,7 @@ static void write_drift(struct exposition *e, const struct status *status)
 static void write_troubles(struct exposition *e, const struct api *api, const struct status *status)
 {
     exposition_family(e, "covey_health",
-                 "Cluster health as in agentctl status: 0 all good, 1 degraded, 2 failed.");
+                      "Cluster health as in agentctl status: 0 all good, 1 degraded, 2 failed.");
     exposition_sample(e, status->health, NULL);
     exposition_family(e, "covey_alert_firing", "1 for each of the agent's own alerts that fires.");
     for (size_t i = 0; i < api->alerts.count; i++)
@@ -196,7 +197,7 @@ static void write_troubles(struct exposition *e, const struct api *api, const st
             exposition_sample(e, 1, "name", api->alerts.list[i].condition->name, "subject",
                               api->alerts.list[i].subject, NULL);
     exposition_family(e, "covey_trouble",
-                 "1 for each problem of this node itself: its disk, its Git remotes.");
+                      "1 for each problem of this node itself: its disk, its Git remotes.");
     for (size_t i = 0; i < status->trouble_count; i++)
         if (strcmp(status->troubles[i].node_name, status->self_name) == 0)
             exposition_sample(e, 1, "subject", status->troubles[i].subject, NULL);

@@ -187,7 +187,8 @@ static bool chown_to_sudo_user(int fd)
 static int write_backup_to(struct backup_job *s, int fd, const char *name)
 {
     FILE *out = fdopen(dup(fd), "w");
-    int rc = out != NULL ? write_backup(s, out) : err_errno(s->err, ERR_IO, errno, "write %s", name);
+    int rc =
+        out != NULL ? write_backup(s, out) : err_errno(s->err, ERR_IO, errno, "write %s", name);
 
     if (out != NULL && fclose(out) != 0 && rc == ERR_NONE)
         rc = err_errno(s->err, ERR_IO, errno, "write %s", name);

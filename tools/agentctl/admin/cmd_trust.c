@@ -227,7 +227,7 @@ static void warn_of_opening(const struct context *context, const char *to)
             text_put(&lines, "this does not roll k3s back: it keeps what Flux has applied until "
                              "Flux's own repository has this commit\n");
     }
-    print_notes("warning: ", lines.data);
+    print_prefixed("warning: ", lines.data);
     text_free(&lines);
     desired_free(before);
     desired_free(next);

@@ -31,7 +31,8 @@ static void add_step(json_t *steps, const char *text)
 static bool runs_older_release(const struct context *context)
 {
     json_t *answer = client_get(context, "/v1/upgrade", NULL);
-    bool is_older = answer != NULL && versions_schema(member_string(answer, "version")) < SCHEMA_0_4;
+    bool is_older =
+        answer != NULL && versions_schema(member_string(answer, "version")) < SCHEMA_0_4;
 
     json_decref(answer);
     return is_older;

@@ -114,7 +114,7 @@ static int check_files(json_t *before, json_t *files, struct desired **next, str
     rc = parse_commit_files(document, next, err);
     if (rc == ERR_NONE)
         rc = desired_admit(old, *next, false, NULL, &warnings, NULL, err);
-    print_notes(VERDICT_PREFIX "warning: ", warnings);
+    print_prefixed(VERDICT_PREFIX "warning: ", warnings);
     free(warnings);
     desired_free(old);
     json_decref(document);

@@ -136,7 +136,7 @@ static void free_version(struct version *version)
 
 static void take_manifest(struct version *next, struct import_changes *changes, const char *verb)
 {
-    print_notes(VERDICT_PREFIX, next->plan.notes.data);
+    print_prefixed(VERDICT_PREFIX, next->plan.notes.data);
     fprintf(stderr, VERDICT_PREFIX "%s %s (%s)\n", verb, changes->manifest_path,
             next->plan.language);
     changes->manifest = next->manifest;
@@ -164,7 +164,7 @@ static int write_first(const struct git_repo *repo, const char *head, const stru
                        "or give its manifest build: {source: src, …}",
                        import->name, changes->source);
     if (next->manifest.size == 0) {
-        print_notes(VERDICT_PREFIX, next->plan.notes.data);
+        print_prefixed(VERDICT_PREFIX, next->plan.notes.data);
         return err_set(err, next->why.code,
                        "%.300s. Or write %s yourself in the cluster's repository, with build: "
                        "{source: src, …}",
@@ -221,7 +221,7 @@ static int update_manifest(const char *current, struct version *old, struct vers
                     VERDICT_PREFIX "warning: the app's Procfile or toolchain has changed, but %s "
                                    "is yours and stays as it is. These lines would change:\n",
                     changes->manifest_path);
-        print_notes(VERDICT_PREFIX, lines.data);
+        print_prefixed(VERDICT_PREFIX, lines.data);
         text_free(&lines);
         return ERR_NONE;
     }

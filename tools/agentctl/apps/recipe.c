@@ -363,7 +363,8 @@ static int choose_recipe(struct app *app, struct text *sought, struct err *err)
         if (recipe == NULL)
             return ERR_NOMEM;
         if (text_of(recipe, "unsupported") != NULL && is_detected)
-            return err_set(err, ERR_INVALID, "there is no recipe for %s", tree_text(recipe, "name"));
+            return err_set(err, ERR_INVALID, "there is no recipe for %s",
+                           tree_text(recipe, "name"));
         if (text_of(recipe, "unsupported") != NULL)
             continue;
         if (is_detected && follow_recipe(app, recipe))

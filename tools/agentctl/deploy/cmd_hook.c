@@ -168,7 +168,7 @@ static int check_commit(const struct context *context, const struct git_repo *re
     if (rc == ERR_NONE && where != NULL)
         warn_of_folders(context, desired);
     json_decref(where);
-    print_notes("covey: warning: ", warnings);
+    print_prefixed("covey: warning: ", warnings);
     free(warnings);
     if (rc == ERR_NONE) {
         warn_of_unreachable(desired);

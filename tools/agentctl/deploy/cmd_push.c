@@ -19,8 +19,9 @@ static int commit_words(const char *nodes, bool emptied)
     char canary[DESIRED_CANARY_MAX + 16];
     char subject[DESIRED_CANARY_MAX + 32];
     /* With --only, what is staged stays staged. */
-    const char *argv[] = {"git",   "commit",    "--quiet", "--allow-empty", "--only", "--message",
-                          subject, "--trailer", canary,    "--trailer",     "Allow-Empty: yes", NULL};
+    const char *argv[] = {
+        "git",   "commit",    "--quiet", "--allow-empty", "--only",           "--message",
+        subject, "--trailer", canary,    "--trailer",     "Allow-Empty: yes", NULL};
 
     snprintf(subject, sizeof subject, "On %s first", nodes);
     snprintf(canary, sizeof canary, "Canary: %s", nodes);

@@ -213,9 +213,9 @@ static int cmd_restart(const struct context *context, int argc, char **argv)
     if (r.instances == NULL)
         return fail(&err);
     if (json_array_size(r.instances) == 0)
-        status = fail_with(ERR_NOTFOUND,
-                           "there is no workload or instance %s to restart. See agentctl apps",
-                           r.name);
+        status =
+            fail_with(ERR_NOTFOUND,
+                      "there is no workload or instance %s to restart. See agentctl apps", r.name);
     else if (scheduled)
         status = fail_with(ERR_INVALID, "%s runs on a schedule: agentctl cron %s", r.name, r.name);
     else

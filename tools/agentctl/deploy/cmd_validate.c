@@ -192,7 +192,7 @@ static int cmd_validate(const struct context *context, int argc, char **argv)
         show_counts(desired);
     }
     if (!context->json) {
-        print_notes("warning: ", warnings);
+        print_prefixed("warning: ", warnings);
         show_k3s(k3s, context->quiet);
     }
     json_decref(k3s);

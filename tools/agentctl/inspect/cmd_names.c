@@ -167,7 +167,8 @@ static int cmd_names(const struct context *context, int argc, char **argv)
     if (argc > 0)
         return usage("names", "takes no argument except --hosts");
     document = client_get(context, "/v1/names", &err);
-    if (document == NULL || (!hosts && (status = client_get(context, "/v1/status", &err)) == NULL)) {
+    if (document == NULL ||
+        (!hosts && (status = client_get(context, "/v1/status", &err)) == NULL)) {
         json_decref(document);
         return fail(&err);
     }

@@ -92,7 +92,8 @@ int open_list(const struct context *context, json_t **items, struct err *err)
 {
     json_t *status = client_get(context, "/v1/status", err);
     json_t *routes = status != NULL ? client_get(context, "/v1/routes", err) : NULL;
-    struct desired *desired = routes != NULL ? fetch_desired(context, "/v1/files", NULL, err) : NULL;
+    struct desired *desired =
+        routes != NULL ? fetch_desired(context, "/v1/files", NULL, err) : NULL;
     int rc = desired != NULL ? ERR_NONE : err->code;
 
     *items = rc == ERR_NONE ? json_array() : NULL;

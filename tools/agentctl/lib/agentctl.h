@@ -238,7 +238,7 @@ void print_wrapped(size_t column, size_t indent, const char *text);
 void print_paragraph(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Prints each of the @lines, which may be NULL, to standard error after @prefix. */
-void print_notes(const char *prefix, const char *lines);
+void print_prefixed(const char *prefix, const char *lines);
 
 /* Replaces line breaks and tabs by '?' in place, so that @text stays one cell of one line. The
  * output filter (agent/sys/os_terminal.h) handles the other control characters. Returns @text. */

@@ -144,7 +144,7 @@ void print_paragraph(const char *format, ...)
     text_free(&text);
 }
 
-void print_notes(const char *prefix, const char *lines)
+void print_prefixed(const char *prefix, const char *lines)
 {
     for (size_t len; lines != NULL && *lines != '\0'; lines += len + (lines[len] == '\n')) {
         len = strcspn(lines, "\n");
