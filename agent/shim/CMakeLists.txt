@@ -1,6 +1,6 @@
 # What agentd and agent-shim share. agent-shim is static and links no library but libc: one runs per
 # workload, and its private pages are all it costs.
-covey_layer(shim SOURCES record.c spec.c os_files.c os_processes.c os_message.c LINKS covey_sys)
+covey_layer(shim SOURCES field.c record.c spec.c os_files.c os_processes.c os_message.c LINKS covey_sys)
 # agent-build starts its commands in the same sandbox.
 covey_layer(sandbox SOURCES os_start.c failure.c os_sandbox.c LINKS covey_shim)
 add_executable(agent-shim main.c os_begin.c os_life.c os_log.c os_clients.c)

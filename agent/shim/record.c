@@ -1,11 +1,11 @@
 /* Records and requests as text. */
 #include "agent/shim/shim.h"
 
-#include <errno.h>
-#include <inttypes.h>
+#include <assert.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+
+#include "agent/shim/field.h"
 
 #define VERSION_LINE "covey-shim 1\n"
 
@@ -24,6 +24,48 @@ static const char *const requests[SHIM_REQUESTS] = {
     [SHIM_ASK_STATUS] = "status",   [SHIM_ASK_STOP] = "stop",
     [SHIM_ASK_EXTEND] = "extend",   [SHIM_ASK_ACKNOWLEDGE] = "acknowledge",
     [SHIM_ASK_PREPARE] = "prepare", [SHIM_ASK_NEXT] = "next",
+};
+
+#define RECORD(member) .key = #member, .offset = offsetof(struct shim_record, member)
+#define REQUEST(member) .offset = offsetof(struct shim_request, member)
+
+static const struct shim_field record_fields[] = {
+    {RECORD(instance), .type = SHIM_CHARS, .max = INSTANCE_MAX},
+    {RECORD(generation), .type = SHIM_U64},
+    {RECORD(note), .type = SHIM_CHARS, .max = SHIM_NOTE_MAX},
+    {RECORD(state), .type = SHIM_ENUM, .names = states, .max = SHIM_STATES},
+    {RECORD(shim_pid), .type = SHIM_INT, .min = INT32_MIN},
+    {RECORD(pid), .type = SHIM_INT, .min = INT32_MIN},
+    {RECORD(start_ticks), .type = SHIM_U64},
+    {RECORD(started_ms), .type = SHIM_I64},
+    {RECORD(started_wall_ms), .type = SHIM_I64},
+    {RECORD(ended_ms), .type = SHIM_I64},
+    {RECORD(ended_wall_ms), .type = SHIM_I64},
+    {RECORD(exit), .type = SHIM_ENUM, .names = exits, .max = SHIM_EXITS},
+    {RECORD(exit_value), .type = SHIM_INT, .min = INT32_MIN},
+    {RECORD(cause), .type = SHIM_ENUM, .names = causes, .max = SHIM_CAUSES},
+    {RECORD(deadline_ms), .type = SHIM_I64},
+    {RECORD(log_lines), .type = SHIM_U64},
+    {RECORD(log_bytes), .type = SHIM_U64},
+    {RECORD(log_dropped), .type = SHIM_U64},
+    {RECORD(log_errnum), .type = SHIM_INT, .min = INT32_MIN},
+    {RECORD(log_binary), .type = SHIM_U64},
+    {RECORD(left), .type = SHIM_INT, .min = INT32_MIN},
+    {RECORD(killed), .type = SHIM_INT, .min = INT32_MIN},
+    {RECORD(garbage), .type = SHIM_U64},
+    {RECORD(standby), .type = SHIM_U64},
+    {RECORD(code), .type = SHIM_INT, .min = INT32_MIN},
+    {RECORD(errnum), .type = SHIM_INT, .min = INT32_MIN},
+    {RECORD(text), .type = SHIM_CHARS, .max = SHIM_TEXT_MAX},
+    {0},
+};
+
+static const struct shim_field request_fields[] = {
+    {"request", SHIM_ENUM, REQUEST(type), .names = requests, .max = SHIM_REQUESTS},
+    {"signal", SHIM_INT, REQUEST(signal), .max = 64},
+    {"timeout_ms", SHIM_I64, REQUEST(timeout_ms), .min = -1, .max = SHIM_TIMEOUT_MAX_MS},
+    {"deadline_ms", SHIM_I64, REQUEST(deadline_ms)},
+    {0},
 };
 
 /* One "key=value" line of a message, cut out of it. */
@@ -75,203 +117,77 @@ static int check_version(const char **at, const char *end)
     return ERR_NONE;
 }
 
-static int read_i64(const char *text, int64_t low, int64_t high, int64_t *value)
+static size_t encode(const struct shim_field *fields, const void *object, char *buffer, size_t size)
 {
-    char *end;
-    long long v;
+    size_t len = (size_t)snprintf(buffer, size, VERSION_LINE);
+    char number[SHIM_NUMBER_TEXT];
 
-    errno = 0;
-    v = strtoll(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0' || v < low || v > high)
-        return ERR_INVALID;
-    *value = v;
-    return ERR_NONE;
-}
+    for (const struct shim_field *field = fields; field->key != NULL; field++) {
+        const char *value = shim_field_format(field, (const char *)object + field->offset, number);
 
-static int read_int(const char *text, int *value)
-{
-    int64_t v;
-
-    if (read_i64(text, INT32_MIN, INT32_MAX, &v) != ERR_NONE)
-        return ERR_INVALID;
-    *value = (int)v;
-    return ERR_NONE;
-}
-
-static int read_u64(const char *text, uint64_t *value)
-{
-    char *end;
-    unsigned long long v;
-
-    errno = 0;
-    v = strtoull(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0' || *text == '-')
-        return ERR_INVALID;
-    *value = v;
-    return ERR_NONE;
-}
-
-static int read_name(const char *text, const char *const *names, int count, int *value)
-{
-    for (int i = 0; i < count; i++) {
-        if (strcmp(text, names[i]) == 0) {
-            *value = i;
-            return ERR_NONE;
-        }
+        len += (size_t)snprintf(buffer + len, size - len, "%s=", field->key);
+        assert(len + strlen(value) < size);
+        /* A record's text may hold anything that a path can. */
+        for (; *value != '\0'; value++)
+            buffer[len++] = *value == '\n' ? ' ' : *value;
+        buffer[len++] = '\n';
     }
-    return ERR_INVALID;
-}
-
-size_t shim_record_encode(const struct shim_record *r, char buffer[SHIM_RECORD_MAX])
-{
-    int n = snprintf(buffer, SHIM_RECORD_MAX,
-                     VERSION_LINE
-                     "instance=%s\ngeneration=%" PRIu64 "\nnote=%s\nstate=%s\nshim_pid=%" PRId32
-                     "\npid=%" PRId32 "\nstart_ticks=%" PRIu64 "\nstarted_ms=%" PRId64
-                     "\nstarted_wall_ms=%" PRId64 "\nended_ms=%" PRId64 "\nended_wall_ms=%" PRId64
-                     "\nexit=%s\nexit_value=%d\ncause=%s\ndeadline_ms=%" PRId64
-                     "\nlog_lines=%" PRIu64 "\nlog_bytes=%" PRIu64 "\nlog_dropped=%" PRIu64
-                     "\nlog_errnum=%d\nlog_binary=%" PRIu64 "\nleft=%d\nkilled=%d\ngarbage=%" PRIu64
-                     "\nstandby=%" PRIu64 "\ncode=%d\nerrnum=%d\ntext=",
-                     r->instance, r->generation, r->note, states[r->state], r->shim_pid, r->pid,
-                     r->start_ticks, r->started_ms, r->started_wall_ms, r->ended_ms,
-                     r->ended_wall_ms, exits[r->exit], r->exit_value, causes[r->cause],
-                     r->deadline_ms, r->log_lines, r->log_bytes, r->log_dropped, r->log_errnum,
-                     r->log_binary, r->left, r->killed, r->garbage, r->standby, r->code, r->errnum);
-    size_t len = (size_t)n;
-
-    /* The text may hold anything that a path can. */
-    for (const char *p = r->text; *p != '\0'; p++)
-        buffer[len++] = *p == '\n' ? ' ' : *p;
-    buffer[len++] = '\n';
     return len;
 }
 
-static int record_line(const struct line *line, struct shim_record *r)
+static int decode(const struct shim_field *fields, const char *buffer, size_t len, void *object)
 {
-    const struct {
-        const char *key;
-        int64_t *value;
-    } signed_keys[] = {
-        {"started_ms", &r->started_ms},   {"started_wall_ms", &r->started_wall_ms},
-        {"ended_ms", &r->ended_ms},       {"ended_wall_ms", &r->ended_wall_ms},
-        {"deadline_ms", &r->deadline_ms},
-    };
-    const struct {
-        const char *key;
-        uint64_t *value;
-    } unsigned_keys[] = {
-        {"generation", &r->generation}, {"start_ticks", &r->start_ticks},
-        {"log_lines", &r->log_lines},   {"log_dropped", &r->log_dropped},
-        {"log_bytes", &r->log_bytes},   {"log_binary", &r->log_binary},
-        {"garbage", &r->garbage},       {"standby", &r->standby},
-    };
-    const struct {
-        const char *key;
-        int *value;
-    } int_keys[] = {
-        {"shim_pid", &r->shim_pid}, {"pid", &r->pid},       {"exit_value", &r->exit_value},
-        {"code", &r->code},         {"errnum", &r->errnum}, {"log_errnum", &r->log_errnum},
-        {"left", &r->left},         {"killed", &r->killed},
-    };
-    const char *key = line->key;
-    int which = 0;
-    int rc;
+    const char *at = buffer;
+    const char *end = buffer + len;
+    struct line line;
+    int rc = check_version(&at, end);
+    int more = 0;
 
-    for (size_t i = 0; i < sizeof signed_keys / sizeof signed_keys[0]; i++) {
-        if (strcmp(key, signed_keys[i].key) == 0)
-            return read_i64(line->value, 0, INT64_MAX, signed_keys[i].value);
-    }
-    for (size_t i = 0; i < sizeof unsigned_keys / sizeof unsigned_keys[0]; i++) {
-        if (strcmp(key, unsigned_keys[i].key) == 0)
-            return read_u64(line->value, unsigned_keys[i].value);
-    }
-    for (size_t i = 0; i < sizeof int_keys / sizeof int_keys[0]; i++) {
-        if (strcmp(key, int_keys[i].key) == 0)
-            return read_int(line->value, int_keys[i].value);
-    }
-    if (strcmp(key, "instance") == 0) {
-        if (!shim_instance_valid(line->value))
+    while (rc == ERR_NONE && (more = next_line(&at, end, &line)) > 0) {
+        const struct shim_field *field = shim_field_find(fields, line.key);
+
+        /* An instance's name is checked before it is cut. */
+        if (fields == record_fields && strcmp(line.key, "instance") == 0 &&
+            !shim_instance_valid(line.value))
             return ERR_INVALID;
-        snprintf(r->instance, sizeof r->instance, "%.*s", INSTANCE_MAX - 1, line->value);
-    } else if (strcmp(key, "note") == 0) {
-        snprintf(r->note, sizeof r->note, "%s", line->value);
-    } else if (strcmp(key, "text") == 0) {
-        snprintf(r->text, sizeof r->text, "%s", line->value);
-    } else if (strcmp(key, "state") == 0) {
-        rc = read_name(line->value, states, SHIM_STATES, &which);
-        r->state = (enum shim_state)which;
-        return rc;
-    } else if (strcmp(key, "exit") == 0) {
-        rc = read_name(line->value, exits, SHIM_EXITS, &which);
-        r->exit = (enum shim_exit)which;
-        return rc;
-    } else if (strcmp(key, "cause") == 0) {
-        rc = read_name(line->value, causes, SHIM_CAUSES, &which);
-        r->cause = (enum shim_cause)which;
-        return rc;
+        if (field != NULL)
+            rc = shim_field_read(field, (char *)object + field->offset, line.value);
     }
-    return ERR_NONE;
+    return more < 0 ? ERR_INVALID : rc;
+}
+
+size_t shim_record_encode(const struct shim_record *record, char buffer[SHIM_RECORD_MAX])
+{
+    return encode(record_fields, record, buffer, SHIM_RECORD_MAX);
 }
 
 int shim_record_decode(const char *buffer, size_t len, struct shim_record *record)
 {
     struct shim_record read = {.state = SHIM_STARTING};
-    const char *at = buffer;
-    const char *end = buffer + len;
-    struct line line;
-    int rc = check_version(&at, end);
-    int more;
+    int rc = decode(record_fields, buffer, len, &read);
 
     if (rc != ERR_NONE)
         return rc;
-    while ((more = next_line(&at, end, &line)) > 0) {
-        if (record_line(&line, &read) != ERR_NONE)
-            return ERR_INVALID;
-    }
-    if (more < 0 || read.instance[0] == '\0' || read.pid < 0 || read.shim_pid < 0)
+    if (read.instance[0] == '\0' || read.pid < 0 || read.shim_pid < 0)
         return ERR_INVALID;
     *record = read;
     return ERR_NONE;
 }
 
-size_t shim_request_encode(const struct shim_request *q, char buffer[SHIM_REQUEST_MAX])
+size_t shim_request_encode(const struct shim_request *request, char buffer[SHIM_REQUEST_MAX])
 {
-    int n = snprintf(buffer, SHIM_REQUEST_MAX,
-                     VERSION_LINE "request=%s\nsignal=%d\ntimeout_ms=%" PRId64
-                                  "\ndeadline_ms=%" PRId64 "\n",
-                     requests[q->type], q->signal, q->timeout_ms, q->deadline_ms);
-
-    return (size_t)n;
+    return encode(request_fields, request, buffer, SHIM_REQUEST_MAX);
 }
 
 int shim_request_decode(const char *buffer, size_t len, struct shim_request *request)
 {
-    struct shim_request read = {.timeout_ms = -1};
-    const char *at = buffer;
-    const char *end = buffer + len;
-    struct line line;
-    int which = -1;
-    int rc = check_version(&at, end);
-    int more;
+    struct shim_request read = {.type = SHIM_REQUESTS, .timeout_ms = -1};
+    int rc = decode(request_fields, buffer, len, &read);
 
     if (rc != ERR_NONE)
         return rc;
-    while ((more = next_line(&at, end, &line)) > 0) {
-        if (strcmp(line.key, "request") == 0)
-            rc = read_name(line.value, requests, SHIM_REQUESTS, &which);
-        else if (strcmp(line.key, "signal") == 0)
-            rc = read_int(line.value, &read.signal);
-        else if (strcmp(line.key, "timeout_ms") == 0)
-            rc = read_i64(line.value, -1, SHIM_TIMEOUT_MAX_MS, &read.timeout_ms);
-        else if (strcmp(line.key, "deadline_ms") == 0)
-            rc = read_i64(line.value, 0, INT64_MAX, &read.deadline_ms);
-        if (rc != ERR_NONE)
-            return ERR_INVALID;
-    }
-    if (more < 0 || which < 0 || read.signal < 0 || read.signal > 64)
+    if (read.type == SHIM_REQUESTS)
         return ERR_INVALID;
-    read.type = (enum shim_request_type)which;
     *request = read;
     return ERR_NONE;
 }
