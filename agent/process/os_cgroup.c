@@ -20,7 +20,7 @@
 #define HIERARCHIES (OS_CGROUP_CONTROLLERS + 1)
 
 struct os_cgroup {
-    int version;
+    int version;                          /* 2, 1, or 0 where neither can be used */
     char folder[HIERARCHIES][PATH_BYTES]; /* the agent's, by controller; "": it is missing */
 };
 
@@ -48,25 +48,6 @@ static bool read_file(const char *folder, const char *name, char *text, size_t s
     snprintf(path, sizeof path, "%s/%s", folder, name);
     (void)os_file_read_into(AT_FDCWD, path, 0, text, size); /* its beginning is enough */
     return text[0] != '\0';
-}
-
-/* The number behind @key in lines of "key number"; @key NULL: the file is the number. */
-static bool read_count(const char *folder, const char *name, const char *key, uint64_t *count)
-{
-    char text[1024];
-    size_t len = key != NULL ? strlen(key) : 0;
-    const char *at = text;
-
-    if (!read_file(folder, name, text, sizeof text))
-        return false;
-    while (at != NULL && key != NULL && !(strncmp(at, key, len) == 0 && at[len] == ' ')) {
-        at = strchr(at, '\n');
-        at += at != NULL;
-    }
-    if (at == NULL)
-        return false;
-    *count = strtoull(at + len, NULL, 10);
-    return true;
 }
 
 /* Whether @word stands in @text, between blanks or commas. */
@@ -204,11 +185,6 @@ void os_cgroup_close(struct os_cgroup *cgroup)
     free(cgroup);
 }
 
-int os_cgroup_version(const struct os_cgroup *cgroup)
-{
-    return cgroup->version;
-}
-
 bool os_cgroup_has(const struct os_cgroup *cgroup, enum os_cgroup_controller controller)
 {
     return cgroup->folder[controller][0] != '\0';
@@ -231,6 +207,29 @@ static void group_path(const struct os_cgroup *c, int hierarchy, const char *ins
 
     shim_instance_file(instance, name);
     snprintf(path, PATH_BYTES, "%.380s/%s", c->folder[hierarchy], name);
+}
+
+/* The number behind @key in an instance's file with lines of "key number"; @key NULL: the file is
+ * the number. */
+static bool read_count(const struct os_cgroup *c, int hierarchy, const char *instance,
+                       const char *name, const char *key, uint64_t *count)
+{
+    char folder[PATH_BYTES];
+    char text[1024];
+    size_t len = key != NULL ? strlen(key) : 0;
+    const char *at = text;
+
+    group_path(c, hierarchy, instance, folder);
+    if (c->folder[hierarchy][0] == '\0' || !read_file(folder, name, text, sizeof text))
+        return false;
+    while (at != NULL && key != NULL && !(strncmp(at, key, len) == 0 && at[len] == ' ')) {
+        at = strchr(at, '\n');
+        at += at != NULL;
+    }
+    if (at == NULL)
+        return false;
+    *count = strtoull(at + len, NULL, 10);
+    return true;
 }
 
 /* Sets one limit; @value 0 lifts it. */
@@ -379,42 +378,28 @@ void os_cgroup_refused(const struct os_cgroup *c, const char *instance,
                        struct os_cgroup_usage *usage)
 {
     const char *oom = c->version == 2 ? "memory.events" : "memory.oom_control";
-    char path[PATH_BYTES];
 
     memset(usage, 0, sizeof *usage);
-    if (os_cgroup_has(c, OS_CGROUP_MEMORY)) {
-        group_path(c, OS_CGROUP_MEMORY, instance, path);
-        (void)read_count(path, oom, "oom_kill", &usage->oom_kills);
-    }
-    if (os_cgroup_has(c, OS_CGROUP_PIDS)) {
-        group_path(c, OS_CGROUP_PIDS, instance, path);
-        (void)read_count(path, "pids.events", "max", &usage->pids_refused);
-    }
+    (void)read_count(c, OS_CGROUP_MEMORY, instance, oom, "oom_kill", &usage->oom_kills);
+    (void)read_count(c, OS_CGROUP_PIDS, instance, "pids.events", "max", &usage->pids_refused);
 }
 
 void os_cgroup_usage(const struct os_cgroup *c, const char *instance, struct os_cgroup_usage *usage)
 {
-    char path[PATH_BYTES];
-    bool v2 = c->version == 2;
-    int cpu = v2 ? OS_CGROUP_CPU : CPUACCT;
+    const char *memory = c->version == 2 ? "memory.current" : "memory.usage_in_bytes";
+    bool *known = usage->known;
 
     os_cgroup_refused(c, instance, usage);
-    if (os_cgroup_has(c, OS_CGROUP_MEMORY)) {
-        group_path(c, OS_CGROUP_MEMORY, instance, path);
-        usage->known[OS_CGROUP_MEMORY] =
-            read_count(path, v2 ? "memory.current" : "memory.usage_in_bytes", NULL, &usage->memory);
-    }
-    if (c->folder[cpu][0] != '\0') {
-        group_path(c, cpu, instance, path);
-        usage->known[OS_CGROUP_CPU] =
-            v2 ? read_count(path, "cpu.stat", "usage_usec", &usage->cpu_us)
-               : read_count(path, "cpuacct.usage", NULL, &usage->cpu_us) && usage->cpu_us > 0;
-        if (!v2)
-            usage->cpu_us /= 1000;
-    }
-    if (os_cgroup_has(c, OS_CGROUP_PIDS)) {
-        group_path(c, OS_CGROUP_PIDS, instance, path);
-        usage->known[OS_CGROUP_PIDS] = read_count(path, "pids.current", NULL, &usage->pids);
+    known[OS_CGROUP_MEMORY] =
+        read_count(c, OS_CGROUP_MEMORY, instance, memory, NULL, &usage->memory);
+    known[OS_CGROUP_PIDS] =
+        read_count(c, OS_CGROUP_PIDS, instance, "pids.current", NULL, &usage->pids);
+    if (c->version == 2) {
+        known[OS_CGROUP_CPU] =
+            read_count(c, OS_CGROUP_CPU, instance, "cpu.stat", "usage_usec", &usage->cpu_us);
+    } else if (read_count(c, CPUACCT, instance, "cpuacct.usage", NULL, &usage->cpu_us)) {
+        known[OS_CGROUP_CPU] = usage->cpu_us > 0;
+        usage->cpu_us /= 1000;
     }
 }
 

@@ -56,8 +56,6 @@ int os_cgroup_open(const char *base, struct os_cgroup **cgroup, char missing[ERR
 /* NULL is allowed. Instances' groups stay; the agent's own goes if it has none. */
 void os_cgroup_close(struct os_cgroup *cgroup);
 
-/* 2, 1, or 0 where neither version can be used. */
-int os_cgroup_version(const struct os_cgroup *cgroup);
 bool os_cgroup_has(const struct os_cgroup *cgroup, enum os_cgroup_controller controller);
 
 /* Gives all groups of this base the smallest share of the processor and the disk. With v2, a

@@ -3,13 +3,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/shim/shim.h"
+#include "agent/shim/processes.h"
 #include "agent/sys/os_file.h"
 
 #define ENVIRON_MAX 262144
@@ -35,15 +34,9 @@ static ssize_t read_proc(pid_t pid, const char *name, char *buffer, size_t size)
 /* Opens the specification that the parent of @pid holds. Returns -1 if it holds none. */
 static int open_spec(pid_t pid)
 {
-    char status[512] = "", path[48], link[sizeof SPEC_LINK + 1] = "";
-    const char *parent;
+    char path[48], link[sizeof SPEC_LINK + 1] = "";
 
-    (void)read_proc(pid, "status", status, sizeof status - 1);
-    parent = strstr(status, "\nPPid:");
-    if (parent == NULL)
-        return -1;
-    snprintf(path, sizeof path, "/proc/%ld/fd/%d", strtol(parent + strlen("\nPPid:"), NULL, 10),
-             SHIM_FD_SPEC);
+    snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)shim_process_parent(pid), SHIM_FD_SPEC);
     if (readlink(path, link, sizeof link - 1) < 0 || strcmp(link, SPEC_LINK) != 0)
         return -1;
     return open(path, O_RDONLY | O_CLOEXEC);

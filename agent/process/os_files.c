@@ -12,6 +12,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "agent/shim/processes.h"
 #include "agent/sys/os_file.h"
 
 #define PATH_BYTES 4096
@@ -208,20 +209,10 @@ void os_files_remove(const char *run_dir, const char *instance)
 void os_child_signal(pid_t pid, pid_t parent, int signal)
 {
     int fd = (int)syscall(SYS_pidfd_open, pid, 0);
-    char path[64], line[128];
-    long found = 0;
-    FILE *status;
 
     if (fd < 0)
         return;
-    snprintf(path, sizeof path, "/proc/%ld/status", (long)pid);
-    status = fopen(path, "re");
-    while (status != NULL && found == 0 && fgets(line, sizeof line, status) != NULL)
-        if (strncmp(line, "PPid:", 5) == 0)
-            found = strtol(line + 5, NULL, 10);
-    if (status != NULL)
-        fclose(status);
-    if (found != 0 && found == (long)parent)
+    if (parent != 0 && shim_process_parent(pid) == parent)
         (void)syscall(SYS_pidfd_send_signal, fd, signal, NULL, 0);
     close(fd);
 }

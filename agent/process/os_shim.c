@@ -76,52 +76,46 @@ int os_shim_prepare(const struct os_shims *where, struct err *err)
 
 /* ---- talking ---- */
 
-/* Connects by way of the folder's descriptor: the path may be longer than a socket's address. */
-static int connect_socket(int dir, int *result)
-{
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-
-    if (fd < 0)
-        return errno;
-    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" SHIM_SOCKET, dir);
-    if (connect(fd, (struct sockaddr *)&address, sizeof address) != 0) {
-        int errnum = errno;
-        close(fd);
-        return errnum;
-    }
-    *result = fd;
-    return 0;
-}
-
-int os_shim_connect(const struct os_shims *where, const char *instance, struct os_shim **result,
-                    struct err *err)
+int os_shim_new(const struct os_shims *where, const char *instance, struct os_shim **result,
+                struct err *err)
 {
     struct os_shim *shim = calloc(1, sizeof *shim);
-    int errnum;
     int rc;
 
     if (shim == NULL)
         return err_set(err, ERR_NOMEM, "connect to the shim of %s: out of memory", instance);
     rc = os_shim_open_folder(where, instance, &shim->dir, err);
-    if (rc != ERR_NONE)
-        goto err_after_calloc;
-    errnum = connect_socket(shim->dir, &shim->fd);
-    if (errnum != 0) {
-        rc = err_errno(err, errnum == ENOENT || errnum == ECONNREFUSED ? ERR_NOTFOUND : ERR_IO,
-                       errnum, "connect to the shim of %s", instance);
-        goto err_after_open;
+    if (rc != ERR_NONE) {
+        free(shim);
+        return rc;
     }
+    shim->fd = -1;
     snprintf(shim->last.instance, sizeof shim->last.instance, "%s", instance);
+    *result = shim;
+    return ERR_NONE;
+}
+
+int os_shim_connect(const struct os_shims *where, const char *instance, struct os_shim **result,
+                    struct err *err)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    struct os_shim *shim = NULL;
+    int rc = os_shim_new(where, instance, &shim, err);
+
+    if (shim == NULL)
+        return rc;
+    /* By way of the folder's descriptor: the path may be longer than a socket's address. */
+    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" SHIM_SOCKET, shim->dir);
+    shim->fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (shim->fd < 0 || connect(shim->fd, (struct sockaddr *)&address, sizeof address) != 0) {
+        rc = err_errno(err, errno == ENOENT || errno == ECONNREFUSED ? ERR_NOTFOUND : ERR_IO, errno,
+                       "connect to the shim of %s", instance);
+        os_shim_close(shim);
+        return rc;
+    }
     shim_file_read(shim->dir, SHIM_STATUS, &shim->last);
     *result = shim;
     return ERR_NONE;
-
-err_after_open:
-    close(shim->dir);
-err_after_calloc:
-    free(shim);
-    return rc;
 }
 
 int os_shim_fd(const struct os_shim *shim)
@@ -141,18 +135,6 @@ static void reap_starter(struct os_shim *shim)
     while (shim->starter > 0 && waitpid(shim->starter, NULL, 0) < 0 && errno == EINTR)
         ;
     shim->starter = 0;
-}
-
-static enum os_shim_event_type classify(const struct shim_record *record)
-{
-    switch (record->state) {
-    case SHIM_FAILED:
-        return OS_SHIM_FAILED;
-    case SHIM_EXITED:
-        return OS_SHIM_EXITED;
-    default:
-        return OS_SHIM_STATUS;
-    }
 }
 
 /* The connection is closed. Either the workload's end is recorded, or the shim was killed. */
@@ -186,7 +168,7 @@ static ssize_t receive(struct os_shim *shim, char *buffer, size_t size)
 {
     int sockets[SHIM_LISTEN_MAX];
     size_t count;
-    ssize_t n = shim_message_receive(shim->fd, buffer, size, sockets, SHIM_LISTEN_MAX, &count);
+    ssize_t n = shim_message_receive(shim->fd, buffer, size, sockets, &count);
 
     if (count == 0)
         return n;
@@ -232,7 +214,9 @@ void os_shim_read(struct os_shim *shim, struct os_shim_event *event)
         if (!waits(shim, &event->record))
             break;
     }
-    event->type = classify(&event->record);
+    event->type = event->record.state == SHIM_FAILED   ? OS_SHIM_FAILED
+                  : event->record.state == SHIM_EXITED ? OS_SHIM_EXITED
+                                                       : OS_SHIM_STATUS;
 }
 
 int os_shim_request(struct os_shim *shim, const struct shim_request *request, struct err *err)
@@ -273,7 +257,8 @@ void os_shim_close(struct os_shim *shim)
         return;
     reap_starter(shim);
     close_sockets(shim);
-    close(shim->fd);
+    if (shim->fd >= 0)
+        close(shim->fd);
     close(shim->dir);
     free(shim);
 }

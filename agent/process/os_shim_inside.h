@@ -27,6 +27,9 @@ int os_shim_folder(const struct os_shims *where, const char *instance, char path
                    struct err *err);
 int os_shim_open_folder(const struct os_shims *where, const char *instance, int *dir,
                         struct err *err);
+/* A handle without a connection; os_shim_close frees it. Errors: as above, and ERR_NOMEM. */
+int os_shim_new(const struct os_shims *where, const char *instance, struct os_shim **shim,
+                struct err *err);
 /* Errors: ERR_UNREACHABLE. */
 int os_shim_request(struct os_shim *shim, const struct shim_request *request, struct err *err);
 

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -13,41 +12,32 @@
 #include "agent/process/os_shim_inside.h"
 #include "agent/sys/os_file.h"
 
-/* Its text; the caller wipes and frees it. */
-static int encode(const struct shim_spec *spec, char **text, size_t *len, struct err *err)
+_Static_assert(SHIM_FD_CLIENT == SHIM_FD_SPEC + 1 && SHIM_FD_LISTEN == SHIM_FD_SPEC + 2,
+               "spawn numbers them in a row");
+
+/* In memory that only the shim can read: it may hold secrets. */
+static int write_spec(const struct shim_spec *spec, int *fd, struct err *err)
 {
+    char *text = malloc(SHIM_SPEC_MAX);
+    size_t len = 0;
     int rc;
 
-    *text = malloc(SHIM_SPEC_MAX);
-    if (*text == NULL)
+    if (text == NULL)
         return err_set(err, ERR_NOMEM, "start %s: out of memory", spec->instance);
-    rc = shim_spec_encode(spec, *text, SHIM_SPEC_MAX, len, err);
-    if (rc != ERR_NONE)
-        free(*text);
+    rc = shim_spec_encode(spec, text, SHIM_SPEC_MAX, &len, err);
+    if (rc == ERR_NONE && (*fd = memfd_create("covey-spec", MFD_CLOEXEC)) < 0) {
+        rc = err_errno(err, ERR_IO, errno, "start %s: create its specification", spec->instance);
+    } else if (rc == ERR_NONE && !os_write_all(*fd, text, len)) {
+        rc = err_errno(err, ERR_IO, errno, "start %s: write its specification", spec->instance);
+        close(*fd);
+    }
+    explicit_bzero(text, len);
+    free(text);
     return rc;
 }
 
-/* In memory that only the shim can read: it may hold secrets. */
-static int spec_file(const char *instance, const char *text, size_t len, int *fd, struct err *err)
-{
-    int f = memfd_create("covey-spec", MFD_CLOEXEC);
-
-    if (f < 0)
-        return err_errno(err, ERR_IO, errno, "start %s: create its specification", instance);
-    if (!os_write_all(f, text, len)) {
-        int rc = err_errno(err, ERR_IO, errno, "start %s: write its specification", instance);
-        close(f);
-        return rc;
-    }
-    *fd = f;
-    return ERR_NONE;
-}
-
-/* Runs the program with @spec, @client and @sockets on the descriptors it expects. Returns an
- * errno.
- */
-static int spawn(const char *program, const char *instance, int spec, int client,
-                 const int *sockets, uint32_t count, pid_t *pid)
+/* Runs the program with @fds on the descriptors from SHIM_FD_SPEC on. Returns an errno. */
+static int spawn(const char *program, const char *instance, const int *fds, int count, pid_t *pid)
 {
     char *const argv[] = {(char *)"agent-shim", (char *)instance, NULL};
     char *const env[] = {NULL};
@@ -69,11 +59,8 @@ static int spawn(const char *program, const char *instance, int spec, int client
                              POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     posix_spawnattr_setsigmask(&attributes, &none);
     posix_spawnattr_setsigdefault(&attributes, &all);
-    rc = posix_spawn_file_actions_adddup2(&actions, spec, SHIM_FD_SPEC);
-    if (rc == 0)
-        rc = posix_spawn_file_actions_adddup2(&actions, client, SHIM_FD_CLIENT);
-    for (uint32_t i = 0; i < count && rc == 0; i++)
-        rc = posix_spawn_file_actions_adddup2(&actions, sockets[i], SHIM_FD_LISTEN + (int)i);
+    for (int i = 0; i < count && rc == 0; i++)
+        rc = posix_spawn_file_actions_adddup2(&actions, fds[i], SHIM_FD_SPEC + i);
     if (rc == 0)
         rc = posix_spawn(pid, program, &actions, &attributes, argv, env);
     posix_spawnattr_destroy(&attributes);
@@ -82,71 +69,51 @@ out_after_actions:
     return rc;
 }
 
-/* Moves @fd above the numbers that spawn gives away: a dup2 must not close a later one's source. */
-static int move_up(int *fd)
+/* The shim gets copies from above the numbers that spawn gives away: a dup2 must not close a later
+ * one's source. Returns an errno. */
+static int spawn_with_copies(const char *program, const struct shim_spec *spec, int spec_fd,
+                             int client, pid_t *pid)
 {
-    int moved = fcntl(*fd, F_DUPFD_CLOEXEC, SHIM_FD_LISTEN + SHIM_LISTEN_MAX);
+    int fds[2 + SHIM_LISTEN_MAX] = {spec_fd, client};
+    int count = 0;
+    int errnum = 0;
 
-    if (moved < 0)
-        return errno;
-    close(*fd);
-    *fd = moved;
-    return 0;
-}
-
-/* Copies of the sockets, likewise above. Returns an errno; what was copied is in @copies. */
-static int copy_sockets(const struct shim_spec *spec, int copies[SHIM_LISTEN_MAX], uint32_t *count)
-{
-    for (*count = 0; *count < spec->listen; ++*count) {
-        copies[*count] =
-            fcntl(spec->sockets[*count], F_DUPFD_CLOEXEC, SHIM_FD_LISTEN + SHIM_LISTEN_MAX);
-        if (copies[*count] < 0)
-            return errno;
+    memcpy(fds + 2, spec->sockets, spec->listen * sizeof *fds);
+    while (errnum == 0 && count < 2 + (int)spec->listen) {
+        fds[count] = fcntl(fds[count], F_DUPFD_CLOEXEC, SHIM_FD_LISTEN + SHIM_LISTEN_MAX);
+        if (fds[count] < 0)
+            errnum = errno;
+        else
+            count++;
     }
-    return 0;
+    if (errnum == 0)
+        errnum = spawn(program, spec->instance, fds, count, pid);
+    while (count > 0)
+        close(fds[--count]);
+    return errnum;
 }
 
 static int start_with(const struct os_shims *where, const struct shim_spec *spec,
                       struct os_shim *shim, struct err *err)
 {
-    int sockets[SHIM_LISTEN_MAX];
-    uint32_t count = 0;
     int ends[2];
     int spec_fd = -1;
     int errnum;
-    char *text;
-    size_t len;
-    int rc = encode(spec, &text, &len, err);
+    int rc = write_spec(spec, &spec_fd, err);
 
-    if (rc != ERR_NONE)
-        return rc;
-    rc = spec_file(spec->instance, text, len, &spec_fd, err);
-    explicit_bzero(text, len);
-    free(text);
     if (rc != ERR_NONE)
         return rc;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0) {
         close(spec_fd);
         return err_errno(err, ERR_IO, errno, "start %s: create a socket", spec->instance);
     }
-    errnum = move_up(&spec_fd);
-    if (errnum == 0)
-        errnum = move_up(&ends[1]);
-    if (errnum == 0)
-        errnum = copy_sockets(spec, sockets, &count);
-    if (errnum == 0)
-        errnum =
-            spawn(where->program, spec->instance, spec_fd, ends[1], sockets, count, &shim->starter);
-    while (count > 0)
-        close(sockets[--count]);
+    shim->fd = ends[0];
+    errnum = spawn_with_copies(where->program, spec, spec_fd, ends[1], &shim->starter);
     close(spec_fd);
     close(ends[1]);
-    if (errnum != 0) {
-        close(ends[0]);
+    if (errnum != 0)
         return err_errno(err, errnum == ENOENT ? ERR_NOTFOUND : ERR_IO, errnum, "run %s",
                          where->program);
-    }
-    shim->fd = ends[0];
     return ERR_NONE;
 }
 
@@ -180,28 +147,18 @@ int os_shim_start(const struct os_shims *where, const struct shim_spec *spec,
     struct shim_spec whole;
     char dir[OS_SHIM_PATH];
     char log_dir[OS_SHIM_PATH];
-    struct os_shim *shim;
+    struct os_shim *shim = NULL;
     int rc = complete(where, spec, &whole, dir, log_dir, err);
 
-    if (rc != ERR_NONE)
-        return rc;
-    shim = calloc(1, sizeof *shim);
+    if (rc == ERR_NONE)
+        rc = os_shim_new(where, spec->instance, &shim, err);
     if (shim == NULL)
-        return err_set(err, ERR_NOMEM, "start %s: out of memory", spec->instance);
-    snprintf(shim->last.instance, sizeof shim->last.instance, "%s", spec->instance);
+        return rc;
     shim->last.generation = spec->generation;
-    rc = os_shim_open_folder(where, spec->instance, &shim->dir, err);
-    if (rc != ERR_NONE)
-        goto err_after_calloc;
     rc = start_with(where, &whole, shim, err);
-    if (rc != ERR_NONE)
-        goto err_after_open;
-    *result = shim;
-    return ERR_NONE;
-
-err_after_open:
-    close(shim->dir);
-err_after_calloc:
-    free(shim);
+    if (rc == ERR_NONE)
+        *result = shim;
+    else
+        os_shim_close(shim);
     return rc;
 }

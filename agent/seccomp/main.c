@@ -91,15 +91,8 @@ static const char *const refused[] = {
     "vhangup",
     "vm86",
     "vm86old",
+    NULL,
 };
-
-static bool is_refused(const char *name)
-{
-    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
-        if (strcmp(name, refused[i]) == 0)
-            return true;
-    return false;
-}
 
 /* Namespaces of its own would give a workload the privileges that the filter is to keep from it.
  * clone3's flags lie in memory, where a filter cannot see them: with ENOSYS the C library takes
@@ -127,7 +120,7 @@ static int add_number(scmp_filter_ctx filter, uint32_t arch, int number, uint32_
     } else if (strcmp(name, "clone") == 0) {
         rc = add_clone(filter);
     } else if (strcmp(name, "clone3") != 0) {
-        action = is_refused(name) ? SCMP_ACT_ERRNO(EPERM) : SCMP_ACT_ALLOW;
+        action = text_list_has(refused, name) ? SCMP_ACT_ERRNO(EPERM) : SCMP_ACT_ALLOW;
         rc = seccomp_rule_add(filter, action, seccomp_syscall_resolve_name(name), 0);
     }
     free(name);

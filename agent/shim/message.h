@@ -13,9 +13,8 @@
 bool shim_message_send(int socket, const char *text, size_t len, const int *fds, size_t count);
 
 /* As recvmsg without waiting; returns the true length of what came, also where it is more than
- * @size. At most @max <= SHIM_LISTEN_MAX descriptors are received into @fds, the caller's to close;
- * *count says how many. */
-ssize_t shim_message_receive(int socket, char *text, size_t size, int *fds, size_t max,
+ * @size. Descriptors are received into @fds, the caller's to close; *count says how many. */
+ssize_t shim_message_receive(int socket, char *text, size_t size, int fds[SHIM_LISTEN_MAX],
                              size_t *count);
 
 #endif

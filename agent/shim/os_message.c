@@ -27,7 +27,7 @@ bool shim_message_send(int socket, const char *text, size_t len, const int *fds,
     return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)len;
 }
 
-ssize_t shim_message_receive(int socket, char *text, size_t size, int *fds, size_t max,
+ssize_t shim_message_receive(int socket, char *text, size_t size, int fds[SHIM_LISTEN_MAX],
                              size_t *count)
 {
     union control control;
@@ -35,12 +35,11 @@ ssize_t shim_message_receive(int socket, char *text, size_t size, int *fds, size
     struct msghdr message = {.msg_iov = &part,
                              .msg_iovlen = 1,
                              .msg_control = control.bytes,
-                             /* Without room to align: what is more than @max the kernel closes. */
-                             .msg_controllen = CMSG_LEN(sizeof *fds * max)};
+                             /* Without room to align: the kernel closes what does not fit. */
+                             .msg_controllen = CMSG_LEN(sizeof *fds * SHIM_LISTEN_MAX)};
     const struct cmsghdr *header;
     ssize_t n;
 
-    assert(max <= SHIM_LISTEN_MAX);
     *count = 0;
     n = recvmsg(socket, &message, MSG_DONTWAIT | MSG_TRUNC | MSG_CMSG_CLOEXEC);
     header = n >= 0 ? CMSG_FIRSTHDR(&message) : NULL;

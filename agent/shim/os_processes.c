@@ -62,6 +62,13 @@ uint64_t shim_process_ticks(pid_t pid)
     return read_stat(pid, &p) ? p.ticks : 0;
 }
 
+pid_t shim_process_parent(pid_t pid)
+{
+    struct process p;
+
+    return read_stat(pid, &p) ? p.parent : 0;
+}
+
 /* The next process in @proc; false at the end. */
 static bool next_process(DIR *proc, struct process *p)
 {

@@ -25,14 +25,11 @@
 
 static int write_pid(const char *cgroup)
 {
-    char path[4096];
+    char path[PATH_MAX];
     char text[16];
-    int n = snprintf(path, sizeof path, "%s/cgroup.procs", cgroup);
 
-    if (n < 0 || (size_t)n >= sizeof path) {
-        errno = ENAMETOOLONG;
+    if (os_path_format(path, NULL, "%s/cgroup.procs", cgroup) != ERR_NONE)
         return -1;
-    }
     snprintf(text, sizeof text, "%d", (int)getpid());
     return os_file_set(AT_FDCWD, path, text) ? 0 : -1;
 }
@@ -273,16 +270,6 @@ __attribute__((noreturn)) static void run_child(const struct shim_spec *spec,
     _exit(127);
 }
 
-static ssize_t read_report(int report, struct failure *failure)
-{
-    ssize_t n;
-
-    do
-        n = read(report, failure, sizeof *failure);
-    while (n < 0 && errno == EINTR);
-    return n;
-}
-
 static void reap(pid_t child)
 {
     while (waitpid(child, NULL, __WALL) < 0 && errno == EINTR)
@@ -308,7 +295,7 @@ int shim_process_start(const struct shim_spec *spec, const char *const *argv, in
         run_child(spec, argv, birth);
     *errnum = errno;
     close(report[1]);
-    n = child > 0 ? read_report(report[0], &failure) : 0;
+    n = child > 0 ? os_read_all(report[0], &failure, sizeof failure) : 0;
     close(report[0]);
     if (child < 0)
         return err_errno(err, ERR_IO, *errnum, "fork for %s", spec->instance);

@@ -17,6 +17,7 @@ int shim_process_start(const struct shim_spec *spec, const char *const *argv, in
 
 /* The start time of @pid in clock ticks since boot; 0: there is no such process. */
 uint64_t shim_process_ticks(pid_t pid);
+pid_t shim_process_parent(pid_t pid); /* 0 likewise */
 
 /* Sends @signal to every descendant of this process, which must be a child subreaper, except @but;
  * returns how many were there. Processes that are dead already and wait to be reaped do not count.

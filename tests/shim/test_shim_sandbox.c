@@ -183,7 +183,7 @@ static struct os_cgroup *open_cgroups(void)
 
     assert_int_equal(os_cgroup_open(BASE, &cgroup, missing, NULL), ERR_NONE);
     /* What this machine lacks it must say. */
-    assert_int_equal(os_cgroup_version(cgroup) == 0 || !os_cgroup_has(cgroup, OS_CGROUP_MEMORY) ||
+    assert_int_equal(!os_cgroup_has(cgroup, OS_CGROUP_MEMORY) ||
                          !os_cgroup_has(cgroup, OS_CGROUP_CPU) ||
                          !os_cgroup_has(cgroup, OS_CGROUP_PIDS),
                      missing[0] != '\0');
