@@ -35,9 +35,25 @@ static uint8_t own_role(const struct trust *trust)
     return trust->self->config->role == CONFIG_WITNESS ? VALUE_ROLE_WITNESS : VALUE_ROLE_AGENT;
 }
 
+/* Saves the public key last, because its presence means that the cluster exists. */
+static int save_membership(struct trust *trust, const struct keys_epoch *epoch,
+                           const struct keys_admission *admission,
+                           const uint8_t cluster_key[KEYS_PUBLIC], struct err *err)
+{
+    struct keystore_epochs epochs = {.count = 1, .epochs = {*epoch}};
+    int rc = keystore_save_epochs(trust->persist->keys, &epochs, err);
+
+    if (rc == ERR_NONE)
+        rc = keystore_save_admission(trust->persist->keys, admission, err);
+    if (rc == ERR_NONE)
+        rc = keystore_save_cluster_key(trust->persist->keys, cluster_key, err);
+    keys_wipe(&epochs, sizeof epochs);
+    return rc;
+}
+
 int trust_create_cluster(struct trust *trust, struct err *err)
 {
-    struct keystore_epochs epochs = {.count = 1};
+    struct keys_epoch epoch = {.number = 1};
     struct keys_admission admission = {.serial = 1};
     struct keys_identity cluster;
     int rc;
@@ -60,19 +76,13 @@ int trust_create_cluster(struct trust *trust, struct err *err)
     snprintf(admission.name, sizeof admission.name, "%s", trust->self->name);
     admission.role = own_role(trust);
     keys_sign_admission(&cluster, &admission);
-    epochs.epochs[0].number = 1;
-    keys_random(epochs.epochs[0].secret, sizeof epochs.epochs[0].secret);
-    keys_sign_epoch(&cluster, &epochs.epochs[0]);
-    /* Save the public key last, because its presence means that the cluster exists. */
+    keys_random(epoch.secret, sizeof epoch.secret);
+    keys_sign_epoch(&cluster, &epoch);
     rc = keystore_save_cluster(trust->persist->keys, &cluster, err);
     if (rc == ERR_NONE)
-        rc = keystore_save_epochs(trust->persist->keys, &epochs, err);
-    if (rc == ERR_NONE)
-        rc = keystore_save_admission(trust->persist->keys, &admission, err);
-    if (rc == ERR_NONE)
-        rc = keystore_save_cluster_key(trust->persist->keys, cluster.public_key, err);
+        rc = save_membership(trust, &epoch, &admission, cluster.public_key, err);
     keys_wipe(&cluster, sizeof cluster);
-    keys_wipe(&epochs, sizeof epochs);
+    keys_wipe(&epoch, sizeof epoch);
     if (rc == ERR_NONE)
         rc = trust->activate(trust->context, err);
     if (rc == ERR_NONE)
@@ -283,20 +293,6 @@ void trust_join_configured(struct trust *trust)
         (void)begin_joining(trust, &joining, NULL);
 }
 
-static int save_welcome(struct trust *trust, const struct join_welcome *welcome, struct err *err)
-{
-    struct keystore_epochs epochs = {.count = 1, .epochs = {welcome->epoch}};
-    int rc;
-
-    rc = keystore_save_epochs(trust->persist->keys, &epochs, err);
-    if (rc == ERR_NONE)
-        rc = keystore_save_admission(trust->persist->keys, &welcome->admission, err);
-    if (rc == ERR_NONE)
-        rc = keystore_save_cluster_key(trust->persist->keys, welcome->cluster_key, err);
-    keys_wipe(&epochs, sizeof epochs);
-    return rc;
-}
-
 void trust_handle_join_reply(struct trust *trust, const struct os_udp_datagram *datagram)
 {
     struct joining *joining = trust->joining;
@@ -320,7 +316,7 @@ void trust_handle_join_reply(struct trust *trust, const struct os_udp_datagram *
         end_joining(joining, rc, err.text);
         return;
     }
-    rc = save_welcome(trust, &welcome, &err);
+    rc = save_membership(trust, &welcome.epoch, &welcome.admission, welcome.cluster_key, &err);
     if (rc == ERR_NONE)
         rc = trust->activate(trust->context, &err);
     if (rc == ERR_NONE) {
