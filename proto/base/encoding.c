@@ -58,6 +58,15 @@ size_t utf8_sequence(const char *text, size_t len)
     return n;
 }
 
+size_t utf8_valid_length(const char *text, size_t len)
+{
+    size_t at = 0, n;
+
+    while (at < len && (n = utf8_sequence(text + at, len - at)) > 0)
+        at += n;
+    return at;
+}
+
 size_t base64_encode(enum base64_variant variant, const void *bytes, size_t size, char *text)
 {
     const uint8_t *in = bytes;

@@ -19,6 +19,9 @@ const char *size_format(uint64_t bytes, char text[SIZE_TEXT]);
  * overlong, a surrogate or cut off. */
 size_t utf8_sequence(const char *text, size_t len);
 
+/* The length of the longest prefix of the @len bytes that is valid UTF-8. */
+size_t utf8_valid_length(const char *text, size_t len);
+
 enum base64_variant {
     BASE64_STANDARD, /* RFC 4648 section 4, with padding */
     BASE64_URL,      /* section 5, without padding */

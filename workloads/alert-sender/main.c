@@ -18,10 +18,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/sys/os_file.h"
 #include "workloads/alert-sender/channel.h"
+#include "workloads/lib/clock.h"
 #include "workloads/lib/emit.h"
 #include "workloads/lib/http/service.h"
 #include "workloads/lib/stop.h"
@@ -34,7 +34,6 @@ enum test { TEST_NONE, TEST_WANTED, TEST_DONE };
 struct sender {
     struct service service;
     struct channels channels;
-    const char *agent;
     char file[4096]; /* stores the alerts that were sent */
     char url[512];
     int64_t poll_s;
@@ -125,28 +124,20 @@ static void load_sent(struct sender *sender)
 
 /* ---- sending ---- */
 
-static int64_t monotonic_seconds(void)
-{
-    struct timespec now = {0};
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
-}
-
 static void notify_channel(struct sender *sender, struct channel *channel, const json_t *alerts)
 {
     struct news news;
 
     if (!news_find(alerts, channel->sent, &news))
         return;
-    if (schedule_is_due(&channel->schedule, monotonic_seconds(), news_count(&news))) {
+    if (schedule_is_due(&channel->schedule, now_us() / 1000000, news_count(&news))) {
         if (channel_send(&sender->channels, channel, &news)) {
             json_decref(channel->sent);
             channel->sent = json_incref(news.sent);
             save_sent(sender);
             schedule_delivered(&channel->schedule);
         } else { /* + 1: the clock is rounded down */
-            schedule_failed(&channel->schedule, monotonic_seconds() + 1, channel->retry_after_s);
+            schedule_failed(&channel->schedule, now_us() / 1000000 + 1, channel->retry_after_s);
         }
         log_sent(sender, channel, news_count(&news));
     }
@@ -241,19 +232,15 @@ static int configure_sender(struct sender *sender)
     static const struct metric_spec spec = {
         METRIC_COUNTER, "alert_messages_total", "Messages to people", labels, NULL, 0};
     struct env *env = &sender->service.env;
-    struct err err;
+    const char *agent = env_string(env, "AGENT", "http://127.0.0.1:8800");
 
-    sender->agent = env_string(env, "AGENT", "http://127.0.0.1:8800");
     sender->poll_s = env_int(env, "POLL_INTERVAL", 5, 1, 3600);
-    snprintf(sender->url, sizeof sender->url, "%.480s/v1/alerts", sender->agent);
+    snprintf(sender->url, sizeof sender->url, "%.480s/v1/alerts", agent);
     snprintf(sender->file, sizeof sender->file, "%.4000s/told.json", env_string(env, "HOME", "."));
     channels_configure(&sender->channels, env);
     /* a test uses all channels */
     sender->service.config.timeout_s = (2 * CHANNELS_MAX + 1) * CHANNEL_TIMEOUT_S;
-    if (metrics_family(sender->service.metrics, &spec, &sender->messages, &err) == ERR_NONE)
-        return 0;
-    fprintf(stderr, "alert-sender: %s\n", err.text);
-    return 1;
+    return service_declare(&sender->service, &spec, 1, &sender->messages);
 }
 
 static void run_sender(struct sender *sender)

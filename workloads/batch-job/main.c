@@ -43,11 +43,6 @@ struct batch {
     double seconds;
 };
 
-static double monotonic_seconds(void)
-{
-    return (double)now_us() / 1e6;
-}
-
 static int configure(struct batch *batch)
 {
     struct env env;
@@ -118,7 +113,7 @@ static bool work(struct batch *batch, int64_t number)
 
 static void run(struct batch *batch)
 {
-    double start = monotonic_seconds();
+    int64_t start = now_us();
 
     log_count(batch, "Batch started", NULL, 0);
     for (int64_t number = 1; number <= batch->records; number++) {
@@ -134,7 +129,7 @@ static void run(struct batch *batch)
         if (number % PROGRESS_EVERY == 0)
             log_count(batch, "Progress", "processed", number);
     }
-    batch->seconds = monotonic_seconds() - start;
+    batch->seconds = (double)(now_us() - start) / 1e6;
 }
 
 static bool succeeded(const struct batch *batch)
@@ -164,40 +159,29 @@ static void log_end_of_run(struct batch *batch)
     log_end(batch->log);
 }
 
-static int set_gauge(struct metrics *metrics, const char *name, const char *help, double value,
-                     struct err *err)
-{
-    struct metric_family *family;
-    int rc = metrics_family(metrics, &(struct metric_spec){METRIC_GAUGE, name, help, NULL, NULL, 0},
-                            &family, err);
-
-    if (rc == ERR_NONE)
-        metric_set(metric_of(family), value);
-    return rc;
-}
-
 static int fill_metrics(const struct batch *batch, struct metrics *metrics, struct err *err)
 {
     static const char *const by_result[] = {"result", NULL};
-    static const struct metric_spec records = {
-        METRIC_GAUGE, "batch_job_records", "Records of the last run by result", by_result, NULL, 0};
-    struct metric_family *family;
-    int rc = metrics_family(metrics, &records, &family, err);
+    static const struct metric_spec specs[] = {
+        {METRIC_GAUGE, "batch_job_records", "Records of the last run by result", by_result, NULL,
+         0},
+        {METRIC_GAUGE, "batch_job_success", "1 when the last run succeeded, else 0", NULL, NULL, 0},
+        {METRIC_GAUGE, "batch_job_duration_seconds", "Duration of the last run", NULL, NULL, 0},
+        {METRIC_GAUGE, "batch_job_last_run_timestamp_seconds",
+         "End of the last run, in seconds since 1970", NULL, NULL, 0},
+    };
+    struct metric_family *families[4];
+    int rc = metrics_families(metrics, specs, 4, families, err);
 
     if (rc != ERR_NONE)
         return rc;
-    metric_set(metric_with(family, (const char *const[]){"success"}),
+    metric_set(metric_with(families[0], (const char *const[]){"success"}),
                (double)(batch->done - batch->failed));
-    metric_set(metric_with(family, (const char *const[]){"failed"}), (double)batch->failed);
-    rc = set_gauge(metrics, "batch_job_success", "1 when the last run succeeded, else 0",
-                   succeeded(batch), err);
-    if (rc == ERR_NONE)
-        rc = set_gauge(metrics, "batch_job_duration_seconds", "Duration of the last run",
-                       batch->seconds, err);
-    if (rc == ERR_NONE)
-        rc = set_gauge(metrics, "batch_job_last_run_timestamp_seconds",
-                       "End of the last run, in seconds since 1970", (double)time(NULL), err);
-    return rc;
+    metric_set(metric_with(families[0], (const char *const[]){"failed"}), (double)batch->failed);
+    metric_set(metric_of(families[1]), succeeded(batch));
+    metric_set(metric_of(families[2]), batch->seconds);
+    metric_set(metric_of(families[3]), (double)time(NULL));
+    return ERR_NONE;
 }
 
 static int leave_metrics(const struct batch *batch, struct err *err)

@@ -97,9 +97,8 @@ static int declare_metrics(struct fulfillment *fulfillment)
     };
     struct metric_family *families[3];
 
-    for (size_t i = 0; i < 3; i++)
-        if (app_family(&fulfillment->app, &specs[i], &families[i]) != 0)
-            return 1;
+    if (service_declare(&fulfillment->app.service, specs, 3, families) != 0)
+        return 1;
     fulfillment->created = metric_of(families[0]);
     fulfillment->skipped = metric_of(families[1]);
     fulfillment->duration = metric_of(families[2]);

@@ -67,27 +67,15 @@ void emit_key(struct out *o, const char *key)
 static size_t put_special(struct out *o, const char *text, size_t len)
 {
     static const char hex[] = "0123456789abcdef";
+    static const char letters[] = {
+        ['"'] = '"', ['\\'] = '\\', ['\n'] = 'n', ['\r'] = 'r', ['\t'] = 't'};
     unsigned char c = (unsigned char)*text;
     size_t n;
 
-    switch (c) {
-    case '"':
-        out_bytes(o, "\\\"", 2);
+    if (c < sizeof letters && letters[c] != '\0') {
+        const char escape[] = {'\\', letters[c]};
+        out_bytes(o, escape, sizeof escape);
         return 1;
-    case '\\':
-        out_bytes(o, "\\\\", 2);
-        return 1;
-    case '\n':
-        out_bytes(o, "\\n", 2);
-        return 1;
-    case '\r':
-        out_bytes(o, "\\r", 2);
-        return 1;
-    case '\t':
-        out_bytes(o, "\\t", 2);
-        return 1;
-    default:
-        break;
     }
     if (c < 0x20 || c == 0x7f) {
         const char escape[] = {'\\', 'u', '0', '0', hex[c >> 4], hex[c & 15]};

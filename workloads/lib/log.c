@@ -246,6 +246,15 @@ void log_line(struct log *log, enum log_level level, const char *message)
         log_end(log);
 }
 
+void log_text(struct log *log, enum log_level level, const char *message, const char *key,
+              const char *text)
+{
+    if (log_begin(log, level, message) == NULL)
+        return;
+    emit_key_string(&log->line, key, text);
+    log_end(log);
+}
+
 uint64_t log_lost(struct log *log)
 {
     uint64_t lost;

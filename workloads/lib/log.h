@@ -55,6 +55,9 @@ void log_end(struct log *log);
 
 /* A line without further members. */
 void log_line(struct log *log, enum log_level level, const char *message);
+/* A line with the one further member @key. */
+void log_text(struct log *log, enum log_level level, const char *message, const char *key,
+              const char *text);
 
 void log_flush(struct log *log);
 

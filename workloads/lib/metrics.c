@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/base/id.h"
+#include "proto/base/text.h"
 
 const double metric_seconds[] = {.005, .01, .025, .05, .075, .1, .25, .5, .75, 1, 2.5, 5, 7.5, 10};
 const size_t metric_seconds_count = sizeof metric_seconds / sizeof metric_seconds[0];
@@ -17,7 +17,6 @@ const size_t metric_seconds_count = sizeof metric_seconds / sizeof metric_second
 struct metric {
     struct metric *next;
     const struct metric_family *family;
-    uint64_t hash;
     /* Label values: the inside of the braces as it is printed, `method="GET",status="200"`. */
     char *labels;
     _Atomic uint64_t value;     /* bits of a double; a histogram's sum */
@@ -115,12 +114,9 @@ int metrics_family(struct metrics *metrics, const struct metric_spec *spec,
                    struct metric_family **out, struct err *err)
 {
     struct metric_family *family;
-    size_t label_count = 0;
-    int rc;
+    size_t label_count = text_list_count(spec->labels);
+    int rc = check_spec(spec, label_count, err);
 
-    while (spec->labels != NULL && spec->labels[label_count] != NULL)
-        label_count++;
-    rc = check_spec(spec, label_count, err);
     if (rc != ERR_NONE)
         return rc;
     for (family = metrics->first; family != NULL; family = family->next)
@@ -141,13 +137,14 @@ int metrics_family(struct metrics *metrics, const struct metric_spec *spec,
     return ERR_NONE;
 }
 
-static uint64_t hash_values(const struct metric_family *family, const char *const *values)
+int metrics_families(struct metrics *metrics, const struct metric_spec *specs, size_t count,
+                     struct metric_family **out, struct err *err)
 {
-    uint64_t hash = 0;
+    int rc = ERR_NONE;
 
-    for (size_t i = 0; i < family->label_count; i++)
-        hash = hash64_mix(hash, hash64_string(values[i]));
-    return hash;
+    for (size_t i = 0; i < count && rc == ERR_NONE; i++)
+        rc = metrics_family(metrics, &specs[i], &out[i], err);
+    return rc;
 }
 
 /* HELP texts and label values: backslash, newline and, in values, the quote. */
@@ -186,7 +183,7 @@ static char *print_labels(const struct metric_family *family, const char *const 
     return o.data;
 }
 
-static struct metric *new_series(struct metric_family *family, uint64_t hash, char *labels)
+static struct metric *new_series(struct metric_family *family, char *labels)
 {
     size_t buckets = family->spec.type == METRIC_HISTOGRAM ? family->spec.bound_count + 1 : 0;
     struct metric *metric = calloc(1, sizeof *metric + buckets * sizeof metric->buckets[0]);
@@ -194,7 +191,6 @@ static struct metric *new_series(struct metric_family *family, uint64_t hash, ch
     if (metric == NULL)
         return NULL;
     metric->family = family;
-    metric->hash = hash;
     metric->labels = labels;
     *family->last = metric;
     family->last = &metric->next;
@@ -204,29 +200,19 @@ static struct metric *new_series(struct metric_family *family, uint64_t hash, ch
 
 struct metric *metric_with(struct metric_family *family, const char *const *values)
 {
-    uint64_t hash = hash_values(family, values);
+    char *labels = print_labels(family, values);
     struct metric *metric;
-    char *labels = NULL;
 
+    if (labels == NULL)
+        return NULL;
     pthread_mutex_lock(&family->owner->lock);
-    for (metric = family->first; metric != NULL; metric = metric->next) {
-        if (metric->hash != hash)
-            continue;
-        /* Values may come from outside, and the hash is not made against enemies. */
-        if (labels == NULL)
-            labels = print_labels(family, values);
-        if (labels == NULL || strcmp(labels, metric->labels) == 0)
-            break;
-    }
+    metric = family->first;
+    while (metric != NULL && strcmp(labels, metric->labels) != 0)
+        metric = metric->next;
     if (metric == NULL && family->series_count < METRIC_SERIES_MAX) {
-        if (labels == NULL)
-            labels = print_labels(family, values);
-        if (labels != NULL)
-            metric = new_series(family, hash, labels);
+        metric = new_series(family, labels);
         if (metric != NULL)
             labels = NULL;
-    } else if (labels == NULL) {
-        metric = NULL;
     }
     pthread_mutex_unlock(&family->owner->lock);
     free(labels);

@@ -51,6 +51,10 @@ void metrics_free(struct metrics *metrics); /* NULL is allowed */
 int metrics_family(struct metrics *metrics, const struct metric_spec *spec,
                    struct metric_family **out, struct err *err);
 
+/* metrics_family for each of @count @specs, until one fails. */
+int metrics_families(struct metrics *metrics, const struct metric_spec *specs, size_t count,
+                     struct metric_family **out, struct err *err);
+
 /* The series with these label values (as many as the family has label names; copied), made when it
  * is new. NULL when the family is full or memory is out; the functions below ignore NULL, so that
  * a program goes on without that series. */

@@ -429,6 +429,25 @@ bool scan_end(struct scan *in)
     return true;
 }
 
+bool scan_texts(struct span json, const struct scan_text *texts)
+{
+    struct scan in;
+    struct span key;
+
+    scan_begin(&in, json.at, json.len);
+    (void)scan_object(&in);
+    while (scan_member(&in, &key)) {
+        const struct scan_text *wanted = texts;
+        while (wanted->key != NULL && !span_is(key, wanted->key))
+            wanted++;
+        if (wanted->key != NULL)
+            (void)scan_string(&in, wanted->text, wanted->size);
+        else
+            (void)scan_skip(&in);
+    }
+    return scan_end(&in);
+}
+
 void scan_error(const struct scan *in, char *text, size_t size)
 {
     snprintf(text, size, "byte %zu: %s", (size_t)(in->at - in->begin),

@@ -76,6 +76,16 @@ bool scan_raw(struct scan *in, struct span *raw);
 /* True when the text ended where it should and nothing was wrong. */
 bool scan_end(struct scan *in);
 
+struct scan_text {
+    const char *key; /* NULL ends a list of them */
+    char *text;      /* stays as it is without that member */
+    size_t size;
+};
+
+/* Reads these strings of the object that is all of @json, and skips its other members. False: it is
+ * not well-formed, or scan_string refuses one. */
+bool scan_texts(struct span json, const struct scan_text *texts);
+
 /* Declares that the value just read is wrong for a reason of the caller's; a literal. */
 void scan_wrong(struct scan *in, const char *why);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/encoding.h"
 #include "proto/base/id.h"
 
 /* Offsets in "vv-tttttttttttttttttttttttttttttttt-ssssssssssssssss-ff". */
@@ -29,11 +30,6 @@ static bool take_hex(const char *text, size_t count, bool zeros, char *to)
     return nonzero || zeros;
 }
 
-static unsigned char nibble(char c)
-{
-    return (unsigned char)(c <= '9' ? c - '0' : c - 'a' + 10);
-}
-
 bool trace_parse(const char *text, size_t len, struct trace *trace)
 {
     struct trace read;
@@ -51,7 +47,7 @@ bool trace_parse(const char *text, size_t len, struct trace *trace)
         !take_hex(text + AT_SPAN, 16, false, read.span_id) ||
         !take_hex(text + AT_FLAGS, 2, true, flags))
         return false;
-    read.flags = (unsigned char)(nibble(flags[0]) << 4 | nibble(flags[1]));
+    read.flags = (unsigned char)(hex_digit(flags[0]) * 16 + hex_digit(flags[1]));
     *trace = read;
     return true;
 }

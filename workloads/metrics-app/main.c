@@ -4,17 +4,15 @@
  *     REQUESTS_MIN, REQUESTS_MAX  requests in a batch (10, 50)
  *
  * and the variables of workloads/lib/http/service.h; PORT is 8000. */
-#include <stdio.h>
-
 #include "workloads/lib/emit.h"
 #include "workloads/lib/random.h"
 #include "workloads/lib/http/service.h"
 #include "workloads/lib/stop.h"
 
+enum { REQUESTS, DURATION, ACTIVE, ERRORS, FAMILIES };
+
 struct traffic {
-    struct metric_family *requests;
-    struct metric_family *duration;
-    struct metric_family *errors;
+    struct metric_family *families[FAMILIES];
     struct metric *active;
     struct rng rng;
     int64_t interval_us;
@@ -44,10 +42,10 @@ static void simulate_request(struct traffic *traffic)
     while (draw >= outcomes[i].percent)
         draw -= outcomes[i++].percent;
     values[2] = outcomes[i].status;
-    metric_observe(metric_with(traffic->duration, values), 0.01 + rng_unit(rng) * 1.99);
-    metric_add(metric_with(traffic->requests, values), 1);
+    metric_observe(metric_with(traffic->families[DURATION], values), 0.01 + rng_unit(rng) * 1.99);
+    metric_add(metric_with(traffic->families[REQUESTS], values), 1);
     if (outcomes[i].error)
-        metric_add(metric_with(traffic->errors, values), 1);
+        metric_add(metric_with(traffic->families[ERRORS], values), 1);
 }
 
 static void simulate_batch(struct traffic *traffic, struct log *log)
@@ -67,26 +65,22 @@ static void simulate_batch(struct traffic *traffic, struct log *log)
     log_end(log);
 }
 
-static int declare_metrics(struct traffic *traffic, struct metrics *metrics, struct err *err)
+static int declare_metrics(struct traffic *traffic, struct service *service)
 {
     static const char *const by_request[] = {"method", "endpoint", "status", NULL};
     static const char *const by_endpoint[] = {"method", "endpoint", NULL};
-    const struct metric_spec specs[] = {
+    const struct metric_spec specs[FAMILIES] = {
         {METRIC_COUNTER, "http_requests_total", "Total HTTP requests", by_request, NULL, 0},
         {METRIC_HISTOGRAM, "http_request_duration_seconds", "HTTP request duration in seconds",
          by_endpoint, metric_seconds, metric_seconds_count},
         {METRIC_GAUGE, "http_active_connections", "Number of active connections", NULL, NULL, 0},
         {METRIC_COUNTER, "http_errors_total", "Total HTTP errors", by_request, NULL, 0},
     };
-    struct metric_family *active;
+    int status = service_declare(service, specs, FAMILIES, traffic->families);
 
-    if (metrics_family(metrics, &specs[0], &traffic->requests, err) != ERR_NONE ||
-        metrics_family(metrics, &specs[1], &traffic->duration, err) != ERR_NONE ||
-        metrics_family(metrics, &specs[2], &active, err) != ERR_NONE ||
-        metrics_family(metrics, &specs[3], &traffic->errors, err) != ERR_NONE)
-        return err->code;
-    traffic->active = metric_of(active);
-    return ERR_NONE;
+    if (status == 0)
+        traffic->active = metric_of(traffic->families[ACTIVE]);
+    return status;
 }
 
 static void configure(struct traffic *traffic, struct env *env)
@@ -108,19 +102,15 @@ int main(void)
     };
     struct traffic traffic = {0};
     struct service service;
-    struct err err;
     int status = service_init(&service, "metrics-app", 8000);
 
     if (status != 0)
         goto out;
     configure(&traffic, &service.env);
     random_seed(&traffic.rng);
-    if (declare_metrics(&traffic, service.metrics, &err) != ERR_NONE) {
-        fprintf(stderr, "metrics-app: %s\n", err.text);
-        status = 1;
-        goto out;
-    }
-    status = service_start(&service, routes, COUNT(routes), NULL, false);
+    status = declare_metrics(&traffic, &service);
+    if (status == 0)
+        status = service_start(&service, routes, COUNT(routes), NULL, false);
     if (status != 0)
         goto out;
     do

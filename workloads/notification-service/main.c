@@ -7,7 +7,6 @@
  *
  * and the variables of workloads/orders/app.h; DELAY_MIN and DELAY_MAX are 0, PORT is 8003. */
 #include <limits.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -133,9 +132,8 @@ static int declare_metrics(struct notifications *notifications)
         [NOTICE_ORDER] = 0, [NOTICE_PAID] = 1, [NOTICE_FAILED] = 1, [NOTICE_SHIPPED] = 2};
     struct metric_family *families[2];
 
-    for (size_t i = 0; i < 2; i++)
-        if (app_family(&notifications->app, &specs[i], &families[i]) != 0)
-            return 1;
+    if (service_declare(&notifications->app.service, specs, 2, families) != 0)
+        return 1;
     for (size_t type = 0; type < NOTICE_TYPES; type++) {
         struct topic *topic = &notifications->topics[topic_of[type]];
         const char *const values[] = {notice_type_names[type], topic->name};
@@ -207,10 +205,8 @@ int main(void)
         program = choose_sink(&notifications);
         status = declare_metrics(&notifications);
     }
-    if (status == 0 && sink_new(&notifications.sink, program, &err) != ERR_NONE) {
-        fprintf(stderr, "notification-service: %s\n", err.text);
-        status = 1;
-    }
+    if (status == 0 && sink_new(&notifications.sink, program, &err) != ERR_NONE)
+        status = service_fail(&notifications.app.service, &err);
     notifications.app.worker_goal = TOPICS;
     if (status == 0)
         status = app_start(&notifications.app);

@@ -20,7 +20,7 @@
 #define LINE_MAX_BYTES 4096
 
 struct sink {
-    char *program;
+    const char *program;
     pthread_mutex_t lock;
     pid_t child; /* 0: it does not run */
     int to;      /* its standard input */
@@ -38,13 +38,7 @@ int sink_new(struct sink **out, const char *program, struct err *err)
     if (sink == NULL)
         return err_set(err, ERR_NOMEM, "make the sink of notifications");
     pthread_mutex_init(&sink->lock, NULL);
-    if (program != NULL) {
-        sink->program = strdup(program);
-        if (sink->program == NULL) {
-            sink_free(sink);
-            return err_set(err, ERR_NOMEM, "make the sink of notifications");
-        }
-    }
+    sink->program = program;
     *out = sink;
     return ERR_NONE;
 }
@@ -68,13 +62,12 @@ void sink_free(struct sink *sink)
         return;
     end_child(sink);
     pthread_mutex_destroy(&sink->lock);
-    free(sink->program);
     free(sink);
 }
 
 static int spawn(struct sink *sink, int in, int out_fd)
 {
-    char *const argv[] = {sink->program, NULL};
+    char *const argv[] = {(char *)sink->program, NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     sigset_t none;
@@ -120,7 +113,6 @@ static int start_child(struct sink *sink, struct err *err)
     close(out_pipe[1]);
     sink->to = in[1];
     sink->from = out_pipe[0];
-    sink->line.len = 0;
     if (rc == 0)
         return ERR_NONE;
     close(sink->to);
@@ -185,22 +177,13 @@ static enum job_end understand(struct sink *sink, const struct notice *notice, s
     char id[NOTICE_ID_TEXT] = "";
     char result[16] = "";
     char reason[256] = "";
-    struct scan in;
-    struct span key;
+    const struct scan_text texts[] = {{"id", id, sizeof id},
+                                      {"result", result, sizeof result},
+                                      {"reason", reason, sizeof reason},
+                                      {0}};
 
-    scan_begin(&in, sink->line.text, sink->line.len);
-    if (scan_object(&in))
-        while (scan_member(&in, &key)) {
-            if (span_is(key, "id"))
-                (void)scan_string(&in, id, sizeof id);
-            else if (span_is(key, "result"))
-                (void)scan_string(&in, result, sizeof result);
-            else if (span_is(key, "reason"))
-                (void)scan_string(&in, reason, sizeof reason);
-            else
-                (void)scan_skip(&in);
-        }
-    if (!scan_end(&in) || strcmp(id, notice->id) != 0) {
+    if (!scan_texts((struct span){sink->line.text, sink->line.len}, texts) ||
+        strcmp(id, notice->id) != 0) {
         end_child(sink);
         err_set(err, ERR_INVALID, "%s answered with something else", sink->program);
         return JOB_LATER;

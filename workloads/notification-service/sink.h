@@ -8,7 +8,7 @@
 
 struct sink;
 
-/* @program: the path of notify-smtp, or NULL for the log alone. ERR_NOMEM. */
+/* @program: the path of notify-smtp, borrowed, or NULL for the log alone. ERR_NOMEM. */
 int sink_new(struct sink **out, const char *program, struct err *err);
 
 /* Ends the program. NULL is allowed. */

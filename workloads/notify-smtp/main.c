@@ -40,23 +40,14 @@ struct request {
 
 static bool read_request(const char *line, size_t len, struct request *request)
 {
-    struct scan in;
-    struct span key;
+    const struct scan_text texts[] = {{"id", request->id, sizeof request->id},
+                                      {"to", request->to, sizeof request->to},
+                                      {"text", request->text, sizeof request->text},
+                                      {0}};
 
     memset(request, 0, sizeof *request);
-    scan_begin(&in, line, len);
-    if (scan_object(&in))
-        while (scan_member(&in, &key)) {
-            if (span_is(key, "id"))
-                (void)scan_string(&in, request->id, sizeof request->id);
-            else if (span_is(key, "to"))
-                (void)scan_string(&in, request->to, sizeof request->to);
-            else if (span_is(key, "text"))
-                (void)scan_string(&in, request->text, sizeof request->text);
-            else
-                (void)scan_skip(&in);
-        }
-    return scan_end(&in) && request->id[0] != '\0' && request->to[0] != '\0';
+    return scan_texts((struct span){line, len}, texts) && request->id[0] != '\0' &&
+           request->to[0] != '\0';
 }
 
 /* Sends; returns "sent", "later" or "refused". */

@@ -13,10 +13,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "workloads/lib/amqp/publisher.h"
+#include "workloads/lib/clock.h"
 #include "workloads/lib/emit.h"
 #include "workloads/lib/random.h"
 #include "workloads/order-generator/outbox.h"
@@ -80,16 +80,14 @@ static int make_order(struct generator *generator, struct err *err)
 {
     struct rng *rng = &generator->outbox.rng;
     char items[ITEMS_TEXT];
-    struct timespec now;
     struct order order;
     struct out o;
 
     out_init(&o, items, sizeof items, 0);
-    clock_gettime(CLOCK_REALTIME, &now);
     random_uuid(rng, order.order_id);
     snprintf(order.customer_email, sizeof order.customer_email, "%s",
              order_customers[rng_index(rng, order_customer_count)]);
-    order.created_us = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+    order.created_us = wall_clock_us();
     order.total_cents = put_items(rng, &o);
     order.items.json = (struct span){o.data, o.len};
     generator->outbox.generated++;
@@ -166,13 +164,7 @@ static bool generate(struct generator *generator)
         return true;
     if (make_batch(generator, &err) == ERR_NONE)
         return false;
-    {
-        struct out *o = log_begin(generator->app.service.log, LEVEL_CRITICAL, "no orders");
-        if (o != NULL) {
-            emit_key_string(o, "error", err.text);
-            log_end(generator->app.service.log);
-        }
-    }
+    log_text(generator->app.service.log, LEVEL_CRITICAL, "no orders", "error", err.text);
     generator->failed = true;
     return true;
 }
@@ -250,8 +242,7 @@ static int start(struct generator *generator)
         return 0;
     err_set(&err, ERR_IO, "cannot start a thread");
 fail:
-    fprintf(stderr, "order-generator: %s\n", err.text);
-    return 1;
+    return service_fail(&generator->app.service, &err);
 }
 
 int main(void)

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -132,39 +133,27 @@ int outbox_load(struct outbox *outbox, struct err *err)
     return ERR_NONE;
 }
 
-static int write_all(struct outbox *outbox, FILE *f)
-{
-    if (fprintf(f, "{\"version\":1,\"generated\":%llu,\"rng\":\"%016llx%016llx%016llx%016llx\"}\n",
-                (unsigned long long)outbox->generated, (unsigned long long)outbox->rng.s[0],
-                (unsigned long long)outbox->rng.s[1], (unsigned long long)outbox->rng.s[2],
-                (unsigned long long)outbox->rng.s[3]) < 0)
-        return -1;
-    for (size_t i = 0; i < outbox->count; i++) {
-        struct span body = outbox_body(outbox, i);
-        if (fwrite(body.at, 1, body.len, f) != body.len || putc('\n', f) == EOF)
-            return -1;
-    }
-    return fflush(f);
-}
-
 int outbox_save(struct outbox *outbox, struct err *err)
 {
-    struct os_replacement file;
-    FILE *f;
+    const uint64_t *rng = outbox->rng.s;
+    struct text text = {0};
     int rc;
 
     if (outbox->path == NULL)
         return ERR_NONE;
-    rc = os_file_begin(&file, AT_FDCWD, outbox->path, 0644, err);
-    if (rc != ERR_NONE)
-        return rc;
-    f = fopen(file.temporary, "we");
-    if (f == NULL || write_all(outbox, f) != 0)
-        rc = err_errno(err, ERR_IO, errno, "write %s", outbox->path);
-    if (f != NULL && fclose(f) != 0 && rc == ERR_NONE)
-        rc = err_errno(err, ERR_IO, errno, "write %s", outbox->path);
-    if (rc == ERR_NONE)
-        return os_file_commit(&file, OS_DURABLE, err);
-    os_file_abort(&file);
+    text_put(&text,
+             "{\"version\":1,\"generated\":%" PRIu64 ",\"rng\":\"%016" PRIx64 "%016" PRIx64
+             "%016" PRIx64 "%016" PRIx64 "\"}\n",
+             outbox->generated, rng[0], rng[1], rng[2], rng[3]);
+    for (size_t i = 0; i < outbox->count; i++) {
+        struct span body = outbox_body(outbox, i);
+        text_append(&text, body.at, body.len);
+        text_append(&text, "\n", 1);
+    }
+    if (text.failed)
+        rc = err_errno(err, ERR_IO, ENOMEM, "write %s", outbox->path);
+    else
+        rc = os_file_replace(AT_FDCWD, outbox->path, text.data, text.size, 0644, OS_DURABLE, err);
+    text_free(&text);
     return rc;
 }

@@ -13,12 +13,6 @@
 #define BUFFERS_MAPPED 65536 /* bytes */
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
-static int complain(const struct app *app, const struct err *err)
-{
-    fprintf(stderr, "%s: %s\n", app->service.name, err->text);
-    return 1;
-}
-
 static void configure(struct app *app, double delay_min, double delay_max)
 {
     struct env *env = &app->service.env;
@@ -57,17 +51,13 @@ int app_init(struct app *app, const char *name, uint16_t port, double delay_min,
         return 1;
     }
     if (counters_declare(&app->counters, app->service.metrics, &err) != ERR_NONE)
-        return complain(app, &err);
+        return service_fail(&app->service, &err);
     return 0;
 }
 
 int app_family(struct app *app, const struct metric_spec *spec, struct metric_family **family)
 {
-    struct err err;
-
-    if (metrics_family(app->service.metrics, spec, family, &err) != ERR_NONE)
-        return complain(app, &err);
-    return 0;
+    return service_declare(&app->service, spec, 1, family);
 }
 
 static bool all_consume(struct app *app)
@@ -132,7 +122,7 @@ int app_consume(struct app *app, const char *queue, struct worker_config *config
     config->prefetch = app->prefetch;
     config->stop_ms = app->service.stop_ms / 2;
     if (worker_start(config, &app->workers[i], &err) != ERR_NONE)
-        return complain(app, &err);
+        return service_fail(&app->service, &err);
     app->worker_count++;
     return 0;
 }

@@ -108,26 +108,14 @@ int verify_log_line(struct verify *verify, struct span line, struct err *err)
     char id[NOTICE_ID_TEXT] = "";
     char type[32] = "";
     char text[NOTICE_TEXT] = "";
-    struct scan in;
-    struct span key;
+    const struct scan_text texts[] = {{"message", message, sizeof message},
+                                      {"notification_id", id, sizeof id},
+                                      {"order_id", record.order_id, sizeof record.order_id},
+                                      {"type", type, sizeof type},
+                                      {"text", text, sizeof text},
+                                      {0}};
 
-    scan_begin(&in, line.at, line.len);
-    if (scan_object(&in))
-        while (scan_member(&in, &key)) {
-            if (span_is(key, "message"))
-                (void)scan_string(&in, message, sizeof message);
-            else if (span_is(key, "notification_id"))
-                (void)scan_string(&in, id, sizeof id);
-            else if (span_is(key, "order_id"))
-                (void)scan_string(&in, record.order_id, sizeof record.order_id);
-            else if (span_is(key, "type"))
-                (void)scan_string(&in, type, sizeof type);
-            else if (span_is(key, "text"))
-                (void)scan_string(&in, text, sizeof text);
-            else
-                (void)scan_skip(&in);
-        }
-    if (!scan_end(&in) || strcmp(message, "notification sent") != 0)
+    if (!scan_texts(line, texts) || strcmp(message, "notification sent") != 0)
         return ERR_NONE;
     while (record.type < NOTICE_TYPES && strcmp(type, notice_type_names[record.type]) != 0)
         record.type++;

@@ -92,9 +92,8 @@ static int declare_metrics(struct payments *payments)
     };
     struct metric_family *families[3];
 
-    for (size_t i = 0; i < 3; i++)
-        if (app_family(&payments->app, &specs[i], &families[i]) != 0)
-            return 1;
+    if (service_declare(&payments->app.service, specs, 3, families) != 0)
+        return 1;
     for (size_t i = 0; i < 2; i++) {
         payments->processed[i] = metric_with(families[0], &statuses[i]);
         payments->amount[i] = metric_with(families[1], &statuses[i]);

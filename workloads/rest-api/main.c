@@ -5,8 +5,6 @@
  *
  * and the variables of workloads/lib/http/service.h; PORT is 5000. The interface is described by
  * openapi.json, which is also served. */
-#include <stdio.h>
-
 #include "workloads/lib/http/service.h"
 #include "workloads/lib/stop.h"
 #include "workloads/rest-api/api.h"
@@ -44,12 +42,10 @@ int main(void)
     if (status != 0)
         goto out;
     process_configure(&api, &service.env);
-    if (users_new(&api.users, &err) != ERR_NONE) {
-        fprintf(stderr, "rest-api: %s\n", err.text);
-        status = 1;
-        goto out;
-    }
-    status = service_start(&service, routes, sizeof routes / sizeof routes[0], &api, true);
+    if (users_new(&api.users, &err) != ERR_NONE)
+        status = service_fail(&service, &err);
+    else
+        status = service_start(&service, routes, sizeof routes / sizeof routes[0], &api, true);
     if (status != 0)
         goto out;
     stop_wait(-1);

@@ -139,70 +139,12 @@ int users_emit(struct users *users, int64_t id, struct out *o)
     return user != NULL ? ERR_NONE : ERR_NOTFOUND;
 }
 
-static int reserve(struct users *users)
+/* Gives @user copies of both texts, or of neither. */
+static int set_texts(struct user *user, const char *name, const char *email)
 {
-    struct user *all;
+    char *new_name = strdup(name);
+    char *new_email = strdup(email);
 
-    if (users->count == USERS_MAX)
-        return ERR_FULL;
-    all = array_grow(users->all, users->count, &users->capacity, sizeof *all);
-    if (all == NULL)
-        return ERR_NOMEM;
-    users->all = all;
-    return ERR_NONE;
-}
-
-static int add_locked(struct users *users, const char *name, const char *email, struct user **out)
-{
-    struct user user = {.id = users->next_id};
-    int rc;
-
-    if (email_taken(users, email, NULL))
-        return ERR_EXISTS;
-    rc = reserve(users);
-    if (rc != ERR_NONE)
-        return rc;
-    user.name = strdup(name);
-    user.email = strdup(email);
-    if (user.name == NULL || user.email == NULL) {
-        free(user.name);
-        free(user.email);
-        return ERR_NOMEM;
-    }
-    users->next_id++;
-    users->all[users->count] = user;
-    *out = &users->all[users->count++];
-    return ERR_NONE;
-}
-
-int users_add(struct users *users, const char *name, const char *email, int64_t *id, struct out *o)
-{
-    struct user *user;
-    int rc;
-
-    pthread_mutex_lock(&users->lock);
-    rc = add_locked(users, name, email, &user);
-    if (rc == ERR_NONE) {
-        *id = user->id;
-        emit_user(user, o);
-    }
-    pthread_mutex_unlock(&users->lock);
-    return rc;
-}
-
-static int change_locked(struct users *users, int64_t id, const char *name, const char *email,
-                         struct user **out)
-{
-    struct user *user = lookup(users, id);
-    char *new_name;
-    char *new_email;
-
-    if (user == NULL)
-        return ERR_NOTFOUND;
-    if (email != NULL && email_taken(users, email, user))
-        return ERR_EXISTS;
-    new_name = strdup(name != NULL ? name : user->name);
-    new_email = strdup(email != NULL ? email : user->email);
     if (new_name == NULL || new_email == NULL) {
         free(new_name);
         free(new_email);
@@ -212,8 +154,41 @@ static int change_locked(struct users *users, int64_t id, const char *name, cons
     free(user->email);
     user->name = new_name;
     user->email = new_email;
-    *out = user;
     return ERR_NONE;
+}
+
+static int add_locked(struct users *users, const char *name, const char *email)
+{
+    struct user user = {.id = users->next_id};
+    struct user *all;
+
+    if (email_taken(users, email, NULL))
+        return ERR_EXISTS;
+    if (users->count == USERS_MAX)
+        return ERR_FULL;
+    all = array_grow(users->all, users->count, &users->capacity, sizeof *all);
+    if (all == NULL)
+        return ERR_NOMEM;
+    users->all = all;
+    if (set_texts(&user, name, email) != ERR_NONE)
+        return ERR_NOMEM;
+    users->next_id++;
+    all[users->count++] = user;
+    return ERR_NONE;
+}
+
+int users_add(struct users *users, const char *name, const char *email, int64_t *id, struct out *o)
+{
+    int rc;
+
+    pthread_mutex_lock(&users->lock);
+    rc = add_locked(users, name, email);
+    if (rc == ERR_NONE) {
+        *id = users->all[users->count - 1].id;
+        emit_user(&users->all[users->count - 1], o);
+    }
+    pthread_mutex_unlock(&users->lock);
+    return rc;
 }
 
 int users_change(struct users *users, int64_t id, const char *name, const char *email,
@@ -223,7 +198,13 @@ int users_change(struct users *users, int64_t id, const char *name, const char *
     int rc;
 
     pthread_mutex_lock(&users->lock);
-    rc = change_locked(users, id, name, email, &user);
+    user = lookup(users, id);
+    if (user == NULL)
+        rc = ERR_NOTFOUND;
+    else if (email != NULL && email_taken(users, email, user))
+        rc = ERR_EXISTS;
+    else
+        rc = set_texts(user, name != NULL ? name : user->name, email != NULL ? email : user->email);
     if (rc == ERR_NONE)
         emit_user(user, o);
     pthread_mutex_unlock(&users->lock);

@@ -43,7 +43,4 @@ int link_failed(struct err *err, int status, const char *doing);
 /* Sets @err to what the broker said when it closed channel or connection. */
 int link_closed_by(struct err *err, const amqp_method_t *method, const char *doing);
 
-/* Fills the delivery's spans from a message's properties. */
-void link_read_properties(struct delivery *delivery, const amqp_basic_properties_t *properties);
-
 #endif

@@ -35,7 +35,7 @@ static void read_death(struct delivery *delivery, const amqp_field_value_t *valu
     }
 }
 
-void link_read_properties(struct delivery *delivery, const amqp_basic_properties_t *properties)
+static void read_properties(struct delivery *delivery, const amqp_basic_properties_t *properties)
 {
     const struct {
         const char *key;
@@ -84,7 +84,7 @@ static int take_header(struct link *link, const amqp_frame_t *frame, struct link
     link->in.cut = link->in.size > MESSAGE_BODY_MAX;
     link->have = 0;
     if (!link->in.cut)
-        link_read_properties(&link->in, frame->payload.properties.decoded);
+        read_properties(&link->in, frame->payload.properties.decoded);
     link->want = WANT_BODY;
     return link->in.size == 0 ? deliver(link, event) : ERR_NONE;
 }

@@ -1,12 +1,12 @@
 /* What goes to the broker while messages flow. librabbitmq sends the three frames of a message by
  * three system calls, and each acknowledgement by one; here they gather, encoded by its functions,
  * and leave together when there is nothing more to do. */
-#include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 
+#include "proto/base/bytes.h"
 #include "workloads/lib/amqp/link_internal.h"
 
 #define FRAME_HEAD 7 /* type, channel, size */
@@ -51,26 +51,23 @@ static amqp_bytes_t room(struct link *link)
 /* Makes a frame of the @len bytes that were written there. */
 static void frame(struct link *link, uint8_t type, size_t len)
 {
-    char *head = link->out + link->out_len;
-    uint16_t channel = htons(LINK_CHANNEL);
-    uint32_t size = htonl((uint32_t)len);
+    uint8_t *at = (uint8_t *)link->out + link->out_len;
 
-    head[0] = (char)type;
-    memcpy(head + 1, &channel, sizeof channel);
-    memcpy(head + 3, &size, sizeof size);
-    head[FRAME_HEAD + len] = (char)FRAME_END;
+    at = put_uint(at, type, 1);
+    at = put_uint(at, LINK_CHANNEL, 2);
+    at = put_uint(at, len, 4);
+    at[len] = FRAME_END;
     link->out_len += FRAME_OVERHEAD + len;
 }
 
 static bool put_method(struct link *link, amqp_method_number_t id, void *method)
 {
     amqp_bytes_t to = room(link);
-    uint32_t number = htonl(id);
     int len;
 
     if (to.len <= METHOD_ID)
         return false;
-    memcpy(to.bytes, &number, sizeof number);
+    put_uint(to.bytes, id, METHOD_ID);
     len = amqp_encode_method(id, method,
                              (amqp_bytes_t){to.len - METHOD_ID, (char *)to.bytes + METHOD_ID});
     if (len < 0)
@@ -82,20 +79,16 @@ static bool put_method(struct link *link, amqp_method_number_t id, void *method)
 static bool put_header(struct link *link, amqp_basic_properties_t *properties, uint64_t body)
 {
     amqp_bytes_t to = room(link);
-    uint16_t class = htons(AMQP_BASIC_CLASS);
-    uint32_t high = htonl((uint32_t)(body >> 32));
-    uint32_t low = htonl((uint32_t)body);
-    char *bytes = to.bytes;
+    uint8_t *at = to.bytes;
     int len;
 
     if (to.len <= CONTENT_HEAD)
         return false;
-    memcpy(bytes, &class, sizeof class);
-    memset(bytes + 2, 0, 2);
-    memcpy(bytes + 4, &high, sizeof high);
-    memcpy(bytes + 8, &low, sizeof low);
+    at = put_uint(at, AMQP_BASIC_CLASS, 2);
+    at = put_uint(at, 0, 2);
+    at = put_uint(at, body, 8);
     len = amqp_encode_properties(AMQP_BASIC_CLASS, properties,
-                                 (amqp_bytes_t){to.len - CONTENT_HEAD, bytes + CONTENT_HEAD});
+                                 (amqp_bytes_t){to.len - CONTENT_HEAD, at});
     if (len < 0)
         return false;
     frame(link, AMQP_FRAME_HEADER, CONTENT_HEAD + (size_t)len);

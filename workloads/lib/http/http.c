@@ -126,12 +126,8 @@ static int open_socket(struct http *http, int *fd, struct err *err)
 static void log_library(void *context, const char *text)
 {
     struct log *log = ((struct worker *)context)->http->config.log;
-    struct out *o = log_begin(log, LEVEL_DEBUG, "libmicrohttpd");
 
-    if (o == NULL)
-        return;
-    emit_key_string(o, "detail", text);
-    log_end(log);
+    log_text(log, LEVEL_DEBUG, "libmicrohttpd", "detail", text);
 }
 
 /* Adds a worker whose server takes ownership of @fd. */

@@ -15,7 +15,7 @@ int metrics_prepare(struct http *http, struct err *err)
     static const char *const by_request[] = {"method", "endpoint", "status", NULL};
     static const char *const by_route[] = {"method", "endpoint", NULL};
     const struct http_config *config = &http->config;
-    struct metric_family *in_flight = NULL;
+    struct metric_family *families[3];
     const struct metric_spec specs[] = {
         {METRIC_COUNTER, "http_requests_total", "Requests answered", by_request, NULL, 0},
         {METRIC_HISTOGRAM, "http_request_duration_seconds",
@@ -30,14 +30,12 @@ int metrics_prepare(struct http *http, struct err *err)
         return err_set(err, ERR_NOMEM, "prepare the metrics of the HTTP server");
     if (!config->count_requests)
         return ERR_NONE;
-    rc = metrics_family(config->metrics, &specs[0], &http->requests, err);
-    if (rc == ERR_NONE)
-        rc = metrics_family(config->metrics, &specs[1], &http->durations, err);
-    if (rc == ERR_NONE)
-        rc = metrics_family(config->metrics, &specs[2], &in_flight, err);
+    rc = metrics_families(config->metrics, specs, 3, families, err);
     if (rc != ERR_NONE)
         return rc;
-    http->in_flight_gauge = metric_of(in_flight);
+    http->requests = families[0];
+    http->durations = families[1];
+    http->in_flight_gauge = metric_of(families[2]);
     return ERR_NONE;
 }
 

@@ -27,13 +27,7 @@ bool percent_decode(char *text)
     }
     *to = '\0';
     len = (size_t)(to - text);
-    while (len > 0) {
-        size_t n = utf8_sequence(to - len, len);
-        if (n == 0)
-            return false;
-        len -= n;
-    }
-    return true;
+    return utf8_valid_length(text, len) == len;
 }
 
 /* Cuts the path into decoded segments. */

@@ -17,7 +17,7 @@ static int64_t default_threads(void)
     return sysconf(_SC_NPROCESSORS_ONLN) > 1 ? 2 : 1;
 }
 
-static int complain(const struct service *service, const struct err *err)
+int service_fail(const struct service *service, const struct err *err)
 {
     fprintf(stderr, "%s: %s\n", service->name, err->text);
     return 1;
@@ -46,7 +46,17 @@ int service_init(struct service *service, const char *name, uint16_t default_por
         env_problem(env, "HOST", "an IPv4 or IPv6 address");
     if (metrics_new(&service->metrics, &err) != ERR_NONE ||
         process_metrics(service->metrics, &err) != ERR_NONE)
-        return complain(service, &err);
+        return service_fail(service, &err);
+    return 0;
+}
+
+int service_declare(struct service *service, const struct metric_spec *specs, size_t count,
+                    struct metric_family **families)
+{
+    struct err err;
+
+    if (metrics_families(service->metrics, specs, count, families, &err) != ERR_NONE)
+        return service_fail(service, &err);
     return 0;
 }
 
@@ -80,7 +90,7 @@ int service_start(struct service *service, const struct route *routes, size_t ro
     if (status != 0)
         return status;
     if (service->log == NULL && service_open_log(service, &err) != ERR_NONE)
-        return complain(service, &err);
+        return service_fail(service, &err);
     config->routes = routes;
     config->route_count = route_count;
     config->context = context;
@@ -88,7 +98,7 @@ int service_start(struct service *service, const struct route *routes, size_t ro
     config->metrics = service->metrics;
     config->count_requests = count_requests;
     if (http_start(config, &service->http, &err) != ERR_NONE)
-        return complain(service, &err);
+        return service_fail(service, &err);
     log_started(service);
     return 0;
 }

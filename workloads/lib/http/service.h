@@ -34,6 +34,13 @@ struct service {
  * Like the functions below it returns 0 or the program's exit code, with the reason on stderr. */
 int service_init(struct service *service, const char *name, uint16_t default_port);
 
+/* Prints @err behind the program's name and returns the exit code 1. */
+int service_fail(const struct service *service, const struct err *err);
+
+/* metrics_families in the service's registry. */
+int service_declare(struct service *service, const struct metric_spec *specs, size_t count,
+                    struct metric_family **families);
+
 /* Opens the log, for a program that needs it before service_start, which does it otherwise. */
 int service_open_log(struct service *service, struct err *err);
 
