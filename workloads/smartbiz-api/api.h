@@ -2,7 +2,6 @@
 #ifndef COVEY_WORKLOADS_SMARTBIZ_API_API_H
 #define COVEY_WORKLOADS_SMARTBIZ_API_API_H
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -44,10 +43,9 @@ enum statement {
 struct lists;
 struct business; /* metrics.c */
 
-/* The context of every handler. All of it belongs to the thread of the loop, save `migrated`. */
+/* The context of every handler. All of it belongs to the thread of the loop. */
 struct api {
     struct pg *pg;
-    struct http *http;
     struct log *log;
     struct metrics *metrics;
     struct lists *lists;
@@ -55,7 +53,6 @@ struct api {
     struct zone zone;
     struct schema_watch schema;
     bool ready; /* migrations are done, the pool may connect */
-    atomic_bool migrated;
 };
 
 /* The statement @which, for pg_query. */

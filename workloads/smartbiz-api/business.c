@@ -4,21 +4,6 @@
 
 #include "workloads/smartbiz-api/call.h"
 
-struct business {
-    struct metric_family *actions;
-    struct metric_family *orders;
-    struct metric_family *revenue;
-    struct metric *articles;
-    struct metric *customers;
-    struct metric *stock;
-    struct metric *low_stock;
-    struct metric *up;
-    struct metric *connections;
-    struct metric *waiting;
-    struct metric *queries;
-    struct metric *failures;
-};
-
 enum {
     ACTIONS,
     ORDERS,
@@ -33,6 +18,11 @@ enum {
     QUERIES,
     FAILURES,
     FAMILIES,
+};
+
+struct business {
+    struct metric_family *families[FAMILIES];
+    struct metric *series[FAMILIES]; /* of the families without labels */
 };
 
 int business_new(struct api *api, struct err *err)
@@ -64,39 +54,22 @@ int business_new(struct api *api, struct err *err)
         [FAILURES] = {METRIC_COUNTER, "smartbiz_database_failures_total",
                       "Queries that ended without an answer of the database", NULL, NULL, 0},
     };
-    struct metric_family *families[FAMILIES];
     struct business *business = calloc(1, sizeof *business);
+    int rc;
 
     if (business == NULL)
         return err_set(err, ERR_NOMEM, "declare the metrics of the business");
     api->business = business;
-    for (size_t i = 0; i < FAMILIES; i++) {
-        int rc = metrics_family(api->metrics, &specs[i], &families[i], err);
-        if (rc != ERR_NONE)
-            return rc;
-    }
-    *business = (struct business){
-        .actions = families[ACTIONS],
-        .orders = families[ORDERS],
-        .revenue = families[REVENUE],
-        .articles = metric_of(families[ARTICLES]),
-        .customers = metric_of(families[CUSTOMERS]),
-        .stock = metric_of(families[STOCK]),
-        .low_stock = metric_of(families[LOW_STOCK]),
-        .up = metric_of(families[UP]),
-        .connections = metric_of(families[CONNECTIONS]),
-        .waiting = metric_of(families[WAITING]),
-        .queries = metric_of(families[QUERIES]),
-        .failures = metric_of(families[FAILURES]),
-    };
-    return ERR_NONE;
+    rc = metrics_families(api->metrics, specs, FAMILIES, business->families, err);
+    for (size_t i = 0; rc == ERR_NONE && i < FAMILIES; i++)
+        if (specs[i].labels == NULL)
+            business->series[i] = metric_of(business->families[i]);
+    return rc;
 }
 
 void business_order(struct api *api, const char *what)
 {
-    const char *const values[] = {what};
-
-    metric_add(metric_with(api->business->actions, values), 1);
+    metric_add(metric_with(api->business->families[ACTIONS], &what), 1);
 }
 
 /* --- metrics ------------------------------------------------------------------------------ */
@@ -108,17 +81,17 @@ static void set_total(struct business *business, const PGresult *result, int row
     double value = (double)atoll(PQgetvalue(result, row, 2));
 
     if (strcmp(name, "orders") == 0)
-        metric_set(metric_with(business->orders, label), value);
+        metric_set(metric_with(business->families[ORDERS], label), value);
     else if (strcmp(name, "revenue") == 0)
-        metric_set(metric_with(business->revenue, label), value);
+        metric_set(metric_with(business->families[REVENUE], label), value);
     else if (strcmp(name, "articles") == 0)
-        metric_set(business->articles, value);
+        metric_set(business->series[ARTICLES], value);
     else if (strcmp(name, "customers") == 0)
-        metric_set(business->customers, value);
+        metric_set(business->series[CUSTOMERS], value);
     else if (strcmp(name, "stock") == 0)
-        metric_set(business->stock, value);
+        metric_set(business->series[STOCK], value);
     else if (strcmp(name, "low") == 0)
-        metric_set(business->low_stock, value);
+        metric_set(business->series[LOW_STOCK], value);
 }
 
 struct scrape {
@@ -137,15 +110,15 @@ static void render(void *context, const struct pg_answer *answer)
 
     if (answer->code == ERR_NONE) {
         for (size_t i = 0; i < 4; i++)
-            metric_set(metric_with(business->orders, &states[i]), 0);
+            metric_set(metric_with(business->families[ORDERS], &states[i]), 0);
         for (int row = 0; row < PQntuples(answer->result); row++)
             set_total(business, answer->result, row);
     }
-    metric_set(business->up, pg_is_up(scrape->api->pg));
-    metric_set(business->connections, stats.connected);
-    metric_set(business->waiting, stats.waiting);
-    metric_set(business->queries, (double)stats.queries);
-    metric_set(business->failures, (double)stats.failures);
+    metric_set(business->series[UP], pg_is_up(scrape->api->pg));
+    metric_set(business->series[CONNECTIONS], stats.connected);
+    metric_set(business->series[WAITING], stats.waiting);
+    metric_set(business->series[QUERIES], (double)stats.queries);
+    metric_set(business->series[FAILURES], (double)stats.failures);
     handle_metrics(request, NULL);
     free(scrape);
     request_finish(request);
@@ -154,12 +127,10 @@ static void render(void *context, const struct pg_answer *answer)
 void show_metrics(struct request *request, void *context)
 {
     const struct pg_statement statement = api_statement(ST_TOTALS);
-    struct scrape *scrape = malloc(sizeof *scrape);
+    struct scrape *scrape = state_new(request, sizeof *scrape);
 
-    if (scrape == NULL) {
-        reply_problem(request, 503, NULL, "out of memory");
+    if (scrape == NULL)
         return;
-    }
     *scrape = (struct scrape){request, context};
     request_wait(request);
     pg_query(scrape->api->pg, &statement, NULL, 0, render, scrape);

@@ -57,9 +57,11 @@ struct number_text number(int64_t value)
 
 /* --- what a request says of itself --------------------------------------------------------- */
 
-bool path_id(struct request *request, int64_t *id)
+bool path_has_id(struct request *request)
 {
-    if (read_int(request_param(request, 0), id) && *id > 0)
+    int64_t id;
+
+    if (read_int(request_param(request, 0), &id) && id > 0)
         return true;
     reply_problem(request, 400, "id", "must be a whole number greater than 0");
     return false;
@@ -150,12 +152,13 @@ static void make_fingerprint(struct call *call)
 
 /* --- life --------------------------------------------------------------------------------- */
 
-static void call_free(struct call *call)
+void *state_new(struct request *request, size_t size)
 {
-    if (call->on_free != NULL)
-        call->on_free(call);
-    free(call->state);
-    free(call);
+    void *state = calloc(1, size);
+
+    if (state == NULL)
+        reply_problem(request, 503, NULL, "out of memory");
+    return state;
 }
 
 static void reply_unavailable(struct request *request, const char *detail)
@@ -170,20 +173,16 @@ bool call_begin(struct call **out, struct request *request, void *context, void 
     struct call *call = NULL;
     char actor[ACTOR_MAX + 1];
 
-    if (!read_actor(request, actor)) {
-        free(state);
-        return false;
+    if (read_actor(request, actor)) {
+        if (api->schema.lost)
+            reply_unavailable(request, SCHEMA_LOST_TEXT);
+        else if (!api->ready)
+            reply_unavailable(request, "the database is not ready yet");
+        else if ((call = calloc(1, sizeof *call)) == NULL)
+            reply_unavailable(request, "out of memory");
     }
-    if (api->schema.lost) {
-        free(state);
-        reply_unavailable(request, SCHEMA_LOST_TEXT);
-        return false;
-    }
-    if (api->ready)
-        call = calloc(1, sizeof *call);
     if (call == NULL) {
         free(state);
-        reply_unavailable(request, api->ready ? "out of memory" : "the database is not ready yet");
         return false;
     }
     call->request = request;
@@ -199,7 +198,10 @@ void call_end(struct call *call)
 {
     struct request *request = call->request;
 
-    call_free(call);
+    if (call->on_free != NULL)
+        call->on_free(call);
+    free(call->state);
+    free(call);
     request_finish(request);
 }
 

@@ -56,8 +56,11 @@ void call_end(struct call *call);
 void call_problem(struct call *call, int status, const char *field, const char *detail, ...)
     __attribute__((format(printf, 4, 5)));
 
-/* The number in the path. False: replied. */
-bool path_id(struct request *request, int64_t *id);
+/* Zeroed memory for a call's state. NULL: replied. */
+void *state_new(struct request *request, size_t size);
+
+/* Checks that the path's parameter is an id. False: replied. */
+bool path_has_id(struct request *request);
 
 /* If-Match as a version: "" when it is absent or *, else digits. Entity tags are "v<version>", and
  * of articles "v<version>-s<stock>", of which only the version counts here. False: replied. */
@@ -86,8 +89,6 @@ struct column {
 /* Members of an object, from the row's columns @first on. */
 void emit_columns(struct out *o, const PGresult *result, int row, int first,
                   const struct column *columns, size_t count);
-/* "2026-01-31 09:30:00.5+00" as RFC 3339 writes it. */
-void emit_time(struct out *o, const char *text, size_t len);
 
 /* The last day that was shown: those of a page are mostly the same few, and gmtime_r costs more
  * than all the rest of a time. Begins as zeros. */
@@ -102,9 +103,10 @@ void emit_columns_binary(struct out *o, const PGresult *result, int row,
                          const struct column *columns, size_t count, struct day_text *day);
 int64_t binary_number(const char *bytes, size_t len); /* of bigint and integer */
 
-extern const struct column article_columns[];
-extern const size_t article_column_count;
-extern const struct column customer_columns[];
-extern const size_t customer_column_count;
+enum { ARTICLE_COLUMNS = 11, CUSTOMER_COLUMNS = 8, ORDER_COLUMNS = 10 };
+
+extern const struct column article_columns[ARTICLE_COLUMNS];
+extern const struct column customer_columns[CUSTOMER_COLUMNS];
+extern const struct column order_columns[ORDER_COLUMNS];
 
 #endif

@@ -107,26 +107,25 @@ void entity_get(const struct entity *entity, struct request *request, void *cont
 {
     const char *id = request_param(request, 0);
     struct call *call;
-    int64_t ignored;
 
-    if (!path_id(request, &ignored) || !call_begin(&call, request, context, NULL))
+    if (!path_has_id(request) || !call_begin(&call, request, context, NULL))
         return;
     call->entity = entity;
     call_ask_for(call, entity->get, &id, 1, on_read);
 }
 
-void entity_write(const struct entity *entity, struct request *request, void *context, void *state,
-                  call_step *run)
+void entity_write(const struct entity *entity, struct request *request, void *context,
+                  struct entity_input *input, call_step *run)
 {
     struct call *call;
 
-    if (!call_begin(&call, request, context, state))
+    if (!call_begin(&call, request, context, input))
         return;
     call->entity = entity;
     call_write(call, entity->get, entity_show, run);
 }
 
-void entity_created(struct call *call, const PGresult *result)
+static void on_created(struct call *call, const PGresult *result)
 {
     if (PQntuples(result) == 0) {
         call_key_taken(call);
@@ -136,57 +135,109 @@ void entity_created(struct call *call, const PGresult *result)
     call_end(call);
 }
 
-void entity_changed(struct call *call, const PGresult *result)
+static void ask_create(struct call *call)
 {
-    int found = (int)call->entity->column_count;
+    const struct entity *entity = call->entity;
+    const struct entity_input *in = call->state;
+    const char *params[ENTITY_FIELDS_MAX + 4];
+    size_t count = 0;
 
-    if (PQntuples(result) == 0) {
+    for (size_t i = 0; i < entity->field_count; i++)
+        params[count++] = in->texts[i] != NULL ? in->texts[i] : entity->initial[i];
+    params[count++] = call->actor;
+    params[count++] = call->request->id;
+    params[count++] = call_key(call);
+    params[count++] = call->fingerprint;
+    call_ask_for(call, entity->create, params, count, on_created);
+}
+
+void entity_create(const struct entity *entity, struct request *request, void *context)
+{
+    struct entity_input *input = entity_read(request, entity->whole, entity->field_count);
+
+    if (input != NULL)
+        entity_write(entity, request, context, input, ask_create);
+}
+
+/* The column @found has the version that was found, and the next one whether the write was done.
+ * False: it was not, and the call has ended. */
+static bool was_done(struct call *call, const PGresult *result, int found)
+{
+    if (PQntuples(result) == 0)
         call_problem(call, 404, "id", "there is no %s with this id", call->entity->name);
-    } else if (*PQgetvalue(result, 0, found + 1) != 't') {
+    else if (*PQgetvalue(result, 0, found + 1) != 't')
         call_problem(call, 412, "If-Match", "the %s was changed meanwhile: it is version %s now",
                      call->entity->name, PQgetvalue(result, 0, found));
-    } else {
-        entity_show(call, result, 200);
-        call_end(call);
-    }
+    else
+        return true;
+    return false;
+}
+
+static void on_updated(struct call *call, const PGresult *result)
+{
+    if (!was_done(call, result, (int)call->entity->column_count))
+        return;
+    entity_show(call, result, 200);
+    call_end(call);
+}
+
+static void ask_update(struct call *call)
+{
+    const struct entity *entity = call->entity;
+    const struct entity_input *in = call->state;
+    const char *params[ENTITY_FIELDS_MAX + 4] = {request_param(call->request, 0),
+                                                 in->version[0] != '\0' ? in->version : NULL};
+    size_t count = 2;
+
+    for (size_t i = 0; i < entity->field_count; i++)
+        if (entity->stock_field == 0 || i != entity->stock_field)
+            params[count++] = in->texts[i];
+    params[count++] = call->actor;
+    params[count++] = call->request->id;
+    call_ask_for(call, entity->update, params, count, on_updated);
 }
 
 void entity_update(const struct entity *entity, struct request *request, void *context,
-                   struct entity_input *input, call_step *run)
+                   bool replace)
 {
+    struct entity_input *input;
     struct call *call;
 
-    if (!read_if_match(request, input->version)) {
+    if (!path_has_id(request))
+        return;
+    input = entity_read(request, replace ? entity->whole : entity->part, entity->field_count);
+    if (input == NULL)
+        return;
+    for (size_t i = 0; replace && i < entity->field_count; i++)
+        if (input->texts[i] == NULL)
+            input->texts[i] = entity->replaced[i];
+    if (entity->stock_field != 0 && input->texts[entity->stock_field] != NULL) {
+        reply_problem(request, 422, "stock",
+                      "is changed by POST /articles/{id}/stock, so that each change has a reason");
         free(input);
-        return;
+    } else if (!read_if_match(request, input->version)) {
+        free(input);
+    } else if (call_begin(&call, request, context, input)) {
+        call->entity = entity;
+        call->run = ask_update;
+        ask_update(call);
     }
-    if (!call_begin(&call, request, context, input))
-        return;
-    call->entity = entity;
-    call->run = run;
-    run(call);
 }
 
 static void on_deleted(struct call *call, const PGresult *result)
 {
-    if (PQntuples(result) == 0) {
-        call_problem(call, 404, "id", "there is no %s with this id", call->entity->name);
-    } else if (*PQgetvalue(result, 0, 1) != 't') {
-        call_problem(call, 412, "If-Match", "the %s was changed meanwhile: it is version %s now",
-                     call->entity->name, PQgetvalue(result, 0, 0));
-    } else {
-        reply_empty(call->request, 204);
-        call_end(call);
-    }
+    if (!was_done(call, result, 0))
+        return;
+    reply_empty(call->request, 204);
+    call_end(call);
 }
 
 void entity_delete(const struct entity *entity, struct request *request, void *context)
 {
     char version[VERSION_TEXT];
     struct call *call;
-    int64_t id;
 
-    if (!path_id(request, &id) || !read_if_match(request, version) ||
+    if (!path_has_id(request) || !read_if_match(request, version) ||
         !call_begin(&call, request, context, NULL))
         return;
     call->entity = entity;

@@ -68,14 +68,12 @@ static bool read_language(struct request *request, struct export_table *table)
 static void start_export(struct request *request, void *context, enum list_name list,
                          const char *file, enum export_kind kind)
 {
-    struct export *export = calloc(1, sizeof *export);
+    struct export *export = state_new(request, sizeof *export);
     char disposition[80];
     struct call *call;
 
-    if (export == NULL) {
-        reply_problem(request, 503, NULL, "out of memory");
+    if (export == NULL)
         return;
-    }
     export->page.list = list;
     export->table = (struct export_table){
         .kind = kind, .columns = list_views[list].columns, .count = list_views[list].count};

@@ -10,6 +10,7 @@
 #include <xlsxwriter.h>
 
 #include "proto/base/calendar.h"
+#include "proto/base/text.h"
 #include "workloads/smartbiz-api/sheets/csv.h"
 
 #define EPOCH_1900 25569 /* the spreadsheet day number of 1970-01-01 */
@@ -79,9 +80,7 @@ static const char *find_label(const struct export_table *table, const char *name
 
 static bool is_amount(const struct column *column)
 {
-    size_t len = strlen(column->name);
-
-    return len > 6 && strcmp(column->name + len - 6, "_cents") == 0;
+    return text_ends_with(column->name, "_cents");
 }
 
 static bool has_labels(const struct column *column)
@@ -120,17 +119,13 @@ static bool read_time(const char *text, int64_t *local)
 
 /* ---- CSV ---- */
 
-static void put_amount(struct export_table *table, const char *cents, bool first)
+/* What stands before the field @i of a line. */
+static char find_separator(const struct export_table *table, size_t i)
 {
-    long long value = strtoll(cents, NULL, 10);
-    char text[32];
-
-    snprintf(text, sizeof text, "%lld%c%02lld", value / 100, table->german ? ',' : '.',
-             value % 100);
-    csv_put(table->o, text, strlen(text), first ? '\0' : table->german ? ';' : ',', false);
+    return i == 0 ? '\0' : table->kind == EXPORT_CSV && table->german ? ';' : ',';
 }
 
-static size_t format_time(int64_t local, bool german, char *text, size_t size)
+static void format_time(int64_t local, bool german, char *text, size_t size)
 {
     const struct calendar_time t = calendar_time(local);
     const int year = (int)t.date.year;
@@ -141,7 +136,6 @@ static size_t format_time(int64_t local, bool german, char *text, size_t size)
     else
         snprintf(text, size, "%d-%02u-%02u %02u:%02u", year, t.date.month, t.date.day, t.hour,
                  t.minute);
-    return strlen(text);
 }
 
 static void put_field(struct export_table *table, const PGresult *result, int row, size_t i)
@@ -149,25 +143,24 @@ static void put_field(struct export_table *table, const PGresult *result, int ro
     const struct column *column = &table->columns[i];
     const char *text = PQgetvalue(result, row, (int)i);
     size_t len = (size_t)PQgetlength(result, row, (int)i);
-    char separator = i == 0 ? '\0' : table->kind == EXPORT_CSV && table->german ? ';' : ',';
     int64_t local;
     char shown[64];
 
     if (table->kind == EXPORT_CSV && len > 0) {
         if (is_amount(column)) {
-            put_amount(table, text, i == 0);
-            return;
-        }
-        if (has_labels(column)) {
+            long long cents = strtoll(text, NULL, 10);
+            snprintf(shown, sizeof shown, "%lld%c%02lld", cents / 100, table->german ? ',' : '.',
+                     cents % 100);
+            text = shown;
+        } else if (has_labels(column)) {
             text = find_label(table, text);
-            len = strlen(text);
-        }
-        if (column->type == COLUMN_TIME && read_time(text, &local)) {
-            len = format_time(local, table->german, shown, sizeof shown);
+        } else if (column->type == COLUMN_TIME && read_time(text, &local)) {
+            format_time(local, table->german, shown, sizeof shown);
             text = shown;
         }
+        len = strlen(text);
     }
-    csv_put(table->o, text, len, separator, column->type == COLUMN_TEXT);
+    csv_put(table->o, text, len, find_separator(table, i), column->type == COLUMN_TEXT);
 }
 
 /* ---- .xlsx ---- */
@@ -272,11 +265,7 @@ bool export_begin(struct export_table *table)
         if (table->kind == EXPORT_XLSX)
             worksheet_write_string(table->book->sheet, 0, (lxw_col_t)i, name, table->book->head);
         else
-            csv_put(table->o, name, strlen(name),
-                    i == 0                                       ? '\0'
-                    : table->kind == EXPORT_CSV && table->german ? ';'
-                                                                 : ',',
-                    false);
+            csv_put(table->o, name, strlen(name), find_separator(table, i), false);
     }
     if (table->kind == EXPORT_XLSX)
         table->book->row = 1;

@@ -262,14 +262,12 @@ static bool has_type(struct request *request)
 
 static void import_list(struct request *request, void *context, enum import_kind kind)
 {
-    struct import_call *import = calloc(1, sizeof *import);
+    struct import_call *import = state_new(request, sizeof *import);
     struct call *call;
     int rc;
 
-    if (import == NULL) {
-        reply_problem(request, 503, NULL, "out of memory");
+    if (import == NULL)
         return;
-    }
     if (!read_wishes(request, import) || !has_type(request)) {
         free(import);
         return;

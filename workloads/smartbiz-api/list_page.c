@@ -3,12 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct column order_row_columns[] = {
-    {"id", COLUMN_NUMBER},          {"status", COLUMN_TEXT},    {"customer_id", COLUMN_NUMBER},
-    {"customer_name", COLUMN_TEXT}, {"currency", COLUMN_TEXT},  {"total_cents", COLUMN_NUMBER},
-    {"note", COLUMN_TEXT},          {"version", COLUMN_NUMBER}, {"created_at", COLUMN_TIME},
-    {"updated_at", COLUMN_TIME},
-};
 static const struct column movement_columns[] = {
     {"id", COLUMN_NUMBER},       {"article_id", COLUMN_NUMBER}, {"sku", COLUMN_TEXT},
     {"change", COLUMN_NUMBER},   {"balance", COLUMN_NUMBER},    {"reason", COLUMN_TEXT},
@@ -79,9 +73,9 @@ const struct list_spec list_specs[LISTS] = {
 };
 
 const struct list_view list_views[LISTS] = {
-    [LIST_ARTICLES] = {article_columns, 11, {0, 11, 11, 4, 6}, false, true},
-    [LIST_CUSTOMERS] = {customer_columns, 8, {0, 8, 8}, false, true},
-    [LIST_ORDERS] = {order_row_columns, COUNT(order_row_columns), {0, 5}, true, true},
+    [LIST_ARTICLES] = {article_columns, ARTICLE_COLUMNS, {0, 11, 11, 4, 6}, false, true},
+    [LIST_CUSTOMERS] = {customer_columns, CUSTOMER_COLUMNS, {0, 8, 8}, false, true},
+    [LIST_ORDERS] = {order_columns, ORDER_COLUMNS, {0, 5}, true, true},
     [LIST_MOVEMENTS] = {movement_columns, COUNT(movement_columns), {0}, true, true},
     [LIST_AUDIT] = {audit_columns, COUNT(audit_columns), {0}, true, false},
 };

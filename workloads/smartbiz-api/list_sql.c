@@ -26,94 +26,58 @@ unsigned list_shapes(const struct list_spec *spec)
     return shapes << spec->filter_count;
 }
 
-struct sql_text {
-    char *text;
-    size_t size;
-    size_t len;
-    bool failed;
-    unsigned param;
-};
-
-static void add(struct sql_text *sql, const char *part)
+/* @condition with the parameter @param in each place of %s. */
+static void put_condition(struct out *o, const char *condition, unsigned param)
 {
-    size_t len = strlen(part);
-
-    if (sql->len + len >= sql->size) {
-        sql->failed = true;
-        return;
+    for (const char *place; (place = strstr(condition, "%s")) != NULL; condition = place + 2) {
+        out_bytes(o, condition, (size_t)(place - condition));
+        out_char(o, '$');
+        out_uint(o, param);
     }
-    memcpy(sql->text + sql->len, part, len + 1);
-    sql->len += len;
-}
-
-/* @condition with the next parameter in each place of %s. */
-static void add_condition(struct sql_text *sql, const char *condition)
-{
-    const char *place;
-    char param[16];
-
-    snprintf(param, sizeof param, "$%u", ++sql->param);
-    while ((place = strstr(condition, "%s")) != NULL) {
-        char part[256];
-        size_t len = (size_t)(place - condition);
-        if (len >= sizeof part) {
-            sql->failed = true;
-            return;
-        }
-        memcpy(part, condition, len);
-        part[len] = '\0';
-        add(sql, part);
-        add(sql, param);
-        condition = place + 2;
-    }
-    add(sql, condition);
+    out_text(o, condition);
 }
 
 bool list_sql(const struct list_spec *spec, const struct list_shape *shape, char *text, size_t size)
 {
     const struct list_sort *sort = &spec->sorts[shape->sort];
     const char *direction = shape->descending ? " DESC" : "";
-    struct sql_text sql = {.text = text, .size = size, .param = 1};
+    unsigned params = shape->after ? 3 : 1;
     char part[512];
+    struct out o;
 
-    add(&sql, spec->select);
+    out_init(&o, text, size, 0);
+    out_text(&o, spec->select);
     if (!sort->has_column) {
-        add(&sql, ", ");
-        add(&sql, sort->expression);
+        out_text(&o, ", ");
+        out_text(&o, sort->expression);
     }
-    add(&sql, spec->from);
+    out_text(&o, spec->from);
     if (shape->after) {
-        snprintf(part, sizeof part, " AND (%s, t.id) %c ($%u::%s, $%u::bigint)", sort->expression,
-                 shape->descending ? '<' : '>', sql.param + 1, sort->is_number ? "bigint" : "text",
-                 sql.param + 2);
-        sql.param += 2;
-        add(&sql, part);
+        snprintf(part, sizeof part, " AND (%s, t.id) %c ($2::%s, $3::bigint)", sort->expression,
+                 shape->descending ? '<' : '>', sort->is_number ? "bigint" : "text");
+        out_text(&o, part);
     }
     if (shape->search)
-        add_condition(&sql, spec->search);
+        put_condition(&o, spec->search, ++params);
     for (size_t i = 0; i < spec->filter_count; i++)
         if (shape->filters >> i & 1)
-            add_condition(&sql, spec->filters[i].condition);
+            put_condition(&o, spec->filters[i].condition, ++params);
     if (shape->sort == 0)
         snprintf(part, sizeof part, " ORDER BY t.id%s LIMIT $1::bigint", direction);
     else
         snprintf(part, sizeof part, " ORDER BY %s%s, t.id%s LIMIT $1::bigint", sort->expression,
                  direction, direction);
-    add(&sql, part);
-    return !sql.failed;
+    out_text(&o, part);
+    out_char(&o, '\0');
+    return !o.failed;
 }
 
 /* --- cursors ------------------------------------------------------------------------------ */
-
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 void cursor_print(const char *id, const char *value, size_t value_len, char text[CURSOR_TEXT_MAX])
 {
     unsigned char plain[CURSOR_VALUE_MAX + 24];
     size_t id_len = strlen(id);
-    size_t len = 0;
-    unsigned bits = 0;
-    unsigned held = 0;
 
     /* No value that is sorted by is longer; a cut one would still lie before what follows. */
     if (value_len > CURSOR_VALUE_MAX)
@@ -121,47 +85,21 @@ void cursor_print(const char *id, const char *value, size_t value_len, char text
     memcpy(plain, id, id_len);
     plain[id_len] = ':';
     memcpy(plain + id_len + 1, value, value_len);
-    for (size_t i = 0; i < id_len + 1 + value_len; i++) {
-        bits = bits << 8 | plain[i];
-        held += 8;
-        while (held >= 6) {
-            held -= 6;
-            text[len++] = digits[bits >> held & 63];
-        }
-    }
-    if (held > 0)
-        text[len++] = digits[bits << (6 - held) & 63];
-    text[len] = '\0';
+    base64_encode(BASE64_URL, plain, id_len + 1 + value_len, text);
 }
 
 bool cursor_read(const char *text, char storage[CURSOR_VALUE_MAX + 32], const char **id,
                  const char **value)
 {
-    size_t len = 0;
-    unsigned bits = 0;
-    unsigned held = 0;
     int64_t ignored;
     char *colon;
+    size_t len;
 
-    for (; *text != '\0'; text++) {
-        const char *at = strchr(digits, *text);
-        if (at == NULL || len >= CURSOR_VALUE_MAX + 24)
-            return false;
-        bits = bits << 6 | (unsigned)(at - digits);
-        held += 6;
-        if (held >= 8) {
-            held -= 8;
-            storage[len++] = (char)(bits >> held & 255);
-        }
-    }
-    storage[len] = '\0';
-    if (strlen(storage) != len)
+    if (!base64_decode(BASE64_URL, text, strlen(text), storage, CURSOR_VALUE_MAX + 24, &len))
         return false;
-    for (size_t at = 0, n; at < len; at += n) {
-        n = utf8_sequence(storage + at, len - at);
-        if (n == 0)
-            return false;
-    }
+    storage[len] = '\0';
+    if (strlen(storage) != len || utf8_valid_length(storage, len) != len)
+        return false;
     colon = strchr(storage, ':');
     if (colon == NULL)
         return false;

@@ -138,88 +138,59 @@ static void show_page(struct call *call, const PGresult *result)
     call_end(call);
 }
 
-static struct page *page_new(struct request *request, enum list_name list)
+/* @filter is the value that the path gives the list's first filter, or NULL. */
+static void list(struct request *request, void *context, enum list_name name, const char *filter)
 {
-    struct page *page = calloc(1, sizeof *page);
-
-    if (page == NULL)
-        reply_problem(request, 503, NULL, "out of memory");
-    else
-        page->list = list;
-    return page;
-}
-
-static void start(struct request *request, void *context, struct page *page)
-{
-    struct call *call;
-
-    if (!list_page_read(request, page))
-        free(page);
-    else if (call_begin(&call, request, context, page))
-        list_ask(call, page->limit + 1, show_page);
-}
-
-static void list(struct request *request, void *context, enum list_name name)
-{
-    struct page *page = page_new(request, name);
-
-    if (page != NULL)
-        start(request, context, page);
-}
-
-void list_articles(struct request *request, void *context)
-{
-    list(request, context, LIST_ARTICLES);
-}
-
-void list_customers(struct request *request, void *context)
-{
-    list(request, context, LIST_CUSTOMERS);
-}
-
-void list_orders(struct request *request, void *context)
-{
-    list(request, context, LIST_ORDERS);
-}
-
-void list_movements(struct request *request, void *context)
-{
-    list(request, context, LIST_MOVEMENTS);
-}
-
-void list_audit(struct request *request, void *context)
-{
-    list(request, context, LIST_AUDIT);
-}
-
-/* A list with one filter set by the path. */
-static void list_with(struct request *request, void *context, enum list_name name, size_t filter,
-                      const char *value)
-{
-    struct page *page = page_new(request, name);
+    struct page *page = state_new(request, sizeof *page);
     struct call *call;
 
     if (page == NULL)
         return;
+    page->list = name;
     if (!list_page_read(request, page)) {
         free(page);
         return;
     }
-    page->shape.filters |= 1u << filter;
-    snprintf(page->filters[filter], sizeof page->filters[filter], "%s", value);
+    if (filter != NULL) {
+        page->shape.filters |= 1;
+        snprintf(page->filters[0], sizeof page->filters[0], "%s", filter);
+    }
     if (call_begin(&call, request, context, page))
         list_ask(call, page->limit + 1, show_page);
 }
 
+void list_articles(struct request *request, void *context)
+{
+    list(request, context, LIST_ARTICLES, NULL);
+}
+
+void list_customers(struct request *request, void *context)
+{
+    list(request, context, LIST_CUSTOMERS, NULL);
+}
+
+void list_orders(struct request *request, void *context)
+{
+    list(request, context, LIST_ORDERS, NULL);
+}
+
+void list_movements(struct request *request, void *context)
+{
+    list(request, context, LIST_MOVEMENTS, NULL);
+}
+
+void list_audit(struct request *request, void *context)
+{
+    list(request, context, LIST_AUDIT, NULL);
+}
+
 void list_low_stock(struct request *request, void *context)
 {
-    list_with(request, context, LIST_ARTICLES, 0, "true");
+    list(request, context, LIST_ARTICLES, "true");
 }
 
 void list_article_movements(struct request *request, void *context)
 {
-    int64_t id;
-
-    if (path_id(request, &id))
-        list_with(request, context, LIST_MOVEMENTS, 0, request_param(request, 0));
+    if (path_has_id(request))
+        list(request, context, LIST_MOVEMENTS, request_param(request, 0));
 }

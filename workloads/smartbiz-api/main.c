@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -44,7 +45,7 @@ struct program {
     int status; /* exit code */
     bool stopping;
     atomic_bool migrating;
-    atomic_bool migrator_failed;
+    atomic_bool migrator_failed; /* stored before the loop is woken */
     struct err migrator_err;
 };
 
@@ -111,12 +112,7 @@ static const struct route routes[] = {
 
 static void log_migrator(struct program *program, const char *message)
 {
-    struct out *o = log_begin(program->service.log, LEVEL_WARNING, message);
-
-    if (o == NULL)
-        return;
-    emit_key_string(o, "detail", program->migrator_err.text);
-    log_end(program->service.log);
+    log_text(program->service.log, LEVEL_WARNING, message, "detail", program->migrator_err.text);
 }
 
 /* Tries until the database answers. Ends the program when the schema cannot be used. */
@@ -133,10 +129,7 @@ static void *run_migrator(void *arg)
         told = true;
         nanosleep(&pause, NULL);
     }
-    if (rc == ERR_NONE)
-        atomic_store(&program->api.migrated, true);
-    else
-        atomic_store(&program->migrator_failed, true);
+    atomic_store(&program->migrator_failed, rc != ERR_NONE);
     if (eventfd_write(program->wake_fd, 1) != 0)
         log_migrator(program, "the loop was not woken");
     atomic_store(&program->migrating, false);
@@ -168,14 +161,12 @@ static void migrator_ended(struct program *program)
 
     if (eventfd_read(program->wake_fd, &ignored) != 0)
         return;
-    if (atomic_load(&program->api.migrated)) {
+    if (atomic_load(&program->migrator_failed)) {
+        program->status = service_fail(&program->service, &program->migrator_err);
+        program->stopping = true;
+    } else {
         program->api.ready = true;
         pg_connect(program->api.pg, false);
-    }
-    if (atomic_load(&program->migrator_failed)) {
-        fprintf(stderr, "smartbiz-api: %s\n", program->migrator_err.text);
-        program->status = 1;
-        program->stopping = true;
     }
 }
 
@@ -188,7 +179,7 @@ static int shorter(int one, int other)
 static void turn(void *context, unsigned ms)
 {
     struct program *program = context;
-    struct http *http = program->api.http;
+    struct http *http = program->service.http;
     struct pg *pg = program->api.pg;
     struct pollfd fds[] = {{.fd = http_fd(http), .events = POLLIN},
                            {.fd = pg_fd(pg), .events = POLLIN},
@@ -235,10 +226,12 @@ static void configure(struct program *program)
 static int prepare(struct program *program, struct err *err)
 {
     struct api *api = &program->api;
-    int rc;
+    int rc = service_open_log(&program->service, err);
 
+    api->log = program->database.log = program->service.log;
     api->metrics = program->service.metrics;
-    rc = business_new(api, err);
+    if (rc == ERR_NONE)
+        rc = business_new(api, err);
     if (rc == ERR_NONE)
         rc = lists_new(&api->lists, err);
     if (rc == ERR_NONE)
@@ -252,32 +245,24 @@ static int prepare(struct program *program, struct err *err)
     return ERR_NONE;
 }
 
-static int complain(const char *text)
-{
-    fprintf(stderr, "smartbiz-api: %s\n", text);
-    return 1;
-}
-
 /* Requests get a 503 until the migrator has ended. */
 static void start_migrator(struct program *program)
 {
     program->api.ready = false;
     program->api.schema.outdated = false;
-    atomic_store(&program->api.migrated, false);
     atomic_store(&program->migrating, true);
     if (pthread_create(&program->migrator, NULL, run_migrator, program) == 0) {
         pthread_detach(program->migrator);
         return;
     }
     atomic_store(&program->migrating, false);
-    program->status = complain("cannot start a thread");
+    fputs("smartbiz-api: cannot start a thread\n", stderr);
+    program->status = 1;
     program->stopping = true;
 }
 
 static void serve(struct program *program)
 {
-    program->api.http = program->service.http;
-    program->api.log = program->service.log;
     pg_connect(program->api.pg, true);
     start_migrator(program);
     while (!program->stopping) {
@@ -306,13 +291,8 @@ int main(void)
     program.status = env_check(&program.service.env, "smartbiz-api");
     if (program.status != 0)
         goto out;
-    if (service_open_log(&program.service, &err) != ERR_NONE) {
-        program.status = complain(err.text);
-        goto out;
-    }
-    program.database.log = program.service.log;
     if (prepare(&program, &err) != ERR_NONE) {
-        program.status = complain(err.text);
+        program.status = service_fail(&program.service, &err);
         goto out;
     }
     program.status =

@@ -10,14 +10,14 @@
 #define TIMEOUT_MS 600000 /* a migration of a large table takes its time */
 #define LOCK "7310869316452216"
 
-static int fail(PGconn *db, int code, const char *what, struct err *err)
+int sql_fail(PGconn *db, int code, const char *what, struct err *err)
 {
     const char *why = PQerrorMessage(db);
 
     return err_set(err, code, "%s: %.*s", what, (int)strcspn(why, "\n"), why);
 }
 
-static int execute(PGconn *db, const char *sql, const char *what, struct err *err)
+int sql_execute(PGconn *db, const char *sql, const char *what, struct err *err)
 {
     PGresult *result = PQexec(db, sql);
     ExecStatusType status = PQresultStatus(result);
@@ -25,7 +25,7 @@ static int execute(PGconn *db, const char *sql, const char *what, struct err *er
     PQclear(result);
     if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK)
         return ERR_NONE;
-    return fail(db, PQstatus(db) == CONNECTION_OK ? ERR_INVALID : ERR_UNREACHABLE, what, err);
+    return sql_fail(db, PQstatus(db) == CONNECTION_OK ? ERR_INVALID : ERR_UNREACHABLE, what, err);
 }
 
 /* The number of the last migration that was applied; 0 in an empty database, -1: failed. */
@@ -41,7 +41,7 @@ static int read_version(PGconn *db, struct err *err)
     if (PQresultStatus(result) == PGRES_TUPLES_OK)
         version = atoi(PQgetvalue(result, 0, 0)); /* 0 for "f" too */
     else
-        fail(db, ERR_INVALID, "read the schema's version", err);
+        sql_fail(db, ERR_INVALID, "read the schema's version", err);
     PQclear(result);
     return version;
 }
@@ -52,20 +52,20 @@ static int apply(PGconn *db, int number, struct err *err)
     char number_text[16];
     const char *const params[] = {number_text, migration->name};
     PGresult *result;
-    int rc = execute(db, "BEGIN", migration->name, err);
+    int rc = sql_execute(db, "BEGIN", migration->name, err);
 
     snprintf(number_text, sizeof number_text, "%d", number);
     if (rc == ERR_NONE)
-        rc = execute(db, migration->text, migration->name, err);
+        rc = sql_execute(db, migration->text, migration->name, err);
     if (rc == ERR_NONE) {
         result = PQexecParams(db, "INSERT INTO schema_migrations (number, name) VALUES ($1, $2)", 2,
                               NULL, params, NULL, NULL, 0);
         if (PQresultStatus(result) != PGRES_COMMAND_OK)
-            rc = fail(db, ERR_INVALID, migration->name, err);
+            rc = sql_fail(db, ERR_INVALID, migration->name, err);
         PQclear(result);
     }
     if (rc == ERR_NONE)
-        rc = execute(db, "COMMIT", migration->name, err);
+        rc = sql_execute(db, "COMMIT", migration->name, err);
     return rc;
 }
 
@@ -88,8 +88,8 @@ static int refuse_others(PGconn *db, struct err *err)
 
 static int apply_all(PGconn *db, struct err *err)
 {
-    int rc = execute(db, "SET client_min_messages = warning; SELECT pg_advisory_lock(" LOCK ")",
-                     "lock the schema", err);
+    int rc = sql_execute(db, "SET client_min_messages = warning; SELECT pg_advisory_lock(" LOCK ")",
+                         "lock the schema", err);
     int version = rc == ERR_NONE ? read_version(db, err) : -1;
 
     if (rc == ERR_NONE && version < 0)
@@ -97,10 +97,11 @@ static int apply_all(PGconn *db, struct err *err)
     if (rc == ERR_NONE && version == 0)
         rc = refuse_others(db, err);
     if (rc == ERR_NONE)
-        rc = execute(db,
-                     "CREATE TABLE IF NOT EXISTS schema_migrations (number integer PRIMARY KEY, "
-                     "name text NOT NULL, applied_at timestamptz NOT NULL DEFAULT now())",
-                     "make the table of migrations", err);
+        rc =
+            sql_execute(db,
+                        "CREATE TABLE IF NOT EXISTS schema_migrations (number integer PRIMARY KEY, "
+                        "name text NOT NULL, applied_at timestamptz NOT NULL DEFAULT now())",
+                        "make the table of migrations", err);
     while (rc == ERR_NONE && version < migration_count)
         rc = apply(db, ++version, err);
     return rc;
@@ -113,7 +114,7 @@ int migrate(const struct pg_config *config, struct err *err)
     int rc = ERR_NONE;
 
     if (PQstatus(db) != CONNECTION_OK) {
-        rc = fail(db, ERR_UNREACHABLE, "connect to the database", err);
+        rc = sql_fail(db, ERR_UNREACHABLE, "connect to the database", err);
         PQfinish(db);
         return rc;
     }
@@ -127,7 +128,7 @@ int migrate(const struct pg_config *config, struct err *err)
     else if (version < migration_count)
         rc = apply_all(db, err);
     if (rc == ERR_NONE)
-        rc = execute(db, sql_names_resort, "sort the names anew", err);
+        rc = sql_execute(db, sql_names_resort, "sort the names anew", err);
     PQfinish(db);
     return rc;
 }

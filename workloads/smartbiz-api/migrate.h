@@ -9,4 +9,10 @@
  * migration failed. */
 int migrate(const struct pg_config *config, struct err *err);
 
+/* Sets @err to @code, with @what and the first line of @db's last error. */
+int sql_fail(PGconn *db, int code, const char *what, struct err *err);
+
+/* Runs @sql, blocking, and drops its rows. Errors: ERR_INVALID, ERR_UNREACHABLE. */
+int sql_execute(PGconn *db, const char *sql, const char *what, struct err *err);
+
 #endif

@@ -21,7 +21,7 @@ enum {
     AT_MORE, /* what else a statement tells */
 };
 
-static const struct column order_columns[] = {
+const struct column order_columns[] = {
     {"id", COLUMN_NUMBER},          {"status", COLUMN_TEXT},    {"customer_id", COLUMN_NUMBER},
     {"customer_name", COLUMN_TEXT}, {"currency", COLUMN_TEXT},  {"total_cents", COLUMN_NUMBER},
     {"note", COLUMN_TEXT},          {"version", COLUMN_NUMBER}, {"created_at", COLUMN_TIME},
@@ -78,9 +78,8 @@ void orders_get(struct request *request, void *context)
 {
     const char *id = request_param(request, 0);
     struct call *call;
-    int64_t ignored;
 
-    if (path_id(request, &ignored) && call_begin(&call, request, context, NULL))
+    if (path_has_id(request) && call_begin(&call, request, context, NULL))
         call_ask_for(call, ST_ORDER_GET, &id, 1, got);
 }
 
@@ -324,9 +323,8 @@ void orders_replace(struct request *request, void *context)
 {
     struct order_input *input;
     struct call *call;
-    int64_t id;
 
-    if (!path_id(request, &id))
+    if (!path_has_id(request))
         return;
     input = read_order(request);
     if (input == NULL)
@@ -420,19 +418,16 @@ static void start_move(struct request *request, void *context, const char *to)
 {
     struct order_move *move;
     struct call *call;
-    int64_t id;
 
-    if (!path_id(request, &id))
+    if (!path_has_id(request))
         return;
     if (request->base.size > 0) {
         reply_problem(request, 400, NULL, "this request has no body");
         return;
     }
-    move = calloc(1, sizeof *move);
-    if (move == NULL) {
-        reply_problem(request, 503, NULL, "out of memory");
+    move = state_new(request, sizeof *move);
+    if (move == NULL)
         return;
-    }
     move->to = to;
     if (!read_if_match(request, move->version)) {
         free(move);

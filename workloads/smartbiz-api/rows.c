@@ -7,7 +7,8 @@
 
 #define EPOCH_2000 946684800 /* seconds from 1970 to PostgreSQL's own epoch */
 
-void emit_time(struct out *o, const char *text, size_t len)
+/* "2026-01-31 09:30:00.5+00" as RFC 3339 writes it. */
+static void emit_time(struct out *o, const char *text, size_t len)
 {
     char time[40];
 

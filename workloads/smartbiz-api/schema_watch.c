@@ -12,9 +12,8 @@ static void set_lost(struct api *api, bool lost)
     if (api->schema.lost == lost)
         return;
     api->schema.lost = lost;
-    if (log_begin(api->log, lost ? LEVEL_ERROR : LEVEL_INFO,
-                  lost ? SCHEMA_LOST_TEXT : "the database has its tables again") != NULL)
-        log_end(api->log);
+    log_line(api->log, lost ? LEVEL_ERROR : LEVEL_INFO,
+             lost ? SCHEMA_LOST_TEXT : "the database has its tables again");
 }
 
 void schema_watch_lost(struct api *api)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "workloads/lib/out.h"
+#include "workloads/smartbiz-api/migrate.h"
 
 #define SQL_MAX 16384
 #define LINE_MAX_BYTES (4u << 20)
@@ -39,23 +40,6 @@ static const char temporary_tables[] =
     "CREATE TEMP TABLE in_lines (old_order text, old_article text, quantity bigint, price_cents "
     "bigint, "
     "total_cents bigint, n serial) ON COMMIT DROP";
-
-static int set_db_error(PGconn *db, const char *what, struct err *err)
-{
-    const char *why = PQerrorMessage(db);
-
-    return err_set(err, ERR_INVALID, "%s: %.*s", what, (int)strcspn(why, "\n"), why);
-}
-
-static int execute_sql(PGconn *db, const char *sql, const char *what, struct err *err)
-{
-    PGresult *result = PQexec(db, sql);
-    ExecStatusType status = PQresultStatus(result);
-
-    PQclear(result);
-    return status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK ? ERR_NONE
-                                                                   : set_db_error(db, what, err);
-}
 
 /* ---- querying the source database ---- */
 
@@ -164,7 +148,7 @@ static int set_dates(const struct copy *copy, const struct item *item, struct er
                        "%s.%s: 03/04/2026 is in April or in March: say --dates dmy or --dates mdy",
                        copy->table->name, item->columns[0].name);
     snprintf(sql, sizeof sql, "SET datestyle = 'ISO, %s'", order);
-    return execute_sql(copy->from, sql, "set the order of dates", err);
+    return sql_execute(copy->from, sql, "set the order of dates", err);
 }
 
 static int select_rows(const struct copy *copy, PGresult **result, struct err *err)
@@ -192,7 +176,7 @@ static int select_rows(const struct copy *copy, PGresult **result, struct err *e
     *result = PQexec(copy->from, storage);
     if (PQresultStatus(*result) == PGRES_TUPLES_OK)
         return ERR_NONE;
-    rc = set_db_error(copy->from, copy->table->name, err);
+    rc = sql_fail(copy->from, ERR_INVALID, copy->table->name, err);
     PQclear(*result);
     return rc;
 }
@@ -268,7 +252,7 @@ static int put_row(const struct copy *copy, const PGresult *rows, int row, struc
     }
     out_char(o, '\n');
     if (rc == ERR_NONE && (o->failed || PQputCopyData(copy->to, o->data, (int)o->len) != 1))
-        rc = set_db_error(copy->to, "write the rows", err);
+        rc = sql_fail(copy->to, ERR_INVALID, "write the rows", err);
     return rc;
 }
 
@@ -287,15 +271,15 @@ static int copy_table(struct copy *copy, struct err *err)
     snprintf(sql, sizeof sql, "COPY %s FROM STDIN", copy->target);
     result = PQexec(copy->to, sql);
     if (PQresultStatus(result) != PGRES_COPY_IN)
-        rc = set_db_error(copy->to, "begin to copy", err);
+        rc = sql_fail(copy->to, ERR_INVALID, "begin to copy", err);
     PQclear(result);
     for (int row = 0; rc == ERR_NONE && row < PQntuples(rows); row++)
         rc = put_row(copy, rows, row, &line, err);
     if (rc == ERR_NONE && PQputCopyEnd(copy->to, NULL) != 1)
-        rc = set_db_error(copy->to, "end the copy", err);
+        rc = sql_fail(copy->to, ERR_INVALID, "end the copy", err);
     while (rc == ERR_NONE && (result = PQgetResult(copy->to)) != NULL) {
         if (PQresultStatus(result) != PGRES_COMMAND_OK)
-            rc = set_db_error(copy->to, copy->table->name, err);
+            rc = sql_fail(copy->to, ERR_INVALID, copy->table->name, err);
         PQclear(result);
     }
     out_free(&line);
@@ -326,7 +310,7 @@ static int note_source(PGconn *from, PGconn *to, const struct table *table, cons
     result =
         PQexecParams(to, "INSERT INTO in_sources VALUES ($1, $2)", 2, NULL, params, NULL, NULL, 0);
     if (PQresultStatus(result) != PGRES_COMMAND_OK)
-        rc = set_db_error(to, "note the source", err);
+        rc = sql_fail(to, ERR_INVALID, "note the source", err);
     PQclear(result);
     return rc;
 }
@@ -340,7 +324,7 @@ int rows_copy(PGconn *from, PGconn *to, const struct mapping *mapping,
         "in_lines (old_order, old_article, quantity, price_cents)"};
     static const size_t counts[KINDS] = {9, 6, 6, 4};
     const struct table *orders = &mapping->tables[ORDERS];
-    int rc = execute_sql(to, temporary_tables, "make temporary tables", err);
+    int rc = sql_execute(to, temporary_tables, "make temporary tables", err);
 
     for (enum kind kind = ARTICLES; kind < KINDS && rc == ERR_NONE; kind++) {
         struct copy copy = {.from = from,

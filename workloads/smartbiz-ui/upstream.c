@@ -19,6 +19,8 @@
 #define HOST_MAX 256
 #define LARGE_BODY 65536  /* bytes: a file, */
 #define LARGE_PATIENCE 12 /* which may take so many times as long */
+#define WENT_AWAY                                                                                  \
+    "the API went away; it may have done this: look, or repeat it with the same Idempotency-Key"
 
 /* Headers of a request that are handed on. */
 static const char *const request_headers[] = {"Content-Type",    "If-Match", "If-None-Match",
@@ -110,13 +112,23 @@ static void close_link(struct link *link)
     if (link->fd >= 0)
         close(link->fd); /* leaves the epoll descriptor by itself */
     link->fd = -1;
+    link->request = NULL;
     link->state = LINK_CLOSED;
     link->used_before = false;
     out_free(&link->in);
     out_free(&link->out);
 }
 
-static void start(struct upstream *upstream);
+/* Closes the connection, and tells its request, if it has one, why. */
+static void give_up(struct link *link, int status, const char *detail)
+{
+    struct request *request = link->request;
+
+    close_link(link);
+    if (request != NULL)
+        fail(request, status, detail);
+}
+
 static void assign(struct link *link, struct request *request);
 
 static bool is_safe(const struct request *request)
@@ -131,7 +143,6 @@ static void broken(struct link *link, const char *detail)
     struct request *request = link->request;
     bool again = request != NULL && link->used_before && link->in.len == 0 && is_safe(request);
 
-    link->request = NULL;
     close_link(link);
     if (again)
         assign(link, request);
@@ -216,8 +227,7 @@ static void send_more(struct link *link)
         if (n < 0 && errno == EAGAIN)
             return;
         if (n < 0 && errno != EINTR) {
-            broken(link, "the API went away; it may have done this: look, or repeat it with the "
-                         "same Idempotency-Key");
+            broken(link, WENT_AWAY);
             return;
         }
         link->sent += n > 0 ? (size_t)n : 0;
@@ -248,15 +258,13 @@ static bool has_body(const struct link *link)
 /* The reply is here: the connection is kept, or not. */
 static void done(struct link *link)
 {
-    bool keep = link->head.keep_alive;
-
     hand_back(link);
-    out_free(&link->in);
-    out_free(&link->out);
-    if (!keep) {
+    if (!link->head.keep_alive) {
         close_link(link);
         return;
     }
+    out_free(&link->in);
+    out_free(&link->out);
     link->state = LINK_IDLE;
     link->used_before = true;
 }
@@ -273,10 +281,7 @@ static void look_at_input(struct link *link)
         link->head_read = result == REPLY_HEAD_DONE && (link->head.has_length || !has_body(link)) &&
                           link->head.length <= HTTP_REPLY_MAX;
         if (!link->head_read) {
-            struct request *request = link->request;
-            link->request = NULL;
-            close_link(link);
-            fail(request, 502, "the API's answer was not understood");
+            give_up(link, 502, "the API's answer was not understood");
             return;
         }
     }
@@ -297,8 +302,7 @@ static void receive(struct link *link)
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (n <= 0 || link->state == LINK_IDLE) {
-        broken(link, "the API went away; it may have done this: look, or repeat it with the same "
-                     "Idempotency-Key");
+        broken(link, WENT_AWAY);
         return;
     }
     out_bytes(&link->in, bytes, (size_t)n);
@@ -385,12 +389,8 @@ void upstream_run(struct upstream *upstream)
     now = now_us();
     for (size_t i = 0; i < UPSTREAM_CONNECTIONS; i++) {
         struct link *link = &upstream->links[i];
-        if (link->request != NULL && link->deadline <= now) {
-            struct request *request = link->request;
-            link->request = NULL;
-            close_link(link);
-            fail(request, 504, "the API took too long; it may have done this");
-        }
+        if (link->request != NULL && link->deadline <= now)
+            give_up(link, 504, "the API took too long; it may have done this");
     }
     start(upstream);
 }
@@ -401,14 +401,8 @@ void upstream_cancel(struct upstream *upstream)
         fail(upstream->waiting[upstream->waiting_head], 503, "the service is stopping");
         upstream->waiting_head = (upstream->waiting_head + 1) % UPSTREAM_WAITING_MAX;
     }
-    for (size_t i = 0; i < UPSTREAM_CONNECTIONS; i++) {
-        struct link *link = &upstream->links[i];
-        struct request *request = link->request;
-        link->request = NULL;
-        close_link(link);
-        if (request != NULL)
-            fail(request, 503, "the service is stopping");
-    }
+    for (size_t i = 0; i < UPSTREAM_CONNECTIONS; i++)
+        give_up(&upstream->links[i], 503, "the service is stopping");
 }
 
 /* --- life --------------------------------------------------------------------------------- */

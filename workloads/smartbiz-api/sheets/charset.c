@@ -25,20 +25,6 @@ static size_t count_lines(const char *bytes, size_t at)
     return line;
 }
 
-/* Returns the length of the longest prefix that is valid UTF-8. */
-static size_t measure_utf8(const char *bytes, size_t len)
-{
-    size_t at = 0;
-
-    while (at < len) {
-        size_t n = utf8_sequence(bytes + at, len - at);
-        if (n == 0)
-            break;
-        at += n;
-    }
-    return at;
-}
-
 /* ---- UTF-16 ---- */
 
 /* Spreadsheet text is mostly ASCII, so in UTF-16 every other byte is zero. */
@@ -117,7 +103,7 @@ const char *charset_read(const char *bytes, size_t len, struct out *o, size_t *l
         len -= 3;
         sequences = 1; /* the byte order mark declares UTF-8 */
     }
-    until = measure_utf8(bytes, len);
+    until = utf8_valid_length(bytes, len);
     if (until == len) {
         out_bytes(o, bytes, len);
         return "UTF-8";

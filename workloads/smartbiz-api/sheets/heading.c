@@ -7,126 +7,32 @@
 
 #define PLAIN_MAX 48
 
-/* Normalized headings: only lower-case letters and digits, with ae for ä. */
-static const struct {
-    const char *text;
-    enum heading heading;
-} names[] = {
-    {"id", HEADING_ID},
-    {"version", HEADING_VERSION},
-    {"createdat", HEADING_UNUSED},
-    {"created", HEADING_UNUSED},
-    {"angelegt", HEADING_UNUSED},
-    {"angelegtam", HEADING_UNUSED},
-    {"updatedat", HEADING_UNUSED},
-    {"updated", HEADING_UNUSED},
-    {"changed", HEADING_UNUSED},
-    {"geaendert", HEADING_UNUSED},
-    {"geaendertam", HEADING_UNUSED},
-
-    {"sku", HEADING_SKU},
-    {"number", HEADING_SKU},
-    {"no", HEADING_SKU},
-    {"itemnumber", HEADING_SKU},
-    {"itemno", HEADING_SKU},
-    {"itemcode", HEADING_SKU},
-    {"articlenumber", HEADING_SKU},
-    {"articleno", HEADING_SKU},
-    {"productnumber", HEADING_SKU},
-    {"productno", HEADING_SKU},
-    {"productcode", HEADING_SKU},
-    {"partnumber", HEADING_SKU},
-    {"partno", HEADING_SKU},
-    {"nummer", HEADING_SKU},
-    {"nr", HEADING_SKU},
-    {"artikelnummer", HEADING_SKU},
-    {"artikelnr", HEADING_SKU},
-    {"artikelno", HEADING_SKU},
-    {"artikelcode", HEADING_SKU},
-    {"artnummer", HEADING_SKU},
-    {"artnr", HEADING_SKU},
-    {"produktnummer", HEADING_SKU},
-    {"produktnr", HEADING_SKU},
-    {"bestellnummer", HEADING_SKU},
-    {"bestellnr", HEADING_SKU},
-
-    {"name", HEADING_NAME},
-    {"title", HEADING_NAME},
-    {"item", HEADING_NAME},
-    {"itemname", HEADING_NAME},
-    {"article", HEADING_NAME},
-    {"articlename", HEADING_NAME},
-    {"product", HEADING_NAME},
-    {"productname", HEADING_NAME},
-    {"titel", HEADING_NAME},
-    {"artikel", HEADING_NAME},
-    {"artikelname", HEADING_NAME},
-    {"artikelbezeichnung", HEADING_NAME},
-    {"bezeichnung", HEADING_NAME},
-    {"produkt", HEADING_NAME},
-    {"produktname", HEADING_NAME},
-    {"produktbezeichnung", HEADING_NAME},
-
-    {"description", HEADING_DESCRIPTION},
-    {"details", HEADING_DESCRIPTION},
-    {"beschreibung", HEADING_DESCRIPTION},
-    {"artikelbeschreibung", HEADING_DESCRIPTION},
-    {"produktbeschreibung", HEADING_DESCRIPTION},
-    {"langtext", HEADING_DESCRIPTION},
-
-    {"pricecents", HEADING_PRICE_CENTS},
-    {"priceincents", HEADING_PRICE_CENTS},
-    {"preiscent", HEADING_PRICE_CENTS},
-    {"preisincent", HEADING_PRICE_CENTS},
-
-    {"price", HEADING_PRICE},
-    {"unitprice", HEADING_PRICE},
-    {"salesprice", HEADING_PRICE},
-    {"sellingprice", HEADING_PRICE},
-    {"retailprice", HEADING_PRICE},
-    {"preis", HEADING_PRICE},
-    {"einzelpreis", HEADING_PRICE},
-    {"stueckpreis", HEADING_PRICE},
-    {"verkaufspreis", HEADING_PRICE},
-    {"vkpreis", HEADING_PRICE},
-    {"vk", HEADING_PRICE},
-    {"bruttopreis", HEADING_PRICE},
-    {"preisbrutto", HEADING_PRICE},
-    {"vkbrutto", HEADING_PRICE},
-
-    {"currency", HEADING_CURRENCY},
-    {"currencycode", HEADING_CURRENCY},
-    {"waehrung", HEADING_CURRENCY},
-
-    {"stock", HEADING_STOCK},
-    {"instock", HEADING_STOCK},
-    {"stockquantity", HEADING_STOCK},
-    {"stocklevel", HEADING_STOCK},
-    {"onhand", HEADING_STOCK},
-    {"quantity", HEADING_STOCK},
-    {"qty", HEADING_STOCK},
-    {"inventory", HEADING_STOCK},
-    {"bestand", HEADING_STOCK},
-    {"lagerbestand", HEADING_STOCK},
-    {"istbestand", HEADING_STOCK},
-    {"lager", HEADING_STOCK},
-    {"vorrat", HEADING_STOCK},
-    {"menge", HEADING_STOCK},
-    {"anzahl", HEADING_STOCK},
-    {"stueckzahl", HEADING_STOCK},
-
-    {"minstock", HEADING_MIN_STOCK},
-    {"minimumstock", HEADING_MIN_STOCK},
-    {"minimum", HEADING_MIN_STOCK},
-    {"reorderlevel", HEADING_MIN_STOCK},
-    {"reorderpoint", HEADING_MIN_STOCK},
-    {"mindestbestand", HEADING_MIN_STOCK},
-    {"minbestand", HEADING_MIN_STOCK},
-    {"mindestmenge", HEADING_MIN_STOCK},
-    {"meldebestand", HEADING_MIN_STOCK},
+/* Normalized headings, each between spaces: only lower-case letters and digits, with ae for ä. */
+static const char *const names[HEADING_UNKNOWN] = {
+    [HEADING_ID] = " id ",
+    [HEADING_VERSION] = " version ",
+    [HEADING_UNUSED] = " createdat created angelegt angelegtam updatedat updated changed "
+                       "geaendert geaendertam ",
+    [HEADING_SKU] = " sku number no itemnumber itemno itemcode articlenumber articleno "
+                    "productnumber productno productcode partnumber partno nummer nr "
+                    "artikelnummer artikelnr artikelno artikelcode artnummer artnr produktnummer "
+                    "produktnr bestellnummer bestellnr ",
+    [HEADING_NAME] = " name title item itemname article articlename product productname titel "
+                     "artikel artikelname artikelbezeichnung bezeichnung produkt produktname "
+                     "produktbezeichnung ",
+    [HEADING_DESCRIPTION] = " description details beschreibung artikelbeschreibung "
+                            "produktbeschreibung langtext ",
+    [HEADING_PRICE_CENTS] = " pricecents priceincents preiscent preisincent ",
+    [HEADING_PRICE] = " price unitprice salesprice sellingprice retailprice preis einzelpreis "
+                      "stueckpreis verkaufspreis vkpreis vk bruttopreis preisbrutto vkbrutto ",
+    [HEADING_CURRENCY] = " currency currencycode waehrung ",
+    [HEADING_STOCK] = " stock instock stockquantity stocklevel onhand quantity qty inventory "
+                      "bestand lagerbestand istbestand lager vorrat menge anzahl stueckzahl ",
+    [HEADING_MIN_STOCK] = " minstock minimumstock minimum reorderlevel reorderpoint "
+                          "mindestbestand minbestand mindestmenge meldebestand ",
 };
 
-/* The same for customers, each heading between spaces. */
+/* The same for customers. */
 static const char *const customer_names[HEADING_UNKNOWN] = {
     [HEADING_NAME] = " name fullname customer customername displayname contact kunde kundenname ",
     [HEADING_FIRST_NAME] = " firstname givenname forename vorname ",
@@ -194,12 +100,15 @@ static bool normalize_heading(const char *text, char plain[PLAIN_MAX])
     return len > 0;
 }
 
-static enum heading find_heading(const char *plain)
+static enum heading find_heading(const char *const table[HEADING_UNKNOWN], const char *plain)
 {
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strcmp(names[i].text, plain) == 0)
-            return names[i].heading;
-    return HEADING_UNKNOWN;
+    char word[PLAIN_MAX + 2];
+    int i = 0;
+
+    snprintf(word, sizeof word, " %s ", plain);
+    while (i < HEADING_UNKNOWN && (table[i] == NULL || strstr(table[i], word) == NULL))
+        i++;
+    return (enum heading)i;
 }
 
 enum heading heading_read(const char *text, char currency[4])
@@ -211,7 +120,7 @@ enum heading heading_read(const char *text, char currency[4])
     currency[0] = '\0';
     if (!normalize_heading(text, plain))
         return HEADING_UNKNOWN;
-    found = find_heading(plain);
+    found = find_heading(names, plain);
     len = strlen(plain);
     for (size_t i = 0; i < sizeof currencies / sizeof currencies[0] && found == HEADING_UNKNOWN;
          i++) {
@@ -219,7 +128,7 @@ enum heading heading_read(const char *text, char currency[4])
         if (len <= end || strcmp(plain + len - end, currencies[i].end) != 0)
             continue;
         plain[len - end] = '\0';
-        if (find_heading(plain) == HEADING_PRICE) {
+        if (find_heading(names, plain) == HEADING_PRICE) {
             found = HEADING_PRICE;
             memcpy(currency, currencies[i].code, 4);
         }
@@ -230,17 +139,13 @@ enum heading heading_read(const char *text, char currency[4])
 
 enum heading heading_read_customer(const char *text)
 {
-    char plain[PLAIN_MAX], word[PLAIN_MAX + 2];
-    enum heading common;
+    char plain[PLAIN_MAX];
+    enum heading own, common;
 
     if (!normalize_heading(text, plain))
         return HEADING_UNKNOWN;
-    snprintf(word, sizeof word, " %s ", plain);
-    for (int i = 0; i < HEADING_UNKNOWN; i++)
-        if (customer_names[i] != NULL && strstr(customer_names[i], word) != NULL)
-            return (enum heading)i;
-    common = find_heading(plain);
-    return common == HEADING_ID || common == HEADING_VERSION || common == HEADING_UNUSED
-               ? common
-               : HEADING_UNKNOWN;
+    own = find_heading(customer_names, plain);
+    common = find_heading(names, plain);
+    return common == HEADING_ID || common == HEADING_VERSION || common == HEADING_UNUSED ? common
+                                                                                         : own;
 }
