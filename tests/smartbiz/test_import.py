@@ -248,6 +248,12 @@ class ImportTest(unittest.TestCase):
         self.assertEqual((two["name"], two["price_cents"], two["stock"]), ("zwei", 150, 7))
         self.assertEqual(self.send(data, "?dry_run=true", XLSX).status, 200)
 
+    def test_an_escaped_quotation_mark_stays_in_its_cell(self) -> None:
+        rows = [("sku", "name", "price"), ("XL-27", "27_x0022_ Monitor", 1)]
+        sheet = "".join(f"<row>{''.join(map(cell, row))}</row>" for row in rows)
+        self.bring(workbook("", sheet))
+        self.assertEqual([a["name"] for a in self.found("XL-27")], ['27" Monitor'])
+
     def test_workbooks_that_are_none(self) -> None:
         rows = f"<row>{cell('sku')}{cell('name')}{cell('price')}</row>"
         rows += f"<row>{cell('E-1')}{cell('&amp;')}{cell(1)}</row>"

@@ -56,15 +56,16 @@ static void put_text(struct out *o, const char *text)
     char c;
 
     for (; *text != '\0'; text++) {
-        if (is_escape(text, &c)) {
+        bool escaped = is_escape(text, &c);
+
+        if (escaped)
             text += 6;
-            if (c != '\r' && c != '\0')
-                out_char(o, c);
-            continue;
-        }
-        if (*text == '"')
+        else
+            c = *text;
+        if (c == '"')
             out_char(o, '"');
-        out_char(o, *text);
+        if (!escaped || (c != '\r' && c != '\0'))
+            out_char(o, c);
     }
 }
 
