@@ -372,15 +372,28 @@ char *document_encode(const void *data, size_t size)
     return text;
 }
 
+json_t *document_encode_string(const json_t *plain)
+{
+    char *text = json_is_string(plain)
+                     ? document_encode(json_string_value(plain), json_string_length(plain))
+                     : NULL;
+    json_t *string = json_string(text);
+
+    free(text);
+    return string;
+}
+
 char *document_decode(const char *text, size_t *size)
 {
-    size_t len = strlen(text);
-    char *data = malloc(len + 1);
+    size_t len = text != NULL ? strlen(text) : 0, used;
+    char *data = text != NULL ? malloc(len + 1) : NULL;
 
-    if (data == NULL || !base64_decode(BASE64_STANDARD, text, len, data, len, size)) {
+    if (data == NULL || !base64_decode(BASE64_STANDARD, text, len, data, len, &used)) {
         free(data);
         return NULL;
     }
-    data[*size] = '\0';
+    data[used] = '\0';
+    if (size != NULL)
+        *size = used;
     return data;
 }

@@ -28,8 +28,11 @@ size_t document_memory(const json_t *value);
 /* Encodes @size bytes as base64. The caller frees the result. Returns NULL if memory runs out. */
 char *document_encode(const void *data, size_t size);
 
-/* Decodes base64 into a zero-terminated buffer that the caller frees. Returns NULL if @text is
- * invalid or memory runs out. */
+/* The same for a JSON string. Returns a new reference, or NULL if @plain is no string. */
+json_t *document_encode_string(const json_t *plain);
+
+/* Decodes base64 into a zero-terminated buffer that the caller frees. Returns NULL if @text is NULL
+ * or invalid, or memory runs out. @size may be NULL. */
 char *document_decode(const char *text, size_t *size);
 
 #endif

@@ -45,11 +45,10 @@ static bool is_installed_by_flux(const json_t *document, const char *kind)
         {" ResourceQuota ", "critical-pods* "},
         {" ClusterRole ClusterRoleBinding ",
          "crd-controller* cluster-reconciler* flux-edit* flux-view* flux-operator* "}};
-    const json_t *labels = object_at(document, "metadata.labels");
     const char *name = object_text(document, "metadata.name");
     char word[128];
 
-    if (strcmp(object_text(json_object_get(labels, "app.kubernetes.io/part-of"), ""), "flux") != 0)
+    if (strcmp(object_label(document, "app.kubernetes.io/part-of"), "flux") != 0)
         return false;
     snprintf(word, sizeof word, " %s ", kind);
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
@@ -178,16 +177,15 @@ bool flux_artifact(const json_t *generators, const char *file, const char *name,
 json_t *flux_instance_root(const json_t *instance)
 {
     const json_t *sync = object_at(instance, "spec.sync");
-    const char *ns = object_text(instance, "metadata.namespace"), *name = object_text(sync, "name");
+    const char *ns = object_text_or(instance, "metadata.namespace", FLUX_NAMESPACE);
 
     if (flux_part(instance) != FLUX_OWN ||
         strcmp(object_text(instance, "kind"), "FluxInstance") != 0 ||
         strcmp(object_text(sync, "kind"), "GitRepository") != 0)
         return NULL;
-    ns = ns[0] != '\0' ? ns : FLUX_NAMESPACE;
     return json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:s, s:b}}", "apiVersion",
                      "kustomize." TOOLKIT "/v1", "kind", "Kustomization", "metadata", "name",
-                     name[0] != '\0' ? name : ns, "namespace", ns, "spec", "path",
+                     object_text_or(sync, "name", ns), "namespace", ns, "spec", "path",
                      object_text(sync, "path"), "prune", true);
 }
 
@@ -293,9 +291,7 @@ static const json_t *get_source_reference(const json_t *release)
 
 static const char *get_source_namespace(const json_t *release)
 {
-    const char *ns = object_text(get_source_reference(release), "namespace");
-
-    return ns[0] != '\0' ? ns : object_text(release, "metadata.namespace");
+    return object_text_or(get_source_reference(release), "namespace", object_namespace(release));
 }
 
 bool flux_chart_is_local(const json_t *release)
@@ -368,9 +364,7 @@ static void add_dependencies(const json_t *release, const json_t *known, json_t 
 
     json_array_foreach(object_at(release, "spec.dependsOn"), at, need)
     {
-        const char *ns = object_text(need, "namespace");
-        if (ns[0] == '\0')
-            ns = object_text(release, "metadata.namespace");
+        const char *ns = object_text_or(need, "namespace", object_namespace(release));
         other = flux_find_document(known, "HelmRelease", ns, object_text(need, "name"));
         if (other != NULL && (flux_release_part(other, known) != FLUX_RELEASE ||
                               json_object_get(other, FLUX_LEFT_OUT) != NULL))
@@ -406,21 +400,19 @@ enum flux_part flux_release_part(const json_t *release, const json_t *known)
 int flux_chart(const json_t *release, const json_t *known, json_t **chart, struct err *err)
 {
     const char *ns = object_text(release, "metadata.namespace");
-    const char *target = object_text(release, "spec.targetNamespace");
-    json_t *spec = json_object(), *annotations = json_object();
+    json_t *spec = json_object(), *annotations;
     char name[256];
     int rc = set_chart_source(release, known, spec, err);
 
     *chart = NULL;
     if (rc != ERR_NONE) {
         json_decref(spec);
-        json_decref(annotations);
         return rc;
     }
     flux_release_name(release, name, sizeof name);
-    json_object_update(annotations,
-                       json_object_get(json_object_get(release, "metadata"), "annotations"));
-    set_text(spec, "targetNamespace", target[0] != '\0' ? target : ns);
+    annotations = json_object();
+    json_object_update(annotations, (json_t *)object_at(release, "metadata.annotations"));
+    set_text(spec, "targetNamespace", object_text_or(release, "spec.targetNamespace", ns));
     set_text(spec, "timeout", object_text(release, "spec.timeout"));
     if (json_is_true(object_at(release, "spec.install.createNamespace")))
         json_object_set_new(spec, "createNamespace", json_true());

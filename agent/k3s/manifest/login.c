@@ -16,13 +16,12 @@ static int read_secret(const json_t *repository, const char *field,
                        const struct values_source *source, json_t *keys, struct err *err)
 {
     const char *name = object_text(repository, field), *key;
-    const char *ns = object_text(repository, "metadata.namespace");
+    const char *ns = object_text_or(repository, "metadata.namespace", FLUX_NAMESPACE);
     json_t *found, *value;
     int rc = ERR_NONE;
 
     if (name[0] == '\0')
         return ERR_NONE;
-    ns = ns[0] != '\0' ? ns : FLUX_NAMESPACE;
     found = source->find(source->context, "Secret", ns, name);
     if (json_object_size(found) == 0)
         rc = err_set(err, ERR_NOTFOUND, "the Secret %s/%s of its chart's repository: %s", ns, name,
@@ -30,8 +29,7 @@ static int read_secret(const json_t *repository, const char *field,
                                          : "it is neither in the repository nor in the cluster");
     json_object_foreach(json_object_get(found, "data"), key, value)
     {
-        size_t size;
-        char *plain = document_decode(object_text(value, ""), &size);
+        char *plain = document_decode(object_text(value, ""), NULL);
         json_object_set_new(keys, key, json_string(plain));
         free(plain);
     }
@@ -53,19 +51,18 @@ static void add_registry_login(const json_t *keys, const char *url, json_t *data
 {
     const char *host = url + strlen(OCI);
     json_t *pair, *config;
-    char *auth, *text;
+    char *text;
 
     if (json_object_set(data, DOCKER_KEY, json_object_get(keys, DOCKER_KEY)) == 0 ||
         json_object_get(keys, "username") == NULL)
         return;
     pair = json_sprintf("%s:%s", object_text(keys, "username"), object_text(keys, "password"));
-    auth = document_encode(object_text(pair, ""), json_string_length(pair));
-    config = json_pack("{s:{s%:{s:s}}}", "auths", host, strcspn(host, "/"), "auth", auth);
+    config = json_pack("{s:{s%:{s:o}}}", "auths", host, strcspn(host, "/"), "auth",
+                       document_encode_string(pair));
     text = json_dumps(config, JSON_COMPACT);
     json_object_set_new(data, DOCKER_KEY, json_string(text));
     free(text);
     json_decref(config);
-    free(auth);
     json_decref(pair);
 }
 

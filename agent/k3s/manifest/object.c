@@ -43,11 +43,58 @@ long object_number(const json_t *value, const char *path, long otherwise)
     return json_is_integer(number) ? (long)json_integer_value(number) : otherwise;
 }
 
+const char *object_text_or(const json_t *value, const char *path, const char *otherwise)
+{
+    const char *text = object_text(value, path);
+
+    return text[0] != '\0' ? text : otherwise;
+}
+
+bool object_is(const json_t *value, const char *path, const char *text)
+{
+    return strcmp(object_text(value, path), text) == 0;
+}
+
+const char *object_name(const json_t *document)
+{
+    return object_text(document, "metadata.name");
+}
+
+const char *object_namespace(const json_t *document)
+{
+    return object_text(document, "metadata.namespace");
+}
+
+const char *object_label(const json_t *document, const char *name)
+{
+    return object_text(json_object_get(object_at(document, "metadata.labels"), name), "");
+}
+
+const char *object_annotation(const json_t *document, const char *name)
+{
+    return object_text(json_object_get(object_at(document, "metadata.annotations"), name), "");
+}
+
+json_t *object_ensure(json_t *value, const char *name)
+{
+    if (!json_is_object(json_object_get(value, name)))
+        json_object_set_new(value, name, json_object());
+    return json_object_get(value, name);
+}
+
 void object_group(const char *api_version, char *group, size_t size)
 {
     const char *slash = strchr(api_version, '/');
 
     snprintf(group, size, "%.*s", slash != NULL ? (int)(slash - api_version) : 0, api_version);
+}
+
+bool object_in_group(const char *api_version, const char *group)
+{
+    char own[128];
+
+    object_group(api_version, own, sizeof own);
+    return strcmp(own, group) == 0;
 }
 
 bool object_is_applied(const struct object *object)
@@ -82,24 +129,15 @@ const char *object_title(const struct object *object, char *text, size_t size)
  * the cluster. */
 static void encode_secret(json_t *body)
 {
-    json_t *plain = json_object_get(body, "stringData"), *value;
-    json_t *data = json_object_get(body, "data");
+    json_t *plain = json_object_get(body, "stringData"), *data, *value;
     const char *key;
 
     if (!json_is_object(plain))
         return;
-    if (!json_is_object(data)) {
-        json_object_set_new(body, "data", json_object());
-        data = json_object_get(body, "data");
-    }
+    data = object_ensure(body, "data");
     json_object_foreach(plain, key, value)
     {
-        char *text = json_is_string(value)
-                         ? document_encode(json_string_value(value), json_string_length(value))
-                         : NULL;
-        if (text != NULL)
-            json_object_set_new(data, key, json_string(text));
-        free(text);
+        json_object_set_new(data, key, document_encode_string(value));
     }
     json_object_del(body, "stringData");
 }
@@ -121,23 +159,16 @@ static void make_label(const char *text, char label[LABEL_MAX + 1])
         snprintf(label, LABEL_MAX, "none");
 }
 
-static json_t *ensure_object(json_t *value, const char *name)
-{
-    if (!json_is_object(json_object_get(value, name)))
-        json_object_set_new(value, name, json_object());
-    return json_object_get(value, name);
-}
-
 static void prepare_body(json_t *body, const char *app)
 {
     static const char *const server_fields[] = {
         "managedFields", "uid", "resourceVersion", "generation", "creationTimestamp", "selfLink"};
-    json_t *metadata = ensure_object(body, "metadata");
+    json_t *metadata = object_ensure(body, "metadata");
 
     for (size_t i = 0; i < sizeof server_fields / sizeof server_fields[0]; i++)
         json_object_del(metadata, server_fields[i]);
     json_object_del(body, "status");
-    json_object_set_new(ensure_object(metadata, "labels"), OBJECT_APP, json_string(app));
+    json_object_set_new(object_ensure(metadata, "labels"), OBJECT_APP, json_string(app));
     if (strcmp(object_text(body, "kind"), "Secret") == 0)
         encode_secret(body);
 }
@@ -156,11 +187,8 @@ static void free_object(struct object *object)
 
 bool object_has_mark(const json_t *document, const char *name, const char *value)
 {
-    const json_t *annotation = json_object_get(object_at(document, "metadata.annotations"), name);
-    const json_t *label = json_object_get(object_at(document, "metadata.labels"), name);
-
-    return strcasecmp(object_text(annotation, ""), value) == 0 ||
-           strcasecmp(object_text(label, ""), value) == 0;
+    return strcasecmp(object_annotation(document, name), value) == 0 ||
+           strcasecmp(object_label(document, name), value) == 0;
 }
 
 bool object_is_excluded(const json_t *document)
@@ -206,11 +234,8 @@ static void read_settings(const json_t *body, struct object *object)
 
 const char *object_chart_target(const json_t *chart)
 {
-    const char *ns = object_text(chart, "spec.targetNamespace");
-
-    if (ns[0] == '\0')
-        ns = object_text(chart, "metadata.namespace");
-    return ns[0] != '\0' ? ns : "default";
+    return object_text_or(chart, "spec.targetNamespace",
+                          object_text_or(chart, "metadata.namespace", "default"));
 }
 
 int objects_add(struct objects *objects, json_t *body, const char *app, const char *source,
@@ -322,16 +347,13 @@ void objects_free(struct objects *objects)
 struct object *objects_find(const struct objects *objects, const char *api_version,
                             const char *kind, const char *ns, const char *name)
 {
-    char group[128], other[128];
+    char group[128];
 
     object_group(api_version, group, sizeof group);
     for (size_t i = 0; i < objects->count; i++) {
         struct object *object = &objects->list[i];
-        if (strcmp(object->name, name) != 0 || strcmp(object->kind, kind) != 0 ||
-            strcmp(object->ns, ns) != 0)
-            continue;
-        object_group(object->api_version, other, sizeof other);
-        if (strcmp(group, other) == 0)
+        if (strcmp(object->name, name) == 0 && strcmp(object->kind, kind) == 0 &&
+            strcmp(object->ns, ns) == 0 && object_in_group(object->api_version, group))
             return object;
     }
     return NULL;
@@ -348,4 +370,9 @@ const json_t *object_find_item(const json_t *list, const char *path, const char 
 const json_t *object_condition(const json_t *object, const char *type)
 {
     return object_find_item(object_at(object, "status.conditions"), "type", type);
+}
+
+bool object_has_condition(const json_t *object, const char *type)
+{
+    return object_is(object_condition(object, type), "status", "True");
 }

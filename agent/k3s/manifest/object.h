@@ -110,6 +110,20 @@ const char *object_text(const json_t *value, const char *path);
 const json_t *object_at(const json_t *value, const char *path);
 long object_number(const json_t *value, const char *path, long otherwise);
 
+/* Like object_text, but returns @otherwise instead of "". */
+const char *object_text_or(const json_t *value, const char *path, const char *otherwise);
+
+bool object_is(const json_t *value, const char *path, const char *text);
+
+/* Return a part of the metadata of @document, borrowed, or "". */
+const char *object_name(const json_t *document);
+const char *object_namespace(const json_t *document);
+const char *object_label(const json_t *document, const char *name);
+const char *object_annotation(const json_t *document, const char *name);
+
+/* Returns the object that is the member @name of @value, borrowed. Creates it if necessary. */
+json_t *object_ensure(json_t *value, const char *name);
+
 /* Returns the first item of the array @list that has @text at @path, or NULL. */
 const json_t *object_find_item(const json_t *list, const char *path, const char *text);
 
@@ -151,11 +165,13 @@ unsigned object_stage(const char *kind);
 
 /* Writes the API group: "apps" for "apps/v1", "" for "v1". */
 void object_group(const char *api_version, char *group, size_t size);
+bool object_in_group(const char *api_version, const char *group);
 
 /* Formats the object's name for messages ("Deployment smartbiz/postgres") and returns @text. */
 const char *object_title(const struct object *object, char *text, size_t size);
 
 /* Returns the status condition of @type, or NULL. */
 const json_t *object_condition(const json_t *object, const char *type);
+bool object_has_condition(const json_t *object, const char *type); /* with the status "True" */
 
 #endif

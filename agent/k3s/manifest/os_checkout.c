@@ -92,8 +92,7 @@ static int remove_ignored(int parent_fd, const char *name, const char *path,
             (void)unlinkat(fd, child, AT_REMOVEDIR); /* succeeds only if it is empty */
         }
     }
-    if (level.patterns != NULL)
-        text_free(&patterns);
+    text_free(&patterns);
     closedir(dir);
     return rc;
 }
@@ -104,7 +103,7 @@ static int remove_ignored(int parent_fd, const char *name, const char *path,
 
 struct links {
     const struct render *render;
-    const char *folder; /* "" or ending in "/" */
+    char folder[RENDER_PATH_MAX]; /* "" or ending in "/" */
     char real[PATH_MAX];
     unsigned count;
 };
@@ -161,17 +160,21 @@ static void link_files(struct links *links, const char *field, json_t *value)
     }
 }
 
-static int prepare_kustomization(const struct render *render, const char *folder, const char *path,
-                                 struct err *err)
+/* Does nothing unless the file @path is a kustomization. */
+static int prepare_kustomization(const struct render *render, const char *path, struct err *err)
 {
-    struct links links = {.render = render, .folder = folder};
+    static const char *const names[] = {"kustomization.yaml", "kustomization.yml", "Kustomization",
+                                        NULL};
+    const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+    struct links links = {.render = render};
     json_t *documents = NULL;
     struct err ignored; /* kustomize reports it */
     size_t size;
-    char *text = render_text(render, path, &size);
+    char *text = text_list_has(names, name) ? render_text(render, path, &size) : NULL;
     int rc = ERR_NONE;
 
-    if (text != NULL && checkout_resolve(render, folder, links.real) &&
+    snprintf(links.folder, sizeof links.folder, "%.*s", (int)(name - path), path);
+    if (text != NULL && checkout_resolve(render, links.folder, links.real) &&
         document_read(text, size, &documents, &ignored) == ERR_NONE)
         link_files(&links, "", json_array_get(documents, 0));
     if (links.count > 0 && !render_put(render, path, json_array_get(documents, 0)))
@@ -181,58 +184,31 @@ static int prepare_kustomization(const struct render *render, const char *folder
     return rc;
 }
 
-static int prepare_folder(const struct render *render, const char *folder, int depth,
-                          struct err *err)
-{
-    json_t *names = render_list(render, folder), *item;
-    char path[RENDER_PATH_MAX];
-    size_t at;
-    int rc = ERR_NONE;
-
-    json_array_foreach(names, at, item)
-    {
-        const char *name = json_string_value(item);
-        if (rc != ERR_NONE || snprintf(path, sizeof path, "%s%s", folder, name) >= (int)sizeof path)
-            continue;
-        if (text_ends_with(name, "/") && depth < CHECKOUT_DEPTH_MAX)
-            rc = prepare_folder(render, path, depth + 1, err);
-        else if (strcmp(name, "kustomization.yaml") == 0 ||
-                 strcmp(name, "kustomization.yml") == 0 || strcmp(name, "Kustomization") == 0)
-            rc = prepare_kustomization(render, folder, path, err);
-    }
-    json_decref(names);
-    return rc;
-}
-
 int checkout_prepare(const struct render *render, struct err *err)
 {
     char top[PATH_MAX];
+    json_t *files;
     int rc = os_path_format(top, err, "%s/" RENDER_TREE, render->folder);
 
     if (rc == ERR_NONE)
         rc = remove_ignored(AT_FDCWD, top, "", NULL, err);
-    return rc == ERR_NONE ? prepare_folder(render, "", 0, err) : rc;
+    files = render_find(render, "", CHECKOUT_DEPTH_MAX, render_list);
+    for (size_t i = 0; rc == ERR_NONE && i < json_array_size(files); i++)
+        rc = prepare_kustomization(render, json_string_value(json_array_get(files, i)), err);
+    json_decref(files);
+    return rc;
 }
 
 /* ---- the source folders of builds ---- */
 
 static_assert(RENDER_SOURCES_MAX == SOURCES_MAX, "every source folder needs an entry");
 
-/* Writes the path of @name, an item of render_list, without its final "/". False: too long. */
-static bool join_path(const char *folder, const json_t *name, char path[PATH_MAX])
-{
-    const char *text = json_string_value(name);
-
-    return os_path_format(path, NULL, "%s%s%.*s", folder, folder[0] != '\0' ? "/" : "",
-                          (int)strcspn(text, "/"), text) == ERR_NONE;
-}
-
 /* Scans the files of @folder, and appends its subfolders to @queue. */
 static int scan_folder(const struct render *render, const char *folder, struct sources *sources,
                        json_t *queue, struct err *err)
 {
     json_t *names = render_list(render, folder);
-    char path[PATH_MAX];
+    char path[RENDER_PATH_MAX];
     int rc = ERR_NONE;
 
     for (size_t i = 0; rc == ERR_NONE && i < json_array_size(names); i++) {
@@ -240,7 +216,7 @@ static int scan_folder(const struct render *render, const char *folder, struct s
         struct desired_file file = {.path = path};
         char *text = NULL;
 
-        if (!join_path(folder, name, path))
+        if (!render_join(folder, name, path))
             continue;
         if (text_ends_with(json_string_value(name), "/"))
             json_array_append_new(queue, json_string(path));
@@ -287,10 +263,10 @@ static bool is_source(const struct render *render, const char *path)
 json_t *checkout_list(const struct render *render, const char *path)
 {
     json_t *names = render_list(render, path);
-    char inner[PATH_MAX];
+    char inner[RENDER_PATH_MAX];
 
     for (size_t i = json_array_size(names); i-- > 0;)
-        if (join_path(path, json_array_get(names, i), inner) && is_source(render, inner))
+        if (render_join(path, json_array_get(names, i), inner) && is_source(render, inner))
             json_array_remove(names, i);
     return names;
 }

@@ -231,8 +231,7 @@ static int add_chart(struct packer *packer, struct chart chart, int depth)
             rc = add_dependency(packer, &chart, dependency, depth);
         json_object_set_new(seen, name, json_true());
     }
-    if (ignores)
-        text_free(&ignored);
+    text_free(&ignored);
     json_decref(metadata);
     json_decref(seen);
     return rc;

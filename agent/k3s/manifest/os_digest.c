@@ -86,9 +86,7 @@ static void hash_path(struct walk *walk, const char *path, int depth)
         hash_file(walk, path, depth);
     json_array_foreach(names, at, name)
     {
-        const char *text = json_string_value(name);
-        if (snprintf(inner, sizeof inner, "%s%s%.*s", path, path[0] != '\0' ? "/" : "",
-                     (int)strcspn(text, "/"), text) < (int)sizeof inner)
+        if (render_join(path, name, inner))
             hash_path(walk, inner, depth + 1);
     }
     json_decref(names);

@@ -27,20 +27,13 @@ void plan_add_message(json_t *list, const char *format, ...)
 void plan_add_unsupported(struct plan *plan, const char *place, const char *format, ...)
 {
     struct text text = {0};
-    const json_t *item;
-    bool known = false;
     va_list args;
-    size_t at;
 
     text_put(&text, "%s: ", place);
     va_start(args, format);
     text_vput(&text, format, args);
     va_end(args);
-    json_array_foreach(plan->unsupported, at, item)
-    {
-        known = known || text.failed || strcmp(json_string_value(item), text.data) == 0;
-    }
-    if (!known)
+    if (!text.failed && object_find_item(plan->unsupported, "", text.data) == NULL)
         json_array_append_new(plan->unsupported, json_string(text.data));
     text_free(&text);
 }
@@ -99,10 +92,10 @@ static int add_kustomization(struct plan *plan, json_t *document, const char *so
                              struct err *err)
 {
     const char *from = object_text(document, "spec.sourceRef.kind");
-    const char *ns = object_text(document, "metadata.namespace");
+    const char *ns = object_text_or(document, "metadata.namespace", FLUX_NAMESPACE);
     char name[512], path[RENDER_PATH_MAX];
 
-    snprintf(name, sizeof name, "%s/%s", ns[0] != '\0' ? ns : FLUX_NAMESPACE,
+    snprintf(name, sizeof name, "%s/%s", ns,
              object_text(document, "metadata.name"));
     if (strcmp(from, "ExternalArtifact") == 0 &&
         flux_artifact(plan->artifacts, source, object_text(document, "spec.sourceRef.name"),
@@ -130,11 +123,10 @@ static int add_kustomization(struct plan *plan, json_t *document, const char *so
 
 static bool is_ignored(const json_t *document)
 {
-    char group[128];
+    const char *version = object_text(document, "apiVersion");
 
-    object_group(object_text(document, "apiVersion"), group, sizeof group);
-    return object_text(document, "apiVersion")[0] == '\0' || strcmp(group, "covey.dev") == 0 ||
-           strcmp(group, "kustomize.config.k8s.io") == 0;
+    return version[0] == '\0' || object_in_group(version, "covey.dev") ||
+           object_in_group(version, "kustomize.config.k8s.io");
 }
 
 /* Matches "List" and typed lists such as "ConfigMapList". A kind such as "AllowList" has no items
@@ -142,10 +134,9 @@ static bool is_ignored(const json_t *document)
 static bool is_list(const json_t *document)
 {
     const char *kind = object_text(document, "kind");
-    size_t len = strlen(kind);
 
     return strcmp(kind, "List") == 0 ||
-           (len > strlen("List") && strcmp(kind + len - strlen("List"), "List") == 0 &&
+           (text_ends_with(kind, "List") &&
             json_is_array(json_object_get(document, "items")));
 }
 
@@ -184,9 +175,7 @@ int plan_add_document(struct plan *plan, const struct render *render, unsigned s
 
     if (plan->releases != NULL && strcmp(kind, "HelmRelease") == 0)
         json_array_append(plan->releases, document);
-    if (!check_features(plan, render, document, source))
-        return ERR_NONE;
-    if (is_ignored(document))
+    if (!check_features(plan, render, document, source) || is_ignored(document))
         return ERR_NONE;
     if (is_list(document)) {
         json_array_foreach(json_object_get(document, "items"), at, item)
@@ -256,51 +245,33 @@ static void add_instance(struct plan *plan, const struct render *render, const j
     json_decref(root);
 }
 
-/* Searches @path recursively. Adds Flux Kustomizations to @found and the sources that they may use
- * to plan->artifacts. */
+/* Adds the Flux Kustomizations in the file @path to @found, and the sources that they may use to
+ * plan->artifacts. */
 static void find_kustomizations(struct plan *plan, const struct render *render, const char *path,
                                 json_t *found)
 {
-    json_t *names = checkout_list(render, path), *name, *documents, *document;
-    char inner[RENDER_PATH_MAX];
+    const char *name = strrchr(path, '/') != NULL ? strrchr(path, '/') : path;
+    json_t *documents = NULL, *document;
     struct err ignored; /* the error is reported when the file is read for its objects */
-    size_t at, k, size;
+    size_t at, size;
+    char *data = strstr(name, ".y") != NULL ? render_text(render, path, &size) : NULL;
 
-    json_array_foreach(names, at, name)
+    if (data != NULL &&
+        (has_line(data, "apiVersion: kustomize.toolkit.fluxcd.io") ||
+         has_line(data, "apiVersion: source.extensions.fluxcd.io") ||
+         strstr(data, "GitRepository") != NULL || strstr(data, "FluxInstance") != NULL))
+        (void)document_read(data, size, &documents, &ignored);
+    json_array_foreach(documents, at, document)
     {
-        const char *text = json_string_value(name);
-        size_t len = strcspn(text, "/");
-        char *data;
-        if (snprintf(inner, sizeof inner, "%s%s%.*s", path, path[0] != '\0' ? "/" : "", (int)len,
-                     text) >= (int)sizeof inner)
-            continue;
-        if (text[len] == '/') {
-            find_kustomizations(plan, render, inner, found);
-            continue;
-        }
-        data = strstr(text, ".y") != NULL && plan->memory <= PLAN_MEMORY_MAX
-                   ? render_text(render, inner, &size)
-                   : NULL;
-        if (data != NULL &&
-            (has_line(data, "apiVersion: kustomize.toolkit.fluxcd.io") ||
-             has_line(data, "apiVersion: source.extensions.fluxcd.io") ||
-             strstr(data, "GitRepository") != NULL || strstr(data, "FluxInstance") != NULL) &&
-            document_read(data, size, &documents, &ignored) == ERR_NONE) {
-            json_array_foreach(documents, k, document)
-            {
-                json_t *list = flux_part(document) == FLUX_KUSTOMIZATION ? found
-                               : flux_part(document) == FLUX_SOURCE      ? plan->artifacts
-                                                                         : NULL;
-                add_instance(plan, render, document, found);
-                plan->memory += list != NULL ? document_memory(document) : 0;
-                json_array_append_new(list,
-                                      json_pack("{s:s, s:O}", "file", inner, "document", document));
-            }
-            json_decref(documents);
-        }
-        free(data);
+        json_t *list = flux_part(document) == FLUX_KUSTOMIZATION ? found
+                       : flux_part(document) == FLUX_SOURCE      ? plan->artifacts
+                                                                 : NULL;
+        add_instance(plan, render, document, found);
+        plan->memory += list != NULL ? document_memory(document) : 0;
+        json_array_append_new(list, json_pack("{s:s, s:O}", "file", path, "document", document));
     }
-    json_decref(names);
+    json_decref(documents);
+    free(data);
 }
 
 /* Drops the Kustomizations in files that .sourceignore excludes, unless none would remain: without
@@ -329,11 +300,14 @@ static json_t *select_candidates(const struct render *render, json_t *found)
 static int add_root_sets(struct plan *plan, const struct render *render, const char *cluster,
                          struct err *err)
 {
+    json_t *files = render_find(render, "", RENDER_PATH_MAX, checkout_list);
     json_t *found = json_array(), *candidates, *roots = NULL, *root;
     size_t at;
     int rc;
 
-    find_kustomizations(plan, render, "", found);
+    for (at = 0; at < json_array_size(files) && plan->memory <= PLAN_MEMORY_MAX; at++)
+        find_kustomizations(plan, render, json_string_value(json_array_get(files, at)), found);
+    json_decref(files);
     rc = plan_add_memory(plan, 0, "Kustomizations", err);
     if (rc == ERR_NONE)
         rc = checkout_prepare(render, err);

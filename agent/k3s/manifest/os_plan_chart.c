@@ -174,7 +174,6 @@ static void add_release(struct plan *plan, const struct render *render, const js
 static void check_origin(struct plan *plan, const struct render *render, json_t *release)
 {
     char path[RENDER_PATH_MAX], real[PATH_MAX], name[256];
-    json_t *kept;
 
     if (!flux_chart_is_local(release) || flux_release_part(release, plan->known) != FLUX_RELEASE)
         return;
@@ -184,9 +183,7 @@ static void check_origin(struct plan *plan, const struct render *render, json_t 
         return;
     json_object_set_new(release, FLUX_LEFT_OUT, json_true());
     flux_release_name(release, name, sizeof name);
-    kept = json_pack("{s:{s:b}}", "HelmChart", name, true);
-    json_object_update_recursive(plan->sealed, kept);
-    json_decref(kept);
+    json_object_set_new(object_ensure(plan->sealed, "HelmChart"), name, json_true());
 }
 
 void plan_add_releases(struct plan *plan, const struct render *render)

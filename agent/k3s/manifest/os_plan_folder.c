@@ -13,24 +13,14 @@
 
 static bool is_yaml(const char *name)
 {
-    const char *dot = strrchr(name, '.');
-
-    return dot != NULL && (strcmp(dot, ".yaml") == 0 || strcmp(dot, ".yml") == 0);
+    return text_ends_with(name, ".yaml") || text_ends_with(name, ".yml");
 }
 
 /* ---- folders ---- */
 
 static bool has_name(const json_t *names, const char *name)
 {
-    const json_t *item;
-    size_t at;
-
-    json_array_foreach(names, at, item)
-    {
-        if (strcmp(json_string_value(item), name) == 0)
-            return true;
-    }
-    return false;
+    return object_find_item(names, "", name) != NULL;
 }
 
 static bool is_kustomized(const json_t *names)
@@ -212,15 +202,13 @@ static int add_folder(const struct walk *walk, const char *path, int depth)
     json_array_foreach(names, at, item)
     {
         const char *name = json_string_value(item);
-        size_t len = strcspn(name, "/");
         if (rc != ERR_NONE || (flux && strcmp(name, COMPONENTS) == 0))
             continue;
-        if (snprintf(inner, sizeof inner, "%s%s%.*s", path, path[0] != '\0' ? "/" : "", (int)len,
-                     name) >= (int)sizeof inner ||
+        if (!render_join(path, item, inner) ||
             depth == DEPTH_MAX) {
             err_set(walk->err, ERR_LIMIT, "the path is too long");
             walk_record_fault(walk, path);
-        } else if (name[len] == '/') {
+        } else if (text_ends_with(name, "/")) {
             rc = is_for_workloads(inner) ? ERR_NONE : add_folder(walk, inner, depth + 1);
         } else if (is_yaml(name)) {
             rc = add_file(walk, inner);
@@ -246,11 +234,9 @@ static void list_resources(const struct walk *walk, const char *base, const char
         json_array_foreach(names, at, item)
         {
             const char *name = json_string_value(item);
-            size_t len = strcspn(name, "/");
-            snprintf(inner, sizeof inner, "%s%s%.*s", below, below[0] != '\0' ? "/" : "", (int)len,
-                     name);
+            (void)render_join(below, item, inner);
             snprintf(path, sizeof path, "%s/%s", base, inner);
-            if (name[len] == '/' && depth < DEPTH_MAX) {
+            if (text_ends_with(name, "/") && depth < DEPTH_MAX) {
                 list_resources(walk, base, inner, list, depth + 1);
             } else if (is_yaml(name)) {
                 char *text = render_text(walk->render, path, &size);
@@ -296,19 +282,17 @@ static json_t *build_overlay(const json_t *document)
     size_t at;
 
     for (size_t i = 0; i < sizeof same / sizeof same[0]; i++)
-        if (json_object_get(spec, same[i]) != NULL)
-            json_object_set(overlay, same[i], json_object_get(spec, same[i]));
+        json_object_set(overlay, same[i], json_object_get(spec, same[i]));
     if (ns[0] != '\0')
         json_object_set_new(overlay, "namespace", json_string(ns));
     if (json_object_get(common, "labels") != NULL)
         json_object_set_new(overlay, "labels",
                             json_pack("[{s:O}]", "pairs", json_object_get(common, "labels")));
-    if (json_object_get(common, "annotations") != NULL)
-        json_object_set(overlay, "commonAnnotations", json_object_get(common, "annotations"));
+    json_object_set(overlay, "commonAnnotations", json_object_get(common, "annotations"));
     flux_path(object_text(spec, "path"), base, sizeof base);
     json_array_foreach(json_object_get(spec, "components"), at, item)
     {
-        flux_path(json_string_value(item) != NULL ? json_string_value(item) : "", path,
+        flux_path(object_text(item, ""), path,
                   sizeof path);
         json_array_append_new(components, json_sprintf("../tree/%s/%s", base, path));
     }

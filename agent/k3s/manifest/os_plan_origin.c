@@ -31,13 +31,11 @@ static const json_t *find_repository(const struct plan *plan, const char *ns, co
 static const json_t *find_source(const struct plan *plan, const json_t *user,
                                  const json_t *reference)
 {
-    const char *ns = object_text(reference, "namespace");
+    const char *ns = object_text_or(user, "metadata.namespace", FLUX_NAMESPACE);
 
     if (strcmp(object_text(reference, "kind"), "GitRepository") != 0)
         return NULL;
-    if (ns[0] == '\0')
-        ns = object_text(user, "metadata.namespace");
-    return find_repository(plan, ns[0] != '\0' ? ns : FLUX_NAMESPACE,
+    return find_repository(plan, object_text_or(reference, "namespace", ns),
                            object_text(reference, "name"));
 }
 

@@ -52,10 +52,7 @@ static void set_variables(struct substitution *substitution, const json_t *sourc
 
     json_object_foreach(json_object_get(source, "data"), name, value)
     {
-        size_t size;
-        char *plain = secret && json_is_string(value)
-                          ? document_decode(json_string_value(value), &size)
-                          : NULL;
+        char *plain = secret ? document_decode(json_string_value(value), NULL) : NULL;
         set_variable(substitution, name, plain != NULL ? plain : json_string_value(value), secret);
         free(plain);
     }
@@ -69,11 +66,10 @@ int walk_collect_variables(const struct walk *walk, struct substitution *substit
 {
     const json_t *document = walk->plan->sets[walk->set].document;
     const json_t *build = object_at(document, "spec.postBuild"), *from;
-    const char *ns = object_text(document, "metadata.namespace"), *key;
+    const char *ns = object_text_or(document, "metadata.namespace", FLUX_NAMESPACE), *key;
     json_t *value;
     size_t at;
 
-    ns = ns[0] != '\0' ? ns : FLUX_NAMESPACE;
     json_array_foreach(json_object_get(build, "substituteFrom"), at, from)
     {
         const char *kind = object_text(from, "kind"), *name = object_text(from, "name");
@@ -108,14 +104,8 @@ static bool has_expression(const char *text)
 
 static bool skips_substitution(const json_t *document)
 {
-    static const char name[] = "kustomize.toolkit.fluxcd.io/substitute";
-    const char *annotation =
-        json_string_value(json_object_get(object_at(document, "metadata.annotations"), name));
-    const char *label =
-        json_string_value(json_object_get(object_at(document, "metadata.labels"), name));
-
-    return (annotation != NULL && strcmp(annotation, "disabled") == 0) ||
-           (label != NULL && strcmp(label, "disabled") == 0);
+    return strcmp(object_annotation(document, OBJECT_FLUX "substitute"), "disabled") == 0 ||
+           strcmp(object_label(document, OBJECT_FLUX "substitute"), "disabled") == 0;
 }
 
 /* Substitutes the variables in @text and parses the result. The message does not quote a

@@ -170,6 +170,32 @@ json_t *render_list(const struct render *render, const char *path)
     return list;
 }
 
+bool render_join(const char *folder, const json_t *name, char path[RENDER_PATH_MAX])
+{
+    const char *text = json_string_value(name);
+
+    return snprintf(path, RENDER_PATH_MAX, "%s%s%.*s", folder, folder[0] != '\0' ? "/" : "",
+                    (int)strcspn(text, "/"), text) < RENDER_PATH_MAX;
+}
+
+json_t *render_find(const struct render *render, const char *path, int depth,
+                    json_t *(*list)(const struct render *render, const char *path))
+{
+    json_t *names = list(render, path), *name;
+    json_t *files = names != NULL ? json_array() : json_pack("[s]", path);
+    char inner[RENDER_PATH_MAX];
+    size_t at;
+
+    json_array_foreach(depth >= 0 ? names : NULL, at, name)
+    {
+        json_t *more = render_join(path, name, inner) ? render_find(render, inner, depth - 1, list) : NULL;
+        json_array_extend(files, more);
+        json_decref(more);
+    }
+    json_decref(names);
+    return files;
+}
+
 static char *read_file(const char *path, size_t max, size_t *size)
 {
     struct text text = {0};
@@ -310,39 +336,21 @@ int render_kustomize(struct render *render, const char *path, const json_t *over
 
 /* ---- locations ---- */
 
-static bool search_location(const struct render *render, const char *path, const char *kind,
-                            const char *name, const char *field, int depth, char *place,
-                            size_t place_size)
-{
-    json_t *names = render_list(render, path), *item;
-    char inner[RENDER_PATH_MAX];
-    bool found = false;
-    size_t at, size;
-
-    if (names == NULL) {
-        char *text = strstr(path, ".y") != NULL ? render_text(render, path, &size) : NULL;
-        int line = text != NULL ? locate_line(text, size, kind, name, field) : 0;
-        free(text);
-        if (line > 0)
-            snprintf(place, place_size, "%s:%d", path, line);
-        return line > 0;
-    }
-    json_array_foreach(names, at, item)
-    {
-        const char *text = json_string_value(item);
-        if (found || depth >= DEPTH_MAX ||
-            snprintf(inner, sizeof inner, "%s%s%.*s", path, path[0] != '\0' ? "/" : "",
-                     (int)strcspn(text, "/"), text) >= (int)sizeof inner)
-            continue;
-        found = search_location(render, inner, kind, name, field, depth + 1, place, place_size);
-    }
-    json_decref(names);
-    return found;
-}
-
 void render_locate(const struct render *render, const char *path, const char *kind,
                    const char *name, const char *field, char *place, size_t size)
 {
-    if (!search_location(render, path, kind, name, field, 0, place, size))
-        snprintf(place, size, "%s", path);
+    json_t *files = render_find(render, path, DEPTH_MAX - 1, render_list);
+    int line = 0;
+
+    snprintf(place, size, "%s", path);
+    for (size_t i = 0, length; line == 0 && i < json_array_size(files); i++) {
+        const char *file = json_string_value(json_array_get(files, i));
+        char *text = strstr(file, ".y") != NULL ? render_text(render, file, &length) : NULL;
+
+        line = text != NULL ? locate_line(text, length, kind, name, field) : 0;
+        if (line > 0)
+            snprintf(place, size, "%s:%d", file, line);
+        free(text);
+    }
+    json_decref(files);
 }

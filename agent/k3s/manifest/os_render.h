@@ -41,6 +41,15 @@ bool render_is_behind(const struct render *render, const char *other, const char
  * names end in "/". Hidden files and symbolic links are skipped. */
 json_t *render_list(const struct render *render, const char *path);
 
+/* Writes the path of @name, an item of the list of @folder, without its final "/". False: it is too
+ * long. */
+bool render_join(const char *folder, const json_t *name, char path[RENDER_PATH_MAX]);
+
+/* Returns the paths of the files that @list, which is render_list or a filter of it, finds in the
+ * folder @path and up to @depth folders below it. If @path is no folder, it is the only one. */
+json_t *render_find(const struct render *render, const char *path, int depth,
+                    json_t *(*list)(const struct render *render, const char *path));
+
 /* Reads the checkout's file @path. The caller frees the result. Returns NULL if the file is missing
  * or too large. */
 char *render_text(const struct render *render, const char *path, size_t *size);

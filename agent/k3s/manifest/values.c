@@ -26,17 +26,10 @@ struct values {
 
 static void merge_values(json_t *into, const json_t *from)
 {
-    const char *key;
-    json_t *value;
+    json_t *copy = json_deep_copy(from); /* the merge shares subtrees */
 
-    json_object_foreach((json_t *)from, key, value)
-    {
-        json_t *there = json_object_get(into, key);
-        if (json_is_object(there) && json_is_object(value))
-            merge_values(there, value);
-        else
-            json_object_set_new(into, key, json_deep_copy(value));
-    }
+    json_object_update_recursive(into, copy);
+    json_decref(copy);
 }
 
 /* ---- single values, as in Helm's --set ---- */
@@ -173,15 +166,13 @@ static int merge_found(struct values *values, const json_t *from, const json_t *
 static int merge_reference(struct values *values, const json_t *from)
 {
     const char *kind = object_text(from, "kind"), *name = object_text(from, "name");
-    const char *ns = object_text(values->release, "metadata.namespace");
-    const char *key = object_text(from, "valuesKey"), *text;
+    const char *ns = object_text_or(values->release, "metadata.namespace", FLUX_NAMESPACE);
+    const char *key = object_text_or(from, "valuesKey", KEY), *text;
     json_t *found;
     int rc;
 
     if (strcmp(kind, "Secret") != 0 && strcmp(kind, "ConfigMap") != 0)
         return err_set(values->err, ERR_INVALID, "valuesFrom takes a ConfigMap or a Secret");
-    key = key[0] != '\0' ? key : KEY;
-    ns = ns[0] != '\0' ? ns : FLUX_NAMESPACE;
     found = values->source->find(values->source->context, kind, ns, name);
     text = json_string_value(json_object_get(json_object_get(found, "data"), key));
     if (text != NULL)

@@ -83,9 +83,7 @@ static json_t *find_file(const struct job *job, const char *ciphertext)
     json_array_foreach(plan->encrypted_files, at, file)
     {
         const char *path = object_text(file, "path");
-        size_t len = 0;
-        while (path[len] != '\0' && path[len] == job->source[len])
-            len++;
+        size_t len = flux_common_prefix(path, job->source);
         len += path[len] == '/' || path[len] == '\0';
         if ((best == NULL || len > best_len) && ciphertext[0] != '\0' &&
             strstr(object_text(file, "text"), ciphertext) != NULL) {
@@ -118,20 +116,17 @@ static bool collect_keys(const struct walk *walk, struct age_keys *keys)
 {
     const json_t *document = walk->plan->sets[walk->set].document;
     const char *name = object_text(document, "spec.decryption.secretRef.name"), *key;
-    const char *ns = object_text(document, "metadata.namespace");
+    const char *ns = object_text_or(document, "metadata.namespace", FLUX_NAMESPACE);
     json_t *secret = NULL, *value;
     bool answered;
 
     *keys = *walk->plan->age_keys;
     if (name[0] != '\0')
-        secret = plan_find(walk->plan, "Secret", ns[0] != '\0' ? ns : FLUX_NAMESPACE, name);
+        secret = plan_find(walk->plan, "Secret", ns, name);
     json_object_foreach(json_object_get(secret, "data"), key, value)
     {
-        size_t size;
-        char *text = json_is_string(value) && text_ends_with(key, ".agekey")
-                         ? document_decode(json_string_value(value), &size)
-                         : NULL;
-        if (text != NULL)
+        char *text = document_decode(json_string_value(value), NULL);
+        if (text != NULL && text_ends_with(key, ".agekey"))
             age_add_keys(keys, text);
         free(text);
     }
@@ -319,10 +314,7 @@ static bool decrypt_generated(struct job *job, json_t *data)
 
     json_object_foreach_safe(data, next, name, value)
     {
-        size_t size;
-        char *text = json_is_string(value) && job->outcome == OUTCOME_DECRYPTED
-                         ? document_decode(json_string_value(value), &size)
-                         : NULL;
+        char *text = job->outcome == OUTCOME_DECRYPTED ? document_decode(json_string_value(value), NULL) : NULL;
         json_t *plain = NULL;
         if (dotenv && strncmp(name, DOTENV_METADATA, strlen(DOTENV_METADATA)) == 0) {
             json_object_del(data, name);
@@ -333,12 +325,8 @@ static bool decrypt_generated(struct job *job, json_t *data)
             found = true;
         }
         free(text);
-        text = json_is_string(plain)
-                   ? document_encode(json_string_value(plain), json_string_length(plain))
-                   : NULL;
-        if (text != NULL)
-            json_object_set_new(data, name, json_string(text));
-        free(text);
+        if (json_is_string(plain))
+            json_object_set_new(data, name, document_encode_string(plain));
         json_decref(plain);
     }
     return found;
@@ -386,11 +374,9 @@ static void leave_out(const struct job *job, const json_t *document)
     const char *kind = object_text(document, "kind");
     const char *name = object_text(document, "metadata.name");
     struct plan *plan = job->walk->plan;
-    json_t *entry = json_pack("{s:{s:b}}", kind, name, true);
 
-    if (json_object_update_recursive(plan->sealed, entry) != 0)
+    if (json_object_set_new(object_ensure(plan->sealed, kind), name, json_true()) != 0)
         plan->whole = false;
-    json_decref(entry);
     if (job->walk->sources == NULL || job->outcome == OUTCOME_FAILED)
         report_outcome(job, kind, name);
 }

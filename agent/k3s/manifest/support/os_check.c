@@ -9,6 +9,7 @@
 
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
 #include "agent/k3s/manifest/flux.h"
 #include "agent/k3s/manifest/plan.h"
 #include "agent/k3s/manifest/os_render.h"
@@ -49,15 +50,13 @@ static int run_git(const struct check *check, const char *const args[], char *ou
  * and sets *@unrendered instead. */
 static void print_messages(const char *what, const json_t *texts, bool *unrendered)
 {
-    static const char missing[] = " is not installed";
     const json_t *item;
     size_t at;
 
     json_array_foreach(texts, at, item)
     {
         const char *text = json_string_value(item);
-        size_t len = strlen(text);
-        if (len > strlen(missing) && strcmp(text + len - strlen(missing), missing) == 0)
+        if (text_ends_with(text, " is not installed"))
             *unrendered = true;
         else
             printf("%s %s\n", what, text);
@@ -220,12 +219,8 @@ static int check_commit(const struct check *check, char **words, struct err *err
 int check_main(int argc, char **argv)
 {
     struct check check = {0};
-    const char *const remove[] = {"rm", "-rf", check.top, NULL};
-    const struct child_spec spec = {
-        .argv = remove, .output_max = OUTPUT_MAX, .timeout_ms = TIMEOUT_MS};
     bool pushed = strcmp(argv[0], "check-commit") == 0;
-    struct child_result result;
-    struct err err, ignored;
+    struct err err;
     char folder[PATH_MAX];
     int rc;
 
@@ -248,7 +243,6 @@ int check_main(int argc, char **argv)
     rc = pushed ? check_commit(&check, argv + 1, &err) : check_folder(&check, argv + 1, &err);
     if (rc != ERR_NONE)
         printf("warning %s\n", err.text);
-    if (child_run(&spec, &result, &ignored) == ERR_NONE)
-        child_result_free(&result);
+    (void)os_folder_remove(check.top, NULL);
     return 0;
 }

@@ -103,12 +103,9 @@ static bool is_exception(const struct unsupported *feature, const json_t *docume
 
 const struct unsupported *unsupported_next(const json_t *document, size_t *cursor)
 {
-    char group[128];
-
-    object_group(object_text(document, "apiVersion"), group, sizeof group);
     while (*cursor < sizeof features / sizeof features[0]) {
         const struct unsupported *feature = &features[(*cursor)++];
-        if (strcmp(group, feature->group) == 0 &&
+        if (object_in_group(object_text(document, "apiVersion"), feature->group) &&
             (feature->kind == NULL || strcmp(object_text(document, "kind"), feature->kind) == 0) &&
             is_set(document, feature->field, feature->harmless) && !is_exception(feature, document))
             return feature;

@@ -9,6 +9,7 @@
 #include <wctype.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/unicode.h"
 
 #define REPLACEMENT 0xfffd /* what Go reads for a byte that is not UTF-8 */
 
@@ -33,13 +34,9 @@ static size_t decode_character(const char *text, size_t len, uint32_t *code)
 
 static void append_character(struct text *out, uint32_t code)
 {
-    size_t size = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
-    uint8_t bytes[4];
+    char bytes[4];
 
-    for (size_t i = size; i-- > 1; code >>= 6)
-        bytes[i] = (uint8_t)(0x80 | (code & 0x3f));
-    bytes[0] = (uint8_t)(size == 1 ? code : (0xff00U >> size) | code);
-    text_append(out, bytes, size);
+    text_append(out, bytes, utf8_encode(code, bytes));
 }
 
 /* Maps @code with "toupper" or "tolower". If @mapping is NULL, returns whether it is a letter or a
