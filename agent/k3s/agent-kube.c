@@ -64,9 +64,8 @@ static void print_message(const char *text)
     print_line(line);
 }
 
-static void on_event(const char *severity, const char *subject, const char *text)
+static void on_event(const char *severity, const char *text)
 {
-    (void)subject;
     report_event(&report, severity, text);
 }
 
@@ -172,11 +171,11 @@ static void load_commit(struct kube *kube, struct wanted *wanted)
     malloc_trim(0); /* return the memory that held the files */
 }
 
-static bool can_read(void)
+static bool can_read(int timeout_ms)
 {
     struct pollfd agent = {.fd = STDIN_FILENO, .events = POLLIN};
 
-    return poll(&agent, 1, 0) > 0;
+    return poll(&agent, 1, timeout_ms) > 0;
 }
 
 /* The hosts go first, because agentd takes them over when the list of Services is complete. */
@@ -199,14 +198,8 @@ static void run_loop(struct kube *kube)
     int wait_ms = 0;
 
     for (;;) {
-        bool readable;
-        if (kube->api != NULL) {
-            readable = api_wait(kube->api, STDIN_FILENO, wait_ms);
-        } else {
-            struct pollfd agent = {.fd = STDIN_FILENO, .events = POLLIN};
-            readable = poll(&agent, 1, wait_ms) > 0;
-        }
-        for (; readable || can_read(); readable = false)
+        bool readable = kube->api != NULL ? api_wait(kube->api, STDIN_FILENO, wait_ms) : can_read(wait_ms);
+        for (; readable || can_read(0); readable = false)
             if (!read_input(kube, &wanted)) {
                 json_decref(wanted.reported);
                 return;
@@ -244,7 +237,7 @@ int main(int argc, char **argv)
     }
     if (argc == 7 && !lease_enforce())
         return 1;
-    report.emit = print_message;
+    report = (struct kube_report){.objects = json_object(), .emit = print_message};
     current_plan = &kube.plan;
     kube.render = (struct render){.repository = argv[1], .folder = argv[2], .k3s = argv[4]};
     snprintf(kube.build, sizeof kube.build, COVEY_VERSION "%s", covey_build_suffix);
@@ -253,7 +246,7 @@ int main(int argc, char **argv)
     curl_global_init(CURL_GLOBAL_DEFAULT);
     run_loop(&kube);
     kube_close(&kube);
-    report_free(&report);
+    json_decref(report.objects);
     curl_global_cleanup();
     return 0;
 }

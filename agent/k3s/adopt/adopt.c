@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/k3s/manifest/flux.h"
+#include "proto/base/text.h"
 
 /* ---- Flux inventory ---- */
 
@@ -87,12 +88,10 @@ bool adopt_restarts(const json_t *before, const json_t *after, char *path, size_
 {
     static const char *const kinds[] = {"Deployment", "StatefulSet", "DaemonSet", NULL};
 
-    for (size_t i = 0; kinds[i] != NULL; i++)
-        if (strcmp(object_text(before, "kind"), kinds[i]) == 0) {
-            snprintf(path, size, "spec.template");
-            return find_difference(object_at(before, path), object_at(after, path), path, size);
-        }
-    return false;
+    if (!text_list_has(kinds, object_text(before, "kind")))
+        return false;
+    snprintf(path, size, "spec.template");
+    return find_difference(object_at(before, path), object_at(after, path), path, size);
 }
 
 bool adopt_differs(const json_t *before, const json_t *after, char *path, size_t size)
@@ -125,12 +124,10 @@ bool adopt_is_controller(const json_t *deployment)
 void adopt_release(const json_t *release, struct adopt_release *out)
 {
     const char *ns = object_text(release, "metadata.namespace");
-    const char *from = object_text(release, "spec.storageNamespace");
-    const char *to = object_text(release, "spec.targetNamespace");
 
     flux_release_name(release, out->name, sizeof out->name);
-    snprintf(out->from, sizeof out->from, "%s", from[0] != '\0' ? from : ns);
-    snprintf(out->to, sizeof out->to, "%s", to[0] != '\0' ? to : ns);
+    snprintf(out->from, sizeof out->from, "%s", object_text_or(release, "spec.storageNamespace", ns));
+    snprintf(out->to, sizeof out->to, "%s", object_text_or(release, "spec.targetNamespace", ns));
 }
 
 static void add_reference(json_t *list, const char *kind, const char *ns, const char *name)

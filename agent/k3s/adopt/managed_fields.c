@@ -15,13 +15,12 @@ static bool is_applier(const json_t *live, const char *manager)
     static const char *const names[] = {"kustomize-controller", "flux", NULL};
     static const char *const by_hand[] = {"kubectl-client-side-apply", "kubectl", NULL};
     static const char *const chart_managers[] = {"helm-controller", "helm", NULL};
-    const json_t *labels = object_at(live, "metadata.labels");
-    const char *by = json_string_value(json_object_get(labels, "app.kubernetes.io/managed-by"));
+    const char *by = object_label(live, "app.kubernetes.io/managed-by");
 
     return text_list_has(names, manager) ||
            (text_list_has(by_hand, manager) &&
             !object_has_mark(live, OBJECT_FLUX "ssa", "Merge")) ||
-           (by != NULL && strcmp(by, "Helm") == 0 && text_list_has(chart_managers, manager));
+           ( strcmp(by, "Helm") == 0 && text_list_has(chart_managers, manager));
 }
 
 /* Older kubectl versions set the restartedAt annotation under the manager name that they also apply

@@ -24,17 +24,13 @@ struct findings { /* counted by the preview, which changes nothing */
     size_t applied_by_others; /* existing objects with fields that Flux, Helm or kubectl owns */
 };
 
-static void on_event(const char *severity, const char *subject, const char *text)
+static void on_event(const char *severity, const char *text)
 {
-    (void)subject;
     fprintf(stderr, "%s: %s\n", severity, text);
 }
 
 /* Prints a finding, unless too many of its type came before it. @count is their number. */
-static void print_finding(size_t count, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static void print_finding(size_t count, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void print_finding(size_t count, const char *format, ...)
 {
     char text[1024];
     va_list args;
@@ -52,15 +48,15 @@ static void preview_object(struct adoption *adoption, const struct object *objec
                            struct findings *found)
 {
     struct kube *kube = &adoption->kube;
-    char title[300], path[256], why[OBJECT_WHY_MAX] = "";
-    long status;
+    char title[300], path[256];
+    struct api_result result = {0};
     json_t *live =
-        kube_get(kube, object->api_version, object->kind, object->ns, object->name, &status);
+        kube_get(kube, object->api_version, object->kind, object->ns, object->name, NULL);
     json_t *owners =
         live != NULL ? managed_fields_transfer(live, object->api_version, KUBE_MANAGER) : NULL;
     json_t *after =
         live != NULL ? adopt_dry_run(kube, object, managed_fields_find_applier(live, KUBE_MANAGER),
-                                     &status, why, sizeof why)
+                                     &result)
                      : NULL;
     bool applies;
 
@@ -70,7 +66,7 @@ static void preview_object(struct adoption *adoption, const struct object *objec
     if (applies && live == NULL)
         found->new ++;
     else if (applies && after == NULL)
-        print_finding(found->refused++, "%s is rejected by k3s: %s", title, why);
+        print_finding(found->refused++, "%s is rejected by k3s: %s", title, result.why);
     else if (applies && adopt_restarts(live, after, path, sizeof path))
         print_finding(found->restarts++, "the pods of %s will restart, because of %s", title, path);
     else if (applies && adopt_differs(live, after, path, sizeof path))
@@ -90,14 +86,13 @@ static void preview_entry(struct adoption *adoption, const json_t *entry, struct
     const char *kind = object_text(document, "kind"),
                *name = object_text(document, "metadata.name");
     const char *ns = object_text(document, "metadata.namespace");
-    long status;
 
     if (fate == ADOPT_MOVED && strcmp(kind, "ConfigMap") != 0 && strcmp(kind, "Secret") != 0)
         print_finding(found->unmanaged++, "%s %s/%s stays, and there is one in %s too", kind, ns,
                       name, FLUX_NEW_NAMESPACE);
     if (fate == ADOPT_UNMANAGED) {
         live =
-            kube_get(&adoption->kube, object_text(document, "apiVersion"), kind, ns, name, &status);
+            kube_get(&adoption->kube, object_text(document, "apiVersion"), kind, ns, name, NULL);
         if (live != NULL && flux_part(live) == FLUX_NONE)
             print_finding(found->unmanaged++,
                           "%s %s%s%s stays as it is, unmanaged: the commit does not have it", kind,

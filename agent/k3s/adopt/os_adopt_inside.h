@@ -11,7 +11,6 @@
 #define ADOPT_REGISTRIES "source.toolkit.fluxcd.io", "OCIRepository"
 /* Our field manager. Flux would revert fields that kubectl owns. */
 #define ADOPT_MANAGER "covey-switch"
-#define ADOPT_PATH_MAX 2048
 #define ADOPT_WAIT_S 120 /* time for pods to terminate; Flux's pods have a grace period of 60 s */
 
 struct adoption {
@@ -42,6 +41,8 @@ int adopt_copy_history(struct kube *kube, const struct adopt_release *release, s
 int adopt_check_idle(struct kube *kube, const struct adopt_release *release, struct err *err);
 
 /* os_adopt_steps.c. Every step is idempotent. */
+/* Scales those of @deployments to one replica that have none, or with @run false to none. */
+int adopt_scale(struct kube *kube, const json_t *deployments, bool run, struct err *err);
 int adopt_stop_controllers(struct kube *kube, const json_t *deployments, struct err *err);
 /* Waits until the pods of @deployment, which may also be a DaemonSet, have terminated. */
 int adopt_wait_for_pods(struct kube *kube, const json_t *deployment, struct err *err);
@@ -52,9 +53,9 @@ int adopt_suspend(struct adoption *adoption, struct err *err);
 bool adopt_wait(struct adoption *adoption, int timeout_s);
 
 /* Applies @object as @manager in a server-side dry run. Returns the resulting object as a new
- * reference, or NULL with the reason in *@status and @why. */
+ * reference, or NULL with the reason in @result, which may be NULL. */
 json_t *adopt_dry_run(struct kube *kube, const struct object *object, const char *manager,
-                      long *status, char *why, size_t size);
+                      struct api_result *result);
 
 /* os_adopt_remove.c */
 int adopt_remove_flux(struct adoption *adoption, struct err *err);

@@ -19,7 +19,7 @@ static int delete_object(struct kube *kube, const json_t *document, struct err *
     json_t *bare = json_pack("{s:{s:n}}", "metadata", "finalizers");
     json_t *body = json_pack("{s:s, s:{s:s}}", "propagationPolicy", "Background", "preconditions",
                              "uid", object_text(document, "metadata.uid"));
-    char path[ADOPT_PATH_MAX];
+    char path[KIND_PATH_MAX];
     int rc;
 
     kind_path(kind, object_text(document, "metadata.namespace"),
@@ -34,21 +34,20 @@ static int delete_object(struct kube *kube, const json_t *document, struct err *
     return rc == ERR_NOTFOUND ? ERR_NONE : rc;
 }
 
-/* Returns whether objects of @kind belong to Flux, to MetalLB or to the user. */
-static enum flux_part classify_kind(const struct kind *kind)
+static bool is_metallb(const json_t *document)
 {
-    json_t *document =
-        json_pack("{s:o, s:s}", "apiVersion", json_sprintf("%s/%s", kind->group, kind->version),
-                  "kind", kind->name);
-    enum flux_part part = flux_part(document);
-
-    json_decref(document);
-    return part;
+    return flux_part(document) == FLUX_METALLB;
 }
 
-/* Deletes the objects of @group and @kind that match @query, in all namespaces. */
+static bool is_flux(const json_t *document)
+{
+    return flux_part(document) != FLUX_NONE && !is_metallb(document);
+}
+
+/* Deletes the objects of @group and @kind that match @query and @filter (may be NULL), in all
+ * namespaces. */
 static int delete_all(struct kube *kube, const char *group, const char *kind, const char *query,
-                      struct err *err)
+ bool (*filter)(const json_t *document), struct err *err)
 {
     json_t *items = NULL, *item;
     size_t at;
@@ -56,7 +55,7 @@ static int delete_all(struct kube *kube, const char *group, const char *kind, co
 
     json_array_foreach(items, at, item)
     {
-        if (rc == ERR_NONE)
+        if (rc == ERR_NONE && (filter == NULL || filter(item)))
             rc = delete_object(kube, item, err);
     }
     json_decref(items);
@@ -64,27 +63,19 @@ static int delete_all(struct kube *kube, const char *group, const char *kind, co
 }
 
 /* Deletes the custom resources of MetalLB or of Flux, and then their definitions. */
-static int delete_kinds(struct kube *kube, bool metallb, struct err *err)
+static int delete_kinds(struct kube *kube, bool (*filter)(const json_t *document), struct err *err)
 {
-    json_t *items = NULL, *item;
-    size_t at;
     int rc = ERR_NONE;
 
     for (size_t i = 0; i < kube->kinds.count && rc == ERR_NONE; i++) {
         const struct kind *kind = &kube->kinds.list[i];
-        enum flux_part part = classify_kind(kind);
-        if (part != FLUX_NONE && (part == FLUX_METALLB) == metallb)
-            rc = delete_all(kube, kind->group, kind->name, "", err);
+        json_t *sample = json_pack("{s:s++, s:s}", "apiVersion", kind->group, "/", kind->version, "kind", kind->name);
+        if (filter(sample))
+            rc = delete_all(kube, kind->group, kind->name, "", NULL, err);
+        json_decref(sample);
     }
     if (rc == ERR_NONE)
-        rc = adopt_list(kube, "apiextensions.k8s.io", "CustomResourceDefinition", "", "", &items,
-                        err);
-    json_array_foreach(items, at, item)
-    {
-        if (rc == ERR_NONE && flux_part(item) == (metallb ? FLUX_METALLB : FLUX_OWN))
-            rc = delete_object(kube, item, err);
-    }
-    json_decref(items);
+        rc = delete_all(kube, "apiextensions.k8s.io", "CustomResourceDefinition", "", filter, err);
     return rc;
 }
 
@@ -103,7 +94,6 @@ static int delete_namespace(struct kube *kube, const char *ns, struct err *err)
     /* MetalLB generates its Secrets, but one of Flux's may be the only copy of the SOPS key. */
     size_t count = sizeof blockers / sizeof blockers[0] - (strcmp(ns, METALLB_NAMESPACE) == 0);
     json_t *items = NULL;
-    long status;
     int rc = ERR_NONE;
 
     for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
@@ -117,7 +107,7 @@ static int delete_namespace(struct kube *kube, const char *ns, struct err *err)
         json_decref(items);
         items = NULL;
     }
-    items = rc == ERR_NONE ? kube_get(kube, "v1", "Namespace", "", ns, &status) : NULL;
+    items = rc == ERR_NONE ? kube_get(kube, "v1", "Namespace", "", ns, NULL) : NULL;
     if (items != NULL)
         rc = delete_object(kube, items, err);
     json_decref(items);
@@ -127,9 +117,9 @@ static int delete_namespace(struct kube *kube, const char *ns, struct err *err)
 static int delete_roles(struct kube *kube, const char *query, struct err *err)
 {
     static const char group[] = "rbac.authorization.k8s.io";
-    int rc = delete_all(kube, group, "ClusterRoleBinding", query, err);
+    int rc = delete_all(kube, group, "ClusterRoleBinding", query, NULL, err);
 
-    return rc == ERR_NONE ? delete_all(kube, group, "ClusterRole", query, err) : rc;
+    return rc == ERR_NONE ? delete_all(kube, group, "ClusterRole", query, NULL, err) : rc;
 }
 
 int adopt_remove_flux(struct adoption *adoption, struct err *err)
@@ -138,9 +128,9 @@ int adopt_remove_flux(struct adoption *adoption, struct err *err)
     int rc = adopt_stop_controllers(kube, adoption->controllers, err);
 
     if (rc == ERR_NONE)
-        rc = delete_kinds(kube, false, err);
+        rc = delete_kinds(kube, is_flux, err);
     if (rc == ERR_NONE)
-        rc = delete_all(kube, "apps", "Deployment", FLUX_SELECTOR, err);
+        rc = delete_all(kube, "apps", "Deployment", FLUX_SELECTOR, NULL, err);
     if (rc == ERR_NONE)
         rc = delete_roles(kube, FLUX_SELECTOR, err);
     return rc == ERR_NONE ? delete_namespace(kube, FLUX_NAMESPACE, err) : rc;
@@ -173,22 +163,11 @@ static int check_addresses(struct kube *kube, struct err *err)
 }
 
 /* Without its controller, MetalLB's webhook would block the deletion of its custom resources. */
-static int delete_webhooks(struct kube *kube, struct err *err)
+static bool is_metallb_webhook(const json_t *document)
 {
-    json_t *items = NULL, *item;
-    size_t at;
-    int rc = adopt_list(kube, "admissionregistration.k8s.io", "ValidatingWebhookConfiguration", "",
-                        "", &items, err);
+    const json_t *first = json_array_get(json_object_get(document, "webhooks"), 0);
 
-    json_array_foreach(items, at, item)
-    {
-        const json_t *first = json_array_get(json_object_get(item, "webhooks"), 0);
-        if (rc == ERR_NONE &&
-            strcmp(object_text(first, "clientConfig.service.namespace"), METALLB_NAMESPACE) == 0)
-            rc = delete_object(kube, item, err);
-    }
-    json_decref(items);
-    return rc;
+    return object_is(first, "clientConfig.service.namespace", METALLB_NAMESPACE);
 }
 
 /* The controller is deleted first, because it revokes all addresses when its pools are deleted. The
@@ -213,9 +192,9 @@ int adopt_remove_metallb(struct adoption *adoption, struct err *err)
         json_decref(items);
     }
     if (rc == ERR_NONE)
-        rc = delete_webhooks(kube, err);
+        rc = delete_all(kube, "admissionregistration.k8s.io", "ValidatingWebhookConfiguration", "", is_metallb_webhook, err);
     if (rc == ERR_NONE)
-        rc = delete_kinds(kube, true, err);
+        rc = delete_kinds(kube, is_metallb, err);
     if (rc == ERR_NONE) /* the Helm chart and the plain manifests use different labels */
         rc = delete_roles(kube, "labelSelector=app.kubernetes.io%2Fname%3Dmetallb", err);
     if (rc == ERR_NONE)

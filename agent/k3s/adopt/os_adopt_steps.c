@@ -10,6 +10,7 @@
 #include "agent/k3s/manifest/flux.h"
 #include "agent/k3s/adopt/managed_fields.h"
 #include "agent/sys/os_clock.h"
+#include "proto/base/text.h"
 
 #define TRIES 5
 #define POLL_MS 500
@@ -17,29 +18,24 @@
 
 /* ---- requests ---- */
 
-static int set_http_error(long status, const char *why, struct err *err)
+static int set_http_error(const struct api_result *result, struct err *err)
 {
-    int code = status == 404 ? ERR_NOTFOUND : status == 409 ? ERR_CONFLICT : ERR_IO;
+    int code = result->status == 404 ? ERR_NOTFOUND : result->status == 409 ? ERR_CONFLICT : ERR_IO;
 
-    return err_set(err, code, "k3s says: %s", why);
+    return err_set(err, code, "k3s says: %s", result->why);
 }
 
 int adopt_send(struct kube *kube, const char *method, const char *path, const json_t *body,
                struct err *err)
 {
-    char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL, why[OBJECT_WHY_MAX];
+    char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
     const char *type = strcmp(method, "PATCH") == 0 ? MERGE : "application/json";
     const struct api_call call = {
         .method = method, .path = path, .type = text != NULL ? type : NULL, .body = text};
-    struct api_reply reply;
-    int rc = ERR_NONE;
+    struct api_result result;
+    int rc = api_request(kube->api, &call, NULL, &result) ? ERR_NONE : set_http_error(&result, err);
 
-    api_call(kube->api, &call, &reply);
     free(text);
-    answer_classify(reply.status, reply.body, reply.size, why, sizeof why);
-    if (reply.status / 100 != 2)
-        rc = set_http_error(reply.status, why, err);
-    api_reply_free(&reply);
     return rc;
 }
 
@@ -47,7 +43,7 @@ int adopt_list(struct kube *kube, const char *group, const char *kind, const cha
                const char *query, json_t **items, struct err *err)
 {
     const struct kind *found = kinds_served(&kube->kinds, group, kind);
-    char path[ADOPT_PATH_MAX];
+    char path[KIND_PATH_MAX];
     struct api_result result;
     json_t *answer, *item;
     size_t at;
@@ -58,7 +54,7 @@ int adopt_list(struct kube *kube, const char *group, const char *kind, const cha
     kind_path(found, ns, "", query, path, sizeof path);
     answer = api_list(kube->api, path, NULL, &result);
     if (answer == NULL)
-        return set_http_error(result.status, result.why, err);
+        return set_http_error(&result, err);
     json_array_foreach(json_object_get(answer, "items"), at, item)
     {
         json_object_set_new(item, "kind",
@@ -77,7 +73,7 @@ int adopt_patch(struct kube *kube, const json_t *document, const char *part, con
 {
     const struct kind *kind = kinds_find(&kube->kinds, object_text(document, "apiVersion"),
                                          object_text(document, "kind"));
-    char path[ADOPT_PATH_MAX], name[ADOPT_NAME_MAX + 16], query[64];
+    char path[KIND_PATH_MAX], name[ADOPT_NAME_MAX + 16], query[64];
     int rc = ERR_NOTFOUND;
 
     snprintf(name, sizeof name, "%s%s", object_text(document, "metadata.name"), part);
@@ -93,30 +89,14 @@ int adopt_patch(struct kube *kube, const json_t *document, const char *part, con
 
 /* ---- Flux's controllers ---- */
 
-/* Formats the query that selects the pods of @deployment. */
-static void format_selector(const json_t *deployment, char *query, size_t size)
-{
-    const char *key;
-    json_t *value;
-    size_t used;
-
-    snprintf(query, size, "labelSelector=");
-    json_object_foreach((json_t *)object_at(deployment, "spec.selector.matchLabels"), key, value)
-    {
-        used = strlen(query);
-        snprintf(query + used, size - used, "%s%.*s%s%s%%3D%s", query[used - 1] == '=' ? "" : "%2C",
-                 (int)strcspn(key, "/"), key, strchr(key, '/') != NULL ? "%2F" : "",
-                 strchr(key, '/') != NULL ? strchr(key, '/') + 1 : "", json_string_value(value));
-    }
-}
-
 /* A terminating controller first finishes the apply that it has started. */
 int adopt_wait_for_pods(struct kube *kube, const json_t *deployment, struct err *err)
 {
     int64_t end = os_clock_now().ms + ADOPT_WAIT_S * INT64_C(1000);
-    char query[1024];
+    char query[1024] = "labelSelector=";
 
-    format_selector(deployment, query, sizeof query);
+    kube_format_selector(object_at(deployment, "spec.selector.matchLabels"), query + strlen(query),
+                         sizeof query - strlen(query));
     for (;;) {
         json_t *pods;
         size_t left;
@@ -135,23 +115,25 @@ int adopt_wait_for_pods(struct kube *kube, const json_t *deployment, struct err 
     }
 }
 
+int adopt_scale(struct kube *kube, const json_t *deployments, bool run, struct err *err)
+{
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; rc == ERR_NONE && i < json_array_size(deployments); i++) {
+        const json_t *deployment = json_array_get(deployments, i);
+        if ((object_number(deployment, "spec.replicas", 1) != 0) != run)
+            rc = adopt_patch(kube, deployment, "/scale", ADOPT_MANAGER,
+                             json_pack("{s:{s:i}}", "spec", "replicas", (int)run), err);
+    }
+    return rc;
+}
+
 int adopt_stop_controllers(struct kube *kube, const json_t *deployments, struct err *err)
 {
-    const json_t *deployment;
-    int rc = ERR_NONE;
-    size_t at;
+    int rc = adopt_scale(kube, deployments, false, err);
 
-    json_array_foreach(deployments, at, deployment)
-    {
-        if (rc == ERR_NONE && object_number(deployment, "spec.replicas", 1) != 0)
-            rc = adopt_patch(kube, deployment, "/scale", ADOPT_MANAGER,
-                             json_pack("{s:{s:i}}", "spec", "replicas", 0), err);
-    }
-    json_array_foreach(deployments, at, deployment)
-    {
-        if (rc == ERR_NONE)
-            rc = adopt_wait_for_pods(kube, deployment, err);
-    }
+    for (size_t i = 0; rc == ERR_NONE && i < json_array_size(deployments); i++)
+        rc = adopt_wait_for_pods(kube, json_array_get(deployments, i), err);
     return rc;
 }
 
@@ -187,27 +169,21 @@ static int transfer_fields(struct kube *kube, const char *api_version, const cha
 }
 
 json_t *adopt_dry_run(struct kube *kube, const struct object *object, const char *manager,
-                      long *status, char *why, size_t size)
+                      struct api_result *result)
 {
     const struct kind *kind = kinds_find(&kube->kinds, object->api_version, object->kind);
-    char path[ADOPT_PATH_MAX], query[256];
+    char path[KIND_PATH_MAX], query[256];
     const struct api_call call = {.method = "PATCH",
                                   .path = path,
                                   .type = "application/apply-patch+yaml",
                                   .body = object->text};
-    struct api_reply reply;
     json_t *after;
 
-    *status = 404;
     if (kind == NULL)
         return NULL;
     snprintf(query, sizeof query, "fieldManager=%s&force=true&dryRun=All", manager);
     kind_path(kind, object->ns, object->name, query, path, sizeof path);
-    api_call(kube->api, &call, &reply);
-    *status = reply.status;
-    answer_classify(reply.status, reply.body, reply.size, why, size);
-    after = reply.status / 100 == 2 ? json_loadb(reply.body, reply.size, 0, NULL) : NULL;
-    api_reply_free(&reply);
+    (void)api_request(kube->api, &call, &after, result);
     return after;
 }
 
@@ -215,13 +191,10 @@ json_t *adopt_dry_run(struct kube *kube, const struct object *object, const char
  * transferred. */
 static int check_restart(struct adoption *adoption, const struct object *object, struct err *err)
 {
-    char path[256], why[OBJECT_WHY_MAX], title[300];
-    long status;
+    char path[256], title[300];
     json_t *live = kube_get(&adoption->kube, object->api_version, object->kind, object->ns,
-                            object->name, &status);
-    json_t *after = live != NULL ? adopt_dry_run(&adoption->kube, object, KUBE_MANAGER, &status,
-                                                 why, sizeof why)
-                                 : NULL;
+                            object->name, NULL);
+    json_t *after = live != NULL ? adopt_dry_run(&adoption->kube, object, KUBE_MANAGER, NULL) : NULL;
     int rc = ERR_NONE;
 
     if (object->mode != OBJECT_MODE_NEVER && object_is_excluded(live))
@@ -264,17 +237,14 @@ static int copy_object(struct kube *kube, const json_t *document, const char *fr
                *name = object_text(document, "metadata.name");
     long status;
     json_t *live = kube_get(kube, "v1", kind, from, name, &status), *body;
-    const json_t *labels = object_at(live, "metadata.labels");
-    char path[ADOPT_PATH_MAX];
+    char path[KIND_PATH_MAX];
     int rc;
 
     if (live == NULL)
         return status == 404 ? ERR_NONE
                              : err_set(err, ERR_IO, "k3s does not show %s %s/%s", kind, from, name);
     body = json_copy(live);
-    json_object_set_new(body, "metadata", json_pack("{s:s, s:s}", "name", name, "namespace", to));
-    if (labels != NULL)
-        json_object_set(json_object_get(body, "metadata"), "labels", (json_t *)labels);
+    json_object_set_new(body, "metadata", json_pack("{s:s, s:s, s:O*}", "name", name, "namespace", to, "labels", object_at(live, "metadata.labels")));
     kind_path(kinds_find(&kube->kinds, "v1", kind), to, "", "fieldManager=" ADOPT_MANAGER, path,
               sizeof path);
     rc = adopt_send(kube, "POST", path, body, err);
@@ -285,13 +255,22 @@ static int copy_object(struct kube *kube, const json_t *document, const char *fr
     return rc == ERR_NONE ? rc : err_wrap(err, "copy %s %s/%s to %s", kind, from, name, to);
 }
 
-static int compare_versions(const void *left, const void *right)
+static long get_version(const json_t *revision)
 {
-    const json_t *const *a = left, *const *b = right;
-    long versions[2] = {strtol(object_text(*a, "metadata.labels.version"), NULL, 10),
-                        strtol(object_text(*b, "metadata.labels.version"), NULL, 10)};
+    return strtol(object_label(revision, "version"), NULL, 10);
+}
 
-    return (versions[0] > versions[1]) - (versions[0] < versions[1]);
+static const json_t *find_newest(const json_t *revisions)
+{
+    const json_t *revision, *newest = NULL;
+    size_t at;
+
+    json_array_foreach(revisions, at, revision)
+    {
+        if (newest == NULL || get_version(revision) > get_version(newest))
+            newest = revision;
+    }
+    return newest;
 }
 
 static int list_history(struct kube *kube, const char *name, const char *ns, json_t **revisions,
@@ -305,17 +284,10 @@ static int list_history(struct kube *kube, const char *name, const char *ns, jso
 
 int adopt_check_idle(struct kube *kube, const struct adopt_release *release, struct err *err)
 {
-    const json_t *revision, *newest = NULL;
     json_t *revisions = NULL;
-    size_t at;
     int rc = list_history(kube, release->name, release->to, &revisions, err);
 
-    json_array_foreach(revisions, at, revision)
-    {
-        if (newest == NULL || compare_versions(&revision, &newest) > 0)
-            newest = revision;
-    }
-    if (strncmp(object_text(newest, "metadata.labels.status"), "pending", strlen("pending")) == 0)
+    if (text_starts_with(object_label(find_newest(revisions), "status"), "pending"))
         rc = err_set(err, ERR_CONFLICT,
                      "Helm is still changing the chart %.53s in %.63s: run this again when it has "
                      "finished",
@@ -328,8 +300,8 @@ int adopt_check_idle(struct kube *kube, const struct adopt_release *release, str
  * HelmRelease's. Without the copy, k3s would install the chart a second time. */
 int adopt_copy_history(struct kube *kube, const struct adopt_release *release, struct err *err)
 {
-    json_t *from = NULL, *to = NULL, **sorted;
-    size_t count;
+    json_t *from = NULL, *to = NULL;
+    const json_t *newest;
     int rc;
 
     if (strcmp(release->from, release->to) == 0)
@@ -337,26 +309,17 @@ int adopt_copy_history(struct kube *kube, const struct adopt_release *release, s
     rc = list_history(kube, release->name, release->from, &from, err);
     if (rc == ERR_NONE)
         rc = list_history(kube, release->name, release->to, &to, err);
-    count = json_array_size(from);
-    sorted = calloc(count + 1, sizeof *sorted);
-    for (size_t i = 0; sorted != NULL && i < count; i++)
-        sorted[i] = json_array_get(from, i);
-    if (sorted != NULL && count > 0)
-        qsort(sorted, count, sizeof *sorted, compare_versions);
+    newest = find_newest(from);
     /* The newest revision is copied last. If it or a later one by k3s exists, the copy is
      * complete. */
-    for (size_t i = 0; sorted != NULL && i < count && rc == ERR_NONE; i++) {
-        const json_t *there;
-        size_t at;
-        bool complete = false;
-        json_array_foreach(to, at, there)
-        {
-            complete = complete || compare_versions(&there, &sorted[count - 1]) >= 0;
-        }
-        if (!complete)
-            rc = copy_object(kube, sorted[i], release->from, release->to, err);
+    if (newest != NULL &&
+        (json_array_size(to) == 0 || get_version(find_newest(to)) < get_version(newest))) {
+        for (size_t i = 0; rc == ERR_NONE && i < json_array_size(from); i++)
+            if (json_array_get(from, i) != newest)
+                rc = copy_object(kube, json_array_get(from, i), release->from, release->to, err);
+        if (rc == ERR_NONE)
+            rc = copy_object(kube, newest, release->from, release->to, err);
     }
-    free(sorted);
     json_decref(from);
     json_decref(to);
     return rc;

@@ -13,20 +13,10 @@
 #define POLL_MS 1000
 #define WHY_MAX 200
 
-static const char *name_of(const json_t *document)
-{
-    return object_text(document, "metadata.name");
-}
-
-static const char *namespace_of(const json_t *document)
-{
-    return object_text(document, "metadata.namespace");
-}
-
 /* The HelmRelease among @list that has the name and namespace of @release, or NULL. */
 static json_t *find_release(const json_t *list, const json_t *release)
 {
-    return flux_find_document(list, "HelmRelease", namespace_of(release), name_of(release));
+    return flux_find_document(list, "HelmRelease", object_namespace(release), object_name(release));
 }
 
 /* Whether Flux does not reconcile the commit's HelmRelease @document yet. */
@@ -43,7 +33,7 @@ static bool is_to_hand_over(const struct adoption *adoption, const json_t *docum
 static int check_chart(struct adoption *adoption, const json_t *chart, struct err *err)
 {
     const struct plan *plan = &adoption->kube.plan;
-    const char *name = name_of(chart), *target = object_chart_target(chart);
+    const char *name = object_name(chart), *target = object_chart_target(chart);
     const json_t *document, *misplaced = NULL;
     size_t at;
 
@@ -103,8 +93,8 @@ int adopt_preview_hand_over(struct adoption *adoption, struct err *err)
             find_release(wanted, document) == NULL)
             printf("  HelmRelease %s/%s stays suspended, because the commit does not have it; "
                    "flux resume helmrelease %s -n %s resumes it\n",
-                   namespace_of(document), name_of(document), name_of(document),
-                   namespace_of(document));
+                   object_namespace(document), object_name(document), object_name(document),
+                   object_namespace(document));
     }
     return rc;
 }
@@ -180,40 +170,21 @@ static int prepare_flux(struct adoption *adoption, struct err *err)
 
 /* ---- resuming ---- */
 
-static int start_flux(struct adoption *adoption, struct err *err)
-{
-    const json_t *deployment;
-    int rc = ERR_NONE;
-    size_t at;
-
-    json_array_foreach(adoption->controllers, at, deployment)
-    {
-        if (rc == ERR_NONE && object_number(deployment, "spec.replicas", 1) == 0)
-            rc = adopt_patch(&adoption->kube, deployment, "/scale", ADOPT_MANAGER,
-                             json_pack("{s:{s:i}}", "spec", "replicas", 1), err);
-    }
-    if (rc == ERR_NONE)
-        rc = clear_field(&adoption->kube, adoption->kustomizations, "spec", "suspend", err);
-    return rc;
-}
-
 /* Whether the ConfigMap or Secret @reference has the commit's data, if the commit has it. Covey has
  * applied those of flux-system to another namespace. */
 static bool is_current(struct kube *kube, const json_t *reference)
 {
-    const char *kind = object_text(reference, "kind"), *ns = namespace_of(reference);
+    const char *kind = object_text(reference, "kind"), *ns = object_namespace(reference);
     const struct object *object =
         objects_find(&kube->plan.objects, "v1", kind,
-                     strcmp(ns, FLUX_NAMESPACE) == 0 ? FLUX_NEW_NAMESPACE : ns, name_of(reference));
-    char why[OBJECT_WHY_MAX];
+                     strcmp(ns, FLUX_NAMESPACE) == 0 ? FLUX_NEW_NAMESPACE : ns, object_name(reference));
     json_t *wanted, *live;
-    long status;
     bool current;
 
     if (object == NULL)
         return true;
-    wanted = adopt_dry_run(kube, object, KUBE_MANAGER, &status, why, sizeof why);
-    live = kube_get(kube, "v1", kind, ns, name_of(reference), &status);
+    wanted = adopt_dry_run(kube, object, KUBE_MANAGER, NULL);
+    live = kube_get(kube, "v1", kind, ns, object_name(reference), NULL);
     current = wanted != NULL && live != NULL && adopt_is_same(wanted, live, "data");
     json_decref(wanted);
     json_decref(live);
@@ -235,8 +206,8 @@ static bool is_applied(struct kube *kube, const json_t *wanted, const json_t *li
     }
     json_decref(references);
     if (field != NULL)
-        snprintf(why, WHY_MAX, "%.40s of HelmRelease %.63s/%.63s", field, namespace_of(live),
-                 name_of(live));
+        snprintf(why, WHY_MAX, "%.40s of HelmRelease %.63s/%.63s", field, object_namespace(live),
+                 object_name(live));
     return field == NULL;
 }
 
@@ -268,7 +239,9 @@ int adopt_hand_over(struct adoption *adoption, int timeout_s, struct err *err)
     int rc = prepare_flux(adoption, err);
 
     if (rc == ERR_NONE)
-        rc = start_flux(adoption, err);
+        rc = adopt_scale(&adoption->kube, adoption->controllers, true, err);
+    if (rc == ERR_NONE)
+        rc = clear_field(&adoption->kube, adoption->kustomizations, "spec", "suspend", err);
     while (rc == ERR_NONE) {
         rc = resume_releases(&adoption->kube, why, err);
         if (rc != ERR_NONE || why[0] == '\0')

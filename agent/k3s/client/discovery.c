@@ -7,33 +7,24 @@
 #include "agent/k3s/manifest/object.h"
 #include "proto/base/array.h"
 
-static void free_kind(struct kind *kind)
-{
-    free(kind->group);
-    free(kind->version);
-    free(kind->name);
-    free(kind->plural);
-}
+const struct kind kind_pods = {"", "v1", "Pod", "pods", true};
+const struct kind kind_secrets = {"", "v1", "Secret", "secrets", true};
+const struct kind kind_claims = {"", "v1", "PersistentVolumeClaim", "persistentvolumeclaims", true};
 
 static bool add_kind(struct kinds *kinds, const char *group, const char *version,
                      const json_t *resource)
 {
-    struct kind kind = {.namespaced = strcmp(object_text(resource, "scope"), "Namespaced") == 0};
-    struct kind *grown;
+    struct kind *kind = array_grow(kinds->list, kinds->count, &kinds->capacity, sizeof *kind);
 
-    grown = array_grow(kinds->list, kinds->count, &kinds->capacity, sizeof *grown);
-    if (grown == NULL)
+    if (kind == NULL)
         return false;
-    kinds->list = grown;
-    kind.group = strdup(group);
-    kind.version = strdup(version);
-    kind.name = strdup(object_text(resource, "responseKind.kind"));
-    kind.plural = strdup(object_text(resource, "resource"));
-    if (kind.group == NULL || kind.version == NULL || kind.name == NULL || kind.plural == NULL) {
-        free_kind(&kind);
-        return false;
-    }
-    kinds->list[kinds->count++] = kind;
+    kinds->list = kind;
+    kind += kinds->count++;
+    snprintf(kind->group, sizeof kind->group, "%s", group);
+    snprintf(kind->version, sizeof kind->version, "%s", version);
+    snprintf(kind->name, sizeof kind->name, "%s", object_text(resource, "responseKind.kind"));
+    snprintf(kind->plural, sizeof kind->plural, "%s", object_text(resource, "resource"));
+    kind->namespaced = object_is(resource, "scope", "Namespaced");
     return true;
 }
 
@@ -59,21 +50,17 @@ int kinds_add(struct kinds *kinds, const json_t *discovery, struct err *err)
 
 void kinds_free(struct kinds *kinds)
 {
-    for (size_t i = 0; i < kinds->count; i++)
-        free_kind(&kinds->list[i]);
     free(kinds->list);
     *kinds = (struct kinds){0};
 }
 
 const struct kind *kinds_find(const struct kinds *kinds, const char *api_version, const char *name)
 {
-    char group[128];
     const char *slash = strchr(api_version, '/');
     const char *version = slash != NULL ? slash + 1 : api_version;
 
-    object_group(api_version, group, sizeof group);
     for (size_t i = 0; i < kinds->count; i++)
-        if (strcmp(kinds->list[i].name, name) == 0 && strcmp(kinds->list[i].group, group) == 0 &&
+        if (strcmp(kinds->list[i].name, name) == 0 && object_in_group(api_version, kinds->list[i].group) &&
             strcmp(kinds->list[i].version, version) == 0)
             return &kinds->list[i];
     return NULL;

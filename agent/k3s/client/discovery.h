@@ -9,11 +9,15 @@
 
 #include "proto/base/err.h"
 
-struct kind {
-    char *group, *version, *name; /* "apps", "v1", "Deployment" */
-    char *plural;                 /* "deployments" */
-    bool namespaced;              /* its objects live in namespaces */
+#define KIND_PATH_MAX 2048 /* bytes of a request's path with its query */
+
+struct kind { /* the API server limits a group to 253 bytes, and the other names to 63 */
+    char group[254], version[64], name[64]; /* "apps", "v1", "Deployment" */
+    char plural[64];                        /* "deployments" */
+    bool namespaced;                        /* its objects live in namespaces */
 };
+
+extern const struct kind kind_pods, kind_secrets, kind_claims;
 
 struct kinds {
     struct kind *list;

@@ -51,7 +51,7 @@ static bool is_native_kind(const char *name)
                                         "SealedSecret/", "CronWorkload/", NULL};
 
     for (size_t i = 0; kinds[i] != NULL; i++)
-        if (strncmp(name, kinds[i], strlen(kinds[i])) == 0)
+        if (text_starts_with(name, kinds[i]))
             return true;
     return false;
 }

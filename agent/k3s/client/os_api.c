@@ -176,14 +176,11 @@ static struct curl_slist *set_common_options(struct api_client *api, CURL *curl,
 {
     struct curl_slist *headers =
         add_header(NULL, "Accept", accept != NULL ? accept : "application/json");
-    size_t size = strlen(api->server) + strlen(path) + 1;
-    char *url = malloc(size);
+    struct text url = {0};
 
-    if (url != NULL) {
-        snprintf(url, size, "%s%s", api->server, path);
-        curl_easy_setopt(curl, CURLOPT_URL, url);
-    }
-    free(url);
+    text_put(&url, "%s%s", api->server, path);
+    curl_easy_setopt(curl, CURLOPT_URL, url.data);
+    text_free(&url);
     if (api->token[0] != '\0') {
         curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
         curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, api->token);
@@ -264,20 +261,31 @@ void api_reply_free(struct api_reply *reply)
     *reply = (struct api_reply){0};
 }
 
-json_t *api_get(struct api_client *api, const char *path, const char *accept,
-                struct api_result *result)
+bool api_request(struct api_client *api, const struct api_call *call, json_t **answer,
+                 struct api_result *result)
 {
-    const struct api_call call = {.method = "GET", .path = path, .accept = accept};
     struct api_reply reply;
-    json_t *body;
+    bool good;
 
-    api_call(api, &call, &reply);
-    body = reply.status == 200 ? json_loadb(reply.body, reply.size, 0, NULL) : NULL;
+    api_call(api, call, &reply);
+    good = reply.status / 100 == 2;
+    if (answer != NULL)
+        *answer = good ? json_loadb(reply.body, reply.size, 0, NULL) : NULL;
     if (result != NULL) {
         result->status = reply.status;
         answer_classify(reply.status, reply.body, reply.size, result->why, sizeof result->why);
     }
     api_reply_free(&reply);
+    return good;
+}
+
+json_t *api_get(struct api_client *api, const char *path, const char *accept,
+                struct api_result *result)
+{
+    const struct api_call call = {.method = "GET", .path = path, .accept = accept};
+    json_t *body;
+
+    (void)api_request(api, &call, &body, result);
     return body;
 }
 

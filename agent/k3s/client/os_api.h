@@ -42,7 +42,12 @@ struct api_result {
     char why[OBJECT_WHY_MAX]; /* one line for the user; "" after a 2xx response */
 };
 
-/* GETs @path and returns the parsed body (a new reference), or NULL unless the response is a 200
+/* Like api_call, but returns whether the response is a 2xx. Sets *@answer, unless @answer is NULL,
+ * to the parsed body of such a response (a new reference), or else to NULL. @result may be NULL. */
+bool api_request(struct api_client *api, const struct api_call *call, json_t **answer,
+                 struct api_result *result);
+
+/* GETs @path and returns the parsed body (a new reference), or NULL unless the response is a 2xx
  * with JSON. @accept (default: application/json) and @result may be NULL. */
 json_t *api_get(struct api_client *api, const char *path, const char *accept,
                 struct api_result *result);

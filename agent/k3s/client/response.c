@@ -46,9 +46,7 @@ static enum answer classify_server_error(const json_t *status, char *why, size_t
     if (strstr(text, "failed to create typed patch object") != NULL ||
         strstr(text, "field not declared in schema") != NULL) {
         const char *at = strstr(text, "): ");
-        char field[OBJECT_WHY_MAX];
-        snprintf(field, sizeof field, "%s", at != NULL ? at + 3 : text);
-        snprintf(why, why_size, "%s", field);
+        snprintf(why, why_size, "%s", at != NULL ? at + 3 : text);
         return ANSWER_REFUSED;
     }
     if (strstr(text, "failed calling webhook") != NULL) {

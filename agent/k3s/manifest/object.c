@@ -108,6 +108,22 @@ bool object_is_chart(const struct object *object)
     return strcmp(object->kind, "HelmChart") == 0;
 }
 
+bool objects_have_chart(const struct objects *objects, const char *name)
+{
+    for (size_t i = 0; i < objects->count; i++)
+        if (object_is_chart(&objects->list[i]) && strcmp(objects->list[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+bool object_is_called(const struct object *object, const char *name)
+{
+    size_t len = strlen(object->kind);
+
+    return strncmp(name, object->kind, len) == 0 && name[len] == '/' &&
+           strcmp(name + len + 1, object->name) == 0;
+}
+
 unsigned object_stage(const char *kind)
 {
     if (strcmp(kind, "CustomResourceDefinition") == 0 || strcmp(kind, "Namespace") == 0 ||

@@ -153,6 +153,10 @@ bool objects_replace_app(struct objects *to, struct objects *from, const char *a
 struct object *objects_find(const struct objects *objects, const char *api_version,
                             const char *kind, const char *ns, const char *name);
 
+/* Whether there is a chart called @name, in whatever namespace. */
+bool objects_have_chart(const struct objects *objects, const char *name);
+
+bool object_is_called(const struct object *object, const char *name); /* "Deployment/db" */
 bool object_is_applied(const struct object *object);
 bool object_is_chart(const struct object *object);
 

@@ -9,7 +9,6 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
 
-#define PATH_MAX_BYTES 2048
 #define QUERY "fieldManager=" KUBE_MANAGER "&force=true&fieldValidation=Strict"
 #define METADATA "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json"
 
@@ -41,12 +40,11 @@ static void handle_refusal(struct kube *kube, struct object *object, const char 
 static void recreate_object(struct kube *kube, struct object *object)
 {
     const struct kind *kind = kinds_find(&kube->kinds, object->api_version, object->kind);
-    char path[PATH_MAX_BYTES];
+    char path[KIND_PATH_MAX];
     const struct api_call call = {.method = "DELETE",
                                   .path = path,
                                   .type = "application/json",
                                   .body = "{\"propagationPolicy\":\"Background\"}"};
-    struct api_reply reply;
 
     if (kind == NULL || !apply_may_recreate(object)) {
         handle_refusal(kube, object,
@@ -55,8 +53,7 @@ static void recreate_object(struct kube *kube, struct object *object)
         return;
     }
     kind_path(kind, object->ns, object->name, "", path, sizeof path);
-    api_call(kube->api, &call, &reply);
-    api_reply_free(&reply);
+    (void)api_request(kube->api, &call, NULL, NULL);
     kube_report_event(kube, "warning", object, "is recreated, as its manifest allows: %s",
                       object->why);
     apply_schedule_recreate(object, kube->now_ms);
@@ -208,7 +205,7 @@ static void on_response(void *context, struct api_reply *reply)
 /* Looks for the object in the cluster, if that can forbid the apply. False: it is not sent now. */
 static bool check_existing(struct kube *kube, struct object *object, const struct kind *kind)
 {
-    char path[PATH_MAX_BYTES];
+    char path[KIND_PATH_MAX];
     struct api_result result;
     json_t *live;
     bool skipped;
@@ -232,7 +229,7 @@ bool kube_apply(struct kube *kube, struct object *object)
 {
     struct kube_request *request = find_free_request(kube);
     const struct kind *kind = request != NULL ? resolve_kind(kube, object) : NULL;
-    char path[PATH_MAX_BYTES], *chart = NULL;
+    char path[KIND_PATH_MAX], *chart = NULL;
     struct api_call call = {
         .method = "PATCH",
         .path = path,

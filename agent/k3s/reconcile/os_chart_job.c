@@ -10,19 +10,15 @@
 #include "proto/base/id.h"
 #include "proto/base/shorten.h"
 
-#define PATH_MAX_BYTES 2048
 #define PREFIX "Helm: "
 #define LOG_QUERY "container=helm&tailLines=40&limitBytes=65536"
-
-static const struct kind pods = {"", "v1", "Pod", "pods", true};
 
 /* ---- Helm's error ---- */
 
 static void mask_secret(struct kube *kube, const struct object *chart, const json_t *spec,
                         const char *name, char *text)
 {
-    long status;
-    json_t *secret = kube_get(kube, "v1", "Secret", chart->ns, name, &status), *value;
+    json_t *secret = kube_get(kube, "v1", "Secret", chart->ns, name, NULL), *value;
     const char *key;
 
     if (secret == NULL) /* without the values, nothing of the text is known to be harmless */
@@ -95,7 +91,7 @@ static bool read_log_error(struct kube *kube, struct object *chart, const json_t
     bool running = object_at(status, "state.running") != NULL, found;
     uint64_t source =
         hash64_mix(hash64_string(object_text(pod, "metadata.uid")), (uint64_t)(restarts - running));
-    char name[300], path[PATH_MAX_BYTES];
+    char name[300], path[KIND_PATH_MAX];
     const struct api_call call = {.method = "GET", .path = path, .accept = "*/*"};
     struct api_reply reply;
 
@@ -105,7 +101,7 @@ static bool read_log_error(struct kube *kube, struct object *chart, const json_t
     if (has_error(chart, source))
         return true;
     snprintf(name, sizeof name, "%s/log", object_text(pod, "metadata.name"));
-    kind_path(&pods, chart->ns, name, running ? LOG_QUERY "&previous=true" : LOG_QUERY, path,
+    kind_path(&kind_pods, chart->ns, name, running ? LOG_QUERY "&previous=true" : LOG_QUERY, path,
               sizeof path);
     api_call(kube->api, &call, &reply);
     found = reply.status == 200 && reply.body != NULL &&
@@ -146,7 +142,7 @@ static bool read_job_error(struct kube *kube, struct object *chart, const json_t
     snprintf(query, sizeof query,
              "limit=1&labelSelector=batch.kubernetes.io%%2Fcontroller-uid%%3D%s",
              object_text(job, "uid"));
-    list = kube_list(kube, &pods, chart->ns, query, NULL);
+    list = kube_list(kube, &kind_pods, chart->ns, query, NULL);
     pod = json_array_get(json_object_get(list, "items"), 0);
     found = pod != NULL ? read_log_error(kube, chart, pod) : read_refusal(kube, chart, job);
     json_decref(list);
@@ -158,7 +154,6 @@ static bool read_job_error(struct kube *kube, struct object *chart, const json_t
 /* If a deletion fails, the next check finds the object again. */
 bool kube_repair_chart(struct kube *kube, struct object *chart)
 {
-    static const struct kind secrets = {"", "v1", "Secret", "secrets", true};
     static const struct kind jobs = {"batch", "v1", "Job", "jobs", true};
     const json_t *item, *own = NULL;
     json_t *revisions,
@@ -177,7 +172,7 @@ bool kube_repair_chart(struct kube *kube, struct object *chart)
         if (!retry && charts_owns_revision(chart, item))
             own = item;
         else
-            (void)kube_send(kube, "DELETE", &secrets, chart->chart.target,
+            (void)kube_send(kube, "DELETE", &kind_secrets, chart->chart.target,
                             object_text(item, "metadata.name"), NULL);
     }
     snprintf(name, sizeof name, "helm-install-%s", chart->name);

@@ -5,29 +5,23 @@
 
 #include "agent/k3s/reconcile/os_reconcile.h"
 
-#define PATH_MAX_BYTES 2048
-
 static const struct kind charts = {"helm.cattle.io", "v1", "HelmChart", "helmcharts", true};
 
 bool kube_send(struct kube *kube, const char *method, const struct kind *kind, const char *ns,
                const char *name, const char *patch)
 {
-    char path[PATH_MAX_BYTES];
+    char path[KIND_PATH_MAX];
     const struct api_call call = {.method = method,
                                   .path = path,
                                   .type = patch != NULL ? "application/merge-patch+json" : NULL,
                                   .body = patch};
-    struct api_reply reply;
-    bool done;
+    struct api_result result;
 
     kind_path(kind, ns, name,
               patch != NULL ? "fieldManager=" KUBE_MANAGER "-hand-over"
                             : "propagationPolicy=Background",
               path, sizeof path);
-    api_call(kube->api, &call, &reply);
-    done = reply.status / 100 == 2 || reply.status == 404;
-    api_reply_free(&reply);
-    return done;
+    return api_request(kube->api, &call, NULL, &result) || result.status == 404;
 }
 
 bool kube_release_chart(struct kube *kube, const char *ns, const char *name)
@@ -72,15 +66,13 @@ static bool remove_predecessor(struct kube *kube, struct object *chart, json_t *
  * the reason for which @chart waits. */
 static void uninstall_old_release(struct kube *kube, struct object *chart, const json_t *live)
 {
-    static const struct kind kind = {"", "v1", "PersistentVolumeClaim", "persistentvolumeclaims",
-                                     true};
     const char *old = object_chart_target(live), *claim;
     json_t *claims;
 
     snprintf(chart->why, sizeof chart->why, "waits until k3s has uninstalled it from %s", old);
     if (object_at(live, "metadata.deletionTimestamp") != NULL)
         return;
-    claims = kube_list(kube, &kind, old, "", NULL);
+    claims = kube_list(kube, &kind_claims, old, "", NULL);
     claim = charts_find_claim(chart, claims);
     if (claim != NULL) {
         snprintf(chart->why, sizeof chart->why,
@@ -99,10 +91,7 @@ static void uninstall_old_release(struct kube *kube, struct object *chart, const
 
 bool kube_move_chart(struct kube *kube, struct object *chart, json_t **live)
 {
-    const json_t *mark =
-        json_object_get(object_at(*live, "metadata.annotations"), CHARTS_UNMANAGED);
-
-    if (strcmp(object_text(mark, ""), KUBE_MANAGER) == 0 &&
+    if (strcmp(object_annotation(*live, CHARTS_UNMANAGED), KUBE_MANAGER) == 0 &&
         !kube_send(kube, "PATCH", &charts, chart->ns, chart->name,
                    "{\"metadata\":{\"annotations\":{\"" CHARTS_UNMANAGED "\":null}}}"))
         return false;

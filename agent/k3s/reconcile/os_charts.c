@@ -29,20 +29,18 @@ static const struct kube_informer_spec kinds[KUBE_HELM_KINDS] = {
 
 json_t *kube_list_revisions(struct kube *kube, const struct object *chart, const char *status)
 {
-    static const struct kind secrets = {"", "v1", "Secret", "secrets", true};
     char query[400], path[1024];
 
     snprintf(query, sizeof query, "labelSelector=owner%%3Dhelm,status%%3D%s,name%%3D%s", status,
              chart->name);
-    kind_path(&secrets, chart->chart.target, "", query, path, sizeof path);
+    kind_path(&kind_secrets, chart->chart.target, "", query, path, sizeof path);
     return api_list(kube->api, path, METADATA, NULL);
 }
 
 json_t *kube_read_revision(struct kube *kube, const struct object *chart, const json_t *item)
 {
-    long status;
     json_t *secret = kube_get(kube, "v1", "Secret", chart->chart.target,
-                              object_text(item, "metadata.name"), &status);
+                              object_text(item, "metadata.name"), NULL);
     json_t *release = helm_decode_release(secret);
 
     json_decref(secret);

@@ -6,7 +6,6 @@
 #include "agent/k3s/reconcile/os_reconcile.h"
 #include "proto/base/shorten.h"
 
-#define PATH_MAX_BYTES 2048
 #define RETRY_MS 2000 /* minimum time between two starts of a watch */
 #define METADATA(what) "application/json;as=" what ";g=meta.k8s.io;v=v1,application/json"
 
@@ -70,7 +69,7 @@ bool kube_try_informer(struct kube *kube, struct kube_informer *informer,
                        const struct kube_informer_spec *spec)
 {
     bool starts = informer->watch == NULL && informer->retry_ms <= kube->now_ms;
-    char path[PATH_MAX_BYTES];
+    char path[KIND_PATH_MAX];
 
     informer->kube = kube;
     informer->spec = spec;

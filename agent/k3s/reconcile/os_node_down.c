@@ -8,14 +8,12 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 
-#define PATH_MAX_BYTES 1024
 #define KUBELET_TIMEOUT_MS 300L
 #define RETRY_MS 2000
 #define WAIT_MS 1000
 #define PATCH "application/strategic-merge-patch+json"
 
 static const struct kind nodes = {"", "v1", "Node", "nodes", false};
-static const struct kind pods = {"", "v1", "Pod", "pods", true};
 
 /* The Ready condition to write to one node and its pods. */
 struct status_update {
@@ -53,7 +51,7 @@ static void on_response(void *context, struct api_reply *reply)
 static void patch_status(struct kube *kube, const struct kind *kind, const json_t *live,
                          struct status_update *update)
 {
-    char name[300], path[PATH_MAX_BYTES], body[1024];
+    char name[300], path[KIND_PATH_MAX], body[1024];
     const struct api_call call = {.method = "PATCH", .path = path, .type = PATCH, .body = body};
 
     if (!node_patch(live, update->dead, update->mark, update->now, body, sizeof body))
@@ -76,11 +74,11 @@ static bool patch_node_and_pods(struct kube *kube, const json_t *live, struct st
 
     snprintf(query, sizeof query, "fieldSelector=spec.nodeName%%3D%s",
              object_text(live, "metadata.name"));
-    answer = kube_list(kube, &pods, "", query, NULL);
+    answer = kube_list(kube, &kind_pods, "", query, NULL);
     update->failed = answer == NULL;
     json_array_foreach(json_object_get(answer, "items"), at, pod)
     {
-        patch_status(kube, &pods, pod, update);
+        patch_status(kube, &kind_pods, pod, update);
     }
     patch_status(kube, &nodes, live, update);
     while (update->in_flight > 0)
@@ -105,7 +103,6 @@ static void sync_node(struct kube *kube, struct node_liveness *node)
     json_t *live = kube_get(kube, "v1", "Node", "",
                             node->alias[0] != '\0' ? node->alias : node->name, &status);
     struct status_update update = {0};
-    char text[200];
 
     node->due_ms = kube->now_ms + RETRY_MS;
     node->reported = status == 404; /* the node does not run k3s */
@@ -119,11 +116,10 @@ static void sync_node(struct kube *kube, struct node_liveness *node)
     if (node->dead == node->marked)
         goto out;
     node->marked = node->dead;
-    snprintf(text, sizeof text,
-             node->dead ? "%s is not responding: k3s sends no more requests to its pods"
-                        : "%s is back: its pods get requests when they are ready",
-             node->name);
-    kube->event("info", "k3s", text);
+    kube_report_event(kube, "info", NULL,
+                      node->dead ? "%s is not responding: k3s sends no more requests to its pods"
+                                 : "%s is back: its pods get requests when they are ready",
+                      node->name);
 
 out:
     json_decref(live);

@@ -28,15 +28,10 @@ static void find_owner(const json_t *pod, char *owner, size_t size)
 
 static bool is_in_plan(const struct plan *plan, const char *owner, const char *ns)
 {
-    size_t kind = strcspn(owner, "/");
-
-    for (size_t i = 0; i < plan->objects.count; i++) {
-        const struct object *object = &plan->objects.list[i];
-        if (strlen(object->kind) == kind && strncmp(object->kind, owner, kind) == 0 &&
-            strcmp(object->name, owner + kind + (owner[kind] == '/')) == 0 &&
-            strcmp(object->ns, ns) == 0)
+    for (size_t i = 0; i < plan->objects.count; i++)
+        if (object_is_called(&plan->objects.list[i], owner) &&
+            strcmp(plan->objects.list[i].ns, ns) == 0)
             return true;
-    }
     return false;
 }
 
@@ -45,7 +40,6 @@ static bool is_in_plan(const struct plan *plan, const char *owner, const char *n
  * False: no chart of the commit matches. */
 static bool find_chart(const struct kube *kube, const json_t *pod, char *owner, size_t size)
 {
-    const struct plan *plan = &kube->plan;
     const json_t *labels = object_at(pod, "metadata.labels");
     const char *name = charts_owner(&kube->charts, owner, object_text(pod, "metadata.namespace"));
 
@@ -53,13 +47,10 @@ static bool find_chart(const struct kube *kube, const json_t *pod, char *owner, 
         name = json_string_value(json_object_get(labels, "app.kubernetes.io/instance"));
     if (name == NULL && strcmp(object_text(pod, "status.phase"), "Succeeded") != 0)
         name = json_string_value(json_object_get(labels, "helmcharts.helm.cattle.io/chart"));
-    for (size_t i = 0; name != NULL && i < plan->objects.count; i++)
-        if (object_is_chart(&plan->objects.list[i]) &&
-            strcmp(plan->objects.list[i].name, name) == 0) {
-            snprintf(owner, size, "HelmChart/%s", name);
-            return true;
-        }
-    return false;
+    if (name == NULL || !objects_have_chart(&kube->plan.objects, name))
+        return false;
+    snprintf(owner, size, "HelmChart/%s", name);
+    return true;
 }
 
 static const char *describe_state(const json_t *pod, char *why, size_t size)
@@ -97,7 +88,7 @@ static long count_restarts(const json_t *pod)
 static void on_object(struct kube_informer *informer, const json_t *pod, bool gone)
 {
     struct kube_pod_list *pod_list = &informer->kube->pod_list;
-    const char *ns = object_text(pod, "metadata.namespace"), *node, *since;
+    const char *ns = object_text(pod, "metadata.namespace"), *node;
     const struct plan *plan = &informer->kube->plan;
     char name[600], owner[300], why[OBJECT_WHY_MAX];
     const char *state;
@@ -111,11 +102,10 @@ static void on_object(struct kube_informer *informer, const json_t *pod, bool go
     }
     state = describe_state(pod, why, sizeof why);
     node = nodes_member_name(&informer->kube->nodes, object_text(pod, "spec.nodeName"));
-    since = object_text(pod, "status.startTime");
     json_object_set_new(pod_list->current, name,
                         json_sprintf("%s\t%s\t%s\t%ld\t%s\t%.120s", node[0] != '\0' ? node : "-",
                                      owner, state, count_restarts(pod),
-                                     since[0] != '\0' ? since : "-", why));
+                                     object_text_or(pod, "status.startTime", "-"), why));
 }
 
 /* ---- watching ---- */

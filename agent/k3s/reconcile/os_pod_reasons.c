@@ -10,18 +10,15 @@
 #define CHECK_MS 3000
 #define CHECKS_MAX 32 /* objects diagnosed per check; the next check continues after them */
 
-static const struct kind pod_kind = {"", "v1", "Pod", "pods", true};
-
 static json_t *get_pods(struct kube *kube, const char *ns, const char *selector)
 {
     char query[1024];
 
     snprintf(query, sizeof query, "limit=20&labelSelector=%s", selector);
-    return kube_list(kube, &pod_kind, ns, query, NULL);
+    return kube_list(kube, &kind_pods, ns, query, NULL);
 }
 
-/* Writes matchLabels as a URL-encoded selector such as "app%3Dweb%2Ctier%3Dfront", or "". */
-static void write_selector(const json_t *labels, char *text, size_t size)
+void kube_format_selector(const json_t *labels, char *text, size_t size)
 {
     size_t used = 0, plain_used = 0;
     char plain[512] = "";
@@ -65,7 +62,7 @@ static void check_architecture(struct kube *kube, const json_t *pod, char *why, 
                 continue;
             snprintf(query, sizeof query, "container=%s&limitBytes=512",
                      object_text(status, "name"));
-            kind_path(&pod_kind, object_text(pod, "metadata.namespace"), name, query, path,
+            kind_path(&kind_pods, object_text(pod, "metadata.namespace"), name, query, path,
                       sizeof path);
             api_call(kube->api, &call, &reply);
             if (reply.status == 200 && reply.body != NULL && strncmp(reply.body, "exec ", 5) == 0 &&
@@ -110,7 +107,7 @@ static void diagnose_chart(struct kube *kube, struct object *object)
     if (kube_repair_chart(kube, object))
         return;
     part = charts_evaluate(&kube->charts, object, kube->now_ms);
-    write_selector(json_object_get(part, "labels"), selector, sizeof selector);
+    kube_format_selector(json_object_get(part, "labels"), selector, sizeof selector);
     update_reason(kube, object, object_text(part, "space"), selector);
 }
 
@@ -142,7 +139,7 @@ int kube_diagnose_pods(struct kube *kube)
         if (object->replicas < 0)
             snprintf(selector, sizeof selector, "job-name%%3D%s", object->name);
         else
-            write_selector(object_at(body, "spec.selector.matchLabels"), selector, sizeof selector);
+            kube_format_selector(object_at(body, "spec.selector.matchLabels"), selector, sizeof selector);
         json_decref(body);
         update_reason(kube, object, object->ns, selector);
     }

@@ -7,7 +7,6 @@
 #include "agent/k3s/rules/prune.h"
 #include "proto/base/shorten.h"
 
-#define PATH_MAX_BYTES 2048
 #define NAME "covey-inventory"
 #define NAMESPACE "kube-system"
 #define PATH "/api/v1/namespaces/" NAMESPACE "/configmaps/" NAME
@@ -32,7 +31,7 @@ bool kube_read_inventory(struct kube *kube)
     kube->inventory_version = strdup(object_text(map, "metadata.resourceVersion"));
     /* A damaged inventory is replaced by an empty one, so nothing is pruned because of it. */
     if (inventory_read(object_text(map, "data.objects"), &kube->inventory, &err) != ERR_NONE) {
-        kube->event("error", "k3s", err.text);
+        kube->event("error", err.text);
         inventory_read("", &kube->inventory, &err);
     }
     snprintf(kube->pruned_by, sizeof kube->pruned_by, "%s",
@@ -51,13 +50,12 @@ bool kube_read_inventory(struct kube *kube)
 
 /* If the API server responds but rejects writes, the connection stays open, because Services still
  * need its watches. */
-static void handle_write_failure(struct kube *kube, const struct api_reply *reply)
+static void handle_write_failure(struct kube *kube, const struct api_result *result)
 {
     struct kube_write_failure *write_failure = &kube->write_failure;
-    char why[OBJECT_WHY_MAX];
+    const char *why = result->why;
 
-    answer_classify(reply->status, reply->body, reply->size, why, sizeof why);
-    if (reply->status == 0 || reply->status == 409) {
+    if (result->status == 0 || result->status == 409) {
         shorten_format(kube->trouble, sizeof kube->trouble, "k3s rejects all writes: %s", why);
         *write_failure = (struct kube_write_failure){0};
         return;
@@ -65,7 +63,7 @@ static void handle_write_failure(struct kube *kube, const struct api_reply *repl
     shorten_format(write_failure->why, sizeof write_failure->why, "k3s rejects all writes: %s",
                    why);
     if (write_failure->pause_ms == 0)
-        kube->event("warning", "k3s", write_failure->why);
+        kube->event("warning", write_failure->why);
     write_failure->pause_ms = apply_next_backoff(write_failure->pause_ms);
     write_failure->due_ms = kube->now_ms + write_failure->pause_ms;
     kube->inventory_dirty = true;
@@ -81,7 +79,7 @@ static bool write_inventory(struct kube *kube, const char *text)
         json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:s, s:s, s:s*}}", "apiVersion", "v1", "kind",
                   "ConfigMap", "metadata", "name", NAME, "namespace", NAMESPACE, "data", "objects",
                   text, "prunedBy", kube->pruned_by, "chartVersions", versions);
-    struct api_reply reply = {0};
+    struct api_result result;
     struct err err;
     bool ok;
 
@@ -91,11 +89,9 @@ static bool write_inventory(struct kube *kube, const char *text)
     call.body = json_dumps(map, JSON_COMPACT);
     json_decref(map);
     free(versions);
-    api_call(kube->api, &call, &reply);
-    ok = reply.status / 100 == 2;
-    map = ok ? json_loadb(reply.body, reply.size, 0, NULL) : NULL;
+    ok = api_request(kube->api, &call, &map, &result);
     if (!ok) {
-        handle_write_failure(kube, &reply);
+        handle_write_failure(kube, &result);
     } else {
         free(kube->inventory_version);
         kube->inventory_version = strdup(object_text(map, "metadata.resourceVersion"));
@@ -106,28 +102,24 @@ static bool write_inventory(struct kube *kube, const char *text)
     kube->has_inventory = ok; /* after a failure, reread it: another node may have written it */
     json_decref(map);
     free((char *)call.body);
-    api_reply_free(&reply);
     return ok;
 }
 
 bool kube_save_inventory(struct kube *kube, const bool *gone)
 {
-    bool *none, ok;
     char *text, *before;
+    bool ok;
 
     if (kube->write_failure.due_ms > kube->now_ms)
         return false;
-    none = calloc(kube->inventory.count + 1, sizeof *none);
-    text = none != NULL ? inventory_write(&kube->plan.objects, &kube->inventory, gone ? gone : none)
-                        : NULL;
-    before = text != NULL ? inventory_write(&(struct objects){0}, &kube->inventory, none) : NULL;
-    ok = before != NULL &&
+    text = inventory_write(&kube->plan.objects, &kube->inventory, gone);
+    before = inventory_write(&(struct objects){0}, &kube->inventory, NULL);
+    ok = text != NULL && before != NULL &&
          ((strcmp(text, before) == 0 && !kube->extras_changed) || write_inventory(kube, text));
     if (ok)
         kube->write_failure = (struct kube_write_failure){0};
     free(before);
     free(text);
-    free(none);
     return ok;
 }
 
@@ -205,11 +197,9 @@ static void report_kept(struct pruning *pruning, const struct inventory_entry *e
 static bool check_deletion(struct pruning *pruning, const struct inventory_entry *entry,
                            const json_t *live, bool *done)
 {
-    static const struct kind kind = {"", "v1", "PersistentVolumeClaim", "persistentvolumeclaims",
-                                     true};
     struct kube *kube = pruning->kube;
     const char *ns = prune_claim_namespace(entry, live), *name;
-    json_t *claims = ns != NULL ? kube_list(kube, &kind, ns, "", NULL) : NULL;
+    json_t *claims = ns != NULL ? kube_list(kube, &kind_claims, ns, "", NULL) : NULL;
     enum prune_action action = prune_decide(entry, live, claims, &name);
 
     if (is_chart(entry) && object_at(live, "metadata.deletionTimestamp") != NULL)
@@ -231,20 +221,10 @@ static void report_removal(struct pruning *pruning, const struct inventory_entry
         report_entry_event(pruning->kube, "info", entry, "has left the repository and was removed");
 }
 
-/* Whether a chart called @name is in the commit, perhaps in another namespace than before. */
-static bool has_chart(const struct plan *plan, const char *name)
-{
-    for (size_t i = 0; i < plan->objects.count; i++)
-        if (object_is_chart(&plan->objects.list[i]) &&
-            strcmp(plan->objects.list[i].name, name) == 0)
-            return true;
-    return false;
-}
-
 struct removal {
     const struct inventory_entry *entry;
     bool *gone; /* set when the entry may leave the inventory */
-    char path[PATH_MAX_BYTES], body[256];
+    char path[KIND_PATH_MAX], body[256];
 };
 
 /* Prunes the objects of @list concurrently. A chart stays in the inventory until k3s has
@@ -266,7 +246,7 @@ static bool prune_batch(struct pruning *pruning, struct removal *list, size_t co
         *list[i].gone = replies[i].status == 404;
         ok = ok && (live != NULL || *list[i].gone);
         if (*list[i].gone && is_chart(list[i].entry) && list[i].entry->fingerprint != 0 &&
-            !has_chart(&kube->plan, list[i].entry->name))
+            !objects_have_chart(&kube->plan.objects, list[i].entry->name))
             report_removal(pruning, list[i].entry);
         api_reply_free(&replies[i]);
         if (live != NULL && check_deletion(pruning, list[i].entry, live, list[i].gone)) {
@@ -330,21 +310,18 @@ bool kube_prune(struct kube *kube)
 {
     bool *gone = calloc(kube->inventory.count + 1, sizeof *gone), ok = gone != NULL;
     struct pruning pruning = {.kube = kube};
-    char text[160];
 
     for (unsigned phase = 0; ok && phase < PRUNE_PHASES; phase++)
         ok = run_phase(&pruning, phase, gone);
     json_decref(pruning.charts);
-    if (pruning.removed > EVENTS_MAX) {
-        snprintf(text, sizeof text, "%zu more objects have left the repository and were removed",
-                 pruning.removed - EVENTS_MAX);
-        kube->event("info", "k3s", text);
-    }
-    if (pruning.kept > EVENTS_MAX) {
-        snprintf(text, sizeof text, "%zu more objects stay, because an upgrade removes nothing",
-                 pruning.kept - EVENTS_MAX);
-        kube->event("warning", "k3s", text);
-    }
+    if (pruning.removed > EVENTS_MAX)
+        kube_report_event(kube, "info", NULL,
+                          "%zu more objects have left the repository and were removed",
+                          pruning.removed - EVENTS_MAX);
+    if (pruning.kept > EVENTS_MAX)
+        kube_report_event(kube, "warning", NULL,
+                          "%zu more objects stay, because an upgrade removes nothing",
+                          pruning.kept - EVENTS_MAX);
     ok = ok && !pruning.waiting;
     if (ok && strcmp(kube->pruned_by, kube->build) != 0) {
         memcpy(kube->pruned_by, kube->build, sizeof kube->pruned_by);

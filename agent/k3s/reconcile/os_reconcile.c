@@ -13,7 +13,6 @@
 
 #define RETRY_MIN_MS 1000
 #define RETRY_MAX_MS 8000
-#define PATH_MAX_BYTES 2048
 #define IDLE_MS 60000
 #define DISCOVERY                                                                                  \
     "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,"                        \
@@ -28,8 +27,9 @@ void kube_report_event(const struct kube *kube, const char *severity, const stru
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    snprintf(whole, sizeof whole, "%s %s", object_title(object, title, sizeof title), text);
-    kube->event(severity, "k3s", whole);
+    if (object != NULL)
+        snprintf(whole, sizeof whole, "%s %s", object_title(object, title, sizeof title), text);
+    kube->event(severity, object != NULL ? whole : text);
 }
 
 /* ---- discovery and reads ---- */
@@ -82,23 +82,23 @@ json_t *kube_get(struct kube *kube, const char *api_version, const char *kind, c
                  const char *name, long *status)
 {
     const struct kind *served = kinds_find(&kube->kinds, api_version, kind);
-    char path[PATH_MAX_BYTES];
-    struct api_result result;
-    json_t *body;
+    char path[KIND_PATH_MAX];
+    struct api_result result = {0};
+    json_t *body = NULL;
 
-    *status = 0;
-    if (served == NULL)
-        return NULL;
-    kind_path(served, ns, name, "", path, sizeof path);
-    body = api_get(kube->api, path, NULL, &result);
-    *status = result.status;
+    if (served != NULL) {
+        kind_path(served, ns, name, "", path, sizeof path);
+        body = api_get(kube->api, path, NULL, &result);
+    }
+    if (status != NULL)
+        *status = result.status;
     return body;
 }
 
 json_t *kube_list(struct kube *kube, const struct kind *kind, const char *ns, const char *query,
                   long *status)
 {
-    char path[PATH_MAX_BYTES];
+    char path[KIND_PATH_MAX];
     struct api_result result;
     json_t *list;
 
@@ -374,7 +374,7 @@ static void finish_commit(struct kube *kube)
         return;
     start = prune_decide_start(&kube->plan, &kube->inventory);
     if (start == PRUNE_EMPTY_COMMIT) {
-        kube->event("warning", "k3s",
+        kube->event("warning",
                     "the commit has nothing for k3s; what runs there stays. Remove it with kubectl "
                     "if that is meant");
         kube->pruned = true;

@@ -94,8 +94,7 @@ struct kube {
     struct api_client *api; /* NULL while not connected */
     struct kinds kinds;
     int64_t discovered_ms;
-    struct kube_watched **watched;
-    size_t watched_count;
+    struct kube_watched *watched; /* a linked list */
     struct kube_informer service_informers[SERVICES_KINDS];
     struct services services;
     struct kube_informer ingress_informer;
@@ -143,7 +142,7 @@ struct kube {
     bool fresh;                    /* k3s has never run on this node */
     char trouble[ERR_TEXT_MAX];    /* the problem that blocks all applies, or "" */
     char unlisted[OBJECT_WHY_MAX]; /* why a kind cannot be watched, or "" */
-    void (*event)(const char *severity, const char *subject, const char *text);
+    void (*event)(const char *severity, const char *text);
 };
 
 /* Renders @commit and makes it the current plan. Errors: as plan_make; the previous plan then
@@ -164,16 +163,16 @@ void kube_close(struct kube *kube);
  * continue, and kube->trouble then has the reason. */
 
 /* os_reconcile.c */
-/* Sends an event whose text starts with the kind and name of @object. */
+/* Sends an event whose text starts with the kind and name of @object, unless that is NULL. */
 void kube_report_event(const struct kube *kube, const char *severity, const struct object *object,
                        const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Reloads kube->kinds from the API server. Errors: ERR_IO, ERR_NOMEM. */
 int kube_discover(struct kube *kube, struct err *err);
 /* Gets one object. Returns a new reference, or NULL. *@status is the HTTP status, or 0 if the kind
- * is unknown or no response came. */
+ * is unknown or no response came. @status may be NULL. */
 json_t *kube_get(struct kube *kube, const char *api_version, const char *kind, const char *ns,
                  const char *name, long *status);
-/* Gets all pages of a list, likewise. @status may be NULL. */
+/* Gets all pages of a list, likewise. */
 json_t *kube_list(struct kube *kube, const struct kind *kind, const char *ns, const char *query,
                   long *status);
 
@@ -246,6 +245,8 @@ void pod_list_free(struct kube_pod_list *pod_list);
 /* os_pod_reasons.c: finds out from their pods why objects are not ready. Returns the milliseconds
  * until the next check, or -1 if none is needed. */
 int kube_diagnose_pods(struct kube *kube);
+/* Writes matchLabels as a URL-encoded selector such as "app%3Dweb%2Ctier%3Dfront", or "". */
+void kube_format_selector(const json_t *labels, char *text, size_t size);
 
 /* os_flux_guard.c: updates kube->guard. Unless that is open, kube->trouble has the reason. */
 void kube_check_guard(struct kube *kube);

@@ -2,13 +2,14 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/desired/rank.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/id.h"
+#include "proto/base/text.h"
 
+#define NAME_TEXT 900
 #define AWAY_MS 20000   /* k3s may be unreachable this long, as during a restart */
 #define FRESH_MS 600000 /* the same for its first start, which downloads k3s and images */
 
@@ -20,11 +21,8 @@ static const char *const states[] = {
 
 /* Emits a line unless its hash equals *@last_hash; @last_hash may be NULL. A long line is truncated
  * at a character boundary. */
-static void emit_line(const struct kube_report *report, uint64_t *last_hash, const char *format,
-                      ...) __attribute__((format(printf, 3, 4)));
-
-static void emit_line(const struct kube_report *report, uint64_t *last_hash, const char *format,
-                      ...)
+__attribute__((format(printf, 3, 4))) static void
+emit_line(const struct kube_report *report, uint64_t *last_hash, const char *format, ...)
 {
     char text[REPORT_LINE_MAX];
     va_list args;
@@ -71,10 +69,9 @@ static enum rank rank_object(const struct kube *kube, const struct object *objec
 {
     static const char *const workloads[] = {"Deployment", "StatefulSet",   "DaemonSet",   "CronJob",
                                             "HelmChart",  "Kustomization", "HelmRelease", NULL};
-    bool has_reason = explain_object(kube, object)[0] != '\0', is_workload = false;
+    bool has_reason = explain_object(kube, object)[0] != '\0';
+    bool is_workload = text_list_has(workloads, object->kind);
 
-    for (size_t i = 0; workloads[i] != NULL; i++)
-        is_workload = is_workload || strcmp(object->kind, workloads[i]) == 0;
     if ((!has_reason && !is_workload) || object->skip == OBJECT_SKIP_MANIFEST)
         return RANK_OMITTED;
     if (object->state == OBJECT_UNHEALTHY || object->state == OBJECT_REFUSED || object->failing)
@@ -86,22 +83,10 @@ static enum rank rank_object(const struct kube *kube, const struct object *objec
                                                            : RANK_OMITTED;
 }
 
-static struct report_entry *find_or_add_entry(struct kube_report *report,
-                                              const struct object *object)
+static const char *format_name(const struct object *object, char name[NAME_TEXT])
 {
-    char name[900];
-    struct report_entry *grown;
-
-    snprintf(name, sizeof name, "%s\t%s\t%s", object->kind, object->ns, object->name);
-    for (size_t i = 0; i < report->count; i++)
-        if (strcmp(report->list[i].name, name) == 0)
-            return &report->list[i];
-    grown = realloc(report->list, (report->count + 1) * sizeof *grown);
-    if (grown == NULL)
-        return NULL;
-    report->list = grown;
-    grown[report->count] = (struct report_entry){.name = strdup(name)};
-    return grown[report->count].name != NULL ? &grown[report->count++] : NULL;
+    snprintf(name, NAME_TEXT, "%s\t%s\t%s", object->kind, object->ns, object->name);
+    return name;
 }
 
 /* Returns for how many milliseconds k3s has been unreachable. */
@@ -143,31 +128,30 @@ static size_t choose_objects(const struct kube *kube,
 static void report_objects(struct kube_report *report, const struct kube *kube)
 {
     const struct object *chosen[DESIRED_REPORTED_MAX];
-    size_t count = choose_objects(kube, chosen), remaining = 0;
-    struct report_entry *item;
+    size_t count = choose_objects(kube, chosen);
+    json_t *names = json_object(), *last;
+    char name[NAME_TEXT];
+    const char *key;
+    void *next;
 
-    for (size_t i = 0; i < report->count; i++)
-        report->list[i].selected = false;
     for (size_t i = 0; i < count; i++)
-        if ((item = find_or_add_entry(report, chosen[i])) != NULL)
-            item->selected = true;
-    for (size_t i = 0; i < report->count; i++) {
-        if (report->list[i].selected) {
-            report->list[remaining++] = report->list[i];
-            continue;
+        json_object_set_new(names, format_name(chosen[i], name), json_true());
+    json_object_foreach_safe(report->objects, next, key, last)
+    {
+        if (json_object_get(names, key) == NULL) {
+            emit_line(report, NULL, "gone\t%s", key);
+            json_object_del(report->objects, key);
         }
-        emit_line(report, NULL, "gone\t%s", report->list[i].name);
-        free(report->list[i].name);
     }
-    report->count = remaining;
+    json_decref(names);
     for (size_t i = 0; i < count; i++) {
         const struct object *object = chosen[i];
-        if ((item = find_or_add_entry(report, object)) != NULL)
-            emit_line(report, &item->line, "object\t%s\t%s\t%s\t%d\t%d\t%s", item->name,
-                      object->app,
-                      object->failing && object->state != OBJECT_FAILED ? "backoff"
-                                                                        : states[object->state],
-                      object->ready, object->replicas, explain_object(kube, object));
+        uint64_t hash = (uint64_t)json_integer_value(json_object_get(report->objects, format_name(object, name)));
+        emit_line(report, &hash, "object\t%s\t%s\t%s\t%d\t%d\t%s", name, object->app,
+                  object->failing && object->state != OBJECT_FAILED ? "backoff"
+                                                                    : states[object->state],
+                  object->ready, object->replicas, explain_object(kube, object));
+        json_object_set_new(report->objects, name, json_integer((json_int_t)hash));
     }
 }
 
@@ -206,11 +190,4 @@ void report_load_failure(struct kube_report *report, const char *commit, const c
     emit_line(report, &report->commit, "commit\t%s\t%s\t0\t0\t%s", commit,
               is_new ? "failed" : "ready", why);
     emit_line(report, &report->trouble, "trouble\t%s", why);
-}
-
-void report_free(struct kube_report *report)
-{
-    for (size_t i = 0; i < report->count; i++)
-        free(report->list[i].name);
-    free(report->list);
 }

@@ -30,15 +30,8 @@
 
 #include "agent/k3s/reconcile/os_reconcile.h"
 
-struct report_entry {
-    char *name; /* "KIND\tNAMESPACE\tNAME" */
-    uint64_t line;
-    bool selected; /* the object is part of the current report */
-};
-
 struct kube_report {
-    struct report_entry *list;
-    size_t count;
+    json_t *objects; /* hashes of their last lines, by "KIND\tNAMESPACE\tNAME" */
     uint64_t commit, trouble; /* hashes of the last such lines */
     int64_t since_ms;         /* since when k3s is unreachable; 0 if it is reachable */
     struct order_progress progress;
@@ -50,6 +43,5 @@ void report_event(const struct kube_report *report, const char *severity, const 
 /* Reports that @commit could not be rendered. That fails it only if the reason @is_new. */
 void report_load_failure(struct kube_report *report, const char *commit, const char *why,
                          bool is_new);
-void report_free(struct kube_report *report);
 
 #endif

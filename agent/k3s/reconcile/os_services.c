@@ -5,7 +5,6 @@
 
 #include "agent/k3s/reconcile/os_reconcile.h"
 
-#define PATH_MAX_BYTES 1024
 #define MERGE "application/merge-patch+json"
 
 static void rename_node(const struct nodes *nodes, json_t *holder, const char *field)
@@ -76,19 +75,16 @@ static const struct kube_informer_spec ingresses = {
 static bool write_service(struct kube *kube, struct service *service)
 {
     static const struct kind services = {"", "v1", "Service", "services", true};
-    char name[300], path[PATH_MAX_BYTES], body[1024];
+    char name[300], path[KIND_PATH_MAX], body[1024];
     const struct api_call call = {.method = "PATCH", .path = path, .type = MERGE, .body = body};
-    struct api_reply reply;
-    bool answered;
+    struct api_result result;
 
     snprintf(name, sizeof name, "%s%s", service->name, service->release != NULL ? "" : "/status");
     kind_path(&services, service->ns, name, "fieldManager=" KUBE_MANAGER, path, sizeof path);
     service_patch(service, body, sizeof body);
-    api_call(kube->api, &call, &reply);
+    (void)api_request(kube->api, &call, NULL, &result);
     service_record_write(service, kube->now_ms);
-    answered = reply.status != 0;
-    api_reply_free(&reply);
-    return answered;
+    return result.status != 0;
 }
 
 bool kube_sync_services(struct kube *kube)

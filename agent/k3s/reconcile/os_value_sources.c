@@ -18,13 +18,11 @@ static json_t *fetch_source(struct kube *kube, struct plan *plan, const char *ki
 {
     long status = 0;
     json_t *live = kube->api != NULL ? kube_get(kube, "v1", kind, ns, name, &status) : NULL;
-    json_t *one;
     char key[KEY_MAX];
 
     format_key(ns, name, key);
-    one = json_pack("{s:{s:s}}", kind, key, object_text(live, "metadata.resourceVersion"));
-    json_object_update_recursive(plan->borrowed, one);
-    json_decref(one);
+    json_object_set_new(object_ensure(plan->borrowed, kind), key,
+                        json_string(object_text(live, "metadata.resourceVersion")));
     return live != NULL || status == 404 ? live : json_null();
 }
 

@@ -9,14 +9,14 @@
 #include "agent/k3s/rules/kstatus.h"
 #include "agent/sys/os_clock.h"
 
-#define PATH_MAX_BYTES 1024
 #define APP_SELECTOR "labelSelector=covey.dev%2Fapp"
 
 struct kube_watched {
     struct kube_informer informer; /* must be first: callbacks cast it to this struct */
     struct kube_informer_spec spec;
-    char *api_version, *kind;
-    char path[PATH_MAX_BYTES];
+    char api_version[320], kind[64]; /* see struct kind */
+    char path[KIND_PATH_MAX];
+    struct kube_watched *next;
 };
 
 static struct drift_context make_drift_context(const struct kube *kube)
@@ -68,7 +68,7 @@ void kube_observe_object(struct kube *kube, struct object *object, const json_t 
 /* Remembers excluded objects even if the plan lacks them, because a later commit may add them. */
 static void note_exclusion(struct kube *kube, const json_t *live)
 {
-    char key[PATH_MAX_BYTES];
+    char key[KIND_PATH_MAX];
 
     if (!object_is_excluded(live))
         return;
@@ -81,7 +81,7 @@ static void note_exclusion(struct kube *kube, const json_t *live)
 
 bool kube_was_excluded(const struct kube *kube, const struct object *object)
 {
-    char key[PATH_MAX_BYTES];
+    char key[KIND_PATH_MAX];
 
     snprintf(key, sizeof key, "%s %s/%s", object->kind, object->ns, object->name);
     return json_object_get(kube->excluded, key) != NULL;
@@ -159,32 +159,23 @@ static void on_list(struct kube_informer *informer, const json_t *items)
 static struct kube_watched *find_or_add_watch(struct kube *kube, const struct object *object,
                                               const struct kind *kind)
 {
-    struct kube_watched **grown, *watched;
+    struct kube_watched *watched;
 
-    for (size_t i = 0; i < kube->watched_count; i++)
-        if (strcmp(kube->watched[i]->kind, object->kind) == 0 &&
-            strcmp(kube->watched[i]->api_version, object->api_version) == 0)
-            return kube->watched[i];
-    grown = realloc((void *)kube->watched, (kube->watched_count + 1) * sizeof(void *));
-    if (grown == NULL)
-        return NULL;
-    kube->watched = grown;
+    for (watched = kube->watched; watched != NULL; watched = watched->next)
+        if (strcmp(watched->kind, object->kind) == 0 &&
+            strcmp(watched->api_version, object->api_version) == 0)
+            return watched;
     watched = calloc(1, sizeof *watched);
     if (watched == NULL)
         return NULL;
-    watched->api_version = strdup(object->api_version);
-    watched->kind = strdup(object->kind);
-    if (watched->api_version == NULL || watched->kind == NULL) {
-        free(watched->api_version);
-        free(watched->kind);
-        free(watched);
-        return NULL;
-    }
+    snprintf(watched->api_version, sizeof watched->api_version, "%s", object->api_version);
+    snprintf(watched->kind, sizeof watched->kind, "%s", object->kind);
     kind_path(kind, "", "", APP_SELECTOR, watched->path, sizeof watched->path);
     watched->spec = (struct kube_informer_spec){
         watched->kind, watched->path, !ready_has_status(object->api_version, object->kind), on_list,
         on_object};
-    kube->watched[kube->watched_count++] = watched;
+    watched->next = kube->watched;
+    kube->watched = watched;
     return watched;
 }
 
@@ -207,12 +198,8 @@ bool kube_watch_objects(struct kube *kube)
 
 void kube_free_watches(struct kube *kube)
 {
-    for (size_t i = 0; i < kube->watched_count; i++) {
-        free(kube->watched[i]->api_version);
-        free(kube->watched[i]->kind);
-        free(kube->watched[i]);
+    for (struct kube_watched *next; kube->watched != NULL; kube->watched = next) {
+        next = kube->watched->next;
+        free(kube->watched);
     }
-    free((void *)kube->watched);
-    kube->watched = NULL;
-    kube->watched_count = 0;
 }

@@ -11,6 +11,12 @@
 #define RECREATE_MS 200         /* between deleting an object and applying it again */
 #define DEPENDENCY_POLL_MS 1000 /* between checks of what a waiting object depends on */
 
+bool apply_is_entry_of(const json_t *entry, const char *manager)
+{
+    return object_is(entry, "manager", manager) && object_is(entry, "operation", "Apply") &&
+           object_is(entry, "subresource", "");
+}
+
 uint64_t apply_hash_fields(const json_t *live)
 {
     const json_t *entry;
@@ -20,9 +26,7 @@ uint64_t apply_hash_fields(const json_t *live)
     json_array_foreach(object_at(live, "metadata.managedFields"), at, entry)
     {
         char *text;
-        if (strcmp(object_text(entry, "manager"), KUBE_MANAGER) != 0 ||
-            strcmp(object_text(entry, "operation"), "Apply") != 0 ||
-            object_text(entry, "subresource")[0] != '\0')
+        if (!apply_is_entry_of(entry, KUBE_MANAGER))
             continue;
         text = json_dumps(json_object_get(entry, "fieldsV1"), JSON_COMPACT | JSON_SORT_KEYS);
         hash = text != NULL ? hash64_string(text) : 0;
@@ -35,7 +39,7 @@ uint64_t apply_hash_fields(const json_t *live)
 static bool has_ended(const struct object *object, const json_t *live, const char *type)
 {
     return object->expires &&
-           strcmp(object_text(object_condition(live, type), "status"), "True") == 0;
+           object_has_condition(live, type);
 }
 
 void apply_skip(struct object *object, enum object_skip reason, const json_t *live)
@@ -219,14 +223,11 @@ void apply_wait_for_kind(struct object *object, int64_t now_ms)
 
 bool apply_expects_kind(const struct objects *objects, const struct object *object)
 {
-    char group[128];
-
-    object_group(object->api_version, group, sizeof group);
     for (size_t i = 0; i < objects->count; i++) {
         const struct object *other = &objects->list[i];
         const char *dot = strchr(other->name, '.');
         if (strcmp(other->kind, "CustomResourceDefinition") == 0 && other->state == OBJECT_READY &&
-            dot != NULL && strcmp(dot + 1, group) == 0)
+            dot != NULL && object_in_group(object->api_version, dot + 1))
             return object->pause_ms < APPLY_DISCOVER_MS;
     }
     return false;

@@ -15,6 +15,9 @@
 #define APPLY_DISCOVER_MS 2000    /* between discoveries while a kind is unknown */
 #define APPLY_DISCOVER_SOON_MS 50 /* the same, when the commit has just added the kind */
 
+/* Whether the @entry of managedFields is from a server-side apply of the object by @manager. */
+bool apply_is_entry_of(const json_t *entry, const char *manager);
+
 /* Hashes the set of fields that Covey manages in @live; 0 if there are none. A client that changes
  * a field becomes its manager, so the hash changes on drift. */
 uint64_t apply_hash_fields(const json_t *live);

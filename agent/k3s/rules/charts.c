@@ -12,13 +12,6 @@
 
 /* ---- Jobs and workloads ---- */
 
-static const char *get_map_value(const json_t *live, const char *where, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object_at(live, where), name));
-
-    return text != NULL ? text : "";
-}
-
 static void observe_revision(struct charts *charts, const json_t *live, bool gone)
 {
     const char *name = object_text(live, "metadata.name");
@@ -26,20 +19,18 @@ static void observe_revision(struct charts *charts, const json_t *live, bool gon
     json_t *release;
 
     snprintf(key, sizeof key, "%s/%s", object_text(live, "metadata.namespace"),
-             get_map_value(live, "metadata.labels", "name"));
+             object_label(live, "name"));
     if (charts->revisions == NULL)
         charts->revisions = json_object();
-    if (json_object_get(charts->revisions, key) == NULL)
-        json_object_set_new(charts->revisions, key, json_object());
-    release = json_object_get(charts->revisions, key);
+    release = object_ensure(charts->revisions, key);
     if (gone)
         json_object_del(release, name);
     else
         json_object_set_new(
             release, name,
             json_pack("{s:i, s:s, s:s}", "version",
-                      (int)strtol(get_map_value(live, "metadata.labels", "version"), NULL, 10),
-                      "status", get_map_value(live, "metadata.labels", "status"), "created",
+                      (int)strtol(object_label(live, "version"), NULL, 10),
+                      "status", object_label(live, "status"), "created",
                       object_text(live, "metadata.creationTimestamp")));
     if (json_object_size(release) == 0)
         json_object_del(charts->revisions, key);
@@ -64,16 +55,16 @@ static void observe_part(struct charts *charts, const json_t *live, bool gone)
     ready_replicas(live, &wanted, &ready);
     part = json_pack("{s:s, s:s, s:s, s:s, s:i, s:i, s:i, s:O?}", "space", ns, "uid",
                      object_text(live, "metadata.uid"), "chart",
-                     get_map_value(live, "metadata.annotations", "meta.helm.sh/release-name"),
+                     object_annotation(live, "meta.helm.sh/release-name"),
                      "target",
-                     get_map_value(live, "metadata.annotations", "meta.helm.sh/release-namespace"),
+                     object_annotation(live, "meta.helm.sh/release-namespace"),
                      "state", (int)state, "wanted", wanted, "ready", ready, "labels",
                      object_at(live, "spec.selector.matchLabels"));
     json_object_set_new(part, "why", json_string_nocheck(why));
     json_object_set_new(part, "created",
                         json_string(object_text(live, "metadata.creationTimestamp")));
     json_object_set_new(part, "config",
-                        json_string(get_map_value(live, "spec.template.metadata.annotations",
+                        json_string(object_annotation(object_at(live, "spec.template"),
                                                   "helmcharts.helm.cattle.io/configHash")));
     if (charts->parts == NULL)
         charts->parts = json_object();

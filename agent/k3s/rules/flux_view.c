@@ -4,16 +4,13 @@
 #include <string.h>
 
 #include "agent/k3s/manifest/flux.h"
+#include "agent/k3s/rules/apply.h"
 #include "agent/k3s/rules/kstatus.h"
+#include "proto/base/unicode.h"
 
 #define KEY_MAX 700
 #define HEADS "refs/heads/"
 #define APPLIER "kustomize-controller" /* the name of its Deployment, and its field manager */
-
-static const char *get_label(const json_t *live, const char *name)
-{
-    return object_text(json_object_get(object_at(live, "metadata.labels"), name), "");
-}
 
 static bool is_workload(const char *kind)
 {
@@ -24,8 +21,8 @@ static bool is_workload(const char *kind)
 /* The app of a workload is its HelmRelease or Kustomization; "" if it is not Flux's. */
 static const char *find_app(const json_t *live)
 {
-    const char *release = get_label(live, "helm.toolkit.fluxcd.io/name");
-    const char *kustomization = get_label(live, OBJECT_FLUX "name");
+    const char *release = object_label(live, "helm.toolkit.fluxcd.io/name");
+    const char *kustomization = object_label(live, OBJECT_FLUX "name");
 
     if (!is_workload(object_text(live, "kind")))
         return object_text(live, "metadata.name");
@@ -92,13 +89,13 @@ static bool follows_pushes(const json_t *live)
 static json_t *summarize_applied(const json_t *live)
 {
     const char *commit = strrchr(object_text(live, "status.lastAppliedRevision"), ':');
-    const char *ns = object_text(live, "spec.sourceRef.namespace");
+    const char *ns = object_text_or(live, "spec.sourceRef.namespace", object_namespace(live));
 
     if (commit == NULL || strcmp(object_text(live, "kind"), "Kustomization") != 0)
         return NULL;
     return json_pack("{s:o, s:s}", "source",
                      json_sprintf("%s\t%s\t%s", object_text(live, "spec.sourceRef.kind"),
-                                  ns[0] != '\0' ? ns : object_text(live, "metadata.namespace"),
+                                  ns,
                                   object_text(live, "spec.sourceRef.name")),
                      "commit", commit + 1);
 }
@@ -106,7 +103,6 @@ static json_t *summarize_applied(const json_t *live)
 static json_t *summarize(const json_t *live, const json_t *last)
 {
     const char *kind = object_text(live, "kind"), *ns = object_text(live, "metadata.namespace");
-    const char *target = object_text(live, "spec.targetNamespace");
     char text[OBJECT_WHY_MAX], release[256];
     const char *why = text;
     enum object_state state;
@@ -131,7 +127,7 @@ static json_t *summarize(const json_t *live, const json_t *last)
                      json_string_nocheck(why), "wanted", wanted, "ready", ready, "generation",
                      (int)object_number(live, "metadata.generation", 0), "suspended",
                      (int)json_is_true(object_at(live, "spec.suspend")), "release", release,
-                     "target", target[0] != '\0' ? target : ns, "follows",
+                     "target", object_text_or(live, "spec.targetNamespace", ns), "follows",
                      (int)follows_pushes(live), "applied", summarize_applied(live));
 }
 
@@ -190,10 +186,8 @@ void flux_view_free(struct flux_view *view)
 /* Flux's messages have several lines, and are longer than a reason. */
 static void set_reason(struct object *object, const char *why)
 {
-    size_t len = strnlen(why, sizeof object->why - 1);
+    size_t len = utf8_prefix(why, strlen(why), sizeof object->why - 1);
 
-    while (len > 0 && ((unsigned char)why[len] & 0xc0) == 0x80) /* inside a character */
-        len--;
     for (size_t i = 0; i < len; i++)
         object->why[i] = (char)((unsigned char)why[i] < ' ' ? ' ' : why[i]);
     object->why[len] = '\0';
@@ -282,13 +276,6 @@ bool flux_view_has_release(const struct flux_view *view, const char *name, const
     return false;
 }
 
-static bool is_applied_by(const json_t *entry, const char *manager)
-{
-    return strcmp(object_text(entry, "manager"), manager) == 0 &&
-           strcmp(object_text(entry, "operation"), "Apply") == 0 &&
-           object_text(entry, "subresource")[0] == '\0';
-}
-
 json_t *flux_view_hand_over_fields(const json_t *live, const char *from)
 {
     json_t *all = json_deep_copy(object_at(live, "metadata.managedFields"));
@@ -297,9 +284,9 @@ json_t *flux_view_hand_over_fields(const json_t *live, const char *from)
 
     json_array_foreach(all, at, entry)
     {
-        if (is_applied_by(entry, APPLIER))
+        if (apply_is_entry_of(entry, APPLIER))
             theirs = entry;
-        if (is_applied_by(entry, from)) {
+        if (apply_is_entry_of(entry, from)) {
             own = entry;
             own_at = at;
         }

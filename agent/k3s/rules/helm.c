@@ -7,6 +7,7 @@
 
 #include "agent/k3s/manifest/document.h"
 #include "proto/base/text.h"
+#include "proto/base/unicode.h"
 
 #define KEY_MAX 400
 #define MASK_MIN 4
@@ -224,10 +225,7 @@ const char *helm_shorten_error(char *error)
     while (strlen(error) > HELM_ERROR_MAX && (next = strstr(error, ": ")) != NULL &&
            (invalid != NULL ? next < invalid : strlen(next) > HELM_ERROR_MAX / 2))
         error = next + 2;
-    len = strnlen(error, HELM_ERROR_MAX);
-    while (len > 0 && ((unsigned char)error[len] & 0xc0) == 0x80) /* inside a character */
-        len--;
-    error[len] = '\0';
+    error[utf8_prefix(error, strlen(error), HELM_ERROR_MAX)] = '\0';
     return error;
 }
 

@@ -59,23 +59,17 @@ void inventory_free(struct inventory *inventory)
     *inventory = (struct inventory){0};
 }
 
-static bool is_same_group(const char *a, const char *b)
-{
-    char group[128], other[128];
-
-    object_group(a, group, sizeof group);
-    object_group(b, other, sizeof other);
-    return strcmp(group, other) == 0;
-}
-
 const struct inventory_entry *inventory_find(const struct inventory *inventory,
                                              const struct object *object)
 {
+    char group[128];
+
+    object_group(object->api_version, group, sizeof group);
     for (size_t i = 0; i < inventory->count; i++) {
         const struct inventory_entry *entry = &inventory->list[i];
         if (strcmp(entry->name, object->name) == 0 && strcmp(entry->kind, object->kind) == 0 &&
             strcmp(entry->ns, object->ns) == 0 &&
-            is_same_group(entry->api_version, object->api_version))
+            object_in_group(entry->api_version, group))
             return entry;
     }
     return NULL;
@@ -133,7 +127,7 @@ char *inventory_write(const struct objects *objects, const struct inventory *bef
     }
     for (size_t i = 0; i < before->count; i++) {
         const struct inventory_entry *old = &before->list[i];
-        if (!gone[i] &&
+        if ((gone == NULL || !gone[i]) &&
             objects_find(objects, old->api_version, old->kind, old->ns, old->name) == NULL)
             write_line(&text, old);
     }

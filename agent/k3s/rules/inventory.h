@@ -40,7 +40,7 @@ int inventory_read(const char *text, struct inventory *inventory, struct err *er
 void inventory_free(struct inventory *inventory);
 
 /* Formats @objects, followed by the other entries of @before except those whose index is set in
- * @gone. The caller frees the result. NULL: out of memory. */
+ * @gone, which may be NULL. The caller frees the result. NULL: out of memory. */
 char *inventory_write(const struct objects *objects, const struct inventory *before,
                       const bool *gone);
 

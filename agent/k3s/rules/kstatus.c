@@ -11,19 +11,10 @@ static bool is_kind(const json_t *object, const char *kind)
     return strcmp(object_text(object, "kind"), kind) == 0;
 }
 
-static bool is_condition_true(const json_t *object, const char *type)
-{
-    return strcmp(object_text(object_condition(object, type), "status"), "True") == 0;
-}
-
 static enum ready_state explain_state(enum ready_state state, char *why, size_t size,
                                       const json_t *from, const char *fallback)
 {
-    const char *text = object_text(from, "message");
-
-    if (text[0] == '\0')
-        text = object_text(from, "reason");
-    snprintf(why, size, "%s", text[0] != '\0' ? text : fallback);
+    snprintf(why, size, "%s", object_text_or(from, "message", object_text_or(from, "reason", fallback)));
     why[strcspn(why, "\r\n")] = '\0';
     return state;
 }
@@ -73,18 +64,13 @@ bool ready_replicas(const json_t *object, int *wanted, int *ready)
 
 static enum ready_state evaluate_workload(const json_t *object, char *why, size_t size)
 {
-    int wanted = 0, ready = 0;
-    long updated, available;
+    bool daemons = is_kind(object, "DaemonSet");
+    long updated = object_number(object, daemons ? "status.updatedNumberScheduled" : "status.updatedReplicas", 0);
+    long available = object_number(object, daemons ? "status.numberAvailable" : "status.availableReplicas", 0);
     const json_t *progress = object_condition(object, "Progressing");
+    int wanted = 0, ready = 0;
 
     ready_replicas(object, &wanted, &ready);
-    updated = object_number(object,
-                            is_kind(object, "DaemonSet") ? "status.updatedNumberScheduled"
-                                                         : "status.updatedReplicas",
-                            0);
-    available = object_number(
-        object,
-        is_kind(object, "DaemonSet") ? "status.numberAvailable" : "status.availableReplicas", 0);
     if (strcmp(object_text(progress, "reason"), "ProgressDeadlineExceeded") == 0)
         return explain_state(READY_FAILED, why, size, progress, "");
     if (is_kind(object, "StatefulSet") &&
@@ -103,10 +89,10 @@ static enum ready_state evaluate_workload(const json_t *object, char *why, size_
 
 static enum ready_state evaluate_job(const json_t *object, char *why, size_t size)
 {
-    if (is_condition_true(object, "Failed"))
+    if (object_has_condition(object, "Failed"))
         return explain_state(READY_FAILED, why, size, object_condition(object, "Failed"),
                              "the job has failed");
-    if (is_condition_true(object, "Complete") || is_condition_true(object, "Suspended"))
+    if (object_has_condition(object, "Complete") || object_has_condition(object, "Suspended"))
         return READY_YES;
     snprintf(why, size, "the job has not ended yet");
     return READY_NOT_YET;
@@ -115,7 +101,7 @@ static enum ready_state evaluate_job(const json_t *object, char *why, size_t siz
 /* The status of a HelmChart never shows readiness; charts_evaluate decides that. */
 static enum ready_state evaluate_chart(const json_t *object, char *why, size_t size)
 {
-    if (is_condition_true(object, "Failed"))
+    if (object_has_condition(object, "Failed"))
         return explain_state(READY_FAILED, why, size, object_condition(object, "Failed"),
                              "the chart could not be installed");
     return explain_state(READY_NOT_YET, why, size, NULL, "the chart is being installed");
@@ -125,7 +111,7 @@ static enum ready_state evaluate_pod(const json_t *object, char *why, size_t siz
 {
     const char *phase = object_text(object, "status.phase");
 
-    if (is_condition_true(object, "Ready") || strcmp(phase, "Succeeded") == 0)
+    if (object_has_condition(object, "Ready") || strcmp(phase, "Succeeded") == 0)
         return READY_YES;
     if (!ready_explain_pod(object, why, size))
         snprintf(why, size, "the pod is %s", phase[0] != '\0' ? phase : "new");
@@ -154,17 +140,17 @@ static enum ready_state evaluate_generic(const json_t *object, char *why, size_t
         if (strcmp(object_text(object_condition(object, "NamesAccepted"), "status"), "False") == 0)
             return explain_state(READY_FAILED, why, size, object_condition(object, "NamesAccepted"),
                                  "");
-        return is_condition_true(object, "Established")
+        return object_has_condition(object, "Established")
                    ? READY_YES
                    : explain_state(READY_NOT_YET, why, size, NULL, "its kind is not known yet");
     }
-    if (is_condition_true(object, "Stalled"))
+    if (object_has_condition(object, "Stalled"))
         return explain_state(READY_FAILED, why, size, object_condition(object, "Stalled"),
                              "stalled");
-    if (is_condition_true(object, "Reconciling"))
+    if (object_has_condition(object, "Reconciling"))
         return explain_state(READY_NOT_YET, why, size, object_condition(object, "Reconciling"),
                              "not done yet");
-    if (ready == NULL || is_condition_true(object, "Ready"))
+    if (ready == NULL || object_has_condition(object, "Ready"))
         return READY_YES;
     return explain_state(READY_NOT_YET, why, size, ready, "not ready");
 }
@@ -173,24 +159,20 @@ enum ready_state ready_evaluate(const json_t *object, char *why, size_t size)
 {
     long generation = object_number(object, "metadata.generation", 0);
     long seen = object_number(object, "status.observedGeneration", -1);
+    bool workload = is_kind(object, "Deployment") || is_kind(object, "StatefulSet") ||
+                    is_kind(object, "DaemonSet");
 
     why[0] = '\0';
     if (object_text(object, "metadata.deletionTimestamp")[0] != '\0') {
         snprintf(why, size, "it is being deleted");
         return READY_TERMINATING;
     }
-    if (is_kind(object, "Deployment") || is_kind(object, "StatefulSet") ||
-        is_kind(object, "DaemonSet")) {
-        if (seen < generation) {
-            snprintf(why, size, "no controller has seen this version yet");
-            return READY_NOT_YET;
-        }
-        return evaluate_workload(object, why, size);
-    }
-    if (seen >= 0 && seen < generation) {
+    if ((workload || seen >= 0) && seen < generation) {
         snprintf(why, size, "no controller has seen this version yet");
         return READY_NOT_YET;
     }
+    if (workload)
+        return evaluate_workload(object, why, size);
     if (is_kind(object, "Job"))
         return evaluate_job(object, why, size);
     if (is_kind(object, "HelmChart"))

@@ -55,7 +55,7 @@ void nodes_expect(struct nodes *nodes, const char *name, const char *address)
 void nodes_observe(struct nodes *nodes, const json_t *live, bool gone)
 {
     const char *name = object_text(live, "metadata.name");
-    bool ready = strcmp(object_text(object_condition(live, "Ready"), "status"), "True") == 0;
+    bool ready = object_has_condition(live, "Ready");
     char ip[ADDR_TEXT] = "";
     struct addr kubelet;
 

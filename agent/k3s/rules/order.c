@@ -36,13 +36,10 @@ static void explain_wait(const struct object *pending, char *why, size_t size)
 static const struct object *find_unready(const struct objects *objects, const char *name,
                                          bool *known)
 {
-    size_t kind = strcspn(name, "/");
-
     *known = false;
     for (size_t i = 0; i < objects->count; i++) {
         const struct object *object = &objects->list[i];
-        if (strlen(object->kind) != kind || strncmp(object->kind, name, kind) != 0 ||
-            strcmp(object->name, name + kind + (name[kind] == '/')) != 0)
+        if (!object_is_called(object, name))
             continue;
         *known = true;
         if (object->state != OBJECT_READY)
@@ -142,13 +139,11 @@ static bool waits_for_kustomizations(const struct plan *plan, const struct objec
 
     json_array_foreach(object_at(document, "spec.dependsOn"), at, need)
     {
-        const char *ns = object_text(need, "namespace");
+        const char *ns = object_text_or(document, "metadata.namespace", "flux-system");
         const struct object *blocker;
         char name[512];
         int other;
-        if (ns[0] == '\0')
-            ns = object_text(document, "metadata.namespace");
-        snprintf(name, sizeof name, "%s/%s", ns[0] != '\0' ? ns : "flux-system",
+        snprintf(name, sizeof name, "%s/%s", object_text_or(need, "namespace", ns),
                  object_text(need, "name"));
         other = plan_set(plan, name);
         if (other < 0) {

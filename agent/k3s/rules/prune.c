@@ -45,10 +45,7 @@ bool prune_is_obsolete(const struct plan *plan, const struct inventory_entry *en
 
 static bool has_annotation(const json_t *live, const char *name, const char *value)
 {
-    const char *text =
-        json_string_value(json_object_get(object_at(live, "metadata.annotations"), name));
-
-    return text != NULL && strcmp(text, value) == 0;
+    return strcmp(object_annotation(live, name), value) == 0;
 }
 
 static bool is_protected(const struct inventory_entry *entry, const json_t *live)
@@ -70,10 +67,8 @@ static bool is_protected(const struct inventory_entry *entry, const json_t *live
 
 const char *prune_claim_namespace(const struct inventory_entry *entry, const json_t *live)
 {
-    const char *target = object_text(live, "spec.targetNamespace");
-
     if (strcmp(entry->kind, "HelmChart") == 0)
-        return target[0] != '\0' ? target : entry->ns;
+        return object_text_or(live, "spec.targetNamespace", entry->ns);
     return strcmp(entry->kind, "Namespace") == 0 ? entry->name : NULL;
 }
 
@@ -116,18 +111,13 @@ bool prune_needs_charts(const struct inventory_entry *entry)
 static bool chart_needs(const json_t *chart, const struct inventory_entry *entry)
 {
     const char *ns = object_text(chart, "metadata.namespace");
-    bool named = strcmp(object_text(chart, "spec.authSecret.name"), entry->name) == 0 ||
-                 strcmp(object_text(chart, "spec.dockerRegistrySecret.name"), entry->name) == 0;
-    const json_t *item;
-    size_t at;
+    bool named = object_is(chart, "spec.authSecret.name", entry->name) ||
+                 object_is(chart, "spec.dockerRegistrySecret.name", entry->name) ||
+                 object_find_item(object_at(chart, "spec.valuesSecrets"), "name", entry->name) != NULL;
 
     if (strcmp(entry->kind, "Namespace") == 0)
         return strcmp(ns, entry->name) == 0 ||
                strcmp(object_text(chart, "spec.targetNamespace"), entry->name) == 0;
-    json_array_foreach(object_at(chart, "spec.valuesSecrets"), at, item)
-    {
-        named = named || strcmp(object_text(item, "name"), entry->name) == 0;
-    }
     return named && strcmp(ns, entry->ns) == 0;
 }
 

@@ -26,25 +26,18 @@ static struct service *find_or_add_service(struct services *services, const char
                                            const char *name)
 {
     struct service *service = find_service(services, ns, name);
-    struct service new = {0};
 
     if (service != NULL || services->count == SERVICES_MAX)
         return service;
-    new.ns = strdup(ns);
-    new.name = strdup(name);
-    if (new.ns == NULL || new.name == NULL) {
-        free(new.ns);
-        free(new.name);
-        return NULL;
-    }
-    services->list[services->count] = new;
-    return &services->list[services->count++];
+    service = &services->list[services->count++];
+    *service = (struct service){0};
+    snprintf(service->ns, sizeof service->ns, "%s", ns);
+    snprintf(service->name, sizeof service->name, "%s", name);
+    return service;
 }
 
 void service_free(struct service *service)
 {
-    free(service->ns);
-    free(service->name);
     free(service->release);
     json_decref(service->live);
 }
@@ -131,10 +124,9 @@ static json_t *list_ready_endpoints(const json_t *slice)
     json_array_foreach(json_object_get(slice, "endpoints"), at, endpoint)
     {
         const json_t *address = json_array_get(json_object_get(endpoint, "addresses"), 0);
-        const char *node = object_text(endpoint, "nodeName");
         if (json_is_string(address) && !json_is_false(object_at(endpoint, "conditions.ready")))
             json_array_append_new(ready, json_pack("[s,s]", json_string_value(address),
-                                                   node[0] != '\0' ? node : "-"));
+                                                   object_text_or(endpoint, "nodeName", "-")));
     }
     return ready;
 }

@@ -17,7 +17,7 @@
 #define SERVICES_LINE_MAX 2000 /* bytes; agentd rejects longer lines */
 
 struct service {
-    char *ns, *name;
+    char ns[64], name[64];   /* DNS labels */
     json_t *live;            /* the object in the cluster, or NULL if it is gone */
     char address[ADDR_TEXT]; /* assigned by agentd; "-": none; "": not known yet */
     char *release;           /* the patch that removes servicelb's finalizer, or NULL */

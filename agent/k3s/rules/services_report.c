@@ -59,10 +59,10 @@ void service_find_requested_address(const json_t *live, char address[ADDR_TEXT])
 
 void service_format_port(const json_t *port, char text[SERVICE_PORT_TEXT])
 {
-    const char *protocol = object_text(port, "protocol");
+    const char *protocol = object_text_or(port, "protocol", "tcp");
     size_t len =
         (size_t)snprintf(text, SERVICE_PORT_TEXT, "%.8s/%ld",
-                         protocol[0] != '\0' ? protocol : "tcp", object_number(port, "port", 0));
+                         protocol, object_number(port, "port", 0));
 
     for (size_t i = 0; i < len; i++)
         text[i] = (char)tolower((unsigned char)text[i]);
