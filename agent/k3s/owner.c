@@ -99,22 +99,15 @@ static void handle_commit(struct kube_runner *kube, char *const parts[])
 /* Reports @what as a problem in the cluster's status. "" clears it. */
 static void set_trouble(struct kube_runner *kube, const char *what)
 {
-    struct node_event event = {
-        .type = NODE_TROUBLE,
-        .trouble = {.subject = "k3s-objects", .what = what[0] != '\0' ? what : NULL}};
-
-    queue_submit(kube->queue, &event);
+    queue_trouble(kube->queue, "k3s-objects", what);
 }
 
 static void set_node_trouble(struct kube_runner *kube, const char *name, const char *what)
 {
     char subject[RECORD_KEY_MAX];
-    struct node_event event = {
-        .type = NODE_TROUBLE,
-        .trouble = {.subject = subject, .what = what[0] != '\0' ? what : NULL}};
 
     snprintf(subject, sizeof subject, K3S_NODE_TROUBLE "%.63s", name);
-    queue_submit(kube->queue, &event);
+    queue_trouble(kube->queue, subject, what);
 }
 
 static void forget_node_troubles(struct kube_runner *kube)
@@ -196,7 +189,7 @@ static void on_line(void *context, const char *line)
     } else if (count == 3 && strcmp(parts[0], "unpod") == 0) {
         handle_pod(kube, line + strlen("unpod\t"), true);
     } else {
-        (void)kube_services_handle_line(&kube->services, parts, count);
+        kube_services_handle_line(&kube->services, parts, count);
     }
 }
 

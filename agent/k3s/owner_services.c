@@ -4,19 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/k3s/install/plan.h"
+#include "agent/k3s/install/owner_join.h"
 #include "agent/sys/os_clock.h"
 
 /* ---- output of agent-kube ---- */
 
 static node_id find_node(const void *context, const char *name)
 {
-    const struct status *status = context;
+    const struct status_node *node = context != NULL ? k3s_find_node(context, name) : NULL;
 
-    for (size_t i = 0; status != NULL && i < status->node_count; i++)
-        if (strcmp(status->nodes[i].name, name) == 0)
-            return status->nodes[i].id;
-    return NODE_NONE;
+    return node != NULL ? node->id : NODE_NONE;
 }
 
 /* Returns the slot of @name, or else a free slot, or NULL if the table is full. */
@@ -122,7 +119,7 @@ static void publish_hosts(struct kube_services *services, unsigned part, const c
     queue_submit(services->queue, &event);
 }
 
-bool kube_services_handle_line(struct kube_services *services, char *const parts[], size_t count)
+void kube_services_handle_line(struct kube_services *services, char *const parts[], size_t count)
 {
     char name[POOL_NAME_MAX];
 
@@ -138,10 +135,7 @@ bool kube_services_handle_line(struct kube_services *services, char *const parts
         for (size_t i = 0; i < SERVICES_MAX && service_name(parts[1], parts[2], name); i++)
             if (strcmp(services->list[i].service.name, name) == 0)
                 forget_service(services, &services->list[i]);
-    } else {
-        return false;
     }
-    return true;
 }
 
 void kube_services_begin(struct kube_services *services)

@@ -23,8 +23,8 @@ struct kube_services {
     bool full; /* the warning about too many Services has been logged */
 };
 
-/* Handles a line of agent-kube, split into fields. Returns false if it is not about Services. */
-bool kube_services_handle_line(struct kube_services *services, char *const parts[], size_t count);
+/* Handles a line of agent-kube, split into fields, if it is about Services. */
+void kube_services_handle_line(struct kube_services *services, char *const parts[], size_t count);
 
 /* Call it when agent-kube has started and is about to report all Services again. */
 void kube_services_begin(struct kube_services *services);

@@ -65,8 +65,14 @@ struct k3s_installer {
     bool options_fine; /* Covey configures k3s, and its unit has no conflicting option */
 };
 
-static void report_state(struct k3s_installer *k3s, const char *line)
+__attribute__((format(printf, 2, 3))) static void report_state(struct k3s_installer *k3s, const char *format, ...)
 {
+    char line[sizeof k3s->last_line];
+    va_list args;
+
+    va_start(args, format);
+    shorten_vformat(line, sizeof line, format, args);
+    va_end(args);
     if (strcmp(line, k3s->last_line) == 0)
         return;
     snprintf(k3s->last_line, sizeof k3s->last_line, "%s", line);
@@ -215,18 +221,16 @@ static int install_version(struct k3s_installer *k3s)
 {
     const char *const argv[] = {TRANSIENT_UNIT, k3s->installer, "install", "k3s",
                                 "--version",    k3s->version,   NULL};
-    char line[256];
 
     if (is_program_new(k3s))
         k3s->must_install = needs_install(k3s);
     if (!k3s->must_install)
         return 0;
-    snprintf(line, sizeof line,
+    report_state(k3s,
              k3s->may_install
                  ? "! k3s %.60s is being installed"
                  : "! k3s %.60s is installed here once the nodes before this one have it",
              k3s->version);
-    report_state(k3s, line);
     if (!k3s->may_install)
         return RUNNING_POLL_MS;
     if (child_call(k3s->systemd ? argv : argv + TRANSIENT_UNIT_ARGS, "", INSTALL_MS, NULL) ==
@@ -234,11 +238,10 @@ static int install_version(struct k3s_installer *k3s)
         k3s->must_install = false;
         return 0;
     }
-    snprintf(line, sizeof line,
+    report_state(k3s,
              "! k3s %.60s cannot be installed: sudo agentctl software install k3s --version %.60s "
              "says why",
              k3s->version, k3s->version);
-    report_state(k3s, line);
     return INSTALL_RETRY_MS;
 }
 
@@ -246,21 +249,19 @@ static int install_version(struct k3s_installer *k3s)
 static bool check_wrong_role(struct k3s_installer *k3s)
 {
     int pid = k3s->systemd ? 0 : os_shimmed_find_other_role(&k3s->shimmed);
-    char line[256];
 
     if (pid != 0)
-        snprintf(line, sizeof line,
+        report_state(k3s,
                  "! k3s runs here in another role, and the K3s document requires its %s: kill %d, "
                  "or change the document",
                  k3s->shimmed.role, pid);
     else if (k3s->systemd && run_systemctl("is-active", k3s->other, NULL))
-        snprintf(line, sizeof line,
+        report_state(k3s,
                  "! %s runs here, and the K3s document requires %s: systemctl disable --now %s, or "
                  "change the document",
                  k3s->other, k3s->unit, k3s->other);
     else
         return false;
-    report_state(k3s, line);
     return true;
 }
 
@@ -295,7 +296,6 @@ static bool check_options(struct k3s_installer *k3s, bool as_it_is)
 /* Configures k3s, unless it predates Covey (*@as_it_is). Returns false if k3s cannot be run. */
 static bool prepare_k3s(struct k3s_installer *k3s, bool *as_it_is)
 {
-    char line[256];
     struct err err;
 
     *as_it_is = access(K3S_CONFIG, F_OK) != 0 && access(k3s->mark, F_OK) == 0;
@@ -311,8 +311,7 @@ static bool prepare_k3s(struct k3s_installer *k3s, bool *as_it_is)
     if (!k3s->options_fine ||
         (keep_node_name(k3s, &err) && (is_configured(k3s) || install_config(k3s, &err))))
         return true;
-    shorten_format(line, sizeof line, "! k3s cannot be configured: %s", err.text);
-    report_state(k3s, line);
+    report_state(k3s, "! k3s cannot be configured: %s", err.text);
     return false;
 }
 
@@ -375,7 +374,6 @@ static int install_datastore(const struct k3s_installer *k3s, struct err *err)
 /* Returns false while a restored datastore is waiting to be put in place. */
 static bool finish_restore(struct k3s_installer *k3s, bool as_it_is)
 {
-    char line[256] = "! k3s is being stopped, to start from its restored datastore";
     struct err err;
 
     if (!is_server(k3s) || access(K3S_RESTORE_DIR, F_OK) != 0)
@@ -385,12 +383,12 @@ static bool finish_restore(struct k3s_installer *k3s, bool as_it_is)
                      : os_shimmed_stop(&k3s->shimmed)) {
         if (install_datastore(k3s, &err) == ERR_NONE)
             return true;
-        shorten_format(line, sizeof line, "! k3s cannot be restored: %s", err.text);
+        report_state(k3s, "! k3s cannot be restored: %s", err.text);
     } else if (as_it_is && !k3s->systemd) {
-        snprintf(line, sizeof line,
-                 "! stop k3s, so that its restored datastore can be put in place");
+        report_state(k3s, "! stop k3s, so that its restored datastore can be put in place");
+    } else {
+        report_state(k3s, "! k3s is being stopped, to start from its restored datastore");
     }
-    report_state(k3s, line);
     return false;
 }
 
@@ -426,7 +424,7 @@ static bool renew_certificates(struct k3s_installer *k3s, time_t now)
 static int check_k3s(struct k3s_installer *k3s)
 {
     time_t now = time(NULL);
-    char line[256], problem[SHIMMED_PROBLEM_MAX] = "";
+    char problem[SHIMMED_PROBLEM_MAX] = "";
     bool as_it_is;
     int pause = install_version(k3s);
 
@@ -446,14 +444,13 @@ static int check_k3s(struct k3s_installer *k3s)
     if (k3s->since == 0 || now < k3s->since)
         k3s->since = now;
     if (problem[0] != '\0')
-        snprintf(line, sizeof line, "! %s", problem);
+        report_state(k3s, "! %s", problem);
     else if (now - k3s->since < START_S)
-        snprintf(line, sizeof line, "! k3s is starting");
+        report_state(k3s, "! k3s is starting");
     else if (k3s->systemd)
-        snprintf(line, sizeof line, "! k3s does not start: journalctl -u %s -n 50", k3s->unit);
+        report_state(k3s, "! k3s does not start: journalctl -u %s -n 50", k3s->unit);
     else
-        snprintf(line, sizeof line, "! k3s does not start: agentctl logs k3s");
-    report_state(k3s, line);
+        report_state(k3s, "! k3s does not start: agentctl logs k3s");
     return STARTING_POLL_MS;
 }
 

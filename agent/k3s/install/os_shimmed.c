@@ -34,14 +34,6 @@ struct paths {
     struct os_shims where;
 };
 
-static void init_paths(const struct shimmed *k3s, struct paths *paths)
-{
-    snprintf(paths->run, sizeof paths->run, "%.4000s/k3s", k3s->run_dir);
-    snprintf(paths->logs, sizeof paths->logs, "%.4000s/logs", k3s->state_dir);
-    paths->where =
-        (struct os_shims){.program = k3s->shim, .run_dir = paths->run, .log_dir = paths->logs};
-}
-
 /* Waits for the shim's next event. Its type is OS_SHIM_NONE if the shim does not answer. */
 static void await_event(struct os_shim *shim, struct os_shim_event *event)
 {
@@ -51,12 +43,16 @@ static void await_event(struct os_shim *shim, struct os_shim_event *event)
     os_shim_read(shim, event);
 }
 
-/* Connects to the shim of k3s. The caller closes it. Returns NULL if none is running. */
-static struct os_shim *connect_shim(const struct paths *paths, struct shim_record *record)
+/* Sets @paths and connects to the shim of k3s. The caller closes it. NULL: none is running. */
+static struct os_shim *connect_shim(const struct shimmed *k3s, struct paths *paths, struct shim_record *record)
 {
     struct os_shim_event event = {.type = OS_SHIM_NONE};
     struct os_shim *shim = NULL;
 
+    snprintf(paths->run, sizeof paths->run, "%.4000s/k3s", k3s->run_dir);
+    snprintf(paths->logs, sizeof paths->logs, "%.4000s/logs", k3s->state_dir);
+    paths->where =
+        (struct os_shims){.program = k3s->shim, .run_dir = paths->run, .log_dir = paths->logs};
     if (os_shim_connect(&paths->where, INSTANCE, &shim, NULL) == ERR_NONE)
         await_event(shim, &event);
     *record = event.record;
@@ -178,12 +174,9 @@ int os_shimmed_find_other_role(const struct shimmed *k3s)
 {
     struct shim_record record;
     struct paths paths;
-    struct os_shim *shim;
-    int pid;
+    struct os_shim *shim = connect_shim(k3s, &paths, &record);
+    int pid = shim != NULL && strcmp(record.note, k3s->role) != 0 ? record.pid : 0;
 
-    init_paths(k3s, &paths);
-    shim = connect_shim(&paths, &record);
-    pid = shim != NULL && strcmp(record.note, k3s->role) != 0 ? record.pid : 0;
     os_shim_close(shim);
     return pid;
 }
@@ -203,12 +196,9 @@ bool os_shimmed_stop(struct shimmed *k3s)
 {
     struct shim_record record;
     struct paths paths;
-    struct os_shim *shim;
-    bool gone;
+    struct os_shim *shim = connect_shim(k3s, &paths, &record);
+    bool gone = shim == NULL || record.state == SHIM_EXITED;
 
-    init_paths(k3s, &paths);
-    shim = connect_shim(&paths, &record);
-    gone = shim == NULL || record.state == SHIM_EXITED;
     if (!gone && record.state == SHIM_RUNNING)
         (void)os_shim_stop(shim, 0, -1, NULL);
     os_shim_close(shim);
@@ -221,11 +211,9 @@ bool os_shimmed_ensure(struct shimmed *k3s)
 {
     struct shim_record record;
     struct paths paths;
-    struct os_shim *shim;
+    struct os_shim *shim = connect_shim(k3s, &paths, &record);
     bool ready = false;
 
-    init_paths(k3s, &paths);
-    shim = connect_shim(&paths, &record);
     if (shim == NULL) {
         start_with_backoff(k3s, &paths);
     } else if (record.state == SHIM_EXITED) { /* the shim had no disk space to record the exit */

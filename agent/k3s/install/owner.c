@@ -19,16 +19,9 @@
 #define TOKEN_REFRESH_MS 60000
 
 /* Reports @what as a problem in the cluster's status. NULL clears it. */
-static void submit_trouble(struct k3s_runner *k3s, const char *subject, const char *what)
-{
-    struct node_event event = {.type = NODE_TROUBLE, .trouble = {.subject = subject, .what = what}};
-
-    queue_submit(k3s->queue, &event);
-}
-
 static void set_trouble(struct k3s_runner *k3s, const char *what)
 {
-    submit_trouble(k3s, "k3s", what);
+    queue_trouble(k3s->queue, "k3s", what);
 }
 
 /* ---- output of agent-k3s ---- */
@@ -40,7 +33,7 @@ static void handle_warning(struct k3s_runner *k3s, const char *line)
         size_t len = strlen(subject);
 
         if (strncmp(line, subject, len) == 0 && line[len] == ' ')
-            submit_trouble(k3s, subject, line[len + 1] != '\0' ? line + len + 1 : NULL);
+            queue_trouble(k3s->queue, subject, line + len + 1);
     }
 }
 
@@ -100,10 +93,8 @@ const struct status_node *k3s_server(const struct desired *desired, const struct
     for (; servers != NULL && *servers != NULL; servers++) {
         const struct status_node *node = k3s_find_node(status, *servers);
 
-        if (node != NULL && (!alive || node->state == STATUS_ALIVE))
+        if (!alive || (node != NULL && node->state == STATUS_ALIVE))
             return node;
-        if (!alive)
-            return NULL;
     }
     return NULL;
 }
@@ -338,7 +329,7 @@ void k3s_sync(struct k3s_runner *k3s)
     /* k3s keeps running, so that moving or removing the K3s document does not stop pods. */
     (void)uv_helper_run(k3s->helper, NULL, NULL);
     for (enum k3s_warning i = 0; k3s->runs && i < K3S_WARNINGS; i++)
-        submit_trouble(k3s, k3s_warning_subject(i), NULL);
+        queue_trouble(k3s->queue, k3s_warning_subject(i), NULL);
     k3s->runs = false;
     set_trouble(k3s, NULL);
 }
