@@ -198,7 +198,8 @@ static void run_loop(struct kube *kube)
     int wait_ms = 0;
 
     for (;;) {
-        bool readable = kube->api != NULL ? api_wait(kube->api, STDIN_FILENO, wait_ms) : can_read(wait_ms);
+        bool readable =
+            kube->api != NULL ? api_wait(kube->api, STDIN_FILENO, wait_ms) : can_read(wait_ms);
         for (; readable || can_read(0); readable = false)
             if (!read_input(kube, &wanted)) {
                 json_decref(wanted.reported);

@@ -40,8 +40,8 @@ enum adopt_outcome adopt_outcome(const struct objects *objects, const json_t *do
 {
     const char *version = object_text(document, "apiVersion"),
                *kind = object_text(document, "kind");
-    const char *ns = object_text(document, "metadata.namespace");
-    const char *name = object_text(document, "metadata.name");
+    const char *ns = object_namespace(document);
+    const char *name = object_name(document);
 
     if (objects_find(objects, version, kind, ns, name) != NULL)
         return ADOPT_MANAGED;
@@ -114,19 +114,20 @@ bool adopt_differs(const json_t *before, const json_t *after, char *path, size_t
 
 bool adopt_is_controller(const json_t *deployment)
 {
-    const char *name = object_text(deployment, "metadata.name");
+    const char *name = object_name(deployment);
 
     return flux_part(deployment) == FLUX_OWN || strcmp(name, "flux-operator") == 0 ||
-           (strcmp(object_text(deployment, "metadata.namespace"), FLUX_NAMESPACE) == 0 &&
+           (strcmp(object_namespace(deployment), FLUX_NAMESPACE) == 0 &&
             (strcmp(name, "kustomize-controller") == 0 || strcmp(name, "helm-controller") == 0));
 }
 
 void adopt_release(const json_t *release, struct adopt_release *out)
 {
-    const char *ns = object_text(release, "metadata.namespace");
+    const char *ns = object_namespace(release);
 
     flux_release_name(release, out->name, sizeof out->name);
-    snprintf(out->from, sizeof out->from, "%s", object_text_or(release, "spec.storageNamespace", ns));
+    snprintf(out->from, sizeof out->from, "%s",
+             object_text_or(release, "spec.storageNamespace", ns));
     snprintf(out->to, sizeof out->to, "%s", object_text_or(release, "spec.targetNamespace", ns));
 }
 
@@ -141,7 +142,7 @@ static void add_reference(json_t *list, const char *kind, const char *ns, const 
 json_t *adopt_references(const json_t *document)
 {
     static const char *const lists[] = {"spec.valuesFrom", "spec.postBuild.substituteFrom"};
-    const char *ns = object_text(document, "metadata.namespace");
+    const char *ns = object_namespace(document);
     json_t *found = json_array(), *from;
     size_t at;
 
@@ -150,8 +151,8 @@ json_t *adopt_references(const json_t *document)
         {
             add_reference(found, object_text(from, "kind"), ns, object_text(from, "name"));
         }
-    if (strcmp(object_text(document, "kind"), "HelmRepository") == 0 ||
-        strcmp(object_text(document, "kind"), "OCIRepository") == 0) {
+    if (object_is(document, "kind", "HelmRepository") ||
+        object_is(document, "kind", "OCIRepository")) {
         add_reference(found, "Secret", ns, object_text(document, "spec.secretRef.name"));
         add_reference(found, "Secret", ns, object_text(document, "spec.certSecretRef.name"));
     }
@@ -167,7 +168,7 @@ bool adopt_is_suspended_by(const json_t *live, const char *manager)
 
     json_array_foreach(object_at(live, "metadata.managedFields"), at, entry)
     {
-        if (strcmp(object_text(entry, "manager"), manager) == 0 &&
+        if (object_is(entry, "manager", manager) &&
             object_at(entry, "fieldsV1.f:spec.f:suspend") != NULL)
             return json_is_true(object_at(live, "spec.suspend"));
     }

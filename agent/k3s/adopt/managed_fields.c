@@ -20,7 +20,7 @@ static bool is_applier(const json_t *live, const char *manager)
     return text_list_has(names, manager) ||
            (text_list_has(by_hand, manager) &&
             !object_has_mark(live, OBJECT_FLUX "ssa", "Merge")) ||
-           ( strcmp(by, "Helm") == 0 && text_list_has(chart_managers, manager));
+           (strcmp(by, "Helm") == 0 && text_list_has(chart_managers, manager));
 }
 
 /* Older kubectl versions set the restartedAt annotation under the manager name that they also apply
@@ -43,11 +43,10 @@ json_t *managed_fields_transfer(const json_t *live, const char *api_version, con
     json_array_foreach(object_at(live, "metadata.managedFields"), at, entry)
     {
         const char *name = object_text(entry, "manager");
-        bool own =
-            strcmp(name, manager) == 0 && strcmp(object_text(entry, "operation"), "Apply") == 0;
+        bool own = strcmp(name, manager) == 0 && object_is(entry, "operation", "Apply");
         json_t *copy;
         if (object_text(entry, "subresource")[0] != '\0' || (!own && !is_applier(live, name)) ||
-            strcmp(object_text(entry, "apiVersion"), api_version) != 0) {
+            !object_is(entry, "apiVersion", api_version)) {
             json_array_append(all, entry);
             continue;
         }
@@ -76,7 +75,7 @@ const char *managed_fields_find_applier(const json_t *live, const char *otherwis
 
     json_array_foreach(object_at(live, "metadata.managedFields"), at, entry)
     {
-        if (strcmp(object_text(entry, "operation"), "Apply") == 0 &&
+        if (object_is(entry, "operation", "Apply") &&
             is_applier(live, object_text(entry, "manager")))
             return object_text(entry, "manager");
     }

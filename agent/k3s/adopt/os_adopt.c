@@ -30,7 +30,8 @@ static void on_event(const char *severity, const char *text)
 }
 
 /* Prints a finding, unless too many of its type came before it. @count is their number. */
-__attribute__((format(printf, 2, 3))) static void print_finding(size_t count, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void print_finding(size_t count, const char *format,
+                                                                ...)
 {
     char text[1024];
     va_list args;
@@ -55,9 +56,9 @@ static void preview_object(struct adoption *adoption, const struct object *objec
     json_t *owners =
         live != NULL ? managed_fields_transfer(live, object->api_version, KUBE_MANAGER) : NULL;
     json_t *after =
-        live != NULL ? adopt_dry_run(kube, object, managed_fields_find_applier(live, KUBE_MANAGER),
-                                     &result)
-                     : NULL;
+        live != NULL
+            ? adopt_dry_run(kube, object, managed_fields_find_applier(live, KUBE_MANAGER), &result)
+            : NULL;
     bool applies;
 
     object_title(object, title, sizeof title);
@@ -83,16 +84,14 @@ static void preview_entry(struct adoption *adoption, const json_t *entry, struct
     json_t *document = adopt_document(entry), *live;
     const struct objects *objects = &adoption->kube.plan.objects;
     enum adopt_outcome fate = document != NULL ? adopt_outcome(objects, document) : ADOPT_SKIPPED;
-    const char *kind = object_text(document, "kind"),
-               *name = object_text(document, "metadata.name");
-    const char *ns = object_text(document, "metadata.namespace");
+    const char *kind = object_text(document, "kind"), *name = object_name(document);
+    const char *ns = object_namespace(document);
 
     if (fate == ADOPT_MOVED && strcmp(kind, "ConfigMap") != 0 && strcmp(kind, "Secret") != 0)
         print_finding(found->unmanaged++, "%s %s/%s stays, and there is one in %s too", kind, ns,
                       name, FLUX_NEW_NAMESPACE);
     if (fate == ADOPT_UNMANAGED) {
-        live =
-            kube_get(&adoption->kube, object_text(document, "apiVersion"), kind, ns, name, NULL);
+        live = kube_get(&adoption->kube, object_text(document, "apiVersion"), kind, ns, name, NULL);
         if (live != NULL && flux_part(live) == FLUX_NONE)
             print_finding(found->unmanaged++,
                           "%s %s%s%s stays as it is, unmanaged: the commit does not have it", kind,

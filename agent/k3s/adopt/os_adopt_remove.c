@@ -22,8 +22,7 @@ static int delete_object(struct kube *kube, const json_t *document, struct err *
     char path[KIND_PATH_MAX];
     int rc;
 
-    kind_path(kind, object_text(document, "metadata.namespace"),
-              object_text(document, "metadata.name"), "", path, sizeof path);
+    kind_path(kind, object_namespace(document), object_name(document), "", path, sizeof path);
     rc = object_at(document, "metadata.finalizers") != NULL
              ? adopt_send(kube, "PATCH", path, bare, err)
              : ERR_NONE;
@@ -47,7 +46,7 @@ static bool is_flux(const json_t *document)
 /* Deletes the objects of @group and @kind that match @query and @filter (may be NULL), in all
  * namespaces. */
 static int delete_all(struct kube *kube, const char *group, const char *kind, const char *query,
- bool (*filter)(const json_t *document), struct err *err)
+                      bool (*filter)(const json_t *document), struct err *err)
 {
     json_t *items = NULL, *item;
     size_t at;
@@ -69,7 +68,8 @@ static int delete_kinds(struct kube *kube, bool (*filter)(const json_t *document
 
     for (size_t i = 0; i < kube->kinds.count && rc == ERR_NONE; i++) {
         const struct kind *kind = &kube->kinds.list[i];
-        json_t *sample = json_pack("{s:s++, s:s}", "apiVersion", kind->group, "/", kind->version, "kind", kind->name);
+        json_t *sample = json_pack("{s:s++, s:s}", "apiVersion", kind->group, "/", kind->version,
+                                   "kind", kind->name);
         if (filter(sample))
             rc = delete_all(kube, kind->group, kind->name, "", NULL, err);
         json_decref(sample);
@@ -154,8 +154,7 @@ static int check_addresses(struct kube *kube, struct err *err)
                 rc = err_set(err, ERR_CONFLICT,
                              "no node of the cluster holds %s, the address of Service %s/%s, yet: "
                              "agentctl vip says why",
-                             address, object_text(service, "metadata.namespace"),
-                             object_text(service, "metadata.name"));
+                             address, object_namespace(service), object_name(service));
         }
     }
     json_decref(services);
@@ -192,7 +191,8 @@ int adopt_remove_metallb(struct adoption *adoption, struct err *err)
         json_decref(items);
     }
     if (rc == ERR_NONE)
-        rc = delete_all(kube, "admissionregistration.k8s.io", "ValidatingWebhookConfiguration", "", is_metallb_webhook, err);
+        rc = delete_all(kube, "admissionregistration.k8s.io", "ValidatingWebhookConfiguration", "",
+                        is_metallb_webhook, err);
     if (rc == ERR_NONE)
         rc = delete_kinds(kube, is_metallb, err);
     if (rc == ERR_NONE) /* the Helm chart and the plain manifests use different labels */

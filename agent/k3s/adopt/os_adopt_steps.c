@@ -76,11 +76,10 @@ int adopt_patch(struct kube *kube, const json_t *document, const char *part, con
     char path[KIND_PATH_MAX], name[ADOPT_NAME_MAX + 16], query[64];
     int rc = ERR_NOTFOUND;
 
-    snprintf(name, sizeof name, "%s%s", object_text(document, "metadata.name"), part);
+    snprintf(name, sizeof name, "%s%s", object_name(document), part);
     snprintf(query, sizeof query, "fieldManager=%s", manager);
     if (kind != NULL) {
-        kind_path(kind, object_text(document, "metadata.namespace"), name, query, path,
-                  sizeof path);
+        kind_path(kind, object_namespace(document), name, query, path, sizeof path);
         rc = adopt_send(kube, "PATCH", path, body, err);
     }
     json_decref(body);
@@ -100,8 +99,7 @@ int adopt_wait_for_pods(struct kube *kube, const json_t *deployment, struct err 
     for (;;) {
         json_t *pods;
         size_t left;
-        int rc = adopt_list(kube, "", "Pod", object_text(deployment, "metadata.namespace"), query,
-                            &pods, err);
+        int rc = adopt_list(kube, "", "Pod", object_namespace(deployment), query, &pods, err);
         left = json_array_size(pods);
         json_decref(pods);
         if (rc != ERR_NONE || left == 0)
@@ -109,8 +107,7 @@ int adopt_wait_for_pods(struct kube *kube, const json_t *deployment, struct err 
         if (os_clock_now().ms > end)
             return err_set(err, ERR_TIMEOUT,
                            "the pods of %s do not terminate; see kubectl get pods -n %s",
-                           object_text(deployment, "metadata.name"),
-                           object_text(deployment, "metadata.namespace"));
+                           object_name(deployment), object_namespace(deployment));
         poll(NULL, 0, POLL_MS);
     }
 }
@@ -194,7 +191,8 @@ static int check_restart(struct adoption *adoption, const struct object *object,
     char path[256], title[300];
     json_t *live = kube_get(&adoption->kube, object->api_version, object->kind, object->ns,
                             object->name, NULL);
-    json_t *after = live != NULL ? adopt_dry_run(&adoption->kube, object, KUBE_MANAGER, NULL) : NULL;
+    json_t *after =
+        live != NULL ? adopt_dry_run(&adoption->kube, object, KUBE_MANAGER, NULL) : NULL;
     int rc = ERR_NONE;
 
     if (object->mode != OBJECT_MODE_NEVER && object_is_excluded(live))
@@ -233,8 +231,7 @@ int adopt_transfer_objects(struct adoption *adoption, struct err *err)
 static int copy_object(struct kube *kube, const json_t *document, const char *from, const char *to,
                        struct err *err)
 {
-    const char *kind = object_text(document, "kind"),
-               *name = object_text(document, "metadata.name");
+    const char *kind = object_text(document, "kind"), *name = object_name(document);
     long status;
     json_t *live = kube_get(kube, "v1", kind, from, name, &status), *body;
     char path[KIND_PATH_MAX];
@@ -244,7 +241,9 @@ static int copy_object(struct kube *kube, const json_t *document, const char *fr
         return status == 404 ? ERR_NONE
                              : err_set(err, ERR_IO, "k3s does not show %s %s/%s", kind, from, name);
     body = json_copy(live);
-    json_object_set_new(body, "metadata", json_pack("{s:s, s:s, s:O*}", "name", name, "namespace", to, "labels", object_at(live, "metadata.labels")));
+    json_object_set_new(body, "metadata",
+                        json_pack("{s:s, s:s, s:O*}", "name", name, "namespace", to, "labels",
+                                  object_at(live, "metadata.labels")));
     kind_path(kinds_find(&kube->kinds, "v1", kind), to, "", "fieldManager=" ADOPT_MANAGER, path,
               sizeof path);
     rc = adopt_send(kube, "POST", path, body, err);
@@ -338,8 +337,7 @@ static int transfer_chart_objects(struct kube *kube, const json_t *release, stru
         json_t *part = adopt_document(entry);
         if (part != NULL && rc == ERR_NONE)
             rc = transfer_fields(kube, object_text(part, "apiVersion"), object_text(part, "kind"),
-                                 object_text(part, "metadata.namespace"),
-                                 object_text(part, "metadata.name"), "helm", err);
+                                 object_namespace(part), object_name(part), "helm", err);
         json_decref(part);
     }
     return rc;
@@ -358,8 +356,7 @@ static int copy_references(struct kube *kube, const json_t *documents, struct er
         json_t *needed = adopt_references(document), *item;
         json_array_foreach(needed, k, item)
         {
-            if (rc == ERR_NONE &&
-                strcmp(object_text(item, "metadata.namespace"), FLUX_NAMESPACE) == 0)
+            if (rc == ERR_NONE && strcmp(object_namespace(item), FLUX_NAMESPACE) == 0)
                 rc = copy_object(kube, item, FLUX_NAMESPACE, FLUX_NEW_NAMESPACE, err);
         }
         json_decref(needed);

@@ -175,9 +175,9 @@ static int prepare_flux(struct adoption *adoption, struct err *err)
 static bool is_current(struct kube *kube, const json_t *reference)
 {
     const char *kind = object_text(reference, "kind"), *ns = object_namespace(reference);
-    const struct object *object =
-        objects_find(&kube->plan.objects, "v1", kind,
-                     strcmp(ns, FLUX_NAMESPACE) == 0 ? FLUX_NEW_NAMESPACE : ns, object_name(reference));
+    const struct object *object = objects_find(
+        &kube->plan.objects, "v1", kind, strcmp(ns, FLUX_NAMESPACE) == 0 ? FLUX_NEW_NAMESPACE : ns,
+        object_name(reference));
     json_t *wanted, *live;
     bool current;
 

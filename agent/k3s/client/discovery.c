@@ -39,8 +39,7 @@ int kinds_add(struct kinds *kinds, const json_t *discovery, struct err *err)
         {
             json_array_foreach(json_object_get(version, "resources"), n, resource)
             {
-                if (!add_kind(kinds, object_text(group, "metadata.name"),
-                              object_text(version, "version"), resource))
+                if (!add_kind(kinds, object_name(group), object_text(version, "version"), resource))
                     return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
             }
         }
@@ -60,7 +59,8 @@ const struct kind *kinds_find(const struct kinds *kinds, const char *api_version
     const char *version = slash != NULL ? slash + 1 : api_version;
 
     for (size_t i = 0; i < kinds->count; i++)
-        if (strcmp(kinds->list[i].name, name) == 0 && object_in_group(api_version, kinds->list[i].group) &&
+        if (strcmp(kinds->list[i].name, name) == 0 &&
+            object_in_group(api_version, kinds->list[i].group) &&
             strcmp(kinds->list[i].version, version) == 0)
             return &kinds->list[i];
     return NULL;

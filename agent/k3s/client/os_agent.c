@@ -74,7 +74,7 @@ bool agent_is_ready(const char *socket, const char *name)
     apps = query_agent(socket, path);
     json_array_foreach(json_object_get(apps, "items"), at, app)
     {
-        if (strcmp(object_text(app, "kind"), "Workload") == 0)
+        if (object_is(app, "kind", "Workload"))
             ready = object_number(app, "ready", 0) >= object_number(app, "desired", 1);
     }
     json_decref(apps);
@@ -100,8 +100,8 @@ bool agent_has_address(const char *socket, const char *address)
 
     json_array_foreach(json_object_get(addresses, "items"), at, item)
     {
-        held = held || (strcmp(object_text(item, "address"), address) == 0 &&
-                        object_text(item, "owner")[0] != '\0');
+        held =
+            held || (object_is(item, "address", address) && object_text(item, "owner")[0] != '\0');
     }
     json_decref(addresses);
     return held;

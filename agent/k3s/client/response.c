@@ -110,7 +110,7 @@ enum answer answer_classify(long code, const char *body, size_t size, char *why,
             prefix_reason("the API server does not allow it", why, why_size);
     } else if (code == 404) {
         const char *ns = object_text(status, "details.name");
-        if (strcmp(object_text(status, "details.kind"), "namespaces") == 0)
+        if (object_is(status, "details.kind", "namespaces"))
             snprintf(why, why_size,
                      "there is no namespace %s: add its document, or kubectl create namespace %s",
                      ns, ns);

@@ -65,7 +65,8 @@ struct k3s_installer {
     bool options_fine; /* Covey configures k3s, and its unit has no conflicting option */
 };
 
-__attribute__((format(printf, 2, 3))) static void report_state(struct k3s_installer *k3s, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void report_state(struct k3s_installer *k3s,
+                                                               const char *format, ...)
 {
     char line[sizeof k3s->last_line];
     va_list args;
@@ -227,10 +228,10 @@ static int install_version(struct k3s_installer *k3s)
     if (!k3s->must_install)
         return 0;
     report_state(k3s,
-             k3s->may_install
-                 ? "! k3s %.60s is being installed"
-                 : "! k3s %.60s is installed here once the nodes before this one have it",
-             k3s->version);
+                 k3s->may_install
+                     ? "! k3s %.60s is being installed"
+                     : "! k3s %.60s is installed here once the nodes before this one have it",
+                 k3s->version);
     if (!k3s->may_install)
         return RUNNING_POLL_MS;
     if (child_call(k3s->systemd ? argv : argv + TRANSIENT_UNIT_ARGS, "", INSTALL_MS, NULL) ==
@@ -238,10 +239,11 @@ static int install_version(struct k3s_installer *k3s)
         k3s->must_install = false;
         return 0;
     }
-    report_state(k3s,
-             "! k3s %.60s cannot be installed: sudo agentctl software install k3s --version %.60s "
-             "says why",
-             k3s->version, k3s->version);
+    report_state(
+        k3s,
+        "! k3s %.60s cannot be installed: sudo agentctl software install k3s --version %.60s "
+        "says why",
+        k3s->version, k3s->version);
     return INSTALL_RETRY_MS;
 }
 
@@ -251,15 +253,17 @@ static bool check_wrong_role(struct k3s_installer *k3s)
     int pid = k3s->systemd ? 0 : os_shimmed_find_other_role(&k3s->shimmed);
 
     if (pid != 0)
-        report_state(k3s,
-                 "! k3s runs here in another role, and the K3s document requires its %s: kill %d, "
-                 "or change the document",
-                 k3s->shimmed.role, pid);
+        report_state(
+            k3s,
+            "! k3s runs here in another role, and the K3s document requires its %s: kill %d, "
+            "or change the document",
+            k3s->shimmed.role, pid);
     else if (k3s->systemd && run_systemctl("is-active", k3s->other, NULL))
-        report_state(k3s,
-                 "! %s runs here, and the K3s document requires %s: systemctl disable --now %s, or "
-                 "change the document",
-                 k3s->other, k3s->unit, k3s->other);
+        report_state(
+            k3s,
+            "! %s runs here, and the K3s document requires %s: systemctl disable --now %s, or "
+            "change the document",
+            k3s->other, k3s->unit, k3s->other);
     else
         return false;
     return true;

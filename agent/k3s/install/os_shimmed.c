@@ -44,7 +44,8 @@ static void await_event(struct os_shim *shim, struct os_shim_event *event)
 }
 
 /* Sets @paths and connects to the shim of k3s. The caller closes it. NULL: none is running. */
-static struct os_shim *connect_shim(const struct shimmed *k3s, struct paths *paths, struct shim_record *record)
+static struct os_shim *connect_shim(const struct shimmed *k3s, struct paths *paths,
+                                    struct shim_record *record)
 {
     struct os_shim_event event = {.type = OS_SHIM_NONE};
     struct os_shim *shim = NULL;

@@ -22,14 +22,14 @@ void flux_path(const char *path, char *plain, size_t size)
 
 static bool is_metallb(const json_t *document, const char *group, const char *kind)
 {
-    const char *name = object_text(document, "metadata.name");
+    const char *name = object_name(document);
 
     return strcmp(group, METALLB) == 0 ||
-           strcmp(object_text(document, "metadata.namespace"), METALLB_NAMESPACE) == 0 ||
+           strcmp(object_namespace(document), METALLB_NAMESPACE) == 0 ||
            (strcmp(kind, "Namespace") == 0 && strcmp(name, METALLB_NAMESPACE) == 0) ||
            (strcmp(kind, "CustomResourceDefinition") == 0 && text_ends_with(name, "." METALLB)) ||
            (strcmp(kind, "HelmRelease") == 0 &&
-            strcmp(object_text(document, "spec.chart.spec.chart"), "metallb") == 0);
+            object_is(document, "spec.chart.spec.chart", "metallb"));
 }
 
 /* Users give Flux's label to objects of their own too, so the kind and the name must be among those
@@ -45,7 +45,7 @@ static bool is_installed_by_flux(const json_t *document, const char *kind)
         {" ResourceQuota ", "critical-pods* "},
         {" ClusterRole ClusterRoleBinding ",
          "crd-controller* cluster-reconciler* flux-edit* flux-view* flux-operator* "}};
-    const char *name = object_text(document, "metadata.name");
+    const char *name = object_name(document);
     char word[128];
 
     if (strcmp(object_label(document, "app.kubernetes.io/part-of"), "flux") != 0)
@@ -64,7 +64,7 @@ static bool is_installed_by_flux(const json_t *document, const char *kind)
 
 static bool is_flux_component(const json_t *document, const char *kind)
 {
-    const char *name = object_text(document, "metadata.name");
+    const char *name = object_name(document);
 
     return is_installed_by_flux(document, kind) ||
            (strcmp(kind, "Namespace") == 0 && strcmp(name, FLUX_NAMESPACE) == 0) ||
@@ -119,7 +119,7 @@ static const char *find_copy_source(const json_t *generator, const char *from)
         if (from[0] == '@' && slash != NULL && text_ends_with(slash, "/**") &&
             strlen(alias) == (size_t)(slash - from - 1) &&
             strncmp(alias, from + 1, strlen(alias)) == 0 &&
-            strcmp(object_text(source, "kind"), "GitRepository") == 0)
+            object_is(source, "kind", "GitRepository"))
             return slash + 1;
     }
     return NULL;
@@ -165,7 +165,7 @@ bool flux_artifact(const json_t *generators, const char *file, const char *name,
         size_t near = 1 + flux_common_prefix(object_text(item, "file"), file);
         json_array_foreach(object_at(generator, "spec.artifacts"), k, artifact)
         {
-            if (strcmp(object_text(artifact, "name"), name) != 0 || near <= best)
+            if (!object_is(artifact, "name", name) || near <= best)
                 continue;
             best = near;
             found = find_copied(generator, artifact, path_normalize(path), plain, size);
@@ -179,9 +179,8 @@ json_t *flux_instance_root(const json_t *instance)
     const json_t *sync = object_at(instance, "spec.sync");
     const char *ns = object_text_or(instance, "metadata.namespace", FLUX_NAMESPACE);
 
-    if (flux_part(instance) != FLUX_OWN ||
-        strcmp(object_text(instance, "kind"), "FluxInstance") != 0 ||
-        strcmp(object_text(sync, "kind"), "GitRepository") != 0)
+    if (flux_part(instance) != FLUX_OWN || !object_is(instance, "kind", "FluxInstance") ||
+        !object_is(sync, "kind", "GitRepository"))
         return NULL;
     return json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:s, s:b}}", "apiVersion",
                      "kustomize." TOOLKIT "/v1", "kind", "Kustomization", "metadata", "name",
@@ -235,9 +234,8 @@ static bool is_same_namespace(const char *actual, const char *ns)
 
 bool flux_is_document(const json_t *document, const char *kind, const char *ns, const char *name)
 {
-    return strcmp(object_text(document, "kind"), kind) == 0 &&
-           strcmp(object_text(document, "metadata.name"), name) == 0 &&
-           is_same_namespace(object_text(document, "metadata.namespace"), ns);
+    return object_is(document, "kind", kind) && strcmp(object_name(document), name) == 0 &&
+           is_same_namespace(object_namespace(document), ns);
 }
 
 json_t *flux_find_document(const json_t *known, const char *kind, const char *ns, const char *name)
@@ -261,8 +259,7 @@ void flux_release_name(const json_t *release, char *name, size_t size)
     if (given[0] != '\0')
         snprintf(name, size, "%s", given);
     else
-        snprintf(name, size, "%s%s%s", ns, ns[0] != '\0' ? "-" : "",
-                 object_text(release, "metadata.name"));
+        snprintf(name, size, "%s%s%s", ns, ns[0] != '\0' ? "-" : "", object_name(release));
 }
 
 static void set_text(json_t *object, const char *name, const char *text)
@@ -296,7 +293,7 @@ static const char *get_source_namespace(const json_t *release)
 
 bool flux_chart_is_local(const json_t *release)
 {
-    return strcmp(object_text(release, "spec.chart.spec.sourceRef.kind"), "GitRepository") == 0;
+    return object_is(release, "spec.chart.spec.sourceRef.kind", "GitRepository");
 }
 
 const json_t *flux_chart_repository(const json_t *release, const json_t *known)
@@ -399,7 +396,7 @@ enum flux_part flux_release_part(const json_t *release, const json_t *known)
 
 int flux_chart(const json_t *release, const json_t *known, json_t **chart, struct err *err)
 {
-    const char *ns = object_text(release, "metadata.namespace");
+    const char *ns = object_namespace(release);
     json_t *spec = json_object(), *annotations;
     char name[256];
     int rc = set_chart_source(release, known, spec, err);

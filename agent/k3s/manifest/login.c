@@ -71,10 +71,10 @@ static int add_secret(json_t *chart, const char *field, json_t *data, json_t **s
 {
     char name[300];
 
-    snprintf(name, sizeof name, "%.200s-chart-login", object_text(chart, "metadata.name"));
-    *secret = json_pack("{s:s, s:s, s:{s:s, s:s}, s:O}", "apiVersion", "v1", "kind", "Secret",
-                        "metadata", "name", name, "namespace",
-                        object_text(chart, "metadata.namespace"), "stringData", data);
+    snprintf(name, sizeof name, "%.200s-chart-login", object_name(chart));
+    *secret =
+        json_pack("{s:s, s:s, s:{s:s, s:s}, s:O}", "apiVersion", "v1", "kind", "Secret", "metadata",
+                  "name", name, "namespace", object_namespace(chart), "stringData", data);
     flux_add_dependency(chart, "Secret", name);
     if (*secret == NULL || json_object_set_new(json_object_get(chart, "spec"), field,
                                                json_pack("{s:s}", "name", name)) != 0)

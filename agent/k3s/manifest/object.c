@@ -185,7 +185,7 @@ static void prepare_body(json_t *body, const char *app)
         json_object_del(metadata, server_fields[i]);
     json_object_del(body, "status");
     json_object_set_new(object_ensure(metadata, "labels"), OBJECT_APP, json_string(app));
-    if (strcmp(object_text(body, "kind"), "Secret") == 0)
+    if (object_is(body, "kind", "Secret"))
         encode_secret(body);
 }
 
@@ -240,9 +240,9 @@ static void read_settings(const json_t *body, struct object *object)
                    object_has_mark(body, OBJECT_FLUX "prune", "disabled");
     object->force = object_has_mark(body, "covey.dev/force", "enabled") ||
                     object_has_mark(body, OBJECT_FLUX "force", "enabled");
-    object->expires = strcmp(object_text(body, "kind"), "Job") == 0 &&
+    object->expires = object_is(body, "kind", "Job") &&
                       object_number(body, "spec.ttlSecondsAfterFinished", -1) >= 0;
-    object->chart.unpinned = strcmp(object_text(body, "kind"), "HelmChart") == 0 &&
+    object->chart.unpinned = object_is(body, "kind", "HelmChart") &&
                              object_text(body, "spec.chartContent")[0] == '\0' &&
                              !text_ends_with(object_text(body, "spec.chart"), ".tgz") &&
                              !object_is_exact_version(object_text(body, "spec.version"));
@@ -257,7 +257,7 @@ const char *object_chart_target(const json_t *chart)
 int objects_add(struct objects *objects, json_t *body, const char *app, const char *source,
                 unsigned set, struct err *err)
 {
-    const char *kind = object_text(body, "kind"), *name = object_text(body, "metadata.name");
+    const char *kind = object_text(body, "kind"), *name = object_name(body);
     const json_t *annotations = object_at(body, "metadata.annotations");
     const char *needs = json_string_value(json_object_get(annotations, OBJECT_DEPENDS_ON));
     char label[LABEL_MAX + 1];
@@ -284,7 +284,7 @@ int objects_add(struct objects *objects, json_t *body, const char *app, const ch
     object.api_version = strdup(object_text(body, "apiVersion"));
     object.kind = strdup(kind);
     object.name = strdup(name);
-    object.ns = strdup(object_text(body, "metadata.namespace"));
+    object.ns = strdup(object_namespace(body));
     object.app = strdup(label);
     object.source = strdup(source);
     object.needs = needs != NULL ? strdup(needs) : NULL;
@@ -378,7 +378,7 @@ struct object *objects_find(const struct objects *objects, const char *api_versi
 const json_t *object_find_item(const json_t *list, const char *path, const char *text)
 {
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(object_text(json_array_get(list, i), path), text) == 0)
+        if (object_is(json_array_get(list, i), path, text))
             return json_array_get(list, i);
     return NULL;
 }

@@ -95,8 +95,7 @@ static int add_kustomization(struct plan *plan, json_t *document, const char *so
     const char *ns = object_text_or(document, "metadata.namespace", FLUX_NAMESPACE);
     char name[512], path[RENDER_PATH_MAX];
 
-    snprintf(name, sizeof name, "%s/%s", ns,
-             object_text(document, "metadata.name"));
+    snprintf(name, sizeof name, "%s/%s", ns, object_name(document));
     if (strcmp(from, "ExternalArtifact") == 0 &&
         flux_artifact(plan->artifacts, source, object_text(document, "spec.sourceRef.name"),
                       object_text(document, "spec.path"), path, sizeof path)) {
@@ -136,8 +135,7 @@ static bool is_list(const json_t *document)
     const char *kind = object_text(document, "kind");
 
     return strcmp(kind, "List") == 0 ||
-           (text_ends_with(kind, "List") &&
-            json_is_array(json_object_get(document, "items")));
+           (text_ends_with(kind, "List") && json_is_array(json_object_get(document, "items")));
 }
 
 /* Names the features of @document that Covey lacks. False: it is left out because of one. */
@@ -145,7 +143,7 @@ static bool check_features(struct plan *plan, const struct render *render, const
                            const char *source)
 {
     const char *kind = object_text(document, "kind");
-    const char *name = object_text(document, "metadata.name");
+    const char *name = object_name(document);
     const struct unsupported *feature;
     char place[RENDER_PATH_MAX + 16];
     bool usable = true;

@@ -36,7 +36,7 @@ static int move_target(struct plan *plan, json_t *chart, struct err *err)
 {
     json_t *ns;
 
-    if (strcmp(object_text(chart, "spec.targetNamespace"), FLUX_NAMESPACE) != 0)
+    if (!object_is(chart, "spec.targetNamespace", FLUX_NAMESPACE))
         return ERR_NONE;
     ns = plan->lookup != NULL ? plan->lookup(plan, "Namespace", "", FLUX_NAMESPACE) : NULL;
     if (json_is_null(ns))
@@ -71,14 +71,14 @@ static bool has_quota(const struct plan *plan, const char *ns)
 static const struct object *find_chart(const struct plan *plan, const json_t *chart, const char *ns)
 {
     return objects_find(&plan->objects, object_text(chart, "apiVersion"), "HelmChart", ns,
-                        object_text(chart, "metadata.name"));
+                        object_name(chart));
 }
 
 /* k3s runs Helm in the HelmChart's namespace, where a quota would refuse its pod. A HelmChart also
  * has the name of its release, which releases in several namespaces may share. */
 static void choose_namespace(const struct plan *plan, json_t *chart)
 {
-    const char *ns = object_text(chart, "metadata.namespace");
+    const char *ns = object_namespace(chart);
     const char *target = object_text(chart, "spec.targetNamespace");
     const struct object *other = find_chart(plan, chart, ns);
 
@@ -123,13 +123,12 @@ static int add_chart(struct plan *plan, const struct render *render, const json_
         add_namespace(plan, render, set, object_text(chart, "spec.targetNamespace"), source);
     object = plan_add_object(plan, render, set, chart, source);
     if (object != NULL)
-        object->chart.release = hash64_string(object_text(release, "metadata.name"));
+        object->chart.release = hash64_string(object_name(release));
     if (rc == ERR_NOTFOUND && object != NULL) {
         object->incomplete = true;
         object->state = OBJECT_WAITING;
         shorten_format(object->why, sizeof object->why, "waits for %s", err->text);
-        plan_add_message(plan->missing, "HelmRelease %s %s", object_text(release, "metadata.name"),
-                         object->why);
+        plan_add_message(plan->missing, "HelmRelease %s %s", object_name(release), object->why);
         plan->whole = false;
     }
     return ERR_NONE;
@@ -137,7 +136,7 @@ static int add_chart(struct plan *plan, const struct render *render, const json_
 
 static void add_release(struct plan *plan, const struct render *render, const json_t *release)
 {
-    const char *name = object_text(release, "metadata.name");
+    const char *name = object_name(release);
     enum flux_part part = flux_release_part(release, plan->known);
     char place[RENDER_PATH_MAX + 16];
     json_t *chart;

@@ -204,8 +204,7 @@ static int add_folder(const struct walk *walk, const char *path, int depth)
         const char *name = json_string_value(item);
         if (rc != ERR_NONE || (flux && strcmp(name, COMPONENTS) == 0))
             continue;
-        if (!render_join(path, item, inner) ||
-            depth == DEPTH_MAX) {
+        if (!render_join(path, item, inner) || depth == DEPTH_MAX) {
             err_set(walk->err, ERR_LIMIT, "the path is too long");
             walk_record_fault(walk, path);
         } else if (text_ends_with(name, "/")) {
@@ -292,8 +291,7 @@ static json_t *build_overlay(const json_t *document)
     flux_path(object_text(spec, "path"), base, sizeof base);
     json_array_foreach(json_object_get(spec, "components"), at, item)
     {
-        flux_path(object_text(item, ""), path,
-                  sizeof path);
+        flux_path(object_text(item, ""), path, sizeof path);
         json_array_append_new(components, json_sprintf("../tree/%s/%s", base, path));
     }
     if (json_array_size(components) > 0)
@@ -347,7 +345,7 @@ static int add_set_folder(struct walk *walk, const char *path, bool kustomized)
         rc = ERR_NONE;
     } else if (rc == ERR_NONE) {
         if (json_object_size(substitution.variables) > 0 ||
-            strcmp(object_text(document, "spec.postBuild.substituteStrategy"), "Always") == 0)
+            object_is(document, "spec.postBuild.substituteStrategy", "Always"))
             walk->substitution = &substitution;
         rc = read_folder(walk, path, kustomized);
         walk->substitution = NULL;

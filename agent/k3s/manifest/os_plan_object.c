@@ -85,12 +85,11 @@ struct object *plan_add_object(struct plan *plan, const struct render *render, u
     struct err err;
 
     get_app_name(plan, set, source, app, sizeof app);
-    if (strcmp(object_text(body, "metadata.namespace"), FLUX_NAMESPACE) == 0)
+    if (strcmp(object_namespace(body), FLUX_NAMESPACE) == 0)
         json_object_set_new(json_object_get(body, "metadata"), "namespace",
                             json_string(FLUX_NEW_NAMESPACE));
-    object =
-        objects_find(&plan->objects, object_text(body, "apiVersion"), object_text(body, "kind"),
-                     object_text(body, "metadata.namespace"), object_text(body, "metadata.name"));
+    object = objects_find(&plan->objects, object_text(body, "apiVersion"),
+                          object_text(body, "kind"), object_namespace(body), object_name(body));
     if (object != NULL) {
         add_again(plan, render, set, object, body, source);
         return NULL;

@@ -33,7 +33,7 @@ static const json_t *find_source(const struct plan *plan, const json_t *user,
 {
     const char *ns = object_text_or(user, "metadata.namespace", FLUX_NAMESPACE);
 
-    if (strcmp(object_text(reference, "kind"), "GitRepository") != 0)
+    if (!object_is(reference, "kind", "GitRepository"))
         return NULL;
     return find_repository(plan, object_text_or(reference, "namespace", ns),
                            object_text(reference, "name"));
@@ -52,7 +52,7 @@ static void check_own_ref(struct plan *plan, const struct render *render, const 
 {
     static const char *const fields[] = {"spec.ref.commit", "spec.ref.semver", "spec.ref.tag",
                                          "spec.ref.name"};
-    const char *name = object_text(own, "metadata.name");
+    const char *name = object_name(own);
     char place[RENDER_PATH_MAX + 16];
 
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
@@ -70,7 +70,7 @@ static void check_own_ref(struct plan *plan, const struct render *render, const 
 enum origin plan_check_origin(struct plan *plan, const struct render *render, const json_t *user,
                               bool exists)
 {
-    const char *kind = object_text(user, "kind"), *name = object_text(user, "metadata.name");
+    const char *kind = object_text(user, "kind"), *name = object_name(user);
     const char *field =
         strcmp(kind, "HelmRelease") == 0 ? "spec.chart.spec.sourceRef" : "spec.sourceRef";
     const json_t *source = find_source(plan, user, object_at(user, field));

@@ -38,13 +38,12 @@ static void apply_patch(json_t *root, const json_t *target, const json_t *patch)
 {
     static const char spec[] = "/spec/";
     const char *kind = object_text(target != NULL ? target : patch, "kind");
-    const char *name =
-        target != NULL ? object_text(target, "name") : object_text(patch, "metadata.name");
+    const char *name = target != NULL ? object_text(target, "name") : object_name(patch);
     const json_t *step;
     size_t at;
 
     if (strcmp(kind, "Kustomization") != 0 || object_at(target, "labelSelector") != NULL ||
-        (name[0] != '\0' && strcmp(name, object_text(root, "metadata.name")) != 0))
+        (name[0] != '\0' && strcmp(name, object_name(root)) != 0))
         return;
     json_object_update_recursive(json_object_get(root, "spec"), json_object_get(patch, "spec"));
     json_array_foreach(patch, at, step)

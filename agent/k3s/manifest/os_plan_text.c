@@ -216,7 +216,7 @@ static int record_document_fault(const struct walk *walk, const json_t *document
                                  const char *source)
 {
     const char *kind = object_text(document, "kind");
-    const char *name = object_text(document, "metadata.name");
+    const char *name = object_name(document);
     char place[RENDER_PATH_MAX + 16];
 
     render_locate(walk->render, source, kind, name, "", place, sizeof place);

@@ -188,7 +188,8 @@ json_t *render_find(const struct render *render, const char *path, int depth,
 
     json_array_foreach(depth >= 0 ? names : NULL, at, name)
     {
-        json_t *more = render_join(path, name, inner) ? render_find(render, inner, depth - 1, list) : NULL;
+        json_t *more =
+            render_join(path, name, inner) ? render_find(render, inner, depth - 1, list) : NULL;
         json_array_extend(files, more);
         json_decref(more);
     }

@@ -145,7 +145,7 @@ static int merge_file(struct values *values, const char *text, bool secret)
 static int merge_found(struct values *values, const json_t *from, const json_t *found,
                        const char *text)
 {
-    bool secret = strcmp(object_text(from, "kind"), "Secret") == 0;
+    bool secret = object_is(from, "kind", "Secret");
     size_t size;
     char *plain = secret ? document_decode(text, &size) : NULL;
     int rc;
@@ -225,11 +225,11 @@ static int add_secret(const struct values *values, json_t *chart, json_t **secre
 
     if (text == NULL)
         return ERR_NOMEM;
-    snprintf(name, sizeof name, "%.200s-values-%08x", object_text(chart, "metadata.name"),
+    snprintf(name, sizeof name, "%.200s-values-%08x", object_name(chart),
              (unsigned)(hash64_mix(values->salt, hash64_string(json_string_value(text))) >> 32));
     *secret = json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:o}}", "apiVersion", "v1", "kind", "Secret",
-                        "metadata", "name", name, "namespace",
-                        object_text(chart, "metadata.namespace"), "stringData", KEY, text);
+                        "metadata", "name", name, "namespace", object_namespace(chart),
+                        "stringData", KEY, text);
     flux_add_dependency(chart, "Secret", name);
     if (*secret == NULL ||
         json_object_set_new(json_object_get(chart, "spec"), "valuesSecrets",

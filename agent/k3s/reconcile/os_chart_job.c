@@ -100,7 +100,7 @@ static bool read_log_error(struct kube *kube, struct object *chart, const json_t
         return false;
     if (has_error(chart, source))
         return true;
-    snprintf(name, sizeof name, "%s/log", object_text(pod, "metadata.name"));
+    snprintf(name, sizeof name, "%s/log", object_name(pod));
     kind_path(&kind_pods, chart->ns, name, running ? LOG_QUERY "&previous=true" : LOG_QUERY, path,
               sizeof path);
     api_call(kube->api, &call, &reply);
@@ -172,8 +172,8 @@ bool kube_repair_chart(struct kube *kube, struct object *chart)
         if (!retry && charts_owns_revision(chart, item))
             own = item;
         else
-            (void)kube_send(kube, "DELETE", &kind_secrets, chart->chart.target,
-                            object_text(item, "metadata.name"), NULL);
+            (void)kube_send(kube, "DELETE", &kind_secrets, chart->chart.target, object_name(item),
+                            NULL);
     }
     snprintf(name, sizeof name, "helm-install-%s", chart->name);
     if (retry && charts_must_replace_job(chart, job)) /* k3s creates it again */

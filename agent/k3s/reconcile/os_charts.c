@@ -39,8 +39,7 @@ json_t *kube_list_revisions(struct kube *kube, const struct object *chart, const
 
 json_t *kube_read_revision(struct kube *kube, const struct object *chart, const json_t *item)
 {
-    json_t *secret = kube_get(kube, "v1", "Secret", chart->chart.target,
-                              object_text(item, "metadata.name"), NULL);
+    json_t *secret = kube_get(kube, "v1", "Secret", chart->chart.target, object_name(item), NULL);
     json_t *release = helm_decode_release(secret);
 
     json_decref(secret);

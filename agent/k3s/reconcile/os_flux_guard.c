@@ -32,7 +32,7 @@ static bool is_kind_suspended(struct kube *kube, const char *group, const char *
             kube->trouble, sizeof kube->trouble,
             "Flux still applies to k3s (%s %.30s), so Covey does not: agentctl k3s adopt takes "
             "it over, or set sync.applier: flux",
-            name, object_text(item, "metadata.name"));
+            name, object_name(item));
     }
     json_decref(answer);
     return suspended;

@@ -56,9 +56,8 @@ static void patch_status(struct kube *kube, const struct kind *kind, const json_
 
     if (!node_patch(live, update->dead, update->mark, update->now, body, sizeof body))
         return;
-    snprintf(name, sizeof name, "%s/status", object_text(live, "metadata.name"));
-    kind_path(kind, object_text(live, "metadata.namespace"), name, "fieldManager=" KUBE_MANAGER,
-              path, sizeof path);
+    snprintf(name, sizeof name, "%s/status", object_name(live));
+    kind_path(kind, object_namespace(live), name, "fieldManager=" KUBE_MANAGER, path, sizeof path);
     if (api_send(kube->api, &call, on_response, update))
         update->in_flight++;
     else
@@ -72,8 +71,7 @@ static bool patch_node_and_pods(struct kube *kube, const json_t *live, struct st
     json_t *answer, *pod;
     size_t at;
 
-    snprintf(query, sizeof query, "fieldSelector=spec.nodeName%%3D%s",
-             object_text(live, "metadata.name"));
+    snprintf(query, sizeof query, "fieldSelector=spec.nodeName%%3D%s", object_name(live));
     answer = kube_list(kube, &kind_pods, "", query, NULL);
     update->failed = answer == NULL;
     json_array_foreach(json_object_get(answer, "items"), at, pod)

@@ -41,11 +41,11 @@ static bool is_in_plan(const struct plan *plan, const char *owner, const char *n
 static bool find_chart(const struct kube *kube, const json_t *pod, char *owner, size_t size)
 {
     const json_t *labels = object_at(pod, "metadata.labels");
-    const char *name = charts_owner(&kube->charts, owner, object_text(pod, "metadata.namespace"));
+    const char *name = charts_owner(&kube->charts, owner, object_namespace(pod));
 
     if (name[0] == '\0')
         name = json_string_value(json_object_get(labels, "app.kubernetes.io/instance"));
-    if (name == NULL && strcmp(object_text(pod, "status.phase"), "Succeeded") != 0)
+    if (name == NULL && !object_is(pod, "status.phase", "Succeeded"))
         name = json_string_value(json_object_get(labels, "helmcharts.helm.cattle.io/chart"));
     if (name == NULL || !objects_have_chart(&kube->plan.objects, name))
         return false;
@@ -88,12 +88,12 @@ static long count_restarts(const json_t *pod)
 static void on_object(struct kube_informer *informer, const json_t *pod, bool gone)
 {
     struct kube_pod_list *pod_list = &informer->kube->pod_list;
-    const char *ns = object_text(pod, "metadata.namespace"), *node;
+    const char *ns = object_namespace(pod), *node;
     const struct plan *plan = &informer->kube->plan;
     char name[600], owner[300], why[OBJECT_WHY_MAX];
     const char *state;
 
-    snprintf(name, sizeof name, "%s\t%s", ns, object_text(pod, "metadata.name"));
+    snprintf(name, sizeof name, "%s\t%s", ns, object_name(pod));
     find_owner(pod, owner, sizeof owner);
     if (gone ||
         (!is_in_plan(plan, owner, ns) && !find_chart(informer->kube, pod, owner, sizeof owner))) {

@@ -52,7 +52,7 @@ static void check_architecture(struct kube *kube, const json_t *pod, char *why, 
     const json_t *status;
     size_t at;
 
-    snprintf(name, sizeof name, "%s/log", object_text(pod, "metadata.name"));
+    snprintf(name, sizeof name, "%s/log", object_name(pod));
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         json_array_foreach(object_at(pod, lists[i]), at, status)
         {
@@ -62,8 +62,7 @@ static void check_architecture(struct kube *kube, const json_t *pod, char *why, 
                 continue;
             snprintf(query, sizeof query, "container=%s&limitBytes=512",
                      object_text(status, "name"));
-            kind_path(&kind_pods, object_text(pod, "metadata.namespace"), name, query, path,
-                      sizeof path);
+            kind_path(&kind_pods, object_namespace(pod), name, query, path, sizeof path);
             api_call(kube->api, &call, &reply);
             if (reply.status == 200 && reply.body != NULL && strncmp(reply.body, "exec ", 5) == 0 &&
                 ready_is_wrong_architecture(reply.body))
@@ -139,7 +138,8 @@ int kube_diagnose_pods(struct kube *kube)
         if (object->replicas < 0)
             snprintf(selector, sizeof selector, "job-name%%3D%s", object->name);
         else
-            kube_format_selector(object_at(body, "spec.selector.matchLabels"), selector, sizeof selector);
+            kube_format_selector(object_at(body, "spec.selector.matchLabels"), selector,
+                                 sizeof selector);
         json_decref(body);
         update_reason(kube, object, object->ns, selector);
     }

@@ -146,7 +146,8 @@ static void report_objects(struct kube_report *report, const struct kube *kube)
     json_decref(names);
     for (size_t i = 0; i < count; i++) {
         const struct object *object = chosen[i];
-        uint64_t hash = (uint64_t)json_integer_value(json_object_get(report->objects, format_name(object, name)));
+        uint64_t hash = (uint64_t)json_integer_value(
+            json_object_get(report->objects, format_name(object, name)));
         emit_line(report, &hash, "object\t%s\t%s\t%s\t%d\t%d\t%s", name, object->app,
                   object->failing && object->state != OBJECT_FAILED ? "backoff"
                                                                     : states[object->state],

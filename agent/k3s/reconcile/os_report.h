@@ -31,7 +31,7 @@
 #include "agent/k3s/reconcile/os_reconcile.h"
 
 struct kube_report {
-    json_t *objects; /* hashes of their last lines, by "KIND\tNAMESPACE\tNAME" */
+    json_t *objects;          /* hashes of their last lines, by "KIND\tNAMESPACE\tNAME" */
     uint64_t commit, trouble; /* hashes of the last such lines */
     int64_t since_ms;         /* since when k3s is unreachable; 0 if it is reachable */
     struct order_progress progress;

@@ -43,7 +43,7 @@ static const char *find_version_read(const struct kube_informer *informer, const
 {
     char key[KEY_MAX];
 
-    format_key(object_text(live, "metadata.namespace"), object_text(live, "metadata.name"), key);
+    format_key(object_namespace(live), object_name(live), key);
     return json_string_value(
         json_object_get(json_object_get(informer->kube->plan.borrowed, informer->spec->kind), key));
 }

@@ -72,8 +72,8 @@ static void note_exclusion(struct kube *kube, const json_t *live)
 
     if (!object_is_excluded(live))
         return;
-    snprintf(key, sizeof key, "%s %s/%s", object_text(live, "kind"),
-             object_text(live, "metadata.namespace"), object_text(live, "metadata.name"));
+    snprintf(key, sizeof key, "%s %s/%s", object_text(live, "kind"), object_namespace(live),
+             object_name(live));
     if (kube->excluded == NULL)
         kube->excluded = json_object();
     json_object_set_new(kube->excluded, key, json_true());
@@ -90,8 +90,8 @@ bool kube_was_excluded(const struct kube *kube, const struct object *object)
 static struct object *find_object(const struct kube_watched *watched, const json_t *live)
 {
     const struct plan *plan = &watched->informer.kube->plan;
-    const char *ns = object_text(live, "metadata.namespace");
-    const char *name = object_text(live, "metadata.name");
+    const char *ns = object_namespace(live);
+    const char *name = object_name(live);
     struct object *object =
         objects_find(&plan->objects, watched->api_version, watched->kind, ns, name);
 

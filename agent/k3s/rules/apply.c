@@ -38,8 +38,7 @@ uint64_t apply_hash_fields(const json_t *live)
 /* Whether @live is a Job with a TTL whose condition @type is true. */
 static bool has_ended(const struct object *object, const json_t *live, const char *type)
 {
-    return object->expires &&
-           object_has_condition(live, type);
+    return object->expires && object_has_condition(live, type);
 }
 
 void apply_skip(struct object *object, enum object_skip reason, const json_t *live)

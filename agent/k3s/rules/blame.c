@@ -14,7 +14,7 @@ void blame_record(struct blame *blame, const char *commit, const json_t *message
     /* A rollback does not fix a fault: the next commit is still based on the one that has it. */
     json_object_foreach(blame->faults, message, item)
     {
-        if (strcmp(object_text(item, "before"), commit) == 0)
+        if (object_is(item, "before", commit))
             json_object_set(faults, message, item);
     }
     json_array_foreach(messages, at, item)
@@ -40,7 +40,7 @@ const char *blame_find_new(const struct blame *blame, const json_t *messages)
     {
         const char *message = json_string_value(item);
         const json_t *known = blame != NULL ? json_object_get(blame->faults, message) : NULL;
-        if (known == NULL || strcmp(object_text(known, "commit"), blame->commit) == 0)
+        if (known == NULL || object_is(known, "commit", blame->commit))
             return message;
     }
     return NULL;

@@ -14,38 +14,36 @@
 
 static void observe_revision(struct charts *charts, const json_t *live, bool gone)
 {
-    const char *name = object_text(live, "metadata.name");
+    const char *name = object_name(live);
     char key[KEY_MAX];
     json_t *release;
 
-    snprintf(key, sizeof key, "%s/%s", object_text(live, "metadata.namespace"),
-             object_label(live, "name"));
+    snprintf(key, sizeof key, "%s/%s", object_namespace(live), object_label(live, "name"));
     if (charts->revisions == NULL)
         charts->revisions = json_object();
     release = object_ensure(charts->revisions, key);
     if (gone)
         json_object_del(release, name);
     else
-        json_object_set_new(
-            release, name,
-            json_pack("{s:i, s:s, s:s}", "version",
-                      (int)strtol(object_label(live, "version"), NULL, 10),
-                      "status", object_label(live, "status"), "created",
-                      object_text(live, "metadata.creationTimestamp")));
+        json_object_set_new(release, name,
+                            json_pack("{s:i, s:s, s:s}", "version",
+                                      (int)strtol(object_label(live, "version"), NULL, 10),
+                                      "status", object_label(live, "status"), "created",
+                                      object_text(live, "metadata.creationTimestamp")));
     if (json_object_size(release) == 0)
         json_object_del(charts->revisions, key);
 }
 
 static void observe_part(struct charts *charts, const json_t *live, bool gone)
 {
-    const char *kind = object_text(live, "kind"), *ns = object_text(live, "metadata.namespace");
+    const char *kind = object_text(live, "kind"), *ns = object_namespace(live);
     bool job = strcmp(kind, "Job") == 0;
     char key[KEY_MAX], why[OBJECT_WHY_MAX];
     enum ready_state state = ready_evaluate(live, why, sizeof why);
     json_t *part;
     int wanted = 0, ready = 0;
 
-    snprintf(key, sizeof key, "%s/%s\t%s", kind, object_text(live, "metadata.name"), ns);
+    snprintf(key, sizeof key, "%s/%s\t%s", kind, object_name(live), ns);
     if (gone || state == READY_TERMINATING) {
         json_object_del(charts->parts, key);
         return;
@@ -55,17 +53,16 @@ static void observe_part(struct charts *charts, const json_t *live, bool gone)
     ready_replicas(live, &wanted, &ready);
     part = json_pack("{s:s, s:s, s:s, s:s, s:i, s:i, s:i, s:O?}", "space", ns, "uid",
                      object_text(live, "metadata.uid"), "chart",
-                     object_annotation(live, "meta.helm.sh/release-name"),
-                     "target",
-                     object_annotation(live, "meta.helm.sh/release-namespace"),
-                     "state", (int)state, "wanted", wanted, "ready", ready, "labels",
+                     object_annotation(live, "meta.helm.sh/release-name"), "target",
+                     object_annotation(live, "meta.helm.sh/release-namespace"), "state", (int)state,
+                     "wanted", wanted, "ready", ready, "labels",
                      object_at(live, "spec.selector.matchLabels"));
     json_object_set_new(part, "why", json_string_nocheck(why));
     json_object_set_new(part, "created",
                         json_string(object_text(live, "metadata.creationTimestamp")));
     json_object_set_new(part, "config",
                         json_string(object_annotation(object_at(live, "spec.template"),
-                                                  "helmcharts.helm.cattle.io/configHash")));
+                                                      "helmcharts.helm.cattle.io/configHash")));
     if (charts->parts == NULL)
         charts->parts = json_object();
     json_object_set_new(charts->parts, key, part);
@@ -73,7 +70,7 @@ static void observe_part(struct charts *charts, const json_t *live, bool gone)
 
 void charts_observe(struct charts *charts, const json_t *live, bool gone)
 {
-    if (strcmp(object_text(live, "kind"), "Secret") == 0)
+    if (object_is(live, "kind", "Secret"))
         observe_revision(charts, live, gone);
     else
         observe_part(charts, live, gone);
@@ -148,7 +145,7 @@ static const json_t *find_newest(const struct charts *charts, const struct objec
         if (object_number(revision, "version", 0) > object_number(newest, "version", 0))
             newest = revision;
     }
-    return strcmp(object_text(newest, "status"), status) == 0 ? newest : NULL;
+    return object_is(newest, "status", status) ? newest : NULL;
 }
 
 bool charts_is_installed(const struct charts *charts, const struct object *chart, const json_t *job)
@@ -196,8 +193,8 @@ static const json_t *sum_parts(const struct charts *charts, struct object *chart
 
     json_object_foreach(charts->parts, key, part)
     {
-        if (strcmp(object_text(part, "chart"), chart->name) != 0 ||
-            strcmp(object_text(part, "target"), chart->chart.target) != 0)
+        if (!object_is(part, "chart", chart->name) ||
+            !object_is(part, "target", chart->chart.target))
             continue;
         wanted += (int)object_number(part, "wanted", 0);
         ready += (int)object_number(part, "ready", 0);
@@ -314,8 +311,8 @@ const char *charts_find_refusal(const json_t *events)
 bool charts_is_predecessor(const struct objects *objects, const struct object *chart,
                            const json_t *old)
 {
-    const struct object *wanted = objects_find(objects, chart->api_version, chart->kind,
-                                               object_text(old, "metadata.namespace"), chart->name);
+    const struct object *wanted =
+        objects_find(objects, chart->api_version, chart->kind, object_namespace(old), chart->name);
 
     return json_object_get(object_at(old, "metadata.labels"), OBJECT_APP) != NULL &&
            strcmp(object_chart_target(old), chart->chart.target) == 0 &&
@@ -335,7 +332,7 @@ const char *charts_find_claim(const struct object *chart, const json_t *claims)
         for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++)
             if (object_has_mark(claim, marks[i], chart->name) &&
                 !object_has_mark(claim, "covey.dev/prune", "enabled"))
-                return object_text(claim, "metadata.name");
+                return object_name(claim);
     }
     return NULL;
 }

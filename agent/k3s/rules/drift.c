@@ -149,7 +149,7 @@ const char *drift_find_manager(const json_t *live)
     json_array_foreach(object_at(live, "metadata.managedFields"), at, entry)
     {
         if (object_text(entry, "subresource")[0] == '\0' &&
-            strcmp(object_text(entry, "manager"), KUBE_MANAGER) != 0 &&
+            !object_is(entry, "manager", KUBE_MANAGER) &&
             strcmp(object_text(entry, "time"), last) >= 0) {
             manager = object_text(entry, "manager");
             last = object_text(entry, "time");

@@ -25,7 +25,7 @@ static const char *find_app(const json_t *live)
     const char *kustomization = object_label(live, OBJECT_FLUX "name");
 
     if (!is_workload(object_text(live, "kind")))
-        return object_text(live, "metadata.name");
+        return object_name(live);
     if (release[0] != '\0' || kustomization[0] != '\0')
         return release[0] != '\0' ? release : kustomization;
     return flux_part(live) == FLUX_OWN ? FLUX_NAMESPACE : "";
@@ -44,7 +44,7 @@ static enum object_state read_conditions(const json_t *live, const json_t *last,
         *why = "is suspended in Flux";
         return OBJECT_READY;
     }
-    if (strcmp(object_text(live, "spec.type"), "oci") == 0) /* a HelmRepository without a status */
+    if (object_is(live, "spec.type", "oci")) /* a HelmRepository without a status */
         return OBJECT_READY;
     if (ready == NULL || object_number(ready, "observedGeneration", generation) < generation) {
         *why = "Flux has not seen this version yet";
@@ -58,8 +58,7 @@ static enum object_state read_conditions(const json_t *live, const json_t *last,
         return (enum object_state)object_number(last, "state", OBJECT_PROGRESS);
     }
     *why = object_text(ready, "message");
-    return strcmp(status, "False") == 0 &&
-                   strcmp(object_text(ready, "reason"), "DependencyNotReady") != 0
+    return strcmp(status, "False") == 0 && !object_is(ready, "reason", "DependencyNotReady")
                ? OBJECT_UNHEALTHY
                : OBJECT_PROGRESS;
 }
@@ -72,7 +71,7 @@ static bool follows_pushes(const json_t *live)
     const char *name = object_text(live, "spec.ref.name");
     const char *branch = object_text(live, "spec.ref.branch");
 
-    if (strcmp(object_text(live, "kind"), "GitRepository") != 0 ||
+    if (!object_is(live, "kind", "GitRepository") ||
         object_text(live, "spec.ref.commit")[0] != '\0')
         return false;
     if (strncmp(name, HEADS, strlen(HEADS)) == 0) /* it takes precedence over the fields below */
@@ -80,8 +79,7 @@ static bool follows_pushes(const json_t *live)
     else if (name[0] != '\0' || object_text(live, "spec.ref.semver")[0] != '\0' ||
              object_text(live, "spec.ref.tag")[0] != '\0')
         return false;
-    return strcmp(branch, "main") == 0 ||
-           strcmp(object_text(live, "metadata.name"), FLUX_NAMESPACE) == 0;
+    return strcmp(branch, "main") == 0 || strcmp(object_name(live), FLUX_NAMESPACE) == 0;
 }
 
 /* The key of a Kustomization's source and the commit that it has applied, or NULL. A revision is
@@ -91,18 +89,17 @@ static json_t *summarize_applied(const json_t *live)
     const char *commit = strrchr(object_text(live, "status.lastAppliedRevision"), ':');
     const char *ns = object_text_or(live, "spec.sourceRef.namespace", object_namespace(live));
 
-    if (commit == NULL || strcmp(object_text(live, "kind"), "Kustomization") != 0)
+    if (commit == NULL || !object_is(live, "kind", "Kustomization"))
         return NULL;
     return json_pack("{s:o, s:s}", "source",
-                     json_sprintf("%s\t%s\t%s", object_text(live, "spec.sourceRef.kind"),
-                                  ns,
+                     json_sprintf("%s\t%s\t%s", object_text(live, "spec.sourceRef.kind"), ns,
                                   object_text(live, "spec.sourceRef.name")),
                      "commit", commit + 1);
 }
 
 static json_t *summarize(const json_t *live, const json_t *last)
 {
-    const char *kind = object_text(live, "kind"), *ns = object_text(live, "metadata.namespace");
+    const char *kind = object_text(live, "kind"), *ns = object_namespace(live);
     char text[OBJECT_WHY_MAX], release[256];
     const char *why = text;
     enum object_state state;
@@ -120,8 +117,8 @@ static json_t *summarize(const json_t *live, const json_t *last)
     }
     flux_release_name(live, release, sizeof release);
     summary = json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:O*}}", "apiVersion", "v1", "kind", kind,
-                        "metadata", "namespace", ns, "name", object_text(live, "metadata.name"),
-                        "spec", "selector", object_at(live, "spec.selector"));
+                        "metadata", "namespace", ns, "name", object_name(live), "spec", "selector",
+                        object_at(live, "spec.selector"));
     return json_pack("{s:o, s:s, s:i, s:o, s:i, s:i, s:i, s:b, s:s, s:s, s:b, s:o*}", "body",
                      summary, "app", find_app(live), "state", (int)state, "why",
                      json_string_nocheck(why), "wanted", wanted, "ready", ready, "generation",
@@ -136,8 +133,8 @@ static void observe_after(struct flux_view *view, const json_t *before, const js
 {
     char key[KEY_MAX];
 
-    snprintf(key, sizeof key, "%s\t%s\t%s", object_text(live, "kind"),
-             object_text(live, "metadata.namespace"), object_text(live, "metadata.name"));
+    snprintf(key, sizeof key, "%s\t%s\t%s", object_text(live, "kind"), object_namespace(live),
+             object_name(live));
     if (gone || find_app(live)[0] == '\0')
         json_object_del(view->items, key);
     else
@@ -154,7 +151,7 @@ void flux_view_observe(struct flux_view *view, const json_t *live, bool gone)
 
 static bool is_kind(const json_t *item, const char *kind)
 {
-    return strcmp(object_text(item, "body.kind"), kind) == 0;
+    return object_is(item, "body.kind", kind);
 }
 
 void flux_view_replace(struct flux_view *view, const char *kind, const json_t *items)
@@ -230,7 +227,7 @@ const char *flux_view_find_problem(const struct flux_view *view)
         active = active || (applies && !json_is_true(json_object_get(item, "suspended")));
         stopped =
             stopped || (is_kind(item, "Deployment") && object_number(item, "wanted", 1) == 0 &&
-                        strcmp(object_text(item, "body.metadata.name"), APPLIER) == 0);
+                        object_is(item, "body.metadata.name", APPLIER));
     }
     if (!any)
         return "nothing applies to k3s: sync.applier is flux, but k3s has no Kustomization of "
@@ -269,8 +266,7 @@ bool flux_view_has_release(const struct flux_view *view, const char *name, const
     json_object_foreach(view->items, key, item)
     {
         if (is_kind(item, "HelmRelease") && !json_is_true(json_object_get(item, "suspended")) &&
-            strcmp(object_text(item, "release"), name) == 0 &&
-            strcmp(object_text(item, "target"), target) == 0)
+            object_is(item, "release", name) && object_is(item, "target", target))
             return true;
     }
     return false;

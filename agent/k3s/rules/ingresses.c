@@ -17,8 +17,7 @@ void ingresses_observe(struct ingresses *ingresses, const json_t *live, bool gon
 
     if (ingresses->list == NULL)
         ingresses->list = json_object();
-    snprintf(key, sizeof key, "%s/%s", object_text(live, "metadata.namespace"),
-             object_text(live, "metadata.name"));
+    snprintf(key, sizeof key, "%s/%s", object_namespace(live), object_name(live));
     json_array_foreach(object_at(live, "spec.rules"), at, rule)
     {
         const char *host = object_text(rule, "host");

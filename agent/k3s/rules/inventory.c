@@ -68,8 +68,7 @@ const struct inventory_entry *inventory_find(const struct inventory *inventory,
     for (size_t i = 0; i < inventory->count; i++) {
         const struct inventory_entry *entry = &inventory->list[i];
         if (strcmp(entry->name, object->name) == 0 && strcmp(entry->kind, object->kind) == 0 &&
-            strcmp(entry->ns, object->ns) == 0 &&
-            object_in_group(entry->api_version, group))
+            strcmp(entry->ns, object->ns) == 0 && object_in_group(entry->api_version, group))
             return entry;
     }
     return NULL;

@@ -8,13 +8,14 @@
 
 static bool is_kind(const json_t *object, const char *kind)
 {
-    return strcmp(object_text(object, "kind"), kind) == 0;
+    return object_is(object, "kind", kind);
 }
 
 static enum ready_state explain_state(enum ready_state state, char *why, size_t size,
                                       const json_t *from, const char *fallback)
 {
-    snprintf(why, size, "%s", object_text_or(from, "message", object_text_or(from, "reason", fallback)));
+    snprintf(why, size, "%s",
+             object_text_or(from, "message", object_text_or(from, "reason", fallback)));
     why[strcspn(why, "\r\n")] = '\0';
     return state;
 }
@@ -65,16 +66,17 @@ bool ready_replicas(const json_t *object, int *wanted, int *ready)
 static enum ready_state evaluate_workload(const json_t *object, char *why, size_t size)
 {
     bool daemons = is_kind(object, "DaemonSet");
-    long updated = object_number(object, daemons ? "status.updatedNumberScheduled" : "status.updatedReplicas", 0);
-    long available = object_number(object, daemons ? "status.numberAvailable" : "status.availableReplicas", 0);
+    long updated = object_number(
+        object, daemons ? "status.updatedNumberScheduled" : "status.updatedReplicas", 0);
+    long available =
+        object_number(object, daemons ? "status.numberAvailable" : "status.availableReplicas", 0);
     const json_t *progress = object_condition(object, "Progressing");
     int wanted = 0, ready = 0;
 
     ready_replicas(object, &wanted, &ready);
-    if (strcmp(object_text(progress, "reason"), "ProgressDeadlineExceeded") == 0)
+    if (object_is(progress, "reason", "ProgressDeadlineExceeded"))
         return explain_state(READY_FAILED, why, size, progress, "");
-    if (is_kind(object, "StatefulSet") &&
-        strcmp(object_text(object, "spec.updateStrategy.type"), "OnDelete") == 0)
+    if (is_kind(object, "StatefulSet") && object_is(object, "spec.updateStrategy.type", "OnDelete"))
         updated = wanted;
     if (updated < wanted)
         snprintf(why, size, "%ld of %d pods are of this version", updated, wanted);
@@ -137,7 +139,7 @@ static enum ready_state evaluate_generic(const json_t *object, char *why, size_t
     const json_t *ready = object_condition(object, "Ready");
 
     if (is_kind(object, "CustomResourceDefinition")) {
-        if (strcmp(object_text(object_condition(object, "NamesAccepted"), "status"), "False") == 0)
+        if (object_is(object_condition(object, "NamesAccepted"), "status", "False"))
             return explain_state(READY_FAILED, why, size, object_condition(object, "NamesAccepted"),
                                  "");
         return object_has_condition(object, "Established")
@@ -198,7 +200,7 @@ static const char *find_root_cause(const char *message)
 static bool is_crash(const json_t *terminated)
 {
     return object_number(terminated, "exitCode", 0) != 0 &&
-           strcmp(object_text(terminated, "reason"), "Unknown") != 0;
+           !object_is(terminated, "reason", "Unknown");
 }
 
 /* During the back-off, kubelet often leaves the state at "terminated" for half a minute or more,
@@ -243,8 +245,7 @@ static bool explain_container(const json_t *pod, const json_t *status, char *why
         snprintf(why, size, "\"%s\" is not a valid image name", image);
     else if (again || strcmp(reason, "CrashLoopBackOff") == 0)
         snprintf(why, size, "container %s keeps crashing, last with %s %ld; see its log", name,
-                 strcmp(object_text(last, "reason"), "OOMKilled") == 0 ? "out of memory, exit code"
-                                                                       : "exit code",
+                 object_is(last, "reason", "OOMKilled") ? "out of memory, exit code" : "exit code",
                  object_number(last, "exitCode", -1));
     else if (strncmp(reason, "Create", 6) == 0 || strcmp(reason, "RunContainerError") == 0)
         snprintf(why, size, "container %s cannot be started: %s", name, message);
@@ -259,7 +260,7 @@ bool ready_explain_pod(const json_t *pod, char *why, size_t size)
     const json_t *scheduled = object_condition(pod, "PodScheduled"), *item;
     size_t at;
 
-    if (strcmp(object_text(scheduled, "status"), "False") == 0) {
+    if (object_is(scheduled, "status", "False")) {
         snprintf(why, size, "cannot be scheduled: %s", object_text(scheduled, "message"));
         return true;
     }

@@ -54,7 +54,7 @@ void nodes_expect(struct nodes *nodes, const char *name, const char *address)
 
 void nodes_observe(struct nodes *nodes, const json_t *live, bool gone)
 {
-    const char *name = object_text(live, "metadata.name");
+    const char *name = object_name(live);
     bool ready = object_has_condition(live, "Ready");
     char ip[ADDR_TEXT] = "";
     struct addr kubelet;
@@ -103,9 +103,8 @@ static const char *find_by_address(const struct nodes *nodes, const struct node_
 
     json_object_foreach(nodes->live, name, node)
     {
-        if (member->address[0] != '\0' &&
-            strcmp(object_text(node, "address"), member->address) == 0 && !is_member(nodes, name) &&
-            (found[0] == '\0' || is_node_ready(nodes, name)))
+        if (member->address[0] != '\0' && object_is(node, "address", member->address) &&
+            !is_member(nodes, name) && (found[0] == '\0' || is_node_ready(nodes, name)))
             found = name;
     }
     return found;
@@ -150,8 +149,7 @@ static enum node_health judge_member(const struct nodes *nodes, const struct nod
         return NODE_RENAMED;
     json_object_foreach(nodes->live, name, node)
     {
-        if (strcmp(name, member->name) != 0 &&
-            strcmp(object_text(node, "address"), member->address) != 0)
+        if (strcmp(name, member->name) != 0 && !object_is(node, "address", member->address))
             continue;
         if (json_is_true(json_object_get(node, "ready")))
             return NODE_HEALTHY;
@@ -198,8 +196,7 @@ bool node_kubelet(const json_t *node, struct addr *address)
 
     json_array_foreach(object_at(node, "status.addresses"), at, item)
     {
-        if (strcmp(object_text(item, "type"), "InternalIP") == 0 && port > 0 &&
-            port <= UINT16_MAX &&
+        if (object_is(item, "type", "InternalIP") && port > 0 && port <= UINT16_MAX &&
             addr_parse(object_text(item, "address"), (uint16_t)port, address, NULL) == ERR_NONE)
             return true;
     }
@@ -208,14 +205,14 @@ bool node_kubelet(const json_t *node, struct addr *address)
 
 bool node_is_marked(const json_t *live)
 {
-    return strcmp(object_text(object_condition(live, "Ready"), "reason"), REASON) == 0;
+    return object_is(object_condition(live, "Ready"), "reason", REASON);
 }
 
 bool node_patch(const json_t *live, bool dead, const char *mark, const char *now, char *text,
                 size_t size)
 {
     const json_t *ready = object_condition(live, "Ready");
-    bool is_ready = strcmp(object_text(ready, "status"), "True") == 0;
+    bool is_ready = object_is(ready, "status", "True");
     bool is_pod = object_at(live, "spec.nodeName") != NULL;
 
     if (dead && is_ready)
@@ -224,8 +221,7 @@ bool node_patch(const json_t *live, bool dead, const char *mark, const char *now
             "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"%s\",\"reason\":\"%s\","
             "\"message\":\"%s\",\"lastTransitionTime\":\"%s\"}]}}",
             is_pod ? "False" : "Unknown", REASON, mark, now);
-    else if (!dead && !is_ready && node_is_marked(live) &&
-             strcmp(object_text(ready, "message"), mark) == 0)
+    else if (!dead && !is_ready && node_is_marked(live) && object_is(ready, "message", mark))
         /* The resourceVersion keeps the patch from overwriting a newer update by the kubelet. */
         snprintf(text, size,
                  "{\"metadata\":{\"resourceVersion\":\"%s\"},\"status\":{\"conditions\":[{\"type\":"

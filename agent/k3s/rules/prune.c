@@ -87,7 +87,7 @@ static const char *find_protected_claim(const struct inventory_entry *entry, con
     {
         if (!has_annotation(item, "covey.dev/prune", "enabled") &&
             (!chart || has_annotation(item, "meta.helm.sh/release-name", entry->name)))
-            name = object_text(item, "metadata.name");
+            name = object_name(item);
     }
     return name;
 }
@@ -110,14 +110,15 @@ bool prune_needs_charts(const struct inventory_entry *entry)
 
 static bool chart_needs(const json_t *chart, const struct inventory_entry *entry)
 {
-    const char *ns = object_text(chart, "metadata.namespace");
-    bool named = object_is(chart, "spec.authSecret.name", entry->name) ||
-                 object_is(chart, "spec.dockerRegistrySecret.name", entry->name) ||
-                 object_find_item(object_at(chart, "spec.valuesSecrets"), "name", entry->name) != NULL;
+    const char *ns = object_namespace(chart);
+    bool named =
+        object_is(chart, "spec.authSecret.name", entry->name) ||
+        object_is(chart, "spec.dockerRegistrySecret.name", entry->name) ||
+        object_find_item(object_at(chart, "spec.valuesSecrets"), "name", entry->name) != NULL;
 
     if (strcmp(entry->kind, "Namespace") == 0)
         return strcmp(ns, entry->name) == 0 ||
-               strcmp(object_text(chart, "spec.targetNamespace"), entry->name) == 0;
+               object_is(chart, "spec.targetNamespace", entry->name);
     return named && strcmp(ns, entry->ns) == 0;
 }
 
@@ -130,9 +131,9 @@ enum prune_action prune_check_charts(const struct plan *plan, const struct inven
 
     json_array_foreach(json_object_get(charts, "items"), at, item)
     {
-        const char *name = object_text(item, "metadata.name");
+        const char *name = object_name(item);
         const struct object *own = objects_find(&plan->objects, "helm.cattle.io/v1", "HelmChart",
-                                                object_text(item, "metadata.namespace"), name);
+                                                object_namespace(item), name);
         /* If the commit keeps a chart and removes its Secret, that is the user's decision. */
         if (!chart_needs(item, entry) || (own != NULL && own->skip == OBJECT_SKIP_NONE))
             continue;

@@ -56,7 +56,7 @@ static bool is_ours(const json_t *live)
 {
     const char *class = object_text(live, "spec.loadBalancerClass");
 
-    return strcmp(object_text(live, "spec.type"), "LoadBalancer") == 0 &&
+    return object_is(live, "spec.type", "LoadBalancer") &&
            (class[0] == '\0' || strcmp(class, SERVICES_CLASS) == 0);
 }
 
@@ -87,8 +87,8 @@ static char *make_finalizer_patch(const json_t *live)
 
 static void observe_service(struct services *services, const json_t *live, bool gone)
 {
-    const char *ns = object_text(live, "metadata.namespace");
-    const char *name = object_text(live, "metadata.name");
+    const char *ns = object_namespace(live);
+    const char *name = object_name(live);
     bool ours = !gone && is_ours(live);
     bool present = ours && object_text(live, "metadata.deletionTimestamp")[0] == '\0';
     struct service *service =
@@ -134,15 +134,15 @@ static json_t *list_ready_endpoints(const json_t *slice)
 static void observe_slice(struct services *services, const json_t *live, bool gone)
 {
     const json_t *labels = object_at(live, "metadata.labels");
-    const char *ns = object_text(live, "metadata.namespace");
+    const char *ns = object_namespace(live);
     const char *service = json_string_value(json_object_get(labels, "kubernetes.io/service-name"));
     char key[KEY_MAX], owner[KEY_MAX];
 
     if (services->slices == NULL)
         services->slices = json_object();
-    snprintf(key, sizeof key, "%s/%s", ns, object_text(live, "metadata.name"));
+    snprintf(key, sizeof key, "%s/%s", ns, object_name(live));
     json_object_del(services->slices, key);
-    if (gone || service == NULL || strcmp(object_text(live, "addressType"), "IPv4") != 0)
+    if (gone || service == NULL || !object_is(live, "addressType", "IPv4"))
         return;
     snprintf(owner, sizeof owner, "%s/%s", ns, service);
     json_object_set_new(services->slices, key,
@@ -161,8 +161,7 @@ void services_observe(struct services *services, enum services_kind kind, const 
     } else {
         if (services->nodes == NULL)
             services->nodes = json_object();
-        json_object_set_new(services->nodes, object_text(live, "metadata.name"),
-                            json_boolean(!gone));
+        json_object_set_new(services->nodes, object_name(live), json_boolean(!gone));
     }
 }
 
@@ -208,8 +207,7 @@ static bool is_status_current(const struct service *service)
 
     if (strcmp(service->address, "-") == 0)
         return ingress == NULL;
-    return strcmp(object_text(ingress, "ip"), service->address) == 0 &&
-           strcmp(object_text(ingress, "ipMode"), "VIP") == 0 &&
+    return object_is(ingress, "ip", service->address) && object_is(ingress, "ipMode", "VIP") &&
            json_array_size(object_at(service->live, "status.loadBalancer.ingress")) == 1;
 }
 

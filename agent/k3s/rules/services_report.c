@@ -50,8 +50,7 @@ void service_find_requested_address(const json_t *live, char address[ADDR_TEXT])
             parse_first_ipv4(object_text(service_ingress(live), "ip"), address))
             return;
     }
-    if (service_sharing_key(live)[0] != '\0' &&
-        strcmp(object_text(service_ingress(live), "ipMode"), "VIP") == 0 &&
+    if (service_sharing_key(live)[0] != '\0' && object_is(service_ingress(live), "ipMode", "VIP") &&
         parse_first_ipv4(object_text(service_ingress(live), "ip"), address))
         return;
     snprintf(address, ADDR_TEXT, "-");
@@ -60,9 +59,8 @@ void service_find_requested_address(const json_t *live, char address[ADDR_TEXT])
 void service_format_port(const json_t *port, char text[SERVICE_PORT_TEXT])
 {
     const char *protocol = object_text_or(port, "protocol", "tcp");
-    size_t len =
-        (size_t)snprintf(text, SERVICE_PORT_TEXT, "%.8s/%ld",
-                         protocol, object_number(port, "port", 0));
+    size_t len = (size_t)snprintf(text, SERVICE_PORT_TEXT, "%.8s/%ld", protocol,
+                                  object_number(port, "port", 0));
 
     for (size_t i = 0; i < len; i++)
         text[i] = (char)tolower((unsigned char)text[i]);
@@ -133,7 +131,7 @@ static size_t collect_endpoints(const struct services *services, const struct se
     json_object_foreach(services->slices, key, slice)
     {
         long number = find_target_port(slice, port);
-        if (number == 0 || strcmp(object_text(slice, "service"), owner) != 0)
+        if (number == 0 || !object_is(slice, "service", owner))
             continue;
         json_array_foreach(json_object_get(slice, "ready"), at, pod)
         {

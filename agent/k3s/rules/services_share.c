@@ -19,7 +19,7 @@ const char *service_sharing_key(const json_t *live)
 
 bool service_is_local(const json_t *live)
 {
-    return strcmp(object_text(live, "spec.externalTrafficPolicy"), "Local") == 0;
+    return object_is(live, "spec.externalTrafficPolicy", "Local");
 }
 
 static bool have_common_port(const json_t *a, const json_t *b)
@@ -46,8 +46,7 @@ static bool may_share(const json_t *a, const json_t *b)
 {
     return strcmp(service_sharing_key(a), service_sharing_key(b)) == 0 && !have_common_port(a, b) &&
            ((!service_is_local(a) && !service_is_local(b)) ||
-            (strcmp(object_text(a, "metadata.namespace"), object_text(b, "metadata.namespace")) ==
-                 0 &&
+            (strcmp(object_namespace(a), object_namespace(b)) == 0 &&
              json_equal(object_at(a, "spec.selector"), object_at(b, "spec.selector"))));
 }
 

@@ -314,7 +314,9 @@ static bool decrypt_generated(struct job *job, json_t *data)
 
     json_object_foreach_safe(data, next, name, value)
     {
-        char *text = job->outcome == OUTCOME_DECRYPTED ? document_decode(json_string_value(value), NULL) : NULL;
+        char *text = job->outcome == OUTCOME_DECRYPTED
+                         ? document_decode(json_string_value(value), NULL)
+                         : NULL;
         json_t *plain = NULL;
         if (dotenv && strncmp(name, DOTENV_METADATA, strlen(DOTENV_METADATA)) == 0) {
             json_object_del(data, name);
@@ -372,7 +374,7 @@ static void report_outcome(const struct job *job, const char *kind, const char *
 static void leave_out(const struct job *job, const json_t *document)
 {
     const char *kind = object_text(document, "kind");
-    const char *name = object_text(document, "metadata.name");
+    const char *name = object_name(document);
     struct plan *plan = job->walk->plan;
 
     if (json_object_set_new(object_ensure(plan->sealed, kind), name, json_true()) != 0)
@@ -384,7 +386,7 @@ static void leave_out(const struct job *job, const json_t *document)
 /* A SopsSecret is for sops-secrets-operator, which decrypts it in the cluster. */
 static bool is_exempt(const json_t *document)
 {
-    return strcmp(object_text(document, "kind"), "SopsSecret") == 0 ||
+    return object_is(document, "kind", "SopsSecret") ||
            object_has_mark(document, OBJECT_FLUX "decrypt", "disabled");
 }
 
@@ -392,13 +394,13 @@ enum walk_decryption walk_decrypt(const struct walk *walk, json_t *document, con
 {
     const json_t *kustomization = walk->plan->sets[walk->set].document;
     const char *mac = object_text(document, "sops.mac");
-    bool asked = strcmp(object_text(kustomization, "spec.decryption.provider"), "sops") == 0;
+    bool asked = object_is(kustomization, "spec.decryption.provider", "sops");
     struct job job = {walk, source, .enabled = asked || kustomization == NULL};
 
     if (is_exempt(document))
         return WALK_PLAIN;
     if (flux_part(document) != FLUX_SEALED) {
-        if (!job.enabled || strcmp(object_text(document, "kind"), "Secret") != 0 ||
+        if (!job.enabled || !object_is(document, "kind", "Secret") ||
             !decrypt_generated(&job, json_object_get(document, "data")))
             return WALK_PLAIN;
     } else if (!is_ciphertext(mac)) {

@@ -322,7 +322,7 @@ static int decrypt_documents(struct decryption *d, json_t *documents, const json
     size_t at;
 
     d->only_encrypted = json_is_true(json_object_get(metadata, "mac_only_encrypted")) ||
-                        strcmp(object_text(metadata, "mac_only_encrypted"), "true") == 0;
+                        object_is(metadata, "mac_only_encrypted", "true");
     if (d->hash == NULL || EVP_DigestInit_ex(d->hash, EVP_sha512(), NULL) != 1 ||
         EVP_DigestUpdate(d->hash, marker, d->only_encrypted ? sizeof marker : 0) != 1)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));

@@ -95,10 +95,10 @@ static bool is_set(const json_t *value, const char *path, const char *harmless)
 /* valuesFiles work for a chart that lies in this repository. MetalLB's chart is not installed. */
 static bool is_exception(const struct unsupported *feature, const json_t *document)
 {
-    if (strcmp(object_text(document, "spec.chart.spec.chart"), "metallb") == 0)
+    if (object_is(document, "spec.chart.spec.chart", "metallb"))
         return true;
     return text_ends_with(feature->field, ".valuesFiles") &&
-           strcmp(object_text(document, "spec.chart.spec.sourceRef.kind"), "GitRepository") == 0;
+           object_is(document, "spec.chart.spec.sourceRef.kind", "GitRepository");
 }
 
 const struct unsupported *unsupported_next(const json_t *document, size_t *cursor)
@@ -106,7 +106,7 @@ const struct unsupported *unsupported_next(const json_t *document, size_t *curso
     while (*cursor < sizeof features / sizeof features[0]) {
         const struct unsupported *feature = &features[(*cursor)++];
         if (object_in_group(object_text(document, "apiVersion"), feature->group) &&
-            (feature->kind == NULL || strcmp(object_text(document, "kind"), feature->kind) == 0) &&
+            (feature->kind == NULL || object_is(document, "kind", feature->kind)) &&
             is_set(document, feature->field, feature->harmless) && !is_exception(feature, document))
             return feature;
     }
