@@ -14,6 +14,7 @@
 #include "agent/k3s/manifest/os_digest.h"
 #include "agent/k3s/manifest/locate.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
 
 #define TIMEOUT_MS 60000 /* for Git, and for kustomize per folder */
 #define TREE RENDER_TREE
@@ -123,25 +124,13 @@ bool render_is_behind(const struct render *render, const char *other, const char
     return true;
 }
 
-static void remove_files(const char *folder)
-{
-    DIR *dir = opendir(folder);
-    struct dirent *entry;
-
-    while (dir != NULL && (entry = readdir(dir)) != NULL)
-        unlinkat(dirfd(dir), entry->d_name, 0); /* fails harmlessly for "." and ".." */
-    if (dir != NULL)
-        closedir(dir);
-}
-
 void render_close(struct render *render)
 {
     char cached[PATH_MAX_BYTES], next[PATH_MAX_BYTES];
 
     format_path(render, CACHE, "", cached);
     format_path(render, NEXT_CACHE, "", next);
-    remove_files(cached);
-    if (rmdir(cached) == 0)
+    if (os_folder_remove(cached, NULL) == ERR_NONE)
         rename(next, cached);
 }
 
