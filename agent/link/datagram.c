@@ -7,8 +7,9 @@
 #include "agent/sys/os_clock.h"
 #include "proto/wire/codec.h"
 
-#define UDP_OVERHEAD 28 /* IPv4 and UDP headers: counted as sent */
-#define ROUNDS_MAX 8    /* batches per wakeup, so that other work does not starve */
+#define UDP_OVERHEAD 28   /* IPv4 and UDP headers: counted as sent */
+#define DATAGRAMS_MAX 128 /* read per wakeup, so that other work does not starve */
+#define ROUNDS_MAX 8      /* steps of the channel per wakeup */
 
 static bool is_lease(uint8_t type)
 {
@@ -114,27 +115,22 @@ static void handle_datagram(struct wire *wire, const struct os_udp_datagram *dat
 
 static void receive_datagrams(struct wire *wire)
 {
-    struct os_udp_datagram batch[OS_UDP_BATCH];
+    struct os_udp_datagram datagram;
 
-    for (int round = 0; round < ROUNDS_MAX; round++) {
-        size_t count = os_udp_receive(wire->udp, batch);
-        for (size_t i = 0; i < count; i++) {
-            switch (envelope_kind(batch[i].data, batch[i].len)) {
-            case ENVELOPE_JOIN_REQUEST:
-            case ENVELOPE_JOIN_REPLY:
-            case ENVELOPE_KNOCK:
-            case ENVELOPE_KNOCK_REPLY:
-            case ENVELOPE_INTRODUCE:
-            case ENVELOPE_NOTICE:
-                wire->watcher.unknown_peer(wire->watcher.context, &batch[i]);
-                break;
-            default:
-                if (wire->self->node != NULL && !wire->self->revoked)
-                    handle_datagram(wire, &batch[i]);
-            }
-        }
-        if (count < OS_UDP_BATCH)
+    for (int i = 0; i < DATAGRAMS_MAX && os_udp_receive(wire->udp, &datagram); i++) {
+        switch (envelope_kind(datagram.data, datagram.len)) {
+        case ENVELOPE_JOIN_REQUEST:
+        case ENVELOPE_JOIN_REPLY:
+        case ENVELOPE_KNOCK:
+        case ENVELOPE_KNOCK_REPLY:
+        case ENVELOPE_INTRODUCE:
+        case ENVELOPE_NOTICE:
+            wire->watcher.unknown_peer(wire->watcher.context, &datagram);
             break;
+        default:
+            if (wire->self->node != NULL && !wire->self->revoked)
+                handle_datagram(wire, &datagram);
+        }
     }
 }
 

@@ -111,29 +111,20 @@ int os_unix_listen(const char *path, unsigned mode, int *fd, struct err *err)
     return ERR_NONE;
 }
 
-size_t os_udp_receive(int fd, struct os_udp_datagram batch[OS_UDP_BATCH])
+bool os_udp_receive(int fd, struct os_udp_datagram *datagram)
 {
-    struct mmsghdr headers[OS_UDP_BATCH];
-    struct iovec parts[OS_UDP_BATCH];
-    union os_sockaddr senders[OS_UDP_BATCH];
-    int count;
+    union os_sockaddr sender = {0};
+    socklen_t size = sizeof sender;
+    ssize_t n;
 
-    memset(headers, 0, sizeof headers);
-    for (size_t i = 0; i < OS_UDP_BATCH; i++) {
-        parts[i] = (struct iovec){.iov_base = batch[i].data, .iov_len = sizeof batch[i].data};
-        headers[i].msg_hdr.msg_iov = &parts[i];
-        headers[i].msg_hdr.msg_iovlen = 1;
-        headers[i].msg_hdr.msg_name = &senders[i];
-        headers[i].msg_hdr.msg_namelen = sizeof senders[i];
-    }
     do
-        count = recvmmsg(fd, headers, OS_UDP_BATCH, MSG_DONTWAIT, NULL);
-    while (count < 0 && errno == EINTR);
-    for (int i = 0; i < count; i++) {
-        from_sockaddr(&senders[i], &batch[i].from);
-        batch[i].len = headers[i].msg_len;
-    }
-    return count > 0 ? (size_t)count : 0;
+        n = recvfrom(fd, datagram->data, sizeof datagram->data, MSG_DONTWAIT, &sender.any, &size);
+    while (n < 0 && errno == EINTR);
+    if (n < 0)
+        return false;
+    from_sockaddr(&sender, &datagram->from);
+    datagram->len = (size_t)n;
+    return true;
 }
 
 int os_udp_send(int fd, const struct addr *to, const uint8_t *data, size_t len)

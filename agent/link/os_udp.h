@@ -1,15 +1,14 @@
-/* The agents' datagram socket: non-blocking, many datagrams a call. */
+/* The agents' datagram socket, which never blocks. */
 #ifndef COVEY_LINK_OS_UDP_H
 #define COVEY_LINK_OS_UDP_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 #include "proto/wire/msg.h"
-
-#define OS_UDP_BATCH 16 /* datagrams of one os_udp_receive */
 
 struct os_udp_datagram {
     struct addr from;
@@ -21,8 +20,7 @@ struct os_udp_datagram {
  * *fd, to be closed by the caller. Errors: ERR_EXISTS (the port is taken), ERR_IO. */
 int os_udp_open(const struct addr *listen, int *fd, struct err *err);
 
-/* Takes what waits, at most OS_UDP_BATCH; 0 when nothing does. */
-size_t os_udp_receive(int fd, struct os_udp_datagram batch[OS_UDP_BATCH]);
+bool os_udp_receive(int fd, struct os_udp_datagram *datagram); /* false: none waits */
 
 /* ERR_BUSY (the queue is full), ERR_UNREACHABLE (no route), ERR_IO. A datagram that is not sent is
  * like one that was lost: the protocols live with it. */
