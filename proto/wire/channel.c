@@ -147,6 +147,13 @@ const struct epoch *channel_epoch_of(const struct channel *ch, uint32_t number)
     return NULL;
 }
 
+static void forget_traffic_keys(struct peer *p)
+{
+    keys_wipe(p->next.keys, sizeof p->next.keys);
+    keys_wipe(p->current.keys, sizeof p->current.keys);
+    keys_wipe(p->previous.keys, sizeof p->previous.keys);
+}
+
 int channel_set_epochs(struct channel *ch, const struct keys_epoch *epochs, size_t count)
 {
     if (count > CHANNEL_EPOCHS)
@@ -159,6 +166,8 @@ int channel_set_epochs(struct channel *ch, const struct keys_epoch *epochs, size
                 return ERR_INVALID;
     }
     keys_wipe(ch->epochs, sizeof ch->epochs);
+    for (size_t i = 0; i < ch->peer_count; i++) /* a number may have another secret now */
+        forget_traffic_keys(ch->peers[i]);
     ch->epoch = 0;
     for (size_t i = 0; i < count; i++) {
         ch->epochs[i].number = epochs[i].number;
@@ -198,23 +207,25 @@ void channel_peer_has(struct channel *ch, mono_t now, node_id id, uint32_t epoch
     channel_flush(ch, p, now, &p->addr, out);
 }
 
-void channel_traffic_key(const struct session *s, const struct epoch *epoch, bool by_initiator,
-                         uint8_t key[ENVELOPE_KEY])
+const uint8_t *channel_traffic_key(struct session *s, const struct epoch *epoch, bool by_initiator)
 {
+    struct traffic_key *key = &s->keys[by_initiator];
+    uint32_t number = epoch != NULL ? epoch->number : 0;
     uint8_t fields[4 + KEYS_EPOCH_SECRET + 1];
-    uint8_t *at;
+    uint8_t *at = fields;
 
     static_assert(ENVELOPE_KEY == KEYS_DERIVED, "a derived key seals");
-    if (epoch == NULL) {
-        put_uint(fields, by_initiator, 1);
-        keys_derive(s->secret, "covey keys 1", fields, 1, key);
-        return;
-    }
-    at = put_uint(fields, epoch->number, 4);
-    at = put_bytes(at, epoch->secret, KEYS_EPOCH_SECRET);
-    put_uint(at, by_initiator, 1);
-    keys_derive(s->secret, "covey data 1", fields, sizeof fields, key);
+    if (key->valid && key->epoch == number)
+        return key->bytes;
+    if (epoch != NULL)
+        at = put_bytes(put_uint(at, number, 4), epoch->secret, KEYS_EPOCH_SECRET);
+    at = put_uint(at, by_initiator, 1);
+    keys_derive(s->secret, epoch != NULL ? "covey data 1" : "covey keys 1", fields,
+                (size_t)(at - fields), key->bytes);
     keys_wipe(fields, sizeof fields);
+    key->valid = true;
+    key->epoch = number;
+    return key->bytes;
 }
 
 void channel_handshake_key(const struct peer *p, const char *label, node_id from, node_id to,
@@ -246,7 +257,6 @@ void channel_send_data(struct channel *ch, struct peer *p, mono_t now, const str
         .tag = s->tag,
         .sender = ch->identity.id,
     };
-    uint8_t key[ENVELOPE_KEY];
 
     assert(s->valid && s->version != 0);
     if (out->count == CHANNEL_OUT_MAX || s->sent == UINT64_MAX)
@@ -259,9 +269,7 @@ void channel_send_data(struct channel *ch, struct peer *p, mono_t now, const str
     e.counter = ++s->sent;
     d = &out->datagrams[out->count++];
     d->to = *at;
-    channel_traffic_key(s, epoch, s->initiator, key);
-    d->len = envelope_seal(&e, key, body, len, d->bytes);
-    keys_wipe(key, sizeof key);
+    d->len = envelope_seal(&e, channel_traffic_key(s, epoch, s->initiator), body, len, d->bytes);
     if (p->unanswered++ == 0)
         p->silent_since = now;
 }

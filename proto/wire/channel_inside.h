@@ -8,6 +8,12 @@
 #define PAST_BOOTS 4  /* superseded boots of a peer that are remembered */
 #define HELLO_BOOTS 4 /* whose HELLOs are remembered */
 
+struct traffic_key { /* the last one derived for a direction */
+    bool valid;
+    uint32_t epoch;
+    uint8_t bytes[ENVELOPE_KEY];
+};
+
 struct session {
     bool valid;
     bool initiator; /* of its handshake was this node */
@@ -18,6 +24,7 @@ struct session {
     uint64_t boot; /* of the peer */
     uint64_t sent; /* last counter used */
     uint8_t secret[KEYS_DERIVED];
+    struct traffic_key keys[2]; /* of the responder's datagrams, and of the initiator's */
     struct replay replay;
 };
 
@@ -102,9 +109,9 @@ const struct epoch *channel_epoch_of(const struct channel *ch, uint32_t number);
 /* The newest epoch that both have; NULL: there is none. */
 const struct epoch *channel_common_epoch(const struct channel *ch, const struct peer *p);
 
-/* The key of a session for one direction; @epoch NULL: of traffic about keys. */
-void channel_traffic_key(const struct session *s, const struct epoch *epoch, bool by_initiator,
-                         uint8_t key[ENVELOPE_KEY]);
+/* The key of a session for one direction; @epoch NULL: of traffic about keys. Valid until the
+ * next call for @s. */
+const uint8_t *channel_traffic_key(struct session *s, const struct epoch *epoch, bool by_initiator);
 
 /* The key of a HELLO or ACCEPT; @answered is the boot of the receiver, 0 in a HELLO. */
 void channel_handshake_key(const struct peer *p, const char *label, node_id from, node_id to,

@@ -262,10 +262,8 @@ static enum wire_reason open_data(struct channel *ch, struct peer *p, struct ses
                                   struct channel_out *out)
 {
     const struct epoch *epoch = channel_epoch_of(ch, e->epoch);
-    uint8_t key[ENVELOPE_KEY];
     size_t body_len;
     bool newest = s != &p->previous && e->counter > s->replay.highest;
-    bool opened;
 
     if (e->version != s->version)
         return WIRE_VERSION;
@@ -273,10 +271,8 @@ static enum wire_reason open_data(struct channel *ch, struct peer *p, struct ses
         return WIRE_UNKNOWN_EPOCH;
     if (!replay_fresh(&s->replay, e->counter))
         return WIRE_REPLAY;
-    channel_traffic_key(s, epoch, !s->initiator, key);
-    opened = envelope_open(e, key, datagram, len, ch->body, &body_len);
-    keys_wipe(key, sizeof key);
-    if (!opened)
+    if (!envelope_open(e, channel_traffic_key(s, epoch, !s->initiator), datagram, len, ch->body,
+                       &body_len))
         return WIRE_AUTHENTICATION;
     replay_mark(&s->replay, e->counter);
     heard(p, now, source, newest, in);
@@ -295,9 +291,7 @@ static enum wire_reason open_first(struct channel *ch, struct peer *p, mono_t no
 {
     const struct epoch *epoch = channel_epoch_of(ch, e->epoch);
     struct session s;
-    uint8_t key[ENVELOPE_KEY];
     size_t body_len;
-    bool opened;
 
     if (e->responder > p->number)
         return WIRE_UNKNOWN_SESSION;
@@ -306,11 +300,9 @@ static enum wire_reason open_first(struct channel *ch, struct peer *p, mono_t no
     if (epoch == NULL && e->epoch != 0)
         return WIRE_UNKNOWN_EPOCH;
     make_session(ch, p, false, e->version, e->boot, e->initiator, e->responder, &s);
-    channel_traffic_key(&s, epoch, true, key);
-    opened = s.tag == e->tag && replay_fresh(&s.replay, e->counter) &&
-             envelope_open(e, key, datagram, len, ch->body, &body_len);
-    keys_wipe(key, sizeof key);
-    if (!opened) {
+    if (s.tag != e->tag || !replay_fresh(&s.replay, e->counter) ||
+        !envelope_open(e, channel_traffic_key(&s, epoch, true), datagram, len, ch->body,
+                       &body_len)) {
         drop_session(&s);
         return WIRE_AUTHENTICATION;
     }

@@ -549,6 +549,23 @@ static enum wire_reason carry(struct side *from, struct side *to, int64_t now)
 }
 
 /* A new epoch is used towards a peer when that has it, so that nothing is ever lost. */
+static void test_epoch_secret_replaced(void **state)
+{
+    struct keys_epoch other = {.number = 1, .secret = {0x11}};
+    struct side a = make_side(1, 101), b = make_side(2, 202);
+
+    (void)state;
+    meet(&a, &b);
+    converse(&a, &b, 0);
+    assert_int_equal(channel_set_epochs(b.ch, &other, 1), ERR_NONE);
+    seal(&a, 1, &b, "under the old secret");
+    assert_int_equal(carry(&a, &b, 1), WIRE_AUTHENTICATION);
+    assert_int_equal(channel_set_epochs(a.ch, &other, 1), ERR_NONE);
+    seal(&a, 2, &b, "under the new one");
+    assert_int_equal(carry(&a, &b, 2), WIRE_OK);
+    stop(&a, &b);
+}
+
 static void test_epochs(void **state)
 {
     struct side a = make_side(1, 101), b = make_side(2, 202);
@@ -998,6 +1015,7 @@ int main(void)
         cmocka_unit_test(test_hello_flood),
         cmocka_unit_test(test_hello_flood_leaves_a_way),
         cmocka_unit_test(test_clone),
+        cmocka_unit_test(test_epoch_secret_replaced),
         cmocka_unit_test(test_epochs),
         cmocka_unit_test(test_epochs_apart),
         cmocka_unit_test(test_epochs_refused),
