@@ -411,6 +411,21 @@ static void settle(struct node *node)
     hand_on(node);
 }
 
+static void run_work(struct node *node, const struct node_event *event)
+{
+    size_t effects;
+    bool was_idle;
+
+    if (event->type == NODE_TIMER) {
+        data_tick(&node->data);
+        work_tick(&node->work);
+    }
+    effects = node->outbox.count;
+    was_idle = !node_has_pending_work(node);
+    settle(node);
+    node_begin_rest(node, was_idle && node->outbox.count == effects);
+}
+
 int node_step(struct node *node, mono_t now, const struct node_event *event, struct node_out *out)
 {
     node->core.now = mono_max(node->core.now, now);
@@ -427,10 +442,9 @@ int node_step(struct node *node, mono_t now, const struct node_event *event, str
         flock_tick(&node->flock);
         hand_on(node);
         addresses_tick(&node->addresses);
-        data_tick(&node->data);
-        work_tick(&node->work);
     }
-    settle(node);
+    if (!node_stays_at_rest(node, event))
+        run_work(node, event);
     out->effects = node->outbox.effects;
     out->count = node->outbox.count;
     return node->outbox.no_memory ? ERR_NOMEM : ERR_NONE;
@@ -438,11 +452,9 @@ int node_step(struct node *node, mono_t now, const struct node_event *event, str
 
 mono_t node_deadline(const struct node *node)
 {
-    mono_t next = mono_min(flock_deadline(&node->flock), commits_deadline(&node->commits));
+    mono_t next = mono_min(flock_deadline(&node->flock), addresses_deadline(&node->addresses));
 
-    next = mono_min(next, addresses_deadline(&node->addresses));
-    next = mono_min(next, data_deadline(&node->data));
-    return mono_min(next, work_deadline(&node->work));
+    return mono_min(next, node_work_deadline(node));
 }
 
 bool node_needed(const struct node *node, mono_t now)
