@@ -21,7 +21,6 @@ static const struct schema_field metadata_fields[] = {
 };
 
 static const struct schema_table metadata_table = {
-    .help = "the object's name and labels",
     .size = sizeof(struct kind_metadata),
     .fields = metadata_fields,
 };
@@ -68,7 +67,6 @@ static const struct schema_field cluster_node_fields[] = {
 };
 
 static const struct schema_table cluster_node_table = {
-    .help = "a node and its labels",
     .size = sizeof(struct desired_node),
     .fields = cluster_node_fields,
 };
@@ -97,7 +95,6 @@ static const struct schema_field sync_app_fields[] = {
 };
 
 static const struct schema_table sync_app_table = {
-    .help = "an app with its own drift policy",
     .size = sizeof(struct kind_sync_app),
     .fields = sync_app_fields,
 };
@@ -154,7 +151,6 @@ static const struct schema_field sync_fields[] = {
 };
 
 static const struct schema_table sync_table = {
-    .help = "how commits are applied",
     .size = sizeof(struct kind_sync),
     .fields = sync_fields,
     .implied = true,
@@ -192,7 +188,6 @@ static const struct schema_field defaults_fields[] = {
 };
 
 static const struct schema_table defaults_table = {
-    .help = "default settings for all workloads",
     .size = sizeof(struct kind_defaults),
     .fields = defaults_fields,
     .implied = true,
@@ -266,7 +261,6 @@ static const struct schema_field cluster_spec_fields[] = {
 };
 
 const struct schema_table kind_cluster_table = {
-    .help = "cluster-wide settings",
     .size = sizeof(struct kind_cluster),
     .fields = cluster_spec_fields,
 };
@@ -312,7 +306,6 @@ static const struct schema_field vip_port_fields[] = {
 };
 
 static const struct schema_table vip_port_table = {
-    .help = "a port of the virtual IP and its target",
     .size = sizeof(struct kind_vip_port),
     .fields = vip_port_fields,
 };
@@ -340,7 +333,6 @@ static const struct schema_field vip_spec_fields[] = {
 };
 
 const struct schema_table kind_vip_table = {
-    .help = "a virtual IP, which one node holds at a time",
     .size = sizeof(struct kind_vip),
     .fields = vip_spec_fields,
 };

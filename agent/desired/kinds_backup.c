@@ -25,7 +25,6 @@ static const struct schema_field restore_fields[] = {
 };
 
 static const struct schema_table restore_table = {
-    .help = "turns a dump into a new data folder, before the workload starts on that folder",
     .size = sizeof(struct kind_hook),
     .fields = restore_fields,
 };
@@ -62,7 +61,6 @@ static const struct schema_field verify_fields[] = {
 };
 
 static const struct schema_table verify_table = {
-    .help = "restores the newest copy into a scratch folder and checks it there",
     .size = sizeof(struct kind_verify),
     .fields = verify_fields,
 };
@@ -149,7 +147,6 @@ static const struct schema_field backup_fields[] = {
 };
 
 const struct schema_table kind_backup_table = {
-    .help = "regular copies of the workload's data on another node",
     .size = sizeof(struct kind_backup),
     .fields = backup_fields,
 };

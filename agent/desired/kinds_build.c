@@ -79,7 +79,6 @@ static const struct schema_field env_fields[] = {
 };
 
 static const struct schema_table env_table = {
-    .help = "an environment variable of the build",
     .size = sizeof(struct kind_env),
     .fields = env_fields,
 };
@@ -139,7 +138,6 @@ static const struct schema_field build_fields[] = {
 };
 
 const struct schema_table kind_build_table = {
-    .help = "how to build the program from a folder of the repository",
     .size = sizeof(struct kind_build),
     .fields = build_fields,
 };
@@ -163,7 +161,6 @@ static const struct schema_field file_fields[] = {
 };
 
 static const struct schema_table file_table = {
-    .help = "the file for one architecture",
     .size = sizeof(struct kind_download_file),
     .fields = file_fields,
 };
@@ -212,7 +209,6 @@ static const struct schema_field download_fields[] = {
 };
 
 const struct schema_table kind_download_table = {
-    .help = "a published file or archive",
     .size = sizeof(struct kind_download),
     .fields = download_fields,
 };

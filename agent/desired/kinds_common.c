@@ -26,7 +26,6 @@ static const struct schema_field env_fields[] = {
 };
 
 static const struct schema_table env_table = {
-    .help = "an environment variable",
     .size = sizeof(struct kind_env),
     .fields = env_fields,
 };
@@ -42,7 +41,6 @@ static const struct schema_field secret_ref_fields[] = {
 };
 
 static const struct schema_table secret_ref_table = {
-    .help = "a reference to a secret",
     .size = sizeof(struct kind_secret_ref),
     .fields = secret_ref_fields,
 };
@@ -63,7 +61,6 @@ static const struct schema_field env_from_fields[] = {
 };
 
 static const struct schema_table env_from_table = {
-    .help = "a source of environment variables",
     .size = sizeof(struct kind_env_from),
     .fields = env_from_fields,
 };
@@ -113,7 +110,6 @@ static const struct schema_field file_fields[] = {
 };
 
 static const struct schema_table file_table = {
-    .help = "a file that is written for the program",
     .size = sizeof(struct kind_file),
     .fields = file_fields,
 };

@@ -25,7 +25,6 @@ static const struct schema_field service_fields[] = {
 };
 
 static const struct schema_table service_table = {
-    .help = "a port of a workload",
     .size = sizeof(struct kind_service),
     .fields = service_fields,
 };
@@ -70,7 +69,6 @@ static const struct schema_field forward_fields[] = {
 };
 
 static const struct schema_table forward_table = {
-    .help = "forward authentication",
     .size = sizeof(struct kind_forward),
     .fields = forward_fields,
 };
@@ -110,7 +108,6 @@ static const struct schema_field auth_fields[] = {
 };
 
 static const struct schema_table auth_table = {
-    .help = "authentication by a password or a sign-in",
     .size = sizeof(struct kind_auth),
     .fields = auth_fields,
 };
@@ -136,7 +133,6 @@ static const struct schema_field tls_fields[] = {
 };
 
 static const struct schema_table tls_table = {
-    .help = "the certificate for HTTPS",
     .size = sizeof(struct kind_tls),
     .fields = tls_fields,
 };
@@ -209,7 +205,6 @@ static const struct schema_field route_fields[] = {
 };
 
 const struct schema_table kind_route_table = {
-    .help = "routes HTTP requests for a host name to a workload",
     .size = sizeof(struct kind_route),
     .fields = route_fields,
 };
@@ -294,7 +289,6 @@ static const struct schema_field dns_fields[] = {
 };
 
 static const struct schema_table dns_table = {
-    .help = "the DNS-01 challenge",
     .size = sizeof(struct desired_acme_dns),
     .fields = dns_fields,
 };
@@ -325,7 +319,6 @@ static const struct schema_field acme_fields[] = {
 };
 
 static const struct schema_table acme_table = {
-    .help = "an ACME server, such as Let's Encrypt",
     .size = sizeof(struct desired_acme),
     .fields = acme_fields,
 };
@@ -355,7 +348,6 @@ static const struct schema_field certificates_fields[] = {
 };
 
 const struct schema_table kind_certificates_table = {
-    .help = "automatic certificates",
     .size = sizeof(struct desired_certificates),
     .fields = certificates_fields,
     .implied = true,
@@ -427,7 +419,6 @@ static const struct schema_field k3s_fields[] = {
 };
 
 const struct schema_table kind_k3s_table = {
-    .help = "k3s on the cluster's nodes",
     .size = sizeof(struct kind_k3s),
     .fields = k3s_fields,
 };
@@ -452,7 +443,6 @@ static const struct schema_field recipient_fields[] = {
 };
 
 static const struct schema_table recipient_table = {
-    .help = "a node that can decrypt the values",
     .size = sizeof(struct desired_recipient),
     .fields = recipient_fields,
 };
@@ -479,8 +469,6 @@ static const struct schema_field secret_fields[] = {
 };
 
 const struct schema_table kind_secret_table = {
-    .help =
-        "encrypted values that only selected nodes can decrypt; created by agentctl secret seal",
     .size = sizeof(struct kind_secret),
     .fields = secret_fields,
 };

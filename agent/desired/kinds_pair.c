@@ -21,7 +21,6 @@ static const struct schema_field hook_fields[] = {
 };
 
 static const struct schema_table hook_table = {
-    .help = "a program that must exit with 0; its last line of output is shown in the status",
     .size = sizeof(struct kind_hook),
     .fields = hook_fields,
 };
@@ -63,7 +62,6 @@ static const struct schema_field pair_fields[] = {
 };
 
 const struct schema_table kind_pair_table = {
-    .help = "a primary and a standby on two nodes, of which either may fail",
     .size = sizeof(struct kind_pair),
     .fields = pair_fields,
 };

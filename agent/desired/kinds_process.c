@@ -34,7 +34,6 @@ static const struct schema_field limits_fields[] = {
 };
 
 static const struct schema_table limits_table = {
-    .help = "the most that an instance may use",
     .size = sizeof(struct kind_limits),
     .fields = limits_fields,
     .implied = true,
@@ -55,7 +54,6 @@ static const struct schema_field requests_fields[] = {
 };
 
 static const struct schema_table requests_table = {
-    .help = "memory and CPU reserved for an instance",
     .size = sizeof(struct kind_requests),
     .fields = requests_fields,
     .implied = true,
@@ -78,7 +76,6 @@ static const struct schema_field resources_fields[] = {
 };
 
 const struct schema_table kind_resources_table = {
-    .help = "resource requests and limits of an instance",
     .size = sizeof(struct kind_resources),
     .fields = resources_fields,
     .implied = true,
@@ -96,7 +93,6 @@ static const struct schema_field capabilities_fields[] = {
 };
 
 static const struct schema_table capabilities_table = {
-    .help = "Linux capabilities",
     .size = sizeof(struct kind_capabilities),
     .fields = capabilities_fields,
     .implied = true,
@@ -114,7 +110,6 @@ static const struct schema_field seccomp_fields[] = {
 };
 
 static const struct schema_table seccomp_table = {
-    .help = "seccomp filter for the program's system calls",
     .size = sizeof(struct kind_seccomp),
     .fields = seccomp_fields,
     .implied = true,
@@ -162,7 +157,6 @@ static const struct schema_field security_fields[] = {
 };
 
 const struct schema_table kind_security_table = {
-    .help = "sandbox settings and privileges of the program",
     .size = sizeof(struct kind_security),
     .fields = security_fields,
     .implied = true,
@@ -180,7 +174,6 @@ static const struct schema_field hook_exec_fields[] = {
 };
 
 const struct schema_table kind_hook_exec_table = {
-    .help = "a program that must exit with code 0",
     .size = sizeof(struct kind_exec),
     .fields = hook_exec_fields,
 };
@@ -203,7 +196,6 @@ static const struct schema_field hook_fields[] = {
 };
 
 static const struct schema_table hook_table = {
-    .help = "a hook that runs before the program starts or after it exits",
     .size = sizeof(struct kind_hook),
     .fields = hook_fields,
 };
@@ -239,7 +231,6 @@ static const struct schema_field lifecycle_fields[] = {
 };
 
 const struct schema_table kind_lifecycle_table = {
-    .help = "hooks that run before the program starts and after it exits",
     .size = sizeof(struct kind_lifecycle),
     .fields = lifecycle_fields,
     .implied = true,
@@ -261,7 +252,6 @@ static const struct schema_field logs_fields[] = {
 };
 
 const struct schema_table kind_logs_table = {
-    .help = "log rotation and retention",
     .size = sizeof(struct kind_logs),
     .fields = logs_fields,
     .implied = true,
@@ -296,7 +286,6 @@ static const struct schema_field strategy_fields[] = {
 };
 
 const struct schema_table kind_strategy_table = {
-    .help = "how a new version replaces the old one",
     .size = sizeof(struct kind_strategy),
     .fields = strategy_fields,
     .implied = true,

@@ -47,7 +47,6 @@ static const struct schema_field port_fields[] = {
 };
 
 static const struct schema_table port_table = {
-    .help = "a port that the workload listens on",
     .size = sizeof(struct kind_port),
     .fields = port_fields,
 };
@@ -73,7 +72,6 @@ static const struct schema_field http_fields[] = {
 };
 
 static const struct schema_table http_table = {
-    .help = "an HTTP GET that must return status 200 to 399",
     .size = sizeof(struct kind_http),
     .fields = http_fields,
 };
@@ -88,7 +86,6 @@ static const struct schema_field tcp_fields[] = {
 };
 
 static const struct schema_table tcp_table = {
-    .help = "a TCP connection that must succeed",
     .size = sizeof(struct kind_tcp),
     .fields = tcp_fields,
 };
@@ -105,7 +102,6 @@ static const struct schema_field exec_fields[] = {
 };
 
 const struct schema_table kind_exec_table = {
-    .help = "a program that must exit with code 0",
     .size = sizeof(struct kind_exec),
     .fields = exec_fields,
 };
@@ -164,7 +160,6 @@ static const struct schema_field probe_fields[] = {
 };
 
 static const struct schema_table probe_table = {
-    .help = "a health check: httpGet, tcpSocket or exec",
     .size = sizeof(struct kind_probe),
     .fields = probe_fields,
 };
@@ -215,7 +210,6 @@ static const struct schema_field spread_fields[] = {
 };
 
 static const struct schema_table spread_table = {
-    .help = "how the instances are spread over nodes with a label",
     .size = sizeof(struct kind_spread),
     .fields = spread_fields,
 };
@@ -310,7 +304,6 @@ static const struct schema_field workload_spec_fields[] = {
 };
 
 const struct schema_table kind_workload_table = {
-    .help = "a long-running program",
     .size = sizeof(struct kind_workload),
     .base = &kind_common_table,
     .fields = workload_spec_fields,
@@ -384,7 +377,6 @@ static const struct schema_field cron_spec_fields[] = {
 };
 
 const struct schema_table kind_cron_table = {
-    .help = "a program that runs on a schedule",
     .size = sizeof(struct kind_workload),
     .base = &kind_common_table,
     .fields = cron_spec_fields,

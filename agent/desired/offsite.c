@@ -71,8 +71,6 @@ static const struct schema_field offsite_fields[] = {
 };
 
 const struct schema_table kind_offsite_table = {
-    .help =
-        "regular encrypted backups of the repository, the keys and the data, outside the cluster",
     .size = sizeof(struct desired_offsite),
     .fields = offsite_fields,
 };

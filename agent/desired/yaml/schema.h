@@ -66,7 +66,7 @@ struct schema_field {
 };
 
 struct schema_table {
-    const char *help;
+    const char *help;                  /* of a whole document; a field has its own */
     size_t size;                       /* of the struct that it fills */
     const struct schema_table *base;   /* its fields belong here too, in the same struct; or NULL */
     const struct schema_field *fields; /* ends with a field without a name */
