@@ -380,16 +380,6 @@ static int64_t last_tick(const struct cron *c, int64_t after_s, int64_t until_s)
     return found;
 }
 
-static unsigned count_before(const struct cron *c, int64_t after_s, int64_t tick_s)
-{
-    unsigned count = 0;
-
-    for (int64_t t = cron_next(&c->schedule, &c->zone, after_s);
-         t < tick_s && count < CRON_MISSED_MAX; t = cron_next(&c->schedule, &c->zone, t))
-        count++;
-    return count;
-}
-
 static enum cron_action decide(const struct cron *c, int64_t late_s, bool running)
 {
     if (c->suspended)
@@ -414,7 +404,6 @@ void cron_step(struct cron *c, int64_t now_s, bool running, struct cron_out *out
     if (tick == CRON_NEVER)
         return;
     out->tick_s = tick;
-    out->missed = count_before(c, c->handled_s, tick);
     out->action = decide(c, now_s - tick, running);
     c->handled_s = tick;
 }

@@ -17,7 +17,6 @@
 #define CRON_NEVER INT64_MAX           /* no such tick */
 #define CRON_EVERY_MAX_S (366 * 86400) /* longest @every */
 #define CRON_SEARCH_YEARS 9            /* "0 0 29 2 *" skips 8 years around 2100 */
-#define CRON_MISSED_MAX 100            /* missed ticks are counted up to here */
 
 struct cron_schedule {
     uint64_t minutes; /* bit n: minute n */
@@ -89,8 +88,7 @@ struct cron {
 
 struct cron_out {
     enum cron_action action;
-    int64_t tick_s;  /* the tick that the action is about: the last one that is due */
-    unsigned missed; /* ticks before it that were not dealt with, at most CRON_MISSED_MAX */
+    int64_t tick_s; /* the tick that the action is about: the last one that is due */
 };
 
 /* Deals with the ticks in (handled_s, now_s] and moves handled_s to the last of them. Of several,

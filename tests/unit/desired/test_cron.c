@@ -207,7 +207,6 @@ static void a_year_of_ticks_is_handled_one_by_one(void **state)
         cron_step(&c, now, false, &out);
         assert_int_equal(out.action, CRON_START);
         assert_true(out.tick_s == now);
-        assert_int_equal(out.missed, 0);
         starts++;
     }
     assert_int_equal(starts, 365 * 12);
@@ -223,21 +222,18 @@ static void downtime_runs_the_last_tick_once_within_the_deadline(void **state)
     cron_step(&c, day + 5 * 3600 + 600, false, &out);
     assert_int_equal(out.action, CRON_START);
     assert_true(out.tick_s == day + 5 * 3600);
-    assert_int_equal(out.missed, 4);
     cron_step(&c, day + 5 * 3600 + 601, false, &out);
     assert_int_equal(out.action, CRON_NOTHING);
 
     c.starting_deadline_s = 600;
     cron_step(&c, day + 8 * 3600 + 601, false, &out);
     assert_int_equal(out.action, CRON_LATE);
-    assert_int_equal(out.missed, 2);
     cron_step(&c, day + 9 * 3600 + 600, false, &out);
     assert_int_equal(out.action, CRON_START);
 
     /* Years: the count stops, the answer does not take years. */
     cron_step(&c, at("2036-06-01 00:00:00"), false, &out);
     assert_int_equal(out.action, CRON_START);
-    assert_int_equal(out.missed, CRON_MISSED_MAX);
     /* After a clock was set back its next tick counts. */
     cron_step(&c, day + 60, false, &out);
     assert_int_equal(out.action, CRON_NOTHING);
