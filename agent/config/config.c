@@ -6,11 +6,22 @@
 
 #include "agent/config/config_written.h"
 #include "agent/desired/yaml/formats.h"
+#include "proto/base/text.h"
 
 /* The result and the memory that it lies in. */
 struct owner {
     struct config config;
     struct arena arena;
+};
+
+/* The table has the defaults of numbers and choices. */
+static const struct config defaults = {
+    .interface = "wlan0",
+    .state_dir = "/var/lib/covey",
+    .run_dir = "/run/covey",
+    .hooks = "/etc/covey/hooks.d",
+    .workload_path = "/usr/lib/covey/workloads:/usr/local/bin:/usr/bin:/bin",
+    .kubeconfig = "/etc/rancher/k3s/k3s.yaml",
 };
 
 static const char *or_default(const char *text, const char *normal)
@@ -20,12 +31,9 @@ static const char *or_default(const char *text, const char *normal)
 
 static int fill_join(struct owner *owner, const struct written *w, struct report *report)
 {
-    struct addr *join;
-    size_t count = 0;
+    size_t count = text_list_count(w->join);
+    struct addr *join = arena_array(&owner->arena, count, sizeof *join);
 
-    while (w->join != NULL && w->join[count] != NULL)
-        count++;
-    join = arena_array(&owner->arena, count, sizeof *join);
     if (join == NULL)
         return report_no_memory(report);
     for (size_t i = 0; i < count; i++)
@@ -35,39 +43,22 @@ static int fill_join(struct owner *owner, const struct written *w, struct report
     return 0;
 }
 
-static int fill_remotes(struct owner *owner, const struct written_repository *r,
-                        struct report *report)
-{
-    const struct written_remote *written = r->remotes.items;
-    struct config *c = &owner->config;
-    struct config_remote *remotes = arena_array(&owner->arena, r->remotes.count, sizeof *remotes);
-
-    if (remotes == NULL)
-        return report_no_memory(report);
-    for (size_t i = 0; i < r->remotes.count; i++)
-        remotes[i] = (struct config_remote){
-            .url = written[i].url,
-            .branch = or_default(written[i].branch, c->repository.branch),
-            .key = written[i].key,
-            .known_hosts = written[i].known_hosts,
-            .ca_file = written[i].ca_file,
-        };
-    c->repository.remotes = remotes;
-    c->repository.remote_count = r->remotes.count;
-    c->repository.poll_s = r->poll_s;
-    c->repository.webhook_secret_file = r->webhook_secret_file;
-    return 0;
-}
-
 static int fill_repository(struct owner *owner, const struct written *w, struct report *report)
 {
     static const struct written_repository nothing = {.poll_s = 30};
     const struct written_repository *r = w->repository != NULL ? w->repository : &nothing;
+    struct config_remote *remotes = (struct config_remote *)r->remotes.items; /* in our arena */
     struct config *c = &owner->config;
 
     c->repository.path = r->path;
     c->repository.branch = or_default(r->branch, "main");
     c->repository.user = r->user;
+    c->repository.remotes = remotes;
+    c->repository.remote_count = r->remotes.count;
+    c->repository.poll_s = r->poll_s;
+    c->repository.webhook_secret_file = r->webhook_secret_file;
+    for (size_t i = 0; i < r->remotes.count; i++)
+        remotes[i].branch = or_default(remotes[i].branch, c->repository.branch);
     if (r->path == NULL) {
         size_t size = strlen(c->state_dir) + sizeof "/flock.git";
         char *path = arena_alloc(&owner->arena, size);
@@ -76,7 +67,7 @@ static int fill_repository(struct owner *owner, const struct written *w, struct 
         snprintf(path, size, "%s/flock.git", c->state_dir);
         c->repository.path = path;
     }
-    return fill_remotes(owner, r, report);
+    return 0;
 }
 
 static void fill_web(struct config *c, const struct written_web *web)
@@ -104,24 +95,12 @@ static int fill(struct owner *owner, const struct written *w, struct report *rep
     struct config *c = &owner->config;
     int rc;
 
-    c->node = w->node;
-    c->interface = or_default(w->interface, "wlan0");
+    *c = w->config;
     addr_parse(or_default(w->listen, "0.0.0.0"), CONFIG_GOSSIP_PORT, &c->listen, NULL);
     if (w->advertise != NULL)
         addr_parse(w->advertise, c->listen.port, &c->advertise, NULL);
-    c->state_dir = or_default(w->state_dir, "/var/lib/covey");
-    c->run_dir = or_default(w->run_dir, "/run/covey");
-    c->role = w->role;
     c->lease_min_ms = config_lease_milliseconds[w->lease_min];
     c->lease_max_ms = config_lease_milliseconds[w->lease_max];
-    c->power_save = w->power_save;
-    c->promiscuous = w->promiscuous;
-    c->arp_settings = w->arp_settings;
-    c->hooks = or_default(w->hooks, "/etc/covey/hooks.d");
-    c->workload_path =
-        or_default(w->workload_path, "/usr/lib/covey/workloads:/usr/local/bin:/usr/bin:/bin");
-    c->workload_user = w->workload_user;
-    c->kubeconfig = or_default(w->kubeconfig, "/etc/rancher/k3s/k3s.yaml");
     fill_web(c, w->web);
     fill_logs(c, w->logs);
     rc = fill_join(owner, w, report);
@@ -134,7 +113,7 @@ static int read_document(struct owner *owner, const char *file,
     struct schema_reader reader = {.arena = &owner->arena, .report = report, .file = file};
     static const struct tree_node nothing = {.kind = TREE_MAP, .line = 1};
     const struct tree_node *root = &nothing;
-    struct written written = {0};
+    struct written written = {.config = defaults};
     int rc;
 
     if (document != NULL && document->root != NULL && !tree_is_null(document->root))

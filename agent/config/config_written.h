@@ -11,13 +11,9 @@ struct written_web {
     const char *const *hosts;
 };
 
-struct written_remote {
-    const char *url, *branch, *key, *known_hosts, *ca_file;
-};
-
 struct written_repository {
     const char *path, *branch, *user;
-    struct schema_list remotes; /* struct written_remote */
+    struct schema_list remotes; /* struct config_remote */
     uint32_t poll_s;
     const char *webhook_secret_file;
 };
@@ -29,13 +25,10 @@ struct written_logs {
 
 /* The file as its table fills it. */
 struct written {
-    const char *node, *interface, *listen, *advertise;
+    struct config config; /* what needs no conversion */
+    const char *listen, *advertise;
     const char *const *join;
-    const char *state_dir, *run_dir, *workload_path, *workload_user, *kubeconfig;
-    uint32_t role, promiscuous, arp_settings;
     uint32_t lease_min, lease_max; /* indices of config_lease_milliseconds */
-    bool power_save;
-    const char *hooks;
     const struct written_web *web;
     const struct written_repository *repository;
     const struct written_logs *logs;

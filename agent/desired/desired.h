@@ -161,11 +161,13 @@ struct desired_content {
     size_t size;       /* of .bytes */
 };
 
+enum desired_unsatisfiable { DESIRED_DO_NOT_SCHEDULE, DESIRED_SCHEDULE_ANYWAY };
+
 /* topologySpreadConstraints, Kubernetes' meaning. */
 struct desired_spread {
     const char *key;   /* a node label, or "covey.dev/node" */
     uint32_t max_skew; /* 1..16 */
-    bool strict;       /* DoNotSchedule */
+    enum desired_unsatisfiable unsatisfiable;
 };
 
 struct desired_schedule { /* CronWorkload */
@@ -467,7 +469,7 @@ struct desired {
     struct desired_sync sync;
     const char *logs_to; /* a workload or a URL that takes Loki's push API; NULL: none */
     const struct desired_offsite *offsite; /* offsite.h; NULL: none */
-    const struct desired_app *apps; /* with a policy of their own, sorted by name */
+    const struct desired_app *apps;        /* with a policy of their own */
     size_t app_count;
     const struct desired_note *notes; /* in the order of the files */
     size_t note_count;

@@ -31,18 +31,9 @@ struct kind_document {
     const void *spec; /* struct kind_cluster, kind_workload, … */
 };
 
-struct kind_sync_app {
-    const char *name;
-    uint32_t drift; /* enum desired_drift */
-};
-
 struct kind_sync {
-    uint32_t health_timeout_s;
-    bool rollback, compare_requests;
-    const char *canary;
-    uint32_t drift;          /* enum desired_drift */
-    struct schema_list apps; /* struct kind_sync_app */
-    uint32_t applier;        /* enum desired_applier */
+    struct desired_sync sync;
+    struct schema_list apps; /* struct desired_app */
 };
 
 struct kind_defaults {
@@ -83,12 +74,6 @@ struct kind_file {
     uint32_t change; /* enum desired_change */
 };
 
-struct kind_spread {
-    const char *key;
-    uint32_t max_skew;
-    uint32_t unsatisfiable; /* 0 DoNotSchedule, 1 ScheduleAnyway */
-};
-
 extern const char *const kind_protocols[]; /* the names of enum desired_protocol */
 
 struct kind_port {
@@ -116,7 +101,7 @@ struct kind_probe {
     const struct kind_http *http;
     const struct kind_tcp *tcp;
     const struct kind_exec *exec;
-    uint32_t initial_delay_s, period_s, timeout_s, success_threshold, failure_threshold;
+    struct desired_probe probe; /* its times and thresholds */
 };
 
 struct kind_limits {
@@ -168,10 +153,8 @@ struct kind_verify {
 struct kind_backup {
     const struct kind_exec *exec;
     const struct kind_hook *restore;
-    bool stop, before_update;
-    const char *schedule, *time_zone;
     const struct kind_verify *verify;
-    uint32_t keep, keep_daily, keep_weekly;
+    struct desired_backup backup; /* without the defaults that depend on other fields */
     const char *max_size, *max_rate;
 };
 
@@ -218,7 +201,7 @@ struct kind_workload {
     uint32_t replicas;
     bool singleton;
     uint32_t data;             /* enum desired_data */
-    struct schema_list spread; /* struct kind_spread */
+    struct schema_list spread; /* struct desired_spread */
     uint32_t listen;           /* enum desired_listen */
     struct schema_list ports;  /* struct kind_port */
     const struct kind_probe *startup, *readiness, *liveness;
@@ -226,13 +209,7 @@ struct kind_workload {
     const struct kind_backup *backup;
     const struct kind_pair *pair;
 
-    const char *schedule;
-    uint32_t concurrency; /* enum desired_concurrency */
-    uint32_t starting_deadline_s;
-    bool suspend;
-    const char *time_zone;
-    bool retry_lost;
-    uint32_t history_limit;
+    struct desired_schedule schedule;
     const char *apart_from; /* written by nobody: workload_backup.c */
 };
 

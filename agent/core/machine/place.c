@@ -176,7 +176,7 @@ static uint32_t broken(const struct placing *p, size_t index, const uint32_t *le
         const struct desired_spread *spread = &p->workload->spread[i];
         if (keeps_to(p, index, spread, least[i]))
             continue;
-        if (spread->strict)
+        if (spread->unsatisfiable == DESIRED_DO_NOT_SCHEDULE)
             return UINT32_MAX;
         count++;
     }

@@ -28,9 +28,7 @@ struct workload_item {
     struct desired_workload workload;
     struct needs needs;
     int data_from_line;
-    struct schema_list env_from;    /* struct kind_env_from */
     struct desired_result *results; /* those of @workload */
-    const char *build_from;
     int build_from_line;
     bool is_needed; /* by the release step that is being linked */
     struct workload_item *next;
@@ -124,6 +122,9 @@ int notes_finish(struct build *build);
  * the field tables cannot express it. Returns 0, or ERR_NOMEM in the report. */
 int object_uses(const struct object *object, const char *path, unsigned since);
 
+/* Reports an error at @path unless @text is a cron schedule. */
+int object_check_schedule(const struct object *object, const char *path, const char *text);
+
 /* The line of metadata.name. */
 int object_line(const struct object *object);
 
@@ -144,7 +145,8 @@ int access_read_networks(struct build *build, const char *const *texts,
 /* Reads spec.backup, if there is one. */
 int workload_read_backup(const struct object *object, const struct kind_workload *spec,
                          struct workload_item *item);
-int workload_backup(const struct object *object); /* adds the CronWorkload of backup.exec */
+/* Adds the CronWorkload of backup.exec. */
+int workload_backup(const struct object *object, const struct desired_backup *backup);
 /* Reads spec.pair, if there is one, after the ports. Adds the pair's VirtualIP. */
 int workload_read_pair(const struct object *object, const struct kind_workload *spec,
                        struct desired_workload *w);

@@ -3,11 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/cron/cron.h"
 #include "agent/desired/offsite.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/yaml/formats.h"
-#include "proto/base/array.h"
 
 static int read_nodes(const struct object *object, const struct kind_cluster *spec)
 {
@@ -29,37 +27,24 @@ static int read_nodes(const struct object *object, const struct kind_cluster *sp
 static int read_sync(const struct object *object, const struct kind_sync *sync)
 {
     struct desired *desired = object->build->desired;
-    const struct kind_sync_app *written = sync->apps.items;
-    size_t count = sync->apps.count;
-    struct desired_app *apps = arena_array(object->build->arena, count, sizeof *apps);
+    const struct desired_app *apps = sync->apps.items;
     char path[SCHEMA_PATH_MAX];
 
-    if (apps == NULL)
-        return report_no_memory(&object->build->report);
-    desired->sync = (struct desired_sync){.health_timeout_s = sync->health_timeout_s,
-                                          .applier = (enum desired_applier)sync->applier,
-                                          .rollback = sync->rollback,
-                                          .compare_requests = sync->compare_requests,
-                                          .canary = sync->canary,
-                                          .drift = (enum desired_drift)sync->drift};
-    for (size_t i = 0; i < count; i++) {
-        apps[i] = (struct desired_app){written[i].name, (enum desired_drift)written[i].drift};
+    for (size_t i = 0; i < sync->apps.count; i++) {
         snprintf(path, sizeof path, "spec.sync.apps[%zu].name", i);
         for (size_t j = 0; j < i; j++)
-            if (strcmp(written[i].name, written[j].name) == 0)
-                return object_error(object, path, "the app %s is listed twice", written[i].name);
+            if (strcmp(apps[j].name, apps[i].name) == 0)
+                return object_error(object, path, "the app %s is listed twice", apps[i].name);
     }
-    array_sort(apps, count, sizeof *apps, offsetof(struct desired_app, name));
+    desired->sync = sync->sync;
     desired->apps = apps;
-    desired->app_count = count;
+    desired->app_count = sync->apps.count;
     return 0;
 }
 
 static int read_offsite(const struct object *object, const struct desired_offsite *written)
 {
     struct desired_offsite *offsite = arena_alloc(object->build->arena, sizeof *offsite);
-    struct cron_schedule schedule;
-    struct err err;
 
     if (offsite == NULL)
         return report_no_memory(&object->build->report);
@@ -68,9 +53,7 @@ static int read_offsite(const struct object *object, const struct desired_offsit
     if (offsite->schedule == NULL)
         offsite->schedule = OFFSITE_SCHEDULE;
     object->build->desired->offsite = offsite;
-    return cron_parse(offsite->schedule, &schedule, &err) == 0
-               ? 0
-               : object_error(object, "spec.offsite.schedule", "%s", err.text);
+    return object_check_schedule(object, "spec.offsite.schedule", offsite->schedule);
 }
 
 int offsite_finish(struct build *build)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "agent/desired/cron/cron.h"
 #include "agent/desired/parse/files.h"
 #include "agent/desired/parse/overlays.h"
 #include "proto/base/id.h"
@@ -34,6 +35,14 @@ int object_error(const struct object *object, const char *path, const char *form
     va_end(args);
     return report_add(&object->build->report, ERR_INVALID, object->file,
                       tree_line(object->root, path), "%s: %s", path, text);
+}
+
+int object_check_schedule(const struct object *object, const char *path, const char *text)
+{
+    struct cron_schedule schedule;
+    struct err err;
+
+    return cron_parse(text, &schedule, &err) == 0 ? 0 : object_error(object, path, "%s", err.text);
 }
 
 int object_line(const struct object *object)

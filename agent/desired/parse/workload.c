@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
-#include "agent/desired/cron/cron.h"
 #include "proto/base/array.h"
 #include "proto/base/text.h"
 #include "proto/record/value.h"
@@ -162,15 +161,11 @@ static int read_probe(const struct object *object, const char *field,
     snprintf(path, sizeof path, "spec.%s", field);
     if ((written->http != NULL) + (written->tcp != NULL) + (written->exec != NULL) != 1)
         return object_error(object, path, "expected exactly one of httpGet, tcpSocket and exec");
-    if (written->success_threshold != 1 && probe != &workload->readiness) {
+    if (written->probe.success_threshold != 1 && probe != &workload->readiness) {
         snprintf(path, sizeof path, "spec.%s.successThreshold", field);
         return object_error(object, path, "must be 1, except in a readinessProbe");
     }
-    probe->initial_delay_s = written->initial_delay_s;
-    probe->period_s = written->period_s;
-    probe->timeout_s = written->timeout_s;
-    probe->success_threshold = written->success_threshold;
-    probe->failure_threshold = written->failure_threshold;
+    *probe = written->probe;
     if (written->exec != NULL) {
         probe->kind = DESIRED_PROBE_EXEC;
         probe->command = written->exec->command;
@@ -219,45 +214,6 @@ static int read_depends(const struct object *object, const struct kind_workload 
     }
     item->workload.depends_on = workloads;
     item->workload.depends_objects = objects;
-    return 0;
-}
-
-static int read_spread(const struct object *object, const struct kind_workload *spec,
-                       struct desired_workload *workload)
-{
-    const struct kind_spread *written = spec->spread.items;
-    size_t count = spec->spread.count;
-    struct desired_spread *spread = arena_array(object->build->arena, count, sizeof *spread);
-
-    if (spread == NULL)
-        return no_memory(object);
-    for (size_t i = 0; i < count; i++)
-        spread[i] = (struct desired_spread){.key = written[i].key,
-                                            .max_skew = written[i].max_skew,
-                                            .strict = written[i].unsatisfiable == 0};
-    workload->spread = spread;
-    workload->spread_count = count;
-    return 0;
-}
-
-static int read_cron(const struct object *object, const struct kind_workload *spec,
-                     struct desired_workload *workload)
-{
-    struct cron_schedule schedule;
-    struct err err;
-
-    workload->replicas = 1;
-    workload->schedule = (struct desired_schedule){
-        .expression = spec->schedule,
-        .concurrency = spec->concurrency,
-        .starting_deadline_s = spec->starting_deadline_s,
-        .suspend = spec->suspend,
-        .time_zone = spec->time_zone,
-        .retry_lost = spec->retry_lost,
-        .history_limit = spec->history_limit,
-    };
-    if (cron_parse(spec->schedule, &schedule, &err) != 0)
-        return object_error(object, "spec.schedule", "%s", err.text);
     return 0;
 }
 
@@ -326,7 +282,7 @@ static int read_parts(const struct object *object, const struct kind_workload *s
     int rc = check_identity(object, w);
     int part;
 
-    part = w->cron ? read_cron(object, spec, w) : 0;
+    part = w->cron ? object_check_schedule(object, "spec.schedule", w->schedule.expression) : 0;
     rc = rc != 0 ? rc : part;
     part = read_command(object, spec, item);
     rc = rc != 0 ? rc : part;
@@ -337,8 +293,6 @@ static int read_parts(const struct object *object, const struct kind_workload *s
     part = workload_files(object, spec, item);
     rc = rc != 0 ? rc : part;
     part = workload_read_backup(object, spec, item);
-    rc = rc != 0 ? rc : part;
-    part = read_spread(object, spec, w);
     rc = rc != 0 ? rc : part;
     part = read_ports(object, spec, w);
     if (part == 0)
@@ -375,16 +329,19 @@ int workload_read(const struct object *object, bool cron)
         .line = object_line(object),
         .spec = spec,
         .labels = object->document->metadata->labels,
-        .replicas = spec->replicas,
+        .replicas = cron ? 1 : spec->replicas,
         .singleton = spec->singleton,
         .cron = cron,
         .data = cron ? DESIRED_DATA_SCRATCH : spec->data,
+        .schedule = spec->schedule,
         .working_dir = spec->working_dir,
         .user = spec->user,
         .listen = spec->listen,
         .restart = spec->restart,
         .stop_grace_s = spec->stop_grace_s,
         .node_selector = spec->node_selector,
+        .spread = spec->spread.items,
+        .spread_count = spec->spread.count,
         .apart_from = spec->apart_from,
         .packages = text_list_count(spec->packages) > 0 ? spec->packages : NULL,
         .mounts = spec->mounts,
@@ -398,7 +355,9 @@ int workload_read(const struct object *object, bool cron)
     item->workload.generation = workload_generation(&item->workload);
     item->next = object->build->workload_items;
     object->build->workload_items = item;
-    return spec->backup != NULL && spec->backup->exec != NULL ? workload_backup(object) : 0;
+    if (spec->backup == NULL || spec->backup->exec == NULL)
+        return 0;
+    return workload_backup(object, &item->workload.backup);
 }
 
 static void apply_default_data(const struct desired *desired, struct desired_workload *w)

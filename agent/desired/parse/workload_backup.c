@@ -4,13 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/cron/cron.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/yaml/formats.h"
 
 #define SUFFIX "-backup"
 #define DEADLINE_S (366 * 86400) /* a missed dump is made up for, however late */
-#define HISTORY 5
 #define NIGHTLY "30 2 * * *"
 #define NIGHTLY_KEEP 14
 #define HOURLY "@hourly"
@@ -50,8 +48,6 @@ static int read_verify(const struct object *object, const struct kind_workload *
     const struct kind_verify *verify = spec->backup->verify;
     const struct desired_security *security = &item->workload.security;
     struct desired_backup *backup = &item->workload.backup;
-    struct cron_schedule schedule;
-    struct err err;
 
     backup->verify_schedule = DESIRED_VERIFY_SCHEDULE;
     backup->verify_restores =
@@ -62,8 +58,8 @@ static int read_verify(const struct object *object, const struct kind_workload *
         return 0;
     if (verify->schedule != NULL)
         backup->verify_schedule = verify->schedule;
-    if (cron_parse(backup->verify_schedule, &schedule, &err) != 0)
-        return object_error(object, "spec.backup.verify.schedule", "%s", err.text);
+    if (object_check_schedule(object, "spec.backup.verify.schedule", backup->verify_schedule) != 0)
+        return ERR_INVALID;
     if (verify->suspend)
         backup->verify_schedule = NULL;
     return verify->hook.exec != NULL
@@ -76,22 +72,14 @@ int workload_read_backup(const struct object *object, const struct kind_workload
 {
     const struct kind_backup *written = spec->backup;
     struct desired_backup *backup = &item->workload.backup;
-    struct cron_schedule schedule;
-    struct err err;
     bool nightly;
     int rc;
 
     if (written == NULL)
         return 0;
-    nightly = written->exec != NULL || written->stop;
-    *backup = (struct desired_backup){.schedule = written->schedule,
-                                      .time_zone = written->time_zone,
-                                      .folder = written->exec == NULL,
-                                      .stop = written->stop,
-                                      .before_update = written->before_update,
-                                      .keep = written->keep,
-                                      .keep_daily = written->keep_daily,
-                                      .keep_weekly = written->keep_weekly};
+    *backup = written->backup;
+    backup->folder = written->exec == NULL;
+    nightly = !backup->folder || backup->stop;
     if (backup->schedule == NULL)
         backup->schedule = nightly ? NIGHTLY : HOURLY;
     if (backup->keep == 0 && backup->keep_daily == 0)
@@ -104,15 +92,15 @@ int workload_read_backup(const struct object *object, const struct kind_workload
         format_read_memory(written->max_size, &backup->max_bytes);
     if (written->max_rate != NULL)
         format_read_memory(written->max_rate, &backup->max_rate);
-    if (cron_parse(backup->schedule, &schedule, &err) != 0)
-        return object_error(object, "spec.backup.schedule", "%s", err.text);
-    if (written->exec != NULL && written->stop)
+    if (object_check_schedule(object, "spec.backup.schedule", backup->schedule) != 0)
+        return ERR_INVALID;
+    if (written->exec != NULL && backup->stop)
         return object_error(object, "spec.backup.stop",
                             "exec dumps the running workload: remove either stop or exec");
-    if (written->before_update && spec->pair != NULL)
+    if (backup->before_update && spec->pair != NULL)
         return object_error(object, "spec.backup.beforeUpdate",
                             "a pair's update does not wait for a backup: remove this line");
-    if (written->before_update && !backup->folder && written->restore == NULL)
+    if (backup->before_update && !backup->folder && written->restore == NULL)
         return object_error(object, "spec.backup.beforeUpdate",
                             "a dump cannot be restored without backup.restore: add that");
     if ((backup->folder || written->restore != NULL) && spec->data == DESIRED_DATA_SCRATCH)
@@ -136,7 +124,7 @@ static const char *format_backup_name(const struct object *object)
     return name;
 }
 
-int workload_backup(const struct object *object)
+int workload_backup(const struct object *object, const struct desired_backup *backup)
 {
     const struct kind_workload *spec = object->document->spec;
     struct kind_workload *cron = schema_new(object->build->arena, &kind_cron_table);
@@ -163,17 +151,13 @@ int workload_backup(const struct object *object)
     cron->stop_grace_s = spec->stop_grace_s;
     cron->security = spec->security;
     cron->logs = spec->logs;
-    cron->replicas = 1;
-    cron->schedule = spec->backup->schedule != NULL ? spec->backup->schedule : NIGHTLY;
-    cron->time_zone = spec->backup->time_zone;
-    cron->concurrency = DESIRED_FORBID;
-    cron->starting_deadline_s = DEADLINE_S;
-    cron->suspend = spec->replicas == 0;
-    cron->retry_lost = spec->backup->restore != NULL; /* a second dump is just another copy */
-    cron->history_limit = HISTORY;
+    cron->schedule.expression = backup->schedule;
+    cron->schedule.time_zone = backup->time_zone;
+    cron->schedule.starting_deadline_s = DEADLINE_S;
+    cron->schedule.suspend = spec->replicas == 0;
+    cron->schedule.retry_lost = spec->backup->restore != NULL; /* a second dump is another copy */
     cron->apart_from = object->document->metadata->name;
     needs[0] = cron->apart_from;
-    needs[1] = NULL;
     cron->depends_on = needs;
     copy.document = &document;
     object->build->objects++; /* graph_finish sizes its arrays by this count */

@@ -21,7 +21,6 @@ int workload_read_env_from(const struct object *object, const struct kind_worklo
     char path[SCHEMA_PATH_MAX];
     int rc = 0;
 
-    item->env_from = spec->env_from;
     for (size_t i = 0; i < spec->env_from.count && rc == 0; i++) {
         snprintf(path, sizeof path, "spec.envFrom[%zu].secretRef.name", i);
         rc = needs_add(object, &item->needs, path, "SealedSecret", sources[i].secret->name, NULL,
@@ -67,18 +66,18 @@ static int add_variable(struct build *build, struct desired_workload *w,
 
 int workload_expand_env_from(struct build *build, struct workload_item *item)
 {
-    const struct kind_env_from *sources = item->env_from.items;
     struct desired_workload *w = &item->workload;
+    const struct kind_env_from *sources = w->spec->env_from.items;
     struct variables variables = {.count = w->env.count};
     int rc = 0;
 
-    if (item->env_from.count == 0)
+    if (w->spec->env_from.count == 0)
         return 0;
     variables.pairs = arena_array(build->arena, DESIRED_ENV_MAX, sizeof *variables.pairs);
     if (variables.pairs == NULL)
         return report_no_memory(&build->report);
     memcpy(variables.pairs, w->env.pairs, w->env.count * sizeof *variables.pairs);
-    for (size_t i = item->env_from.count; i-- > 0;) {
+    for (size_t i = w->spec->env_from.count; i-- > 0;) {
         const struct desired_secret *secret =
             desired_secret(build->desired, sources[i].secret->name);
 

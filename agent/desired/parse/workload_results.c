@@ -430,7 +430,6 @@ int workload_read_results(const struct object *object, const struct kind_workloa
         return report_no_memory(&object->build->report);
     w->results = item->results;
     w->result_count = first + spec->downloads.count;
-    item->build_from = spec->build_from;
     item->build_from_line = tree_line(object->root, BUILD_FROM);
     for (size_t i = 0; i < spec->downloads.count && rc == 0; i++) {
         snprintf(path, sizeof path, "spec.downloads[%zu]", i);
@@ -461,7 +460,7 @@ static int share_downloads(struct build *build, struct workload_item *item)
             return report_add(&build->report, ERR_INVALID, w->file, item->build_from_line,
                               BUILD_FROM ": the build of %s uses another download named %s; "
                                          "remove or rename this workload's",
-                              item->build_from, own->name);
+                              w->spec->build_from, own->name);
     }
     return 0;
 }
@@ -469,13 +468,13 @@ static int share_downloads(struct build *build, struct workload_item *item)
 static int share_build(struct build *build, struct workload_item *item)
 {
     const struct workload_item *owner = build->workload_items;
+    const char *name = item->workload.spec->build_from;
 
-    while (owner != NULL && strcmp(owner->workload.name, item->build_from) != 0)
+    while (owner != NULL && strcmp(owner->workload.name, name) != 0)
         owner = owner->next;
-    if (owner == NULL || owner->build_from != NULL || result_find(&owner->workload, NULL) == NULL)
+    if (owner == NULL || owner->workload.spec->build == NULL)
         return report_add(&build->report, ERR_INVALID, item->workload.file, item->build_from_line,
-                          BUILD_FROM ": there is no workload %s with a spec.build",
-                          item->build_from);
+                          BUILD_FROM ": there is no workload %s with a spec.build", name);
     item->results[0] = owner->results[0];
     return share_downloads(build, item);
 }
@@ -486,7 +485,7 @@ int results_finish(struct build *build)
 
     for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
         struct desired_workload *w = &item->workload;
-        int rc = item->build_from != NULL ? share_build(build, item) : 0;
+        int rc = w->spec->build_from != NULL ? share_build(build, item) : 0;
         uint64_t sum = 0;
 
         for (size_t i = 0; i < w->result_count; i++)

@@ -90,8 +90,8 @@ struct schema_reader {
     unsigned since; /* of the enclosing field, whose use was passed on already; begin with 0 */
 };
 
-/* Reads the map @node into @target (of table->size, zeroed). Every error goes to the report.
- * Returns 0 or the code of an error; then @target is not to be used. */
+/* Reads the map @node into @target (of table->size, zeroed but for the defaults of texts). Every
+ * error goes to the report. Returns 0 or the code of an error; then @target is not to be used. */
 int schema_read(struct schema_reader *reader, const struct tree_node *node,
                 const struct schema_table *table, void *target);
 

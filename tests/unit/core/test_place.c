@@ -268,7 +268,7 @@ static void make_zones(void)
 
 static void replicas_spread_over_zones(void **state)
 {
-    static const struct desired_spread strict = {.key = "zone", .max_skew = 1, .strict = true};
+    static const struct desired_spread strict = {"zone", 1, DESIRED_DO_NOT_SCHEDULE};
     struct desired_workload w = {.name = "w", .replicas = 6, .spread = &strict, .spread_count = 1};
     int owner[REPLICAS];
     int in_zone_b = 0;
@@ -285,8 +285,8 @@ static void replicas_spread_over_zones(void **state)
 
 static void a_zone_that_is_gone_counts_no_more(void **state)
 {
-    static const struct desired_spread strict = {.key = "zone", .max_skew = 1, .strict = true};
-    static const struct desired_spread soft = {.key = "zone", .max_skew = 1};
+    static const struct desired_spread strict = {"zone", 1, DESIRED_DO_NOT_SCHEDULE};
+    static const struct desired_spread soft = {"zone", 1, DESIRED_SCHEDULE_ANYWAY};
     struct desired_workload w = {.name = "w", .replicas = 4, .spread = &strict, .spread_count = 1};
     int owner[REPLICAS];
     int placed = 0;

@@ -403,8 +403,8 @@ static void spread_and_sync_are_read(void **state)
     assert_int_equal(desired_drift(d, "else"), DESIRED_DRIFT_WARN);
     assert_int_equal(d->workloads[0].spread_count, 2);
     assert_int_equal(d->workloads[0].spread[0].max_skew, 2);
-    assert_true(d->workloads[0].spread[0].strict);
-    assert_false(d->workloads[0].spread[1].strict);
+    assert_int_equal(d->workloads[0].spread[0].unsatisfiable, DESIRED_DO_NOT_SCHEDULE);
+    assert_int_equal(d->workloads[0].spread[1].unsatisfiable, DESIRED_SCHEDULE_ANYWAY);
     desired_free(d);
     d = accepted(FILES(FILE_OF("cluster.yaml", CLUSTER)));
     assert_int_equal(d->sync.health_timeout_s, DESIRED_HEALTH_TIMEOUT_S);
