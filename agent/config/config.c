@@ -87,7 +87,7 @@ static void fill_logs(struct config *c, const struct written_logs *logs)
     c->logs.max_total = CONFIG_LOGS_TOTAL;
     c->logs.keep_days = logs != NULL ? logs->keep_days : CONFIG_LOGS_DAYS;
     if (logs != NULL && logs->max_total != NULL)
-        format_read_memory(logs->max_total, &c->logs.max_total);
+        c->logs.max_total = schema_value(&format_memory, logs->max_total);
 }
 
 static int fill(struct owner *owner, const struct written *w, struct report *report)

@@ -286,7 +286,7 @@ json_t *offsite_runner_settings(const struct offsite_runner *runner, bool is_opt
     if (secret == NULL && !is_optional)
         return NULL;
     if (offsite != NULL && offsite->max_rate != NULL)
-        format_read_memory(offsite->max_rate, &rate);
+        rate = schema_value(&format_memory, offsite->max_rate);
     err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return json_pack("{s:s, s:s, s:s, s:o, s:I, s:s, s:s, s:o}", "apiVersion", "covey.dev/v1",
                      "kind", "Offsite", "repository", offsite != NULL ? offsite->repository : "",

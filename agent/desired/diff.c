@@ -100,23 +100,14 @@ static uint64_t hash_text(const void *context, const struct schema_field *field,
 {
     const struct side *side = context;
     const struct desired_port *port = NULL;
-    uint64_t bytes;
-    uint32_t number;
-    int32_t signal;
 
     if (field->format == &format_probe_port && side->workload != NULL)
         port = desired_port(side->workload, text != NULL ? text : "", false);
     text = port != NULL ? port->name : text != NULL ? text : field->same_as;
     if (text == NULL || field->no_diff)
         return 0;
-    if (field->format == &format_memory && format_read_memory(text, &bytes))
-        return bytes;
-    if ((field->format == &format_cpu && format_read_cpu(text, &number)) ||
-        (field->format == &format_mode && format_read_mode(text, &number)) ||
-        (field->format == &format_capability && format_read_capability(text, &number)))
-        return number + UINT64_C(1);
-    if (field->format == &format_signal && format_read_signal(text, &signal))
-        return (uint64_t)signal;
+    if (field->format != NULL && field->format->number != NULL)
+        return field->format->number(text);
     return hash_expanded(side, text);
 }
 

@@ -24,32 +24,27 @@ static json_t *typed(const char *type, bool required)
                     : json_pack("{s:[s,s]}", "type", type, "null");
 }
 
-static bool takes(const struct schema_format *format, const char *text)
-{
-    return format == NULL || format->check(text);
-}
-
 /* Every plain scalar is a text to agentd, whatever YAML makes of it: a format that some number or
  * word fits takes that too. A pattern binds strings alone, a minimum numbers alone. */
 static json_t *text_json(const struct schema_format *format, bool null)
 {
     json_t *types = json_pack("[s]", "string"), *schema = json_pack("{s:o}", "type", types);
-    bool fraction = takes(format, "1.5");
-    bool number = fraction || takes(format, "7") || takes(format, "2097152");
+    bool fraction = schema_accepts(format, "1.5");
+    bool number = fraction || schema_accepts(format, "7") || schema_accepts(format, "2097152");
 
     if (number)
         json_array_append_new(types, json_string(fraction ? "number" : "integer"));
-    if (takes(format, "true"))
+    if (schema_accepts(format, "true"))
         json_array_append_new(types, json_string("boolean"));
     if (null)
         json_array_append_new(types, json_string("null"));
     if (format != NULL && format->pattern != NULL)
         json_object_set_new(schema, "pattern", json_string(format->pattern));
-    if (number && !takes(format, "-1"))
-        json_object_set_new(schema, "minimum", json_integer(takes(format, "0") ? 0 : 1));
-    if (number && takes(format, "65535") && !takes(format, "65536"))
+    if (number && !schema_accepts(format, "-1"))
+        json_object_set_new(schema, "minimum", json_integer(schema_accepts(format, "0") ? 0 : 1));
+    if (number && schema_accepts(format, "65535") && !schema_accepts(format, "65536"))
         json_object_set_new(schema, "maximum", json_integer(UINT16_MAX));
-    if (fraction && !takes(format, "0"))
+    if (fraction && !schema_accepts(format, "0"))
         json_object_set_new(schema, "minimum", json_real(0.001));
     return schema;
 }
@@ -129,7 +124,7 @@ static json_t *type_json(const struct schema_field *field)
     case SCHEMA_TEXT:
         return text_json(field->format, !field->required);
     case SCHEMA_TEXTS:
-        return array_json(field, text_json(field->format, takes(field->format, "null")));
+        return array_json(field, text_json(field->format, schema_accepts(field->format, "null")));
     case SCHEMA_MAP:
         return map_json(field);
     case SCHEMA_OBJECT:

@@ -88,10 +88,8 @@ int workload_read_backup(const struct object *object, const struct kind_workload
         backup->keep_weekly = WEEKLY_KEEP;
     if (backup->keep == 0)
         backup->keep = nightly ? NIGHTLY_KEEP : HOURLY_KEEP;
-    if (written->max_size != NULL)
-        format_read_memory(written->max_size, &backup->max_bytes);
-    if (written->max_rate != NULL)
-        format_read_memory(written->max_rate, &backup->max_rate);
+    backup->max_bytes = schema_value(&format_memory, written->max_size);
+    backup->max_rate = schema_value(&format_memory, written->max_rate);
     if (object_check_schedule(object, "spec.backup.schedule", backup->schedule) != 0)
         return ERR_INVALID;
     if (written->exec != NULL && backup->stop)

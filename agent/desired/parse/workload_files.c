@@ -115,7 +115,7 @@ static int read_content(const struct entry *entry, const char *path,
                                         .mode = 0440,
                                         .change = (enum desired_change)written->change};
     if (written->mode != NULL)
-        format_read_mode(written->mode, &content->mode);
+        content->mode = (uint32_t)schema_value(&format_mode, written->mode);
     if (file != NULL)
         content->text = arena_text(arena, file->data, file->size);
     if (content->text != NULL && file != NULL && strlen(content->text) != file->size) {

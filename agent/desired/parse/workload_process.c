@@ -62,31 +62,21 @@ static const char *const given[] = {
     "SETPCAP",    "NET_BIND_SERVICE", "NET_ADMIN", "NET_RAW",      "IPC_LOCK", "SYS_CHROOT",
     "SYS_PTRACE", "SYS_ADMIN",        "SYS_NICE",  "SYS_RESOURCE", NULL};
 
-bool format_read_capability(const char *text, unsigned *number)
+static uint64_t read_capability(const char *text)
 {
     if (strncmp(text, "CAP_", 4) == 0)
         text += 4;
-    for (unsigned i = 0; i < sizeof capabilities / sizeof capabilities[0]; i++) {
-        if (strcmp(text, capabilities[i]) == 0) {
-            *number = i;
-            return true;
-        }
-    }
-    return false;
+    for (unsigned i = 0; i < sizeof capabilities / sizeof capabilities[0]; i++)
+        if (strcmp(text, capabilities[i]) == 0)
+            return UINT64_C(1) << i;
+    return 0;
 }
 
-static bool is_capability(const char *text)
-{
-    unsigned number;
-
-    return format_read_capability(text, &number);
-}
-
-bool format_read_signal(const char *text, int32_t *number)
+static uint64_t read_signal(const char *text)
 {
     static const struct {
         const char *name;
-        int32_t number;
+        unsigned number;
     } signals[] = {
         {"TERM", SIGTERM}, {"INT", SIGINT},   {"QUIT", SIGQUIT}, {"HUP", SIGHUP},
         {"USR1", SIGUSR1}, {"USR2", SIGUSR2}, {"KILL", SIGKILL}, {"WINCH", SIGWINCH},
@@ -94,20 +84,10 @@ bool format_read_signal(const char *text, int32_t *number)
 
     if (strncmp(text, "SIG", 3) == 0)
         text += 3;
-    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
-        if (strcmp(text, signals[i].name) == 0) {
-            *number = signals[i].number;
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool is_signal(const char *text)
-{
-    int32_t number;
-
-    return format_read_signal(text, &number);
+    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++)
+        if (strcmp(text, signals[i].name) == 0)
+            return signals[i].number;
+    return 0;
 }
 
 bool format_read_oom_score(const char *text, int32_t *score)
@@ -146,12 +126,12 @@ static bool is_time_zone(const char *text)
 const struct schema_format format_capability = {
     .expected = "a Linux capability, such as NET_BIND_SERVICE",
     .pattern = "^(CAP_)?[A-Z_]{3,20}$",
-    .check = is_capability,
+    .number = read_capability,
 };
 const struct schema_format format_signal = {
     .expected = "SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH or SIGKILL",
     .pattern = "^(SIG)?(TERM|INT|QUIT|HUP|USR1|USR2|KILL|WINCH)$",
-    .check = is_signal,
+    .number = read_signal,
 };
 const struct schema_format format_oom_score = {
     .expected = "a whole number from -1000 to 1000",
@@ -180,22 +160,17 @@ static void read_security(const struct kind_security *written, struct desired_se
     security->groups = written->groups;
     if (written->capabilities != NULL)
         names = written->capabilities->add;
-    for (; names != NULL && *names != NULL; names++) {
-        unsigned number;
-        if (format_read_capability(*names, &number))
-            security->capabilities |= UINT64_C(1) << number;
-    }
+    for (; names != NULL && *names != NULL; names++)
+        security->capabilities |= read_capability(*names);
 }
 
 int workload_check_process(const struct object *object, const struct desired_workload *workload)
 {
     uint64_t left = workload->security.capabilities;
-    unsigned number;
     int rc = 0;
 
     for (size_t i = 0; given[i] != NULL; i++)
-        if (format_read_capability(given[i], &number))
-            left &= ~(UINT64_C(1) << number);
+        left &= ~read_capability(given[i]);
     for (size_t i = 0; i < sizeof capabilities / sizeof capabilities[0] && rc == 0; i++)
         if ((left >> i & 1) != 0)
             rc = note_add(object->build, true, object->file, object->root,
@@ -219,23 +194,20 @@ void workload_read_process(const struct kind_workload *spec, struct desired_work
     const struct kind_requests *requests =
         spec->resources != NULL ? spec->resources->requests : NULL;
 
-    if (requests != NULL && requests->memory != NULL)
-        format_read_memory(requests->memory, &workload->memory_request);
-    if (requests != NULL && requests->cpu != NULL)
-        format_read_cpu(requests->cpu, &workload->cpu_request_milli);
+    if (requests != NULL) {
+        workload->memory_request = schema_value(&format_memory, requests->memory);
+        workload->cpu_request_milli = (uint32_t)schema_value(&format_cpu, requests->cpu);
+    }
     workload->pids_limit = DESIRED_PIDS_NORMAL;
     if (limits != NULL) {
-        if (limits->memory != NULL)
-            format_read_memory(limits->memory, &workload->memory_limit);
-        if (limits->cpu != NULL)
-            format_read_cpu(limits->cpu, &workload->cpu_limit_milli);
+        workload->memory_limit = schema_value(&format_memory, limits->memory);
+        workload->cpu_limit_milli = (uint32_t)schema_value(&format_cpu, limits->cpu);
         workload->pids_limit = limits->pids;
         workload->open_files_limit = limits->open_files;
     }
     if (spec->oom_score != NULL)
         format_read_oom_score(spec->oom_score, &workload->oom_score_adjust);
-    if (spec->stop_signal != NULL)
-        format_read_signal(spec->stop_signal, &workload->stop_signal);
+    workload->stop_signal = (int32_t)schema_value(&format_signal, spec->stop_signal);
     read_security(spec->security, &workload->security);
     if (spec->lifecycle != NULL) {
         workload->release.hook = read_hook(spec->lifecycle->pre_update);
@@ -244,8 +216,7 @@ void workload_read_process(const struct kind_workload *spec, struct desired_work
         workload->pre_reload = read_hook(spec->lifecycle->pre_reload);
     }
     if (spec->logs != NULL) {
-        if (spec->logs->max_size != NULL)
-            format_read_memory(spec->logs->max_size, &workload->log_bytes);
+        workload->log_bytes = schema_value(&format_memory, spec->logs->max_size);
         workload->log_age_s = spec->logs->max_age_s;
     }
     workload->max_unavailable = 1;

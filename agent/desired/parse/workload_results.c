@@ -270,8 +270,7 @@ static int read_build(const struct object *object, const struct kind_workload *s
         result->packages = written->packages;
     result->runtime_packages = w->packages;
     result->timeout_s = written->timeout_s;
-    if (written->memory != NULL)
-        format_read_memory(written->memory, &result->memory);
+    result->memory = schema_value(&format_memory, written->memory);
     result->app = w->app;
     result->owner = w->name;
     result->cache_revision = written->cache_revision;

@@ -177,21 +177,15 @@ static bool is_relative_path(const char *text)
     }
 }
 
-bool format_read_mode(const char *text, uint32_t *mode)
+/* Nobody but the owner may write. */
+static uint64_t read_mode(const char *text)
 {
     size_t len = strlen(text);
+    uint64_t mode = strtoul(text, NULL, 8);
 
     if (len < 3 || len > 4 || strspn(text, "01234567") != len || (len == 4 && text[0] != '0'))
-        return false;
-    *mode = (uint32_t)strtoul(text, NULL, 8);
-    return (*mode & 0400) != 0 && (*mode & 0022) == 0;
-}
-
-static bool is_mode(const char *text)
-{
-    uint32_t mode;
-
-    return format_read_mode(text, &mode);
+        return 0;
+    return (mode & 0400) != 0 && (mode & 0022) == 0 ? mode : 0;
 }
 
 static bool is_base64(const char *text)
@@ -208,7 +202,7 @@ static bool is_secret_key(const char *text)
     return text[0] != '\0' && made_of(text, LOWER UPPER DIGITS "-._", 63);
 }
 
-bool format_read_memory(const char *text, uint64_t *bytes)
+static uint64_t read_memory(const char *text)
 {
     static const struct {
         const char *suffix;
@@ -225,37 +219,24 @@ bool format_read_memory(const char *text, uint64_t *bytes)
         {"Ti", UINT64_C(1) << 40},
     };
     size_t digits = strspn(text, DIGITS);
-    uint64_t number;
+    uint64_t number = strtoull(text, NULL, 10);
 
     if (digits < 1 || digits > 13)
-        return false;
-    number = strtoull(text, NULL, 10);
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (strcmp(text + digits, units[i].suffix) != 0)
-            continue;
-        if (number > MEMORY_MAX / units[i].factor)
-            return false;
-        *bytes = number * units[i].factor;
-        return *bytes >= MEMORY_MIN;
-    }
-    return false;
+        return 0;
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
+        if (strcmp(text + digits, units[i].suffix) == 0 && number <= MEMORY_MAX / units[i].factor)
+            return number * units[i].factor >= MEMORY_MIN ? number * units[i].factor : 0;
+    return 0;
 }
 
-static bool is_memory(const char *text)
-{
-    uint64_t bytes;
-
-    return format_read_memory(text, &bytes);
-}
-
-bool format_read_cpu(const char *text, uint32_t *milli)
+static uint64_t read_cpu(const char *text)
 {
     size_t digits = strspn(text, DIGITS);
     const char *rest = text + digits;
     uint64_t value;
 
     if (digits < 1 || digits > 7)
-        return false;
+        return 0;
     value = strtoull(text, NULL, 10);
     if (strcmp(rest, "m") != 0) {
         uint64_t scale = 100;
@@ -265,19 +246,9 @@ bool format_read_cpu(const char *text, uint32_t *milli)
                 value += (uint64_t)(*rest - '0') * scale;
         }
         if (*rest != '\0')
-            return false;
+            return 0;
     }
-    if (value < 1 || value > CPU_MAX_MILLI)
-        return false;
-    *milli = (uint32_t)value;
-    return true;
-}
-
-static bool is_cpu(const char *text)
-{
-    uint32_t milli;
-
-    return format_read_cpu(text, &milli);
+    return value <= CPU_MAX_MILLI ? value : 0;
 }
 
 bool format_read_ipv4(const char *text, struct addr *address)
@@ -425,12 +396,12 @@ const struct schema_format format_url_path = {
 const struct schema_format format_memory = {
     .expected = "a whole number with a unit, 1Mi to 1Ti, such as 32Mi",
     .pattern = "^[0-9]{1,13}([kMGT]|[KMGT]i)?$",
-    .check = is_memory,
+    .number = read_memory,
 };
 const struct schema_format format_cpu = {
     .expected = "cores, such as 500m or 0.5",
     .pattern = "^([0-9]{1,7}m|[0-9]{1,7}(\\.[0-9]{1,3})?)$",
-    .check = is_cpu,
+    .number = read_cpu,
 };
 const struct schema_format format_not_empty = {
     .expected = "a text that is not empty",
@@ -456,7 +427,7 @@ const struct schema_format format_relative_path = {
 const struct schema_format format_mode = {
     .expected = "octal permissions that let only the owner write, such as 0440",
     .pattern = "^0?[4-7][0145][0145]$",
-    .check = is_mode,
+    .number = read_mode,
 };
 const struct schema_format format_base64 = {
     .expected = "base64, as agentctl secret seal writes it",

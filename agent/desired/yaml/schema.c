@@ -215,6 +215,18 @@ static int read_choice(struct schema_reader *reader, const struct schema_field *
                        report_quote(node->text, quoted), close, expected);
 }
 
+bool schema_accepts(const struct schema_format *format, const char *text)
+{
+    if (format == NULL)
+        return true;
+    return format->check != NULL ? format->check(text) : format->number(text) != 0;
+}
+
+uint64_t schema_value(const struct schema_format *format, const char *text)
+{
+    return text != NULL ? format->number(text) : 0;
+}
+
 static int read_text(struct schema_reader *reader, const struct schema_format *format,
                      const struct tree_node *node, const char **target)
 {
@@ -227,7 +239,7 @@ static int read_text(struct schema_reader *reader, const struct schema_format *f
     if (len > SCHEMA_TEXT_MAX)
         return field_error(reader, node->line, "the text has %zu bytes; expected at most %d", len,
                            SCHEMA_TEXT_MAX);
-    if (format != NULL && !format->check(node->text))
+    if (!schema_accepts(format, node->text))
         return wrong_value(reader, &as_text, node, "not valid here");
     *target = arena_text(reader->arena, node->text, len);
     return *target != NULL ? 0 : report_no_memory(reader->report);
@@ -285,7 +297,7 @@ static int read_map(struct schema_reader *reader, const struct schema_field *fie
         pairs[i].name = arena_text(reader->arena, item->key, strlen(item->key));
         if (pairs[i].name == NULL)
             item_rc = report_no_memory(reader->report);
-        else if (field->keys != NULL && !field->keys->check(item->key))
+        else if (!schema_accepts(field->keys, item->key))
             item_rc = field_error(reader, item->key_line, "not a valid name; expected %s",
                                   field->keys->expected);
         leave(reader, before);

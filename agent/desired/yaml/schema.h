@@ -35,7 +35,14 @@ struct schema_format {
     const char *expected; /* "a name like rest-api (a-z, 0-9 and -)" */
     const char *pattern;  /* the same for JSON Schema; it may accept more, never less */
     bool (*check)(const char *text);
+    uint64_t (*number)(const char *text); /* instead of @check: what it means; 0: it is invalid */
 };
+
+/* Whether @text has @format. NULL is any text. */
+bool schema_accepts(const struct schema_format *format, const char *text);
+
+/* The number that @text, which has @format, stands for; 0 for NULL. */
+uint64_t schema_value(const struct schema_format *format, const char *text);
 
 struct schema_table;
 
