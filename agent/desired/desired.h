@@ -571,6 +571,10 @@ static inline bool desired_route_has_tls(const struct desired_route *route)
     return route->certificate != NULL || route->issuer != DESIRED_ISSUER_NONE;
 }
 
+/* The first Route to @workload that restricts its clients, or NULL. */
+const struct desired_route *desired_restricting_route(const struct desired *desired,
+                                                      const char *workload);
+
 /* Whether only members may connect to the ports of @workload: it has listen: cluster, or a Route
  * lets only some people in. */
 bool desired_is_restricted(const struct desired *desired, const struct desired_workload *workload);

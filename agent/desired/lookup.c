@@ -1,26 +1,14 @@
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/desired/kinds.h"
+#include "proto/base/array.h"
 #include "proto/base/text.h"
-
-static int compare_workload(const void *key, const void *item)
-{
-    return strcmp(key, ((const struct desired_workload *)item)->name);
-}
-
-static int compare_pair(const void *key, const void *item)
-{
-    return strcmp(key, ((const struct desired_pair *)item)->name);
-}
 
 const struct desired_workload *desired_workload(const struct desired *desired, const char *name)
 {
-    if (desired->workload_count == 0)
-        return NULL;
-    return bsearch(name, desired->workloads, desired->workload_count, sizeof *desired->workloads,
-                   compare_workload);
+    return array_find(desired->workloads, desired->workload_count, sizeof *desired->workloads,
+                      offsetof(struct desired_workload, name), name);
 }
 
 const struct desired_node *desired_node(const struct desired *desired, const char *name)
@@ -56,25 +44,16 @@ bool desired_sealed_for(const struct desired_workload *workload, const char *nam
 
 const char *desired_map_get(const struct desired_map *map, const char *name)
 {
-    const struct desired_pair *pair;
+    const struct desired_pair *pair = array_find(map->pairs, map->count, sizeof *pair,
+                                                 offsetof(struct desired_pair, name), name);
 
-    if (map->count == 0)
-        return NULL;
-    pair = bsearch(name, map->pairs, map->count, sizeof *map->pairs, compare_pair);
     return pair != NULL ? pair->value : NULL;
-}
-
-static int compare_secret(const void *key, const void *item)
-{
-    return strcmp(key, ((const struct desired_secret *)item)->name);
 }
 
 const struct desired_secret *desired_secret(const struct desired *desired, const char *name)
 {
-    if (desired->secret_count == 0)
-        return NULL;
-    return bsearch(name, desired->secrets, desired->secret_count, sizeof *desired->secrets,
-                   compare_secret);
+    return array_find(desired->secrets, desired->secret_count, sizeof *desired->secrets,
+                      offsetof(struct desired_secret, name), name);
 }
 
 enum desired_drift desired_drift(const struct desired *desired, const char *app)
@@ -83,6 +62,22 @@ enum desired_drift desired_drift(const struct desired *desired, const char *app)
         if (strcmp(desired->apps[i].name, app) == 0)
             return desired->apps[i].drift;
     return desired->sync.drift;
+}
+
+const struct desired_route *desired_restricting_route(const struct desired *desired,
+                                                      const char *workload)
+{
+    for (size_t i = 0; i < desired->route_count; i++)
+        if (desired_route_restricts(&desired->routes[i]) &&
+            strcmp(desired->routes[i].workload, workload) == 0)
+            return &desired->routes[i];
+    return NULL;
+}
+
+bool desired_is_restricted(const struct desired *desired, const struct desired_workload *workload)
+{
+    return workload->listen == DESIRED_LISTEN_CLUSTER ||
+           desired_restricting_route(desired, workload->name) != NULL;
 }
 
 bool desired_same_networks(const struct desired_route *a, const struct desired_route *b)

@@ -45,16 +45,6 @@ static const struct desired_route *find_route(const struct desired *desired, con
     return found;
 }
 
-static const struct desired_route *find_protecting(const struct desired *desired,
-                                                   const char *workload)
-{
-    for (size_t i = 0; i < desired->route_count; i++)
-        if (desired_route_restricts(&desired->routes[i]) &&
-            strcmp(desired->routes[i].workload, workload) == 0)
-            return &desired->routes[i];
-    return NULL;
-}
-
 static bool asks_password(const struct desired_route *route, const char *path)
 {
     for (size_t i = 0; route->exempt != NULL && route->exempt[i] != NULL; i++)
@@ -105,7 +95,7 @@ static const struct desired_route *find_earlier_route(const struct change *c, co
 
     if (old == NULL)
         old = find_route(c->before, name, NULL, path);
-    return old != NULL ? old : find_protecting(c->before, name);
+    return old != NULL ? old : desired_restricting_route(c->before, name);
 }
 
 static bool opens_path(struct change *c, const char *host, const char *path)
@@ -179,7 +169,7 @@ static bool opens_ports(struct change *c)
 
 static bool opens_workload(struct change *c)
 {
-    return c->workload->replicas > 0 && find_protecting(c->before, c->workload->name) != NULL &&
+    return c->workload->replicas > 0 && desired_restricting_route(c->before, c->workload->name) != NULL &&
            (any_path(c, c->next, opens_path) || any_path(c, c->before, opens_path) ||
             opens_ports(c));
 }
@@ -207,7 +197,7 @@ static const struct desired_route *find_closing(const struct desired *desired, c
 {
     const struct desired_workload *w = desired_workload(desired, name);
 
-    return w != NULL && w->listen == DESIRED_LISTEN_ALL ? find_protecting(desired, name) : NULL;
+    return w != NULL && w->listen == DESIRED_LISTEN_ALL ? desired_restricting_route(desired, name) : NULL;
 }
 
 void protection_report_closed_ports(const struct desired *before, const struct desired *next,

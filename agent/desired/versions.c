@@ -74,8 +74,6 @@ int versions_check_members(const struct desired *before, const struct desired *n
             if (use->since > member->schema && !checked_before)
                 report_use(&errors, use, member);
         }
-    if (report != NULL)
-        *report = NULL;
     return report_finish(&errors, report, err);
 }
 

@@ -19,3 +19,21 @@ void array_sort(void *items, size_t count, size_t size, size_t offset)
     if (count > 0)
         qsort_r(items, count, size, compare_keys, &offset);
 }
+
+const void *array_find(const void *items, size_t count, size_t size, size_t offset,
+                       const char *name)
+{
+    for (size_t low = 0, high = count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        const void *item = (const char *)items + middle * size;
+        int order = strcmp(name, key_of(item, offset));
+
+        if (order == 0)
+            return item;
+        if (order > 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return NULL;
+}

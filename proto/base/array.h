@@ -22,4 +22,8 @@ static inline void *array_grow(void *items, size_t count, size_t *capacity, size
 /* Sorts @count elements of @size bytes by the string that their member at @offset points to. */
 void array_sort(void *items, size_t count, size_t size, size_t offset);
 
+/* The element with the string @name in an array that is sorted so, or NULL. */
+const void *array_find(const void *items, size_t count, size_t size, size_t offset,
+                       const char *name);
+
 #endif

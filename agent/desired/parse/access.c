@@ -8,36 +8,19 @@
 #include "agent/desired/yaml/formats.h"
 #include "proto/base/text.h"
 
-/* Builds "${secret:NAME/KEY}", which the node that serves the Route decrypts in memory. */
-static int add_secret_reference(const struct object *object, struct route_item *item,
-                                const char *path, const char *secret, const char *key,
-                                const char **out)
-{
-    char text[2 * NODE_NAME_MAX + 16];
-
-    snprintf(text, sizeof text, "${secret:%.63s/%.63s}", secret, key);
-    *out = arena_text(object->build->arena, text, strlen(text));
-    if (*out == NULL)
-        return report_no_memory(&object->build->report);
-    return needs_add(object, &item->needs, path, "SealedSecret", secret, key, false);
-}
-
+/* The node that serves the Route decrypts the two references in memory. */
 static int read_certificate(const struct object *object, struct route_item *item,
                             const char *secret)
 {
-    const char *chain, *key;
-    char text[4 * NODE_NAME_MAX];
-    int rc =
-        add_secret_reference(object, item, "spec.tls.secret", secret, DESIRED_CERTIFICATE, &chain);
+    static const char path[] = "spec.tls.secret";
 
-    if (rc == 0)
-        rc = add_secret_reference(object, item, "spec.tls.secret", secret, DESIRED_CERTIFICATE_KEY,
-                                  &key);
-    if (rc != 0)
-        return rc;
-    snprintf(text, sizeof text, "%s\n%s\n", chain, key);
-    item->route.certificate = arena_text(object->build->arena, text, strlen(text));
-    return item->route.certificate != NULL ? 0 : report_no_memory(&object->build->report);
+    item->route.certificate =
+        build_text(object->build, object->build->arena, "${secret:%s/%s}\n${secret:%s/%s}\n",
+                   secret, DESIRED_CERTIFICATE, secret, DESIRED_CERTIFICATE_KEY);
+    if (needs_add(object, &item->needs, path, "SealedSecret", secret, DESIRED_CERTIFICATE, false))
+        return ERR_INVALID;
+    return needs_add(object, &item->needs, path, "SealedSecret", secret, DESIRED_CERTIFICATE_KEY,
+                     false);
 }
 
 static bool is_private_name(const char *host)
@@ -144,6 +127,7 @@ static int read_forward(const struct object *object, struct route_item *item,
 static int read_auth(const struct object *object, struct route_item *item,
                      const struct kind_auth *auth)
 {
+    const char *key = auth->key != NULL ? auth->key : DESIRED_USERS_KEY;
     int rc = read_exempt(object, &item->route, auth->exempt);
 
     item->route.exempt_preflight = auth->exempt_preflight;
@@ -155,20 +139,18 @@ static int read_auth(const struct object *object, struct route_item *item,
                             "sign-in");
     if (auth->forward != NULL)
         return read_forward(object, item, auth->forward);
-    return add_secret_reference(
-        object, item, auth->key != NULL ? "spec.auth.key" : "spec.auth.secret", auth->secret,
-        auth->key != NULL ? auth->key : DESIRED_USERS_KEY, &item->route.users);
+    item->route.users =
+        build_text(object->build, object->build->arena, "${secret:%s/%s}", auth->secret, key);
+    return needs_add(object, &item->needs, auth->key != NULL ? "spec.auth.key" : "spec.auth.secret",
+                     "SealedSecret", auth->secret, key, false);
 }
 
 int access_read_networks(struct build *build, const char *const *texts,
                          const struct desired_allowed **networks, size_t *count)
 {
-    struct desired_allowed *list;
-    size_t n = 0;
+    size_t n = text_list_count(texts);
+    struct desired_allowed *list = arena_array(build->arena, n, sizeof *list);
 
-    while (texts != NULL && texts[n] != NULL)
-        n++;
-    list = arena_array(build->arena, n, sizeof *list);
     if (list == NULL)
         return report_no_memory(&build->report);
     for (size_t i = 0; i < n; i++)
@@ -194,22 +176,6 @@ int route_read_access(const struct object *object, struct route_item *item)
 
 /* ---- the effect of an access policy on its workload ---- */
 
-static const struct desired_route *find_restricting_route(const struct desired *desired,
-                                                          const char *workload)
-{
-    for (size_t i = 0; i < desired->route_count; i++)
-        if (desired_route_restricts(&desired->routes[i]) &&
-            strcmp(desired->routes[i].workload, workload) == 0)
-            return &desired->routes[i];
-    return NULL;
-}
-
-bool desired_is_restricted(const struct desired *desired, const struct desired_workload *workload)
-{
-    return workload->listen == DESIRED_LISTEN_CLUSTER ||
-           find_restricting_route(desired, workload->name) != NULL;
-}
-
 /* Rejects a VirtualIP port that bypasses the access policy of a Route. */
 static int check_bypass(struct build *build, const struct desired_vip *vip,
                         const struct desired_vip_port *port)
@@ -232,7 +198,7 @@ static int check_bypass(struct build *build, const struct desired_vip *vip,
 /* Without its prefix, a request for /open/admin would reach the protected /admin. */
 static int check_strip_prefix(struct build *build, const struct desired_route *route)
 {
-    const struct desired_route *other = find_restricting_route(build->desired, route->workload);
+    const struct desired_route *other = desired_restricting_route(build->desired, route->workload);
 
     if (!route->strip_prefix || desired_route_restricts(route) || other == NULL)
         return 0;
@@ -371,10 +337,9 @@ int access_finish(struct build *build)
         if (rc == 0 && item->forward != NULL)
             rc = resolve_forward_port(build, item);
     for (size_t i = 0; i < desired->vip_count; i++)
-        for (size_t k = 0; k < desired->vips[i].port_count; k++) {
-            int this_rc = check_bypass(build, &desired->vips[i], &desired->vips[i].ports[k]);
-            rc = rc != 0 ? rc : this_rc;
-        }
+        for (size_t k = 0; k < desired->vips[i].port_count; k++)
+            if (check_bypass(build, &desired->vips[i], &desired->vips[i].ports[k]) != 0)
+                rc = ERR_INVALID;
     for (size_t i = 0; rc == 0 && i < desired->route_count; i++)
         rc = check_strip_prefix(build, &desired->routes[i]);
     for (size_t i = 0; rc == 0 && i < desired->route_count; i++)

@@ -49,11 +49,6 @@ struct route_item {
     struct route_item *next;
 };
 
-struct k3s_item {
-    struct desired_k3s k3s;
-    struct k3s_item *next;
-};
-
 struct secret_item {
     struct desired_secret secret;
     struct secret_item *next;
@@ -65,11 +60,6 @@ struct foreign_item {
     size_t number; /* its place in the repository */
     bool placed;   /* in the order of application */
     struct foreign_item *next;
-};
-
-struct note_item {
-    struct desired_note note;
-    struct note_item *next;
 };
 
 struct build {
@@ -85,14 +75,17 @@ struct build {
     struct workload_item *workload_items; /* newest first */
     struct vip_item *vip_items;
     struct route_item *route_items;
-    struct k3s_item *k3s_items;
     struct secret_item *secret_items;
     struct foreign_item *foreign_items;
     size_t foreign_count;
-    struct note_item *notes, **notes_end; /* @notes_end NULL: empty */
+    struct desired_note *notes; /* NULL, or room for DESIRED_NOTES_MAX */
     size_t note_count;
     struct desired_use *last_use; /* NULL: none yet */
 };
+
+/* Formats a text in @arena. Without memory it returns "", and the report says so. */
+const char *build_text(struct build *build, struct arena *arena, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* A native document being read. */
 struct object {
@@ -155,7 +148,7 @@ int route_read(const struct object *object);
 int k3s_read(const struct object *object);
 int secret_read(const struct object *object);
 
-/* @root NULL: a folder. The texts of @foreign are copied, its file is not. */
+/* @root NULL: a folder. The texts of @foreign must last as long as the result. */
 int foreign_add(struct build *build, const struct desired_foreign *foreign,
                 const struct tree_node *root);
 
@@ -178,6 +171,10 @@ int vip_read_ports(const struct object *object, struct vip_item *item);
 /* desired_port of the workload that is named @workload; NULL if there is none. */
 const struct desired_port *workload_port(const struct desired *desired, const char *workload,
                                          const char *port, bool udp);
+
+/* Writes "http, metrics", or @none. */
+void workload_port_names(const struct desired_workload *workload, const char *none, char *text,
+                         size_t size);
 
 /* The file below the app's files/ folder, or NULL. */
 const struct desired_file *build_source(const struct build *build, const char *app,
@@ -210,10 +207,10 @@ void workloads_report_order(const struct desired *before, const struct desired *
 /* Sets .order, .fail_early and .has_dependents of @all. */
 void workloads_choose_order(enum desired_order by_default, struct desired_workload *all,
                             size_t count);
-int objects_finish(struct build *build); /* routes, k3s */
-int ports_finish(struct build *build);   /* after routes, workloads and addresses */
-int access_finish(struct build *build);  /* after ports */
-int pairs_finish(struct build *build);   /* after routes, workloads and addresses */
+int routes_finish(struct build *build);
+int ports_finish(struct build *build);  /* after routes, workloads and addresses */
+int access_finish(struct build *build); /* after ports */
+int pairs_finish(struct build *build);  /* after routes, workloads and addresses */
 int foreign_finish(struct build *build);
 
 /* Adds an error to @faults for each limit that @next exceeds by more than @before (may be NULL),

@@ -1,11 +1,11 @@
 /* Cluster and VirtualIP. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/desired/offsite.h"
 #include "agent/desired/parse/build.h"
 #include "agent/desired/yaml/formats.h"
+#include "proto/base/array.h"
 
 static int read_nodes(const struct object *object, const struct kind_cluster *spec)
 {
@@ -142,65 +142,41 @@ int vip_read(const struct object *object)
     return vip_read_ports(object, item);
 }
 
-/* By name; of one name the first in the repository's order first (the list has it last). */
-static int by_name(const void *left, const void *right)
-{
-    const struct desired_vip *a = &(*(struct vip_item *const *)left)->vip;
-    const struct desired_vip *b = &(*(struct vip_item *const *)right)->vip;
-    int order = strcmp(a->name, b->name);
-
-    order = order != 0 ? order : strcmp(a->file, b->file);
-    return order != 0 ? order : (a->line > b->line) - (a->line < b->line);
-}
-
-static int check_pinned(struct build *build, struct vip_item *const *items, size_t index)
+static int check_address(struct build *build, const struct vip_item *items, size_t index)
 {
     const struct desired *desired = build->desired;
-    const struct desired_vip *vip = &items[index]->vip;
+    const struct desired_vip *vip = &items[index].vip;
     char address[ADDR_TEXT], first[ADDR_TEXT], last[ADDR_TEXT];
     uint32_t number = addr_ipv4_number(&vip->address);
 
+    if (desired->pool_first.family == 0)
+        return report_add(&build->report, ERR_INVALID, vip->file, vip->line,
+                          "there is no pool to take an address from: set spec.pool in "
+                          "cluster.yaml");
+    if (vip->address.family == 0)
+        return 0;
     addr_format_ip(&vip->address, address);
     addr_format_ip(&desired->pool_first, first);
     addr_format_ip(&desired->pool_last, last);
     if (number < addr_ipv4_number(&desired->pool_first) ||
         number > addr_ipv4_number(&desired->pool_last))
-        return report_add(&build->report, ERR_INVALID, vip->file, items[index]->address_line,
+        return report_add(&build->report, ERR_INVALID, vip->file, items[index].address_line,
                           "spec.address: %s is outside the pool of cluster.yaml, %s-%s", address,
                           first, last);
     for (size_t i = 0; i < index; i++)
-        if (items[i]->vip.address.family != 0 && addr_equal(&items[i]->vip.address, &vip->address))
-            return report_add(&build->report, ERR_INVALID, vip->file, items[index]->address_line,
+        if (items[i].vip.address.family != 0 && addr_equal(&items[i].vip.address, &vip->address))
+            return report_add(&build->report, ERR_INVALID, vip->file, items[index].address_line,
                               "spec.address: %s is taken by %s (%s:%d)", address,
-                              items[i]->vip.name, items[i]->vip.file, items[i]->address_line);
+                              items[i].vip.name, items[i].vip.file, items[i].address_line);
     return 0;
-}
-
-static int check_vips(struct build *build, struct vip_item *const *items, size_t count)
-{
-    int first_rc = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        const struct desired_vip *vip = &items[i]->vip;
-        int rc = 0;
-        if (build->desired->pool_first.family == 0)
-            rc = report_add(&build->report, ERR_INVALID, vip->file, vip->line,
-                            "there is no pool to take an address from: set spec.pool in "
-                            "cluster.yaml");
-        else if (vip->address.family != 0)
-            rc = check_pinned(build, items, i);
-        first_rc = first_rc != 0 ? first_rc : rc;
-    }
-    return first_rc;
 }
 
 int vips_finish(struct build *build)
 {
     struct desired *desired = build->desired;
-    struct vip_item **items;
+    struct vip_item *items;
     struct desired_vip *vips;
-    size_t count = 0;
-    int rc;
+    size_t count = 0, at;
 
     for (const struct vip_item *item = build->vip_items; item != NULL; item = item->next)
         count++;
@@ -208,19 +184,18 @@ int vips_finish(struct build *build)
         return report_add(&build->report, ERR_LIMIT, build->vip_items->vip.file,
                           build->vip_items->vip.line, "%zu virtual IPs; expected at most %d", count,
                           DESIRED_VIPS_MAX);
-    items = arena_array(&build->scratch, count, sizeof(struct vip_item *));
+    items = arena_array(&build->scratch, count, sizeof *items);
     vips = arena_array(build->arena, count, sizeof *vips);
     if (items == NULL || vips == NULL)
         return report_no_memory(&build->report);
-    count = 0;
-    for (struct vip_item *item = build->vip_items; item != NULL; item = item->next)
-        items[count++] = item;
-    qsort(items, count, sizeof(struct vip_item *), by_name);
-    rc = check_vips(build, items, count);
-    if (rc != 0)
-        return rc;
-    for (size_t i = 0; i < count; i++)
-        vips[i] = items[i]->vip;
+    at = count; /* the list has the newest first */
+    for (const struct vip_item *item = build->vip_items; item != NULL; item = item->next)
+        items[--at] = *item;
+    array_sort(items, count, sizeof *items, offsetof(struct vip_item, vip.name));
+    for (size_t i = 0; i < count; i++) {
+        check_address(build, items, i);
+        vips[i] = items[i].vip;
+    }
     desired->vips = vips;
     desired->vip_count = count;
     return 0;

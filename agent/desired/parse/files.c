@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "agent/desired/parse/sources.h"
+#include "proto/base/array.h"
 #include "proto/base/text.h"
 #include "proto/base/unicode.h"
 
@@ -17,6 +18,19 @@ const char *files_base_name(const char *path)
     const char *slash = strrchr(path, '/');
 
     return slash != NULL ? slash + 1 : path;
+}
+
+const char *files_folder_of(struct build *build, const char *path)
+{
+    return build_text(build, &build->scratch, "%.*s", (int)(files_base_name(path) - path) - 1,
+                      path);
+}
+
+const char *files_skip_app(const char *path)
+{
+    const char *slash = text_starts_with(path, APPS) ? strchr(path + strlen(APPS), '/') : NULL;
+
+    return slash != NULL ? slash + 1 : NULL;
 }
 
 bool files_kustomization(const char *path)
@@ -30,12 +44,9 @@ bool files_kustomization(const char *path)
 /* Below apps/APP/files/: what workloads may take in as it is. */
 static bool is_source(const char *path)
 {
-    const char *app = path + strlen(APPS);
-    const char *slash;
+    const char *inside = files_skip_app(path);
 
-    if (strncmp(path, APPS, strlen(APPS)) != 0 || (slash = strchr(app, '/')) == NULL)
-        return false;
-    return strncmp(slash + 1, SOURCES, strlen(SOURCES)) == 0;
+    return inside != NULL && text_starts_with(inside, SOURCES);
 }
 
 /* macOS stores the attributes of "x.yaml" in "._x.yaml" on FAT, network shares and in archives. */
@@ -137,26 +148,14 @@ int files_note_astray(struct build *build, const struct desired_file *file)
 /* Whether a file that might be a source is a document all the same: none may be lost. */
 bool files_document(const struct desired_file *file)
 {
-    static const char version[] = "apiVersion:";
-    const char *at = file->data;
-    size_t left = file->size;
-
     if (strcmp(files_base_name(file->path), ".sops.yaml") == 0) /* whom SOPS encrypts for */
         return false;
     if (!is_source(file->path))
         return !sources_is_marker(file->path);
     if (!text_ends_with(file->path, ".yaml") && !text_ends_with(file->path, ".yml"))
         return false;
-    while (left > strlen(version)) {
-        const char *end = memchr(at, '\n', left);
-        if (strncmp(at, version, strlen(version)) == 0)
-            return true;
-        if (end == NULL)
-            return false;
-        left -= (size_t)(end - at) + 1;
-        at = end + 1;
-    }
-    return false;
+    /* A file that ends with the colon has no version. */
+    return file->size > 0 && files_has_line(file->data, file->size - 1, "apiVersion:");
 }
 
 /* The index of the first source whose path is not less than @path. */
@@ -212,21 +211,13 @@ static int by_path(const void *left, const void *right)
     return strcmp(a->path, b->path);
 }
 
-static int by_text(const void *left, const void *right)
-{
-    return strcmp(*(char *const *)left, *(char *const *)right);
-}
-
-/* The folder of @path with the part behind its first @len bytes cut off is in @files. */
+/* Whether the first @len bytes of @path are one of the folders of @files. */
 static bool is_folder(const struct files *files, const char *path, size_t len)
 {
     char folder[DESIRED_PATH_MAX];
-    const char *key = folder;
 
-    memcpy(folder, path, len);
-    folder[len] = '\0';
-    return files->folder_count > 0 && bsearch(&key, files->folders, files->folder_count,
-                                              sizeof *files->folders, by_text) != NULL;
+    snprintf(folder, sizeof folder, "%.*s", (int)len, path);
+    return array_find(files->folders, files->folder_count, sizeof(char *), 0, folder) != NULL;
 }
 
 /* A folder above the one that holds @path, or with @own that one itself, belongs to kustomize. */
@@ -253,23 +244,13 @@ static bool marks_folder(const char *path)
 
 int files_folders(struct build *build, struct files *files)
 {
-    for (size_t i = 0; i < files->count; i++)
-        files->folder_count += marks_folder(files->sorted[i]->path);
-    files->folders = arena_array(&build->scratch, files->folder_count, sizeof(char *));
+    files->folders = arena_array(&build->scratch, files->count, sizeof(char *));
     if (files->folders == NULL)
         return report_no_memory(&build->report);
-    files->folder_count = 0;
-    for (size_t i = 0; i < files->count; i++) {
-        const char *path = files->sorted[i]->path;
-        char *folder;
-        if (!marks_folder(path))
-            continue;
-        folder = arena_text(&build->scratch, path, (size_t)(files_base_name(path) - path) - 1);
-        if (folder == NULL)
-            return report_no_memory(&build->report);
-        files->folders[files->folder_count++] = folder;
-    }
-    qsort(files->folders, files->folder_count, sizeof *files->folders, by_text);
+    for (size_t i = 0; i < files->count; i++)
+        if (marks_folder(files->sorted[i]->path))
+            files->folders[files->folder_count++] = files_folder_of(build, files->sorted[i]->path);
+    array_sort(files->folders, files->folder_count, sizeof(char *), 0);
     return 0;
 }
 

@@ -11,7 +11,7 @@
 struct files {
     const struct desired_file **sorted;
     size_t count;
-    char **folders; /* with a kustomization.yaml, sorted; a folder in another of them is left out */
+    const char **folders; /* with a kustomization.yaml or a chart, sorted */
     size_t folder_count;
 };
 
@@ -33,5 +33,8 @@ bool files_astray(const char *path);
 int files_note_astray(struct build *build, const struct desired_file *file);
 bool files_kustomization(const char *path);
 const char *files_base_name(const char *path);
+const char *files_folder_of(struct build *build, const char *path); /* in the scratch arena */
+/* What follows "apps/APP/" in @path; NULL: it does not begin so. */
+const char *files_skip_app(const char *path);
 
 #endif

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
-#include "agent/desired/rank.h"
 
 #define DEPENDS "covey.dev/depends-on"
 #define DEPENDS_TEXT_MAX 1024
@@ -33,9 +32,7 @@ static int read_depends(const struct object *object, struct foreign_item *item, 
             continue;
         if (count == DESIRED_DEPENDS_MAX)
             return object_error(object, path, "more than %d objects", DESIRED_DEPENDS_MAX);
-        names[count] = arena_text(build->arena, name, strlen(name));
-        if (names[count++] == NULL)
-            return report_no_memory(&build->report);
+        names[count++] = build_text(build, build->arena, "%s", name);
         plain = needs_split(name, kind, sizeof kind);
         rc = needs_add(object, &item->needs, path, kind, plain, NULL, true);
         if (rc != 0)
@@ -52,18 +49,10 @@ int foreign_add(struct build *build, const struct desired_foreign *foreign,
     struct foreign_item *item = arena_alloc(&build->scratch, sizeof *item);
     const struct tree_node *depends =
         tree_get(tree_get(tree_get(root, "metadata"), "annotations"), DEPENDS);
-    struct desired_foreign *f;
 
     if (item == NULL)
         return report_no_memory(&build->report);
-    f = &item->foreign;
-    *f = *foreign;
-    f->api_version = arena_text(build->arena, f->api_version, strlen(f->api_version));
-    f->kind = arena_text(build->arena, f->kind, strlen(f->kind));
-    f->name = arena_text(build->arena, f->name, strlen(f->name));
-    if (f->api_version == NULL || f->kind == NULL || f->name == NULL)
-        return report_no_memory(&build->report);
-    f->rank = desired_kind_rank(f->kind);
+    item->foreign = *foreign;
     item->number = build->foreign_count++;
     item->next = build->foreign_items;
     build->foreign_items = item;
@@ -106,8 +95,7 @@ int foreign_finish(struct build *build)
         return report_no_memory(&build->report);
     for (struct foreign_item *item = build->foreign_items; item != NULL; item = item->next)
         items[n++] = item;
-    if (count > 0)
-        qsort(items, count, sizeof(struct foreign_item *), by_rank);
+    qsort(items, count, sizeof(struct foreign_item *), by_rank);
     while (placed < count) {
         for (size_t i = 0; i < count; i++) {
             if (items[i]->placed || !is_next(items, count, items[i]))

@@ -13,13 +13,9 @@ static uint64_t add_text(uint64_t hash, const char *text)
 /* The count goes first, so that an entry cannot pass for one of the next list. */
 static uint64_t add_texts(uint64_t hash, const char *const *texts)
 {
-    uint64_t count = 0;
-
-    while (texts[count] != NULL)
-        count++;
-    hash = hash64_mix(hash, count);
-    for (uint64_t i = 0; i < count; i++)
-        hash = add_text(hash, texts[i]);
+    hash = hash64_mix(hash, text_list_count(texts));
+    for (; *texts != NULL; texts++)
+        hash = add_text(hash, *texts);
     return hash;
 }
 

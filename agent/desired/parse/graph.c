@@ -8,7 +8,7 @@
 struct vertex { /* an object */
     const char *kind, *name, *file;
     int line;
-    const struct needs *needs;               /* NULL: it names nothing */
+    const struct need *needs;                /* the first; NULL: it names nothing */
     const struct desired_workload *workload; /* Workload, CronWorkload */
     const struct desired_secret *secret;     /* SealedSecret */
     bool foreign;                            /* names are unique only in a namespace */
@@ -88,18 +88,6 @@ static int unknown_object(const struct graph *g, const struct vertex *from, cons
                       need->name);
 }
 
-/* "it has http, metrics" */
-static void port_names(const struct desired_workload *workload, char *text, size_t size)
-{
-    size_t used = 0;
-
-    snprintf(text, size, "no ports");
-    for (size_t i = 0; i < workload->port_count; i++) {
-        snprintf(text + used, size - used, i > 0 ? ", %s" : "%s", workload->ports[i].name);
-        used = strlen(text);
-    }
-}
-
 static int check_port(const struct graph *g, const struct vertex *from, const struct need *need,
                       const struct desired_workload *to)
 {
@@ -115,7 +103,7 @@ static int check_port(const struct graph *g, const struct vertex *from, const st
              (strcmp(from->kind, "Route") == 0 || strcmp(from->kind, "VirtualIP") == 0)))
             return 0;
     }
-    port_names(to, names, sizeof names);
+    workload_port_names(to, "no ports", names, sizeof names);
     if (need->part[0] == '\0')
         return report_add(&g->build->report, ERR_INVALID, from->file, need->line,
                           "%s: specify a port of the workload %s; it has %s (%s:%d)", need->path,
@@ -152,29 +140,21 @@ static int check_need(const struct graph *g, const struct vertex *from, const st
     return 0;
 }
 
-static int check_names_and_needs(const struct graph *g)
+static void check_names_and_needs(const struct graph *g)
 {
-    int first_rc = 0;
-
     for (size_t i = 0; i < g->count; i++) {
         const struct vertex *v = &g->vertices[i];
         const struct vertex *before = i > 0 ? v - 1 : NULL;
-        int rc = 0;
         if (before != NULL && !v->foreign && !before->foreign &&
             compare(before->kind, before->name, v->kind, v->name) == 0)
-            rc = report_add(&g->build->report, ERR_INVALID, v->file, v->line,
-                            "metadata.name: the %s \"%s\" already exists (%s:%d): names are unique "
-                            "in the whole repository; rename one of them",
-                            v->workload != NULL ? "workload" : v->kind, v->name, before->file,
-                            before->line);
-        first_rc = first_rc != 0 ? first_rc : rc;
-        for (const struct need *need = v->needs != NULL ? v->needs->first : NULL; need != NULL;
-             need = need->next) {
-            rc = check_need(g, v, need);
-            first_rc = first_rc != 0 ? first_rc : rc;
-        }
+            report_add(&g->build->report, ERR_INVALID, v->file, v->line,
+                       "metadata.name: the %s \"%s\" already exists (%s:%d): names are unique "
+                       "in the whole repository; rename one of them",
+                       v->workload != NULL ? "workload" : v->kind, v->name, before->file,
+                       before->line);
+        for (const struct need *need = v->needs; need != NULL; need = need->next)
+            check_need(g, v, need);
     }
-    return first_rc;
 }
 
 /* ---- cycles ---- */
@@ -212,17 +192,12 @@ static int cycle_error(const struct graph *g, const struct step *path, size_t de
 
 enum { VISIT_NEW, VISIT_OPEN, VISIT_DONE };
 
-static const struct need *first_need(const struct vertex *v)
-{
-    return v->needs != NULL ? v->needs->first : NULL;
-}
-
 /* Depth first from @start; @path has room for every vertex. */
 static int find_cycle(const struct graph *g, struct vertex *start, struct step *path)
 {
     size_t depth = 1;
 
-    path[0] = (struct step){.vertex = start, .next = first_need(start)};
+    path[0] = (struct step){.vertex = start, .next = start->needs};
     start->visit = VISIT_OPEN;
     while (depth > 0) {
         struct step *top = &path[depth - 1];
@@ -242,7 +217,7 @@ static int find_cycle(const struct graph *g, struct vertex *start, struct step *
             return cycle_error(g, path, depth, to);
         if (to->visit == VISIT_NEW) {
             to->visit = VISIT_OPEN;
-            path[depth++] = (struct step){.vertex = to, .next = first_need(to)};
+            path[depth++] = (struct step){.vertex = to, .next = to->needs};
         }
     }
     return 0;
@@ -254,47 +229,41 @@ static int check_cycles(const struct graph *g)
 
     if (path == NULL)
         return report_no_memory(&g->build->report);
-    for (size_t i = 0; i < g->count; i++) {
-        if (g->vertices[i].visit == VISIT_NEW) {
-            int rc = find_cycle(g, &g->vertices[i], path);
-            if (rc != 0)
-                return rc;
-        }
-    }
+    for (size_t i = 0; i < g->count; i++)
+        if (g->vertices[i].visit == VISIT_NEW && find_cycle(g, &g->vertices[i], path) != 0)
+            return ERR_INVALID;
     return 0;
 }
 
 /* ---- all objects ---- */
 
-static void add_workloads(struct graph *g)
+static void add_objects(struct graph *g)
 {
+    const struct desired_k3s *k3s = g->build->desired->k3s;
+
     for (const struct workload_item *i = g->build->workload_items; i != NULL; i = i->next)
         g->vertices[g->count++] =
             (struct vertex){.kind = i->workload.cron ? "CronWorkload" : "Workload",
                             .name = i->workload.name,
                             .file = i->workload.file,
                             .line = i->workload.line,
-                            .needs = &i->needs,
+                            .needs = i->needs.first,
                             .workload = &i->workload};
-}
-
-static void add_others(struct graph *g)
-{
     for (const struct vip_item *i = g->build->vip_items; i != NULL; i = i->next)
         g->vertices[g->count++] = (struct vertex){.kind = "VirtualIP",
                                                   .name = i->vip.name,
                                                   .file = i->vip.file,
                                                   .line = i->vip.line,
-                                                  .needs = &i->needs};
+                                                  .needs = i->needs.first};
     for (const struct route_item *i = g->build->route_items; i != NULL; i = i->next)
         g->vertices[g->count++] = (struct vertex){.kind = "Route",
                                                   .name = i->route.name,
                                                   .file = i->route.file,
                                                   .line = i->route.line,
-                                                  .needs = &i->needs};
-    for (const struct k3s_item *i = g->build->k3s_items; i != NULL; i = i->next)
+                                                  .needs = i->needs.first};
+    if (k3s != NULL)
         g->vertices[g->count++] = (struct vertex){
-            .kind = "K3s", .name = i->k3s.name, .file = i->k3s.file, .line = i->k3s.line};
+            .kind = "K3s", .name = k3s->name, .file = k3s->file, .line = k3s->line};
     for (const struct secret_item *i = g->build->secret_items; i != NULL; i = i->next)
         g->vertices[g->count++] = (struct vertex){.kind = "SealedSecret",
                                                   .name = i->secret.name,
@@ -306,24 +275,19 @@ static void add_others(struct graph *g)
                                                   .name = i->foreign.name,
                                                   .file = i->foreign.file,
                                                   .line = i->foreign.line,
-                                                  .needs = &i->needs,
+                                                  .needs = i->needs.first,
                                                   .foreign = true};
 }
 
 int graph_finish(struct build *build)
 {
     struct graph g = {.build = build};
-    int rc;
 
     g.vertices = arena_array(&build->scratch, build->objects, sizeof *g.vertices);
     if (g.vertices == NULL)
         return report_no_memory(&build->report);
-    add_workloads(&g);
-    add_others(&g);
-    if (g.count > 0)
-        qsort(g.vertices, g.count, sizeof *g.vertices, by_name);
-    rc = check_names_and_needs(&g);
-    if (rc == 0)
-        rc = check_cycles(&g);
-    return rc;
+    add_objects(&g);
+    qsort(g.vertices, g.count, sizeof *g.vertices, by_name);
+    check_names_and_needs(&g);
+    return report_failed(&build->report, 0) ? ERR_INVALID : check_cycles(&g);
 }

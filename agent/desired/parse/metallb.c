@@ -96,12 +96,10 @@ void metallb_scan(struct metallb *found, const struct desired_file *file)
 int metallb_finish(struct build *build, const struct metallb *found)
 {
     struct desired *desired = build->desired;
-    char first[ADDR_TEXT], last[ADDR_TEXT], place[DESIRED_PATH_MAX + 16], next[256];
+    char first[ADDR_TEXT] = "FIRST", last[ADDR_TEXT] = "LAST", next[256];
 
     if (found->file == NULL)
         return 0;
-    snprintf(first, sizeof first, "FIRST");
-    snprintf(last, sizeof last, "LAST");
     if (found->first.family != 0) {
         addr_format_ip(&found->first, first);
         addr_format_ip(&found->last, last);
@@ -120,10 +118,7 @@ int metallb_finish(struct build *build, const struct metallb *found)
             build, found->file, found->line,
             "MetalLB's pool is not imported, because %.120s may change it; if it is correct, %s",
             found->other, next);
-    snprintf(place, sizeof place, "%s:%d", found->file, found->line);
-    desired->pool_place = arena_text(build->arena, place, strlen(place));
-    if (desired->pool_place == NULL)
-        return report_no_memory(&build->report);
+    desired->pool_place = build_text(build, build->arena, "%s:%d", found->file, found->line);
     desired->pool_first = found->first;
     desired->pool_last = found->last;
     if (!found->more)

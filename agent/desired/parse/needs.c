@@ -7,24 +7,21 @@
 int needs_add(const struct object *object, struct needs *needs, const char *path, const char *kind,
               const char *name, const char *part, bool order)
 {
-    struct arena *scratch = &object->build->scratch;
+    struct build *build = object->build;
     struct need *need;
 
     if (++needs->count > DESIRED_NEEDS_MAX)
         return object_error(object, path, "it refers to other objects more than %d times",
                             DESIRED_NEEDS_MAX);
-    need = arena_alloc(scratch, sizeof *need);
+    need = arena_alloc(&build->scratch, sizeof *need);
     if (need == NULL)
         return report_no_memory(&object->build->report);
-    need->name_path = need->path = arena_text(scratch, path, strlen(path));
+    need->name_path = need->path = build_text(build, &build->scratch, "%s", path);
     need->name_line = need->line = tree_line(object->root, path);
-    need->kind = arena_text(scratch, kind, strlen(kind));
-    need->name = arena_text(scratch, name, strlen(name));
-    need->part = part != NULL ? arena_text(scratch, part, strlen(part)) : NULL;
+    need->kind = build_text(build, &build->scratch, "%s", kind);
+    need->name = build_text(build, &build->scratch, "%s", name);
+    need->part = part != NULL ? build_text(build, &build->scratch, "%s", part) : NULL;
     need->order = order;
-    if (need->path == NULL || need->kind == NULL || need->name == NULL ||
-        (part != NULL && need->part == NULL))
-        return report_no_memory(&object->build->report);
     if (needs->end == NULL)
         needs->end = &needs->first;
     *needs->end = need;
@@ -43,10 +40,9 @@ int needs_add_service(const struct object *object, struct needs *needs, const ch
     rc = needs_add(object, needs, field, "Workload", name, port, true);
     if (rc != 0)
         return rc;
-    snprintf(field, sizeof field, "%s.name", path);
-    (*added)->name_path = arena_text(&object->build->scratch, field, strlen(field));
-    (*added)->name_line = tree_line(object->root, field);
-    return (*added)->name_path != NULL ? 0 : report_no_memory(&object->build->report);
+    (*added)->name_path = build_text(object->build, &object->build->scratch, "%s.name", path);
+    (*added)->name_line = tree_line(object->root, (*added)->name_path);
+    return 0;
 }
 
 const char *needs_split(const char *object, char *kind, size_t size)

@@ -17,25 +17,15 @@
 static int append_note(struct build *build, bool fault, const char *file, int line, uint64_t digest,
                        const char *message)
 {
-    char text[REPORT_LINE];
-    struct note_item *item;
-
-    if (build->note_count == DESIRED_NOTES_MAX)
-        return 0;
-    snprintf(text, sizeof text, "%.200s:%d: %.400s", file, line, message);
-    item = arena_alloc(&build->scratch, sizeof *item);
-    if (item == NULL)
+    if (build->notes == NULL)
+        build->notes = arena_array(&build->scratch, DESIRED_NOTES_MAX, sizeof *build->notes);
+    if (build->notes == NULL)
         return report_no_memory(&build->report);
-    item->note.fault = fault;
-    item->note.digest = hash64_mix(digest, hash64_string(message));
-    item->note.text = arena_text(build->arena, text, strlen(text));
-    if (item->note.text == NULL)
-        return report_no_memory(&build->report);
-    if (build->notes_end == NULL)
-        build->notes_end = &build->notes;
-    *build->notes_end = item;
-    build->notes_end = &item->next;
-    build->note_count++;
+    if (build->note_count < DESIRED_NOTES_MAX)
+        build->notes[build->note_count++] = (struct desired_note){
+            .text = build_text(build, build->arena, "%.200s:%d: %.400s", file, line, message),
+            .digest = hash64_mix(digest, hash64_string(message)),
+            .fault = fault};
     return 0;
 }
 
@@ -72,14 +62,13 @@ int note_fault(struct build *build, const char *file, int line, const char *mess
 int notes_finish(struct build *build)
 {
     struct desired_note *notes = arena_array(build->arena, build->note_count, sizeof *notes);
-    size_t n = 0;
 
     if (notes == NULL)
         return report_no_memory(&build->report);
-    for (const struct note_item *item = build->notes; item != NULL; item = item->next)
-        notes[n++] = item->note;
+    for (size_t i = 0; i < build->note_count; i++)
+        notes[i] = build->notes[i];
     build->desired->notes = notes;
-    build->desired->note_count = n;
+    build->desired->note_count = build->note_count;
     return 0;
 }
 
@@ -284,8 +273,6 @@ int desired_admit(const struct desired *before, const struct desired *next, bool
     struct err line = {.code = ERR_INVALID};
     struct text lines = {0};
 
-    if (report != NULL)
-        *report = NULL;
     for (size_t i = 0; i < next->note_count; i++) {
         const struct desired_note *note = &next->notes[i];
         snprintf(line.text, sizeof line.text, "%s", note->text);

@@ -66,25 +66,25 @@ static uint64_t add_map(uint64_t hash, const struct desired_map *map)
 /* 0: it has none. */
 static uint16_t ingress_of(const struct kind_k3s *spec)
 {
-    for (size_t i = 0; spec->disable != NULL && spec->disable[i] != NULL; i++)
-        if (strcmp(spec->disable[i], "traefik") == 0)
-            return (uint16_t)spec->ingress;
-    return spec->ingress > 0 ? (uint16_t)spec->ingress : DESIRED_HTTP_PORT;
+    if (spec->ingress > 0 || text_list_has(spec->disable, "traefik"))
+        return (uint16_t)spec->ingress;
+    return DESIRED_HTTP_PORT;
 }
 
 int k3s_read(const struct object *object)
 {
     const struct kind_k3s *spec = object->document->spec;
     struct build *build = object->build;
-    struct k3s_item *item = arena_alloc(&build->scratch, sizeof *item);
+    const struct desired_k3s *other = build->desired->k3s;
+    struct desired_k3s *k3s = arena_alloc(build->arena, sizeof *k3s);
     uint64_t hash = add_map(add_texts(1, spec->servers), &spec->agents);
 
-    if (item == NULL)
+    if (k3s == NULL)
         return report_no_memory(&build->report);
     hash = hash64_mix(hash, spec->version != NULL ? hash64_string(spec->version) : 0);
     hash = hash64_mix(hash, spec->interface != NULL ? hash64_string(spec->interface) : 0);
     hash = add_texts(add_texts(hash, spec->disable), spec->args);
-    item->k3s = (struct desired_k3s){
+    *k3s = (struct desired_k3s){
         .app = object->app,
         .name = object->document->metadata->name,
         .file = object->file,
@@ -99,13 +99,13 @@ int k3s_read(const struct object *object)
         .args = spec->args,
         .ingress = ingress_of(spec),
     };
-    if (build->k3s_items != NULL)
+    if (other != NULL)
         return object_error(object, "kind", "there is already a K3s (%s:%d): remove one",
-                            build->k3s_items->k3s.file, build->k3s_items->k3s.line);
-    item->next = build->k3s_items;
-    build->k3s_items = item;
+                            other->file, other->line);
+    build->desired->k3s = k3s;
+    build->desired->k3s_count = 1;
     if (spec->servers[1] != NULL && spec->servers[2] == NULL)
-        return note_line(build, object->file, item->k3s.line,
+        return note_line(build, object->file, k3s->line,
                          "spec.servers: with two servers, k3s stops when either is down, because "
                          "one is not a majority; they also need etcd, which wears out SD cards. "
                          "List one server: the other node becomes an agent");
@@ -195,12 +195,12 @@ static int resolve_port(struct build *build, struct desired_route *route)
                       port->name, route->workload);
 }
 
-static int routes_finish(struct build *build)
+int routes_finish(struct build *build)
 {
     struct desired *desired = build->desired;
     struct desired_route *routes;
     size_t count = 0;
-    int first_rc = 0;
+    int rc = 0;
 
     for (const struct route_item *i = build->route_items; i != NULL; i = i->next)
         count++;
@@ -215,14 +215,12 @@ static int routes_finish(struct build *build)
     for (const struct route_item *i = build->route_items; i != NULL; i = i->next)
         routes[count++] = i->route;
     array_sort(routes, count, sizeof *routes, offsetof(struct desired_route, name));
-    for (size_t i = 0; i < count; i++) {
-        int rc = resolve_port(build, &routes[i]);
-        rc = rc != 0 ? rc : check_route(build, routes, i);
-        first_rc = first_rc != 0 ? first_rc : rc;
-    }
+    for (size_t i = 0; i < count; i++)
+        if (resolve_port(build, &routes[i]) != 0 || check_route(build, routes, i) != 0)
+            rc = ERR_INVALID;
     desired->routes = routes;
     desired->route_count = count;
-    return first_rc;
+    return rc;
 }
 
 int secrets_finish(struct build *build)
@@ -246,19 +244,4 @@ int secrets_finish(struct build *build)
     build->desired->secrets = secrets;
     build->desired->secret_count = count;
     return 0;
-}
-
-int objects_finish(struct build *build)
-{
-    struct desired_k3s *k3s = arena_alloc(build->arena, sizeof *k3s);
-    int rc = routes_finish(build);
-
-    if (k3s == NULL)
-        return report_no_memory(&build->report);
-    if (build->k3s_items != NULL) {
-        *k3s = build->k3s_items->k3s;
-        build->desired->k3s = k3s;
-        build->desired->k3s_count = 1;
-    }
-    return rc;
 }

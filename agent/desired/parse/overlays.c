@@ -8,6 +8,7 @@
 #include "agent/desired/parse/files.h"
 #include "agent/desired/parse/metallb.h"
 #include "agent/desired/parse/overlays.h"
+#include "agent/desired/rank.h"
 #include "agent/desired/roots.h"
 #include "proto/base/id.h"
 
@@ -78,61 +79,47 @@ static const char *get_text(const struct tree_node *node, const char *first, con
     return tree_text(tree_get(node, first), second);
 }
 
-static int add_kustomization(struct overlays *o, const char *file, const struct tree_node *root)
+static void add_kustomization(struct overlays *o, const char *file, const struct tree_node *root)
 {
-    const struct tree_node *version = tree_get(root, "apiVersion"), *kind = tree_get(root, "kind");
-    const char *path = get_text(root, "spec", "path");
-    const char *from;
+    const char *from = get_text(tree_get(root, "spec"), "sourceRef", "kind");
 
-    if (version == NULL || version->kind != TREE_SCALAR || kind == NULL ||
-        kind->kind != TREE_SCALAR || strncmp(version->text, FLUX, strlen(FLUX)) != 0 ||
-        strcmp(kind->text, "Kustomization") != 0 || o->kustomization_count == KUSTOMIZATIONS_MAX)
-        return 0;
-    from = get_text(tree_get(root, "spec"), "sourceRef", "kind");
-    path = arena_text(&o->build->scratch, path, strlen(path));
-    if (path == NULL)
-        return report_no_memory(&o->build->report);
+    if (!text_starts_with(tree_text(root, "apiVersion"), FLUX) ||
+        strcmp(tree_text(root, "kind"), "Kustomization") != 0 ||
+        o->kustomization_count == KUSTOMIZATIONS_MAX)
+        return;
     o->kustomizations[o->kustomization_count++] = (struct root){
         .file = file,
-        .path = path,
+        .path = build_text(o->build, &o->build->scratch, "%s", get_text(root, "spec", "path")),
         .left_out = strcmp(get_text(root, "spec", "suspend"), "true") == 0 ||
                     (from[0] != '\0' && strcmp(from, "GitRepository") != 0),
     };
-    return 0;
 }
 
 /* flux-operator creates a Kustomization for spec.sync of a FluxInstance. As in agent-kube, it
  * counts as defined in the folder that it applies, and only if that folder exists. */
-static int add_instance(struct overlays *o, const struct tree_node *root)
+static void add_instance(struct overlays *o, const struct tree_node *root)
 {
-    const struct tree_node *kind = tree_get(root, "kind"), *spec = tree_get(root, "spec");
+    const struct tree_node *spec = tree_get(root, "spec");
     struct path_part path = path_normalize(get_text(spec, "sync", "path"));
-    char file[DESIRED_PATH_MAX + 16];
-    struct root found = {0};
+    struct build *build = o->build;
     bool exists = false;
 
-    if (kind == NULL || kind->kind != TREE_SCALAR || strcmp(kind->text, INSTANCE) != 0 ||
+    if (strcmp(tree_text(root, "kind"), INSTANCE) != 0 ||
         strcmp(get_text(spec, "sync", "kind"), "GitRepository") != 0 ||
         o->kustomization_count == KUSTOMIZATIONS_MAX)
-        return 0;
+        return;
     for (size_t i = 0; i < o->file_count && !exists; i++)
         exists = path_is_within(make_path(o->files[i].path), path);
-    if (!exists)
-        return 0;
-    snprintf(file, sizeof file, "%.*s/" INSTANCE, (int)path.len, path.text);
-    found.file = arena_text(&o->build->scratch, file, strlen(file));
-    found.path = arena_text(&o->build->scratch, path.text, path.len);
-    if (found.file == NULL || found.path == NULL)
-        return report_no_memory(&o->build->report);
-    o->kustomizations[o->kustomization_count++] = found;
-    return 0;
+    if (exists)
+        o->kustomizations[o->kustomization_count++] = (struct root){
+            .file = build_text(build, &build->scratch, "%.*s/" INSTANCE, (int)path.len, path.text),
+            .path = build_text(build, &build->scratch, "%.*s", (int)path.len, path.text),
+        };
 }
 
-static int find_kustomizations(struct overlays *o)
+static void find_kustomizations(struct overlays *o)
 {
-    int rc = 0;
-
-    for (size_t i = 0; i < o->file_count && rc == 0; i++) {
+    for (size_t i = 0; i < o->file_count; i++) {
         const struct desired_file *file = &o->files[i];
         const struct tree_document *document;
         struct arena trees = {0};
@@ -140,13 +127,12 @@ static int find_kustomizations(struct overlays *o)
             memmem(file->data, file->size, INSTANCE, strlen(INSTANCE)) == NULL)
             continue;
         if (tree_parse(&trees, file->path, file->data, file->size, &document, NULL) == 0)
-            for (; document != NULL && rc == 0; document = document->next) {
-                rc = add_kustomization(o, file->path, document->root);
-                rc = rc == 0 ? add_instance(o, document->root) : rc;
+            for (; document != NULL; document = document->next) {
+                add_kustomization(o, file->path, document->root);
+                add_instance(o, document->root);
             }
         arena_free(&trees);
     }
-    return rc;
 }
 
 /* ---- the folders that they include ---- */
@@ -160,28 +146,21 @@ static void include_folder(struct overlays *o, struct path_part path, bool appli
         o->included[o->included_count++] = (struct included){path, applied};
 }
 
-static int include_references(struct overlays *o, const struct desired_file *file)
+/* A base is listed as part of its overlay. What a cluster's folder includes is listed itself. */
+static void include_references(struct overlays *o, const struct desired_file *file)
 {
     char path[OVERLAYS_PATH_MAX];
     size_t at = 0;
 
-    while (overlays_reference(file, &at, path)) {
-        char *copy = arena_text(&o->build->scratch, path, strlen(path));
-        if (copy == NULL)
-            return report_no_memory(&o->build->report);
-        /* A base is listed as part of its overlay. What a cluster's folder includes is listed
-         * itself. */
-        if (copy[0] != '\0')
-            include_folder(o, make_path(copy), strncmp(file->path, APPS, strlen(APPS)) != 0);
-    }
-    return 0;
+    while (overlays_reference(file, &at, path))
+        if (path[0] != '\0')
+            include_folder(o, make_path(build_text(o->build, &o->build->scratch, "%s", path)),
+                           !text_starts_with(file->path, APPS));
 }
 
 /* Walks the references breadth first: each folder appends those that it includes. */
-static int follow_references(struct overlays *o)
+static void follow_references(struct overlays *o)
 {
-    int rc = 0;
-
     for (size_t i = 0; i < o->kustomization_count; i++)
         if (o->kustomizations[i].chosen && !o->kustomizations[i].left_out)
             include_folder(o, path_normalize(o->kustomizations[i].path), true);
@@ -191,12 +170,11 @@ static int follow_references(struct overlays *o)
             if (!o->kustomizations[i].left_out &&
                 path_is_within(make_path(o->kustomizations[i].file), path))
                 include_folder(o, path_normalize(o->kustomizations[i].path), true);
-        for (size_t i = 0; i < o->file_count && rc == 0; i++)
+        for (size_t i = 0; i < o->file_count; i++)
             if (files_kustomization(o->files[i].path) &&
                 path_is_within(make_path(o->files[i].path), path))
-                rc = include_references(o, &o->files[i]);
+                include_references(o, &o->files[i]);
     }
-    return rc;
 }
 
 static bool is_applied(const struct overlays *o, const struct desired_foreign *foreign)
@@ -245,10 +223,9 @@ static int add_entry_folder(const struct overlays *o)
         if (desired_beside(o->files[i].path) && desired_wants(o->files[i].path) &&
             strncasecmp(o->files[i].path, APPS, strlen(APPS)) != 0)
             folder.digest += hash64(o->files[i].data, o->files[i].size);
-    folder.file = arena_text(o->build->arena, root->file, strlen(root->file));
-    folder.name = arena_text(&o->build->scratch, path.text, path.len);
-    if (folder.file == NULL || folder.name == NULL)
-        return report_no_memory(&o->build->report);
+    folder.file = build_text(o->build, o->build->arena, "%s", root->file);
+    folder.name = build_text(o->build, o->build->arena, "%.*s", (int)path.len, path.text);
+    folder.rank = desired_kind_rank(folder.kind);
     return foreign_add(o->build, &folder, NULL);
 }
 
@@ -279,27 +256,26 @@ int overlays_finish(struct build *build, const struct desired_file *files, size_
     struct overlays o = {.build = build, .files = files, .file_count = count};
     struct desired *desired = build->desired;
     struct err err;
-    int rc;
+    int rc = 0;
 
     o.kustomizations = arena_array(&build->scratch, KUSTOMIZATIONS_MAX, sizeof *o.kustomizations);
     o.included = arena_array(&build->scratch, INCLUDED_MAX, sizeof *o.included);
     if (o.kustomizations == NULL || o.included == NULL)
         return report_no_memory(&build->report);
-    rc = find_kustomizations(&o);
+    find_kustomizations(&o);
     for (size_t i = 0; i < o.kustomization_count; i++)
         desired->for_flux = desired->for_flux || desired_beside(o.kustomizations[i].file);
     /* If the entry point is outside the known folders, its references are unknown and nothing is
      * dropped. */
-    if (rc == 0 && desired->for_flux) {
+    if (desired->for_flux) {
         rc = roots_choose(o.kustomizations, o.kustomization_count, desired->cluster_name, &err);
         if (rc == ERR_NOMEM)
             return report_no_memory(&build->report);
         if (rc != ERR_NONE)
             return note_ambiguous_cluster(build, &err);
-        rc = follow_references(&o);
-        if (rc == 0)
-            drop_unapplied(&o);
-        if (rc == 0 && build->foreign_items == NULL)
+        follow_references(&o);
+        drop_unapplied(&o);
+        if (build->foreign_items == NULL)
             rc = add_entry_folder(&o);
     }
     return rc == 0 && desired->pool_first.family == 0 ? find_metallb_pool(&o, desired->for_flux)

@@ -24,6 +24,22 @@ struct owner {
     struct desired *sources[2]; /* a copy points into these */
 };
 
+const char *build_text(struct build *build, struct arena *arena, const char *format, ...)
+{
+    struct text text = {0};
+    const char *copy;
+    va_list args;
+
+    va_start(args, format);
+    text_vput(&text, format, args);
+    va_end(args);
+    copy = text.failed ? NULL : arena_text(arena, text.data, text.size);
+    text_free(&text);
+    if (copy == NULL)
+        report_no_memory(&build->report);
+    return copy != NULL ? copy : "";
+}
+
 int object_error(const struct object *object, const char *path, const char *format, ...)
 {
     char text[REPORT_LINE];
@@ -55,9 +71,9 @@ static int add_use(void *context, int line, const char *what, unsigned since)
     const struct object *object = context;
     struct build *build = object->build;
     struct desired_use *use = arena_alloc(build->arena, sizeof *use);
-    const char *text = arena_text(build->arena, what, strlen(what));
+    const char *text = build_text(build, build->arena, "%s", what);
 
-    if (use == NULL || text == NULL)
+    if (use == NULL)
         return report_no_memory(&build->report);
     *use = (struct desired_use){.file = object->file, .line = line, .what = text, .since = since};
     *(build->last_use != NULL ? &build->last_use->next : &build->desired->uses) = use;
@@ -82,47 +98,22 @@ static int count_object(struct build *build, const char *file, int line)
     return 0;
 }
 
-static int read_foreign(struct build *build, const char *file, const struct tree_document *document)
-{
-    const struct tree_node *root = document->root;
-    const struct tree_node *metadata = tree_get(root, "metadata");
-    int rc = count_object(build, file, root->line);
-
-    if (rc != 0)
-        return rc;
-    return foreign_add(build,
-                       &(struct desired_foreign){
-                           .file = file,
-                           .line = root->line,
-                           .api_version = tree_text(root, "apiVersion"),
-                           .kind = tree_text(root, "kind"),
-                           .name = tree_text(metadata, "name"),
-                           .digest = tree_hash(root),
-                       },
-                       root);
-}
-
 /* The folder below apps/ that @file lies in; NULL and a report where there is none. */
 static const char *app_of(struct build *build, const char *file, int line, const char *kind)
 {
-    const char *name = file + strlen(APPS);
-    const char *slash;
-    const char *app;
+    const char *name = file + strlen(APPS), *inside = files_skip_app(file), *app;
 
-    if (strncmp(file, APPS, strlen(APPS)) != 0 || (slash = strchr(name, '/')) == NULL) {
+    if (inside == NULL) {
         report_add(&build->report, ERR_INVALID, file, line,
                    "a %s belongs in a folder below apps/, such as apps/web/", kind);
         return NULL;
     }
-    app = arena_text(build->arena, name, (size_t)(slash - name));
-    if (app == NULL)
-        report_no_memory(&build->report);
-    else if (!name_valid(app)) {
-        report_add(&build->report, ERR_INVALID, file, line,
-                   "the folder \"%s\" is not a valid app name; expected a-z, 0-9 and -", app);
-        return NULL;
-    }
-    return app;
+    app = build_text(build, build->arena, "%.*s", (int)(inside - name) - 1, name);
+    if (name_valid(app))
+        return app;
+    report_add(&build->report, ERR_INVALID, file, line,
+               "the folder \"%s\" is not a valid app name; expected a-z, 0-9 and -", app);
+    return NULL;
 }
 
 static int unknown_kind(struct build *build, const char *file, const struct tree_node *root,
@@ -241,14 +232,24 @@ static int note_wrong_version(struct build *build, const char *file, const struc
         report_quote(tree_text(root, "kind"), quoted[1]));
 }
 
-static int read_other(struct build *build, const char *file, const struct tree_document *document)
+static int read_foreign(struct build *build, const char *file, const struct tree_node *root)
 {
-    const char *version = tree_text(document->root, "apiVersion");
-    const char *kind = tree_text(document->root, "kind");
+    const char *version = tree_text(root, "apiVersion"), *kind = tree_text(root, "kind");
+    const struct desired_foreign foreign = {
+        .file = file,
+        .line = root->line,
+        .api_version = build_text(build, build->arena, "%s", version),
+        .kind = build_text(build, build->arena, "%s", kind),
+        .name =
+            build_text(build, build->arena, "%s", tree_text(tree_get(root, "metadata"), "name")),
+        .digest = tree_hash(root),
+        .rank = desired_kind_rank(kind),
+    };
 
-    if (means_covey(version, kind) && note_wrong_version(build, file, document->root) != 0)
+    if (means_covey(version, kind) && note_wrong_version(build, file, root) != 0)
         return ERR_NOMEM;
-    return read_foreign(build, file, document);
+    return count_object(build, file, root->line) == 0 ? foreign_add(build, &foreign, root)
+                                                      : ERR_LIMIT;
 }
 
 /* In a folder of kustomize only Covey's own documents are read: what was meant as one would vanish.
@@ -292,7 +293,7 @@ static int read_document(struct build *build, const char *file,
         return report_add(&build->report, ERR_INVALID, file, root->line,
                           CLUSTER_FILE " is for the kind Cluster of " KIND_API_VERSION
                                        ": move other documents below apps/");
-    return read_other(build, file, document);
+    return read_foreign(build, file, root);
 }
 
 static bool is_too_large(const struct build *build)
@@ -323,13 +324,10 @@ static int read_documents(struct build *build, const struct desired_file *file, 
 {
     struct arena trees = {0};
     const struct tree_document *document;
-    const char *path = arena_text(build->arena, file->path, strlen(file->path));
+    const char *path = build_text(build, build->arena, "%s", file->path);
     struct err err;
-    int rc;
+    int rc = tree_parse(&trees, file->path, file->data, file->size, &document, &err);
 
-    if (path == NULL)
-        return report_no_memory(&build->report);
-    rc = tree_parse(&trees, file->path, file->data, file->size, &document, &err);
     if (rc != 0)
         report_err(&build->report, &err);
     else if (utf16_has_bom(file->data, file->size))
@@ -378,30 +376,21 @@ static const char *first_kind(const struct files *files, const char *folder)
     return "Kustomization";
 }
 
-static int add_folder(struct build *build, const struct files *files, const char *file)
+static void add_folder(struct build *build, const struct files *files, const char *file)
 {
-    const char *path = arena_text(build->arena, file, strlen(file));
-    char *folder = arena_text(&build->scratch, file, (size_t)(files_base_name(file) - file) - 1);
-    int rc;
+    const char *folder = files_folder_of(build, file);
+    const struct desired_foreign foreign = {
+        .file = build_text(build, build->arena, "%s", file),
+        .line = 1,
+        .api_version = "",
+        .kind = "Kustomization",
+        .name = build_text(build, build->arena, "%s", folder),
+        .digest = folder_digest(files, folder),
+        .rank = desired_kind_rank(first_kind(files, folder)),
+    };
 
-    if (path == NULL || folder == NULL)
-        return report_no_memory(&build->report);
-    rc = count_object(build, path, 1);
-    if (rc != 0)
-        return rc;
-    rc = foreign_add(build,
-                     &(struct desired_foreign){
-                         .file = path,
-                         .line = 1,
-                         .api_version = "",
-                         .kind = "Kustomization",
-                         .name = folder,
-                         .digest = folder_digest(files, folder),
-                     },
-                     NULL);
-    if (rc == 0)
-        build->foreign_items->foreign.rank = desired_kind_rank(first_kind(files, folder));
-    return rc;
+    if (count_object(build, file, 1) == 0)
+        foreign_add(build, &foreign, NULL);
 }
 
 /* What lies in a folder of kustomize is its business (patches, values, templates that are no YAML),
@@ -438,17 +427,17 @@ static void read_all(struct build *build, const struct desired_file *all, size_t
             if ((strcmp(files.sorted[i]->path, CLUSTER_FILE) != 0) == (others == 1))
                 read_file(build, &files, files.sorted[i]);
     /* An object with an error is missing below, and would cause errors elsewhere. */
-    if (build->report.count > 0 || build->report.no_memory)
+    if (report_failed(&build->report, 0))
         return;
     graph_finish(build);
     overlays_finish(build, all, count);
     vips_finish(build);
-    if (build->report.count > 0 || build->report.no_memory)
+    if (report_failed(&build->report, 0))
         return;
     secrets_finish(build);
     offsite_finish(build);
     workloads_finish(build);
-    if (objects_finish(build) == 0 && ports_finish(build) == 0)
+    if (routes_finish(build) == 0 && ports_finish(build) == 0)
         access_finish(build);
     pairs_finish(build);
     foreign_finish(build);

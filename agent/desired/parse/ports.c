@@ -193,14 +193,12 @@ int ports_finish(struct build *build)
     int rc = 0;
 
     for (const struct vip_item *item = build->vip_items; item != NULL; item = item->next)
-        for (size_t i = 0; i < item->vip.port_count; i++) {
-            int this_rc = resolve_target(build, item->vip.file, &item->ports[i]);
-            rc = rc != 0 ? rc : this_rc;
-        }
-    for (size_t i = 0; i < desired->vip_count; i++) {
-        int this_rc = check_routes(build, &desired->vips[i]);
-        rc = rc != 0 ? rc : this_rc;
-    }
+        for (size_t i = 0; i < item->vip.port_count; i++)
+            if (resolve_target(build, item->vip.file, &item->ports[i]) != 0)
+                rc = ERR_INVALID;
+    for (size_t i = 0; i < desired->vip_count; i++)
+        if (check_routes(build, &desired->vips[i]) != 0)
+            rc = ERR_INVALID;
     for (size_t i = 0; rc == 0 && desired->vip_count > 0 && i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
         for (size_t k = 0; rc == 0 && k < w->port_count; k++)

@@ -14,15 +14,6 @@ static bool is_within(const char *path, const char *folder)
     return path_is_within(path_normalize(path), path_normalize(folder));
 }
 
-/* What follows "apps/APP/" in @path; NULL: it does not begin so. */
-static const char *skip_app(const char *path)
-{
-    const char *slash =
-        strncmp(path, APPS, strlen(APPS)) == 0 ? strchr(path + strlen(APPS), '/') : NULL;
-
-    return slash != NULL ? slash + 1 : NULL;
-}
-
 /* Appends the parts of @path to @folder, following "." and "..". */
 static const char *append_parts(char folder[DESIRED_PATH_MAX], const char *path)
 {
@@ -68,19 +59,19 @@ const char *sources_resolve(const char *file, const char *written, char folder[D
         return objection;
     if (is_within(file, folder))
         return "contains this manifest; move the sources to a folder of their own, such as src";
-    inside = skip_app(folder);
+    inside = files_skip_app(folder);
     if (is_within(folder, "apps") && inside == NULL)
         return "is the folder of an app; name a subfolder of it, or a folder outside apps/";
     if (inside != NULL && is_within(inside, "files"))
         return "is below files/, which is for spec.files; move the sources to a folder such as src";
     len =
-        snprintf(marker, DESIRED_PATH_MAX, "%.*s/%s/", (int)(skip_app(file) - file), file, folder);
+        snprintf(marker, DESIRED_PATH_MAX, "%.*s/%s/", (int)(files_skip_app(file) - file), file, folder);
     return len < 0 || len >= DESIRED_PATH_MAX ? "is too long" : NULL;
 }
 
 bool sources_is_marker(const char *path)
 {
-    const char *inside = skip_app(path);
+    const char *inside = files_skip_app(path);
 
     return inside != NULL && inside[0] == '/';
 }
@@ -95,7 +86,7 @@ bool sources_contain(const struct sources *sources, const char *path)
 
 bool sources_may_name(const struct sources *sources, const char *path)
 {
-    return skip_app(path) != NULL && strlen(path) < DESIRED_PATH_MAX && desired_wants(path) &&
+    return files_skip_app(path) != NULL && strlen(path) < DESIRED_PATH_MAX && desired_wants(path) &&
            (text_ends_with(path, ".yaml") || text_ends_with(path, ".yml")) &&
            !sources_contain(sources, path);
 }
@@ -132,12 +123,11 @@ static int add_source(struct sources *sources, const char *file, const char *wri
 /* The source folder of the manifest @root as it is written; NULL: it has no build. */
 static const char *find_written(const struct tree_node *root)
 {
-    const struct tree_node *version = tree_get(root, "apiVersion");
     const struct tree_node *build = tree_get(tree_get(root, "spec"), "build");
     const struct tree_node *source = tree_get(build, "source");
 
-    if (version == NULL || version->kind != TREE_SCALAR ||
-        strcmp(version->text, KIND_API_VERSION) != 0 || build == NULL || build->kind != TREE_MAP)
+    if (strcmp(tree_text(root, "apiVersion"), KIND_API_VERSION) != 0 || build == NULL ||
+        build->kind != TREE_MAP)
         return NULL;
     return source != NULL && source->kind == TREE_SCALAR && !tree_is_null(source) ? source->text
                                                                                   : SOURCES_DEFAULT;

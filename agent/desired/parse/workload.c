@@ -120,14 +120,15 @@ static int read_ports(const struct object *object, const struct kind_workload *s
     return 0;
 }
 
-static void port_names(const struct desired_workload *workload, char *text, size_t size)
+void workload_port_names(const struct desired_workload *workload, const char *none, char *text,
+                         size_t size)
 {
     size_t used = 0;
 
-    snprintf(text, size, "%s", workload->port_count == 0 ? "it has none" : "it has ");
+    snprintf(text, size, "%s", none);
     for (size_t i = 0; i < workload->port_count; i++) {
-        used = strlen(text);
         snprintf(text + used, size - used, i > 0 ? ", %s" : "%s", workload->ports[i].name);
+        used = strlen(text);
     }
 }
 
@@ -138,11 +139,11 @@ static int read_probe_port(const struct object *object, const char *path, const 
     const struct desired_port *port = desired_port(workload, wanted != NULL ? wanted : "", false);
     char names[160];
 
-    port_names(workload, names, sizeof names);
+    workload_port_names(workload, "none", names, sizeof names);
     if (wanted == NULL && workload->port_count != 1)
-        return object_error(object, path, "specify a port of the workload (%s)", names);
+        return object_error(object, path, "specify a port of the workload (it has %s)", names);
     if (port == NULL)
-        return object_error(object, path, "the workload has no port \"%s\"; %s", wanted, names);
+        return object_error(object, path, "the workload has no port \"%s\"; it has %s", wanted, names);
     if (port->udp)
         return object_error(object, path, "%s is a UDP port: probe a TCP port, or use exec",
                             port->name);
@@ -187,8 +188,7 @@ static int read_probe(const struct object *object, const char *field,
 static int read_depends(const struct object *object, const struct kind_workload *spec,
                         struct workload_item *item)
 {
-    static const char *const nothing[] = {NULL};
-    const char *const *written = spec->depends_on != NULL ? spec->depends_on : nothing;
+    const char *const *written = spec->depends_on;
     size_t count = text_list_count(written), names = 0, others = 0;
     const char **workloads = arena_array(object->build->arena, count + 1, sizeof *workloads);
     const char **objects = arena_array(object->build->arena, count + 1, sizeof *objects);
@@ -274,51 +274,34 @@ static int read_probes(const struct object *object, const struct kind_workload *
     return startup != 0 ? startup : readiness != 0 ? readiness : liveness;
 }
 
-/* Every part is read, so that every error is reported; the code of one of them is returned. */
-static int read_parts(const struct object *object, const struct kind_workload *spec,
-                      struct workload_item *item)
+/* Every part is read, so that every error is reported. */
+static void read_parts(const struct object *object, const struct kind_workload *spec,
+                       struct workload_item *item)
 {
     struct desired_workload *w = &item->workload;
-    int rc = check_identity(object, w);
-    int part;
 
-    part = w->cron ? object_check_schedule(object, "spec.schedule", w->schedule.expression) : 0;
-    rc = rc != 0 ? rc : part;
-    part = read_command(object, spec, item);
-    rc = rc != 0 ? rc : part;
-    part = read_env(object, spec, item);
-    if (part == 0)
-        part = workload_read_env_from(object, spec, item);
-    rc = rc != 0 ? rc : part;
-    part = workload_files(object, spec, item);
-    rc = rc != 0 ? rc : part;
-    part = workload_read_backup(object, spec, item);
-    rc = rc != 0 ? rc : part;
-    part = read_ports(object, spec, w);
-    if (part == 0)
-        part = check_hand_over(object, w);
-    if (part == 0)
-        part = workload_read_pair(object, spec, w);
-    if (part == 0)
-        part = check_order(object, w);
-    if (part == 0) /* probes name ports */
-        part = read_probes(object, spec, w);
-    if (part == 0)
-        part = workload_read_commands(object, spec, w);
-    rc = rc != 0 ? rc : part;
-    part = workload_read_sharing(object, spec, item);
-    rc = rc != 0 ? rc : part;
-    part = workload_read_results(object, spec, item);
-    rc = rc != 0 ? rc : part;
-    part = read_depends(object, spec, item);
-    return rc != 0 ? rc : part;
+    check_identity(object, w);
+    if (w->cron)
+        object_check_schedule(object, "spec.schedule", w->schedule.expression);
+    read_command(object, spec, item);
+    if (read_env(object, spec, item) == 0)
+        workload_read_env_from(object, spec, item);
+    workload_files(object, spec, item);
+    workload_read_backup(object, spec, item);
+    if (read_ports(object, spec, w) == 0 && check_hand_over(object, w) == 0 &&
+        workload_read_pair(object, spec, w) == 0 && check_order(object, w) == 0 &&
+        read_probes(object, spec, w) == 0) /* probes name ports */
+        workload_read_commands(object, spec, w);
+    workload_read_sharing(object, spec, item);
+    workload_read_results(object, spec, item);
+    read_depends(object, spec, item);
 }
 
 int workload_read(const struct object *object, bool cron)
 {
     const struct kind_workload *spec = object->document->spec;
     struct workload_item *item = arena_alloc(&object->build->scratch, sizeof *item);
-    int rc;
+    unsigned errors = object->build->report.count;
 
     if (item == NULL)
         return no_memory(object);
@@ -347,11 +330,10 @@ int workload_read(const struct object *object, bool cron)
         .mounts = spec->mounts,
     };
     workload_read_process(spec, &item->workload);
-    rc = workload_check_process(object, &item->workload);
-    if (rc == 0)
-        rc = read_parts(object, spec, item);
-    if (rc != 0)
-        return rc;
+    workload_check_process(object, &item->workload);
+    read_parts(object, spec, item);
+    if (report_failed(&object->build->report, errors))
+        return ERR_INVALID;
     item->workload.generation = workload_generation(&item->workload);
     item->next = object->build->workload_items;
     object->build->workload_items = item;
@@ -374,9 +356,9 @@ int workloads_finish(struct build *build)
 {
     struct desired_workload *workloads;
     size_t count = 0;
-    int rc = sharing_finish(build);
 
-    rc = rc != 0 ? rc : results_finish(build);
+    if (sharing_finish(build) == 0)
+        results_finish(build);
     for (const struct workload_item *item = build->workload_items; item != NULL; item = item->next)
         count++;
     workloads = arena_array(build->arena, count, sizeof *workloads);
@@ -384,8 +366,7 @@ int workloads_finish(struct build *build)
         return report_no_memory(&build->report);
     count = 0;
     for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
-        int part = workload_secrets(build, item);
-        rc = rc != 0 ? rc : part;
+        workload_secrets(build, item);
         apply_default_data(build->desired, &item->workload);
         workloads[count++] = item->workload;
     }
@@ -393,5 +374,5 @@ int workloads_finish(struct build *build)
     workloads_choose_order(build->desired->default_order, workloads, count);
     build->desired->workloads = workloads;
     build->desired->workload_count = count;
-    return rc;
+    return 0;
 }

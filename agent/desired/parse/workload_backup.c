@@ -21,14 +21,11 @@ static int read_hook(const struct object *object, const struct kind_workload *sp
                      struct workload_item *item, const char *field, const struct kind_hook *hook,
                      struct desired_hook *out)
 {
+    size_t count = text_list_count(hook->exec->command);
+    const char **command = arena_array(object->build->arena, count + 1, sizeof *command);
     char path[SCHEMA_PATH_MAX];
-    const char **command;
-    size_t count = 0;
     int rc = 0;
 
-    while (hook->exec->command[count] != NULL)
-        count++;
-    command = arena_array(object->build->arena, count + 1, sizeof *command);
     if (command == NULL)
         return report_no_memory(&object->build->report);
     for (size_t i = 0; i < count && rc == 0; i++) {
@@ -112,16 +109,6 @@ int workload_read_backup(const struct object *object, const struct kind_workload
                : rc;
 }
 
-static const char *format_backup_name(const struct object *object)
-{
-    size_t size = strlen(object->document->metadata->name) + sizeof SUFFIX;
-    char *name = arena_alloc(object->build->arena, size);
-
-    if (name != NULL)
-        snprintf(name, size, "%s" SUFFIX, object->document->metadata->name);
-    return name;
-}
-
 int workload_backup(const struct object *object, const struct desired_backup *backup)
 {
     const struct kind_workload *spec = object->document->spec;
@@ -131,8 +118,8 @@ int workload_backup(const struct object *object, const struct desired_backup *ba
     struct kind_document document = {.metadata = &metadata, .spec = cron};
     struct object copy = *object;
 
-    metadata.name = format_backup_name(object);
-    if (metadata.name == NULL || cron == NULL || needs == NULL)
+    metadata.name = build_text(object->build, object->build->arena, "%s" SUFFIX, metadata.name);
+    if (cron == NULL || needs == NULL)
         return report_no_memory(&object->build->report);
     if (!name_valid(metadata.name))
         return object_error(object, "spec.backup", "the name %s is too long", metadata.name);

@@ -7,7 +7,7 @@
 #include "agent/desired/yaml/formats.h"
 #include "proto/base/array.h"
 
-#define TEXT_MAX 192 /* of a prefix with a key, and of a reference */
+#define TEXT_MAX 192 /* of a prefix with a key */
 
 struct variables {
     struct desired_pair *pairs; /* room for DESIRED_ENV_MAX */
@@ -34,11 +34,9 @@ static int add_variable(struct build *build, struct desired_workload *w,
                         struct variables *variables)
 {
     const char *secret = source->secret->name;
-    char name[TEXT_MAX], value[TEXT_MAX];
-    struct desired_pair *pair = &variables->pairs[variables->count];
+    char name[TEXT_MAX];
 
     snprintf(name, sizeof name, "%s%s", source->prefix != NULL ? source->prefix : "", sealed->name);
-    snprintf(value, sizeof value, "${secret:%s/%s}", secret, sealed->name);
     for (size_t i = 0; i < variables->count; i++)
         if (strcmp(variables->pairs[i].name, name) == 0)
             return 0;
@@ -53,11 +51,9 @@ static int add_variable(struct build *build, struct desired_workload *w,
         return report_add(&build->report, ERR_LIMIT, w->file, w->line,
                           "spec.envFrom: with spec.env, it gives %s more than %d variables",
                           w->name, DESIRED_ENV_MAX);
-    pair->name = arena_text(build->arena, name, strlen(name));
-    pair->value = arena_text(build->arena, value, strlen(value));
-    if (pair->name == NULL || pair->value == NULL)
-        return report_no_memory(&build->report);
-    variables->count++;
+    variables->pairs[variables->count++] = (struct desired_pair){
+        build_text(build, build->arena, "%s", name),
+        build_text(build, build->arena, "${secret:%s/%s}", secret, sealed->name)};
     w->references = true;
     w->generation = hash64_mix(w->generation, hash64_string(name));
     w->generation = hash64_mix(w->generation, hash64_string(sealed->value));

@@ -134,20 +134,6 @@ static int read_content(const struct entry *entry, const char *path,
     return written->template ? read_template(entry, content) : 0;
 }
 
-/* Whether @name stays inside its folder. Git does not make other names, but it can store them. */
-static bool is_inside(const char *name)
-{
-    for (;; name++) {
-        size_t len = strcspn(name, "/");
-
-        if (strncmp(name, "..", len) == 0)
-            return false;
-        name += len;
-        if (*name == '\0')
-            return true;
-    }
-}
-
 /* Whether an entry of its own, for this file or a folder closer to it, provides @path. */
 static bool is_overridden(const struct entry *entry, const char *path)
 {
@@ -170,18 +156,13 @@ static int read_folder(const struct entry *entry, const struct source_folder *fo
 
     for (size_t i = 0; i < folder->count && rc == 0; i++) {
         const char *name = folder->files[i]->path + folder->prefix_len;
-        char whole[2 * DESIRED_PATH_MAX];
-        const char *path;
+        const char *path =
+            build_text(object->build, object->build->arena, "%s/%s", entry->written->path, name);
 
-        if (!is_inside(name))
+        if (!format_has_plain_parts(name)) /* Git makes no other names, but can store them */
             return object_error(object, entry->path, "the folder has a file with .. in its path");
-        snprintf(whole, sizeof whole, "%s/%s", entry->written->path, name);
-        if (is_overridden(entry, whole))
-            continue;
-        path = arena_text(object->build->arena, whole, strlen(whole));
-        if (path == NULL)
-            return report_no_memory(&object->build->report);
-        rc = read_content(entry, path, folder->files[i], &files[(*count)++]);
+        if (!is_overridden(entry, path))
+            rc = read_content(entry, path, folder->files[i], &files[(*count)++]);
     }
     return rc;
 }
@@ -221,7 +202,6 @@ int workload_files(const struct object *object, const struct kind_workload *spec
     struct entry entry = {.object = object, .spec = spec, .item = item};
     struct desired_content *files;
     size_t room = 0, count = 0;
-    int first_rc = 0;
 
     for (size_t i = 0; i < spec->files.count; i++) {
         size_t in_folder = find_folder(object, entry_at(spec, i)).count;
@@ -236,13 +216,10 @@ int workload_files(const struct object *object, const struct kind_workload *spec
     files = arena_array(object->build->arena, room, sizeof *files);
     if (files == NULL)
         return report_no_memory(&object->build->report);
-    for (size_t i = 0; i < spec->files.count; i++) {
-        int rc = read_entry(&entry, i, files, &count);
-
-        first_rc = first_rc != 0 ? first_rc : rc;
-    }
+    for (size_t i = 0; i < spec->files.count; i++)
+        read_entry(&entry, i, files, &count);
     item->workload.files = files;
     item->workload.file_count = count;
     item->workload.reload_signal = kind_signals[spec->reload_signal];
-    return first_rc;
+    return 0;
 }

@@ -202,14 +202,12 @@ static int read_command(const struct object *object, const struct kind_workload 
 {
     char path[SCHEMA_PATH_MAX];
     const char **words;
-    size_t count = 0;
+    size_t count = text_list_count(*command);
     bool has_any;
     int rc = 0;
 
     if (*command == NULL)
         return 0;
-    while ((*command)[count] != NULL)
-        count++;
     words = arena_array(object->build->arena, count + 1, sizeof *words);
     if (words == NULL)
         return report_no_memory(&object->build->report);

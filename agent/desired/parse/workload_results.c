@@ -82,17 +82,14 @@ static int read_command(const struct object *object, const struct kind_workload 
                         struct desired_result *result)
 {
     const char *const *written = spec->build->command;
+    size_t count = text_list_count(written);
+    const char **words = arena_array(object->build->arena, count + 1, sizeof *words);
     char path[SCHEMA_PATH_MAX];
-    const char **words;
-    size_t count = 0;
     int rc = 0;
 
-    while (written[count] != NULL)
-        count++;
-    words = arena_array(object->build->arena, count + 1, sizeof *words);
     if (words == NULL)
         return report_no_memory(&object->build->report);
-    if (count == 0 || written[0][0] == '\0' || strchr(written[0], ' ') != NULL)
+    if (written[0][0] == '\0' || strchr(written[0], ' ') != NULL)
         return object_error(object, "spec.build.command[0]",
                             "expected the name of a program; write its arguments as further "
                             "entries, or use [sh, -ec, \"...\"]");
@@ -113,15 +110,13 @@ static int add_secrets(const struct object *object, const char *path, const char
     int rc = 0;
 
     for (size_t from = 0; rc == 0 && reference_next(text, from, &r, NULL) == 1; from = r.end) {
-        const char *written = arena_text(object->build->arena, text + r.begin, r.end - r.begin);
         struct need **need = item->needs.end != NULL ? item->needs.end : &item->needs.first;
 
-        if (written == NULL)
-            return report_no_memory(&object->build->report);
         if (result->secret_count == RESULT_SECRETS_MAX)
             return object_error(object, path, "a build can name at most %d secrets",
                                 RESULT_SECRETS_MAX);
-        secrets[result->secret_count++] = written;
+        secrets[result->secret_count++] =
+            build_text(object->build, object->build->arena, "${secret:%s/%s}", r.name, r.key);
         rc = needs_add(object, &item->needs, path, "SealedSecret", r.name, r.key, false);
         if (rc == 0) {
             (*need)->reload = true;
@@ -179,10 +174,9 @@ static int read_source(const struct object *object, const char *written,
 
         if (strcmp(file->path, marker) != 0)
             continue;
-        result->source = arena_text(build->arena, folder, strlen(folder));
-        result->tree = arena_text(build->arena, file->data, file->size);
-        return result->source != NULL && result->tree != NULL ? 0
-                                                              : report_no_memory(&build->report);
+        result->source = build_text(build, build->arena, "%s", folder);
+        result->tree = build_text(build, build->arena, "%.*s", (int)file->size, file->data);
+        return 0;
     }
     return object_error(object, "spec.build.source",
                         "the repository has no folder %s: put the sources there and add them to "

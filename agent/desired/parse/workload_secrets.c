@@ -17,62 +17,38 @@ static bool opened_by(const struct desired_secret *secret, const char *node)
     return false;
 }
 
-/* Their names, each once. */
+/* Lists the secrets that @item names, each once, and the nodes that can open all of them. */
 static int list_secrets(struct build *build, struct workload_item *item)
 {
-    const char **names;
-    size_t room = 1;
-    size_t count = 0;
-
-    for (const struct need *need = item->needs.first; need != NULL; need = need->next)
-        room += secret_of(build, need) != NULL;
-    if (room == 1)
-        return 0;
-    names = arena_array(build->arena, room, sizeof *names);
-    if (names == NULL)
-        return report_no_memory(&build->report);
-    for (const struct need *need = item->needs.first; need != NULL; need = need->next) {
-        const struct desired_secret *secret = secret_of(build, need);
-        size_t at = 0;
-        while (secret != NULL && at < count && names[at] != secret->name)
-            at++;
-        if (secret != NULL && at == count)
-            names[count++] = secret->name;
-    }
-    names[count] = NULL;
-    item->workload.secrets = names;
-    return 0;
-}
-
-/* The recipients of the first secret, then those of them that open the others too. */
-static int find_nodes(struct build *build, struct workload_item *item)
-{
-    const char **nodes = NULL;
-    size_t count = 0;
+    const char **names = NULL, **nodes = NULL;
+    size_t name_count = 0;
 
     for (const struct need *need = item->needs.first; need != NULL; need = need->next) {
         const struct desired_secret *secret = secret_of(build, need);
         size_t kept = 0;
-        if (secret == NULL)
+
+        if (secret == NULL || text_list_has(names, secret->name))
             continue;
-        if (nodes == NULL) {
+        if (names == NULL) {
+            names = arena_array(build->arena, item->needs.count + 1, sizeof *names);
             nodes = arena_array(build->arena, secret->recipient_count + 1, sizeof *nodes);
-            if (nodes == NULL)
+            if (names == NULL || nodes == NULL)
                 return report_no_memory(&build->report);
-            for (; count < secret->recipient_count; count++)
-                nodes[count] = secret->recipients[count].node;
+            for (size_t i = 0; i < secret->recipient_count; i++)
+                nodes[i] = secret->recipients[i].node;
         }
-        for (size_t i = 0; i < count; i++)
+        names[name_count++] = secret->name;
+        for (size_t i = 0; nodes[i] != NULL; i++)
             if (opened_by(secret, nodes[i]))
                 nodes[kept++] = nodes[i];
-        count = kept;
-        nodes[count] = NULL;
-        if (count == 0)
+        nodes[kept] = NULL;
+        if (kept == 0)
             return report_add(&build->report, ERR_INVALID, item->workload.file, need->line,
                               "%s: no node can decrypt both the secret %s and this workload's "
                               "other secrets: seal them for the same nodes",
                               need->path, need->name);
     }
+    item->workload.secrets = names;
     item->workload.sealed_for = nodes;
     return 0;
 }
@@ -100,5 +76,5 @@ int workload_secrets(struct build *build, struct workload_item *item)
         return -1;
     w->generation = add_sealed(build, w->generation, &item->needs, false);
     w->digest = add_sealed(build, workload_digest(w), &item->needs, true);
-    return list_secrets(build, item) == 0 ? find_nodes(build, item) : -1;
+    return list_secrets(build, item);
 }

@@ -79,12 +79,10 @@ static int link_owner(struct build *build, struct workload_item *item)
 
 int sharing_finish(struct build *build)
 {
-    int first_rc = 0;
+    int rc = 0;
 
-    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
-        int rc = item->workload.data_from != NULL ? link_owner(build, item) : 0;
-
-        first_rc = first_rc != 0 ? first_rc : rc;
-    }
-    return first_rc;
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)
+        if (item->workload.data_from != NULL && link_owner(build, item) != 0)
+            rc = ERR_INVALID;
+    return rc;
 }

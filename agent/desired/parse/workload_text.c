@@ -1,15 +1,9 @@
 /* Texts of a workload that hold references: environment, arguments, files. */
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/desired/reference.h"
-
-static int no_memory(const struct object *object)
-{
-    return report_no_memory(&object->build->report);
-}
 
 /* What ${var:NAME} stands for; NULL and a report where there is no such variable. */
 static const char *variable(const struct object *object, const struct kind_workload *spec,
@@ -44,45 +38,31 @@ static const char *variable(const struct object *object, const struct kind_workl
 int workload_fill_variables(const struct object *object, const struct kind_workload *spec,
                             const char *path, const char *text, size_t max, const char **out)
 {
-    size_t from = 0, used = 0, copied = 0, room = 0;
-    struct reference reference;
-    char *filled = NULL;
+    struct build *build = object->build;
+    struct text filled = {0};
+    struct reference r = {0};
+    const char *value = "";
+    size_t copied = 0;
+    int rc = 0;
 
     *out = text;
-    while (reference_next(text, from, &reference, NULL) == 1) {
-        const char *value;
-        from = reference.end;
-        if (reference.kind != REFERENCE_VARIABLE)
+    /* A reference that is written wrong is found by whoever reads them. */
+    while (value != NULL && filled.size <= max && reference_next(text, r.end, &r, NULL) == 1) {
+        if (r.kind != REFERENCE_VARIABLE || (value = variable(object, spec, path, r.key)) == NULL)
             continue;
-        value = variable(object, spec, path, reference.key);
-        if (value == NULL)
-            return ERR_INVALID;
-        if (filled == NULL) { /* enough for all of it: variables are shorter than the limit */
-            room = max + DESIRED_ENV_VALUE_MAX + strlen(text) + 1;
-            filled = arena_alloc(&object->build->scratch, room);
-        }
-        if (filled == NULL)
-            return no_memory(object);
-        memcpy(filled + used, text + copied, reference.begin - copied);
-        used += reference.begin - copied;
-        memcpy(filled + used, value, strlen(value) + 1);
-        used += strlen(value);
-        copied = reference.end;
-        if (used > max)
-            return object_error(object, path, "with variables expanded it has more than %zu bytes",
-                                max);
+        text_put(&filled, "%.*s%s", (int)(r.begin - copied), text + copied, value);
+        copied = r.end;
     }
-    if (filled == NULL)
-        return 0; /* a reference that is written wrong is found by whoever reads them */
-    memcpy(filled + used, text + copied, strlen(text + copied) + 1);
-    if (strlen(filled) > max)
-        return object_error(object, path, "with variables expanded it has more than %zu bytes",
-                            max);
-    filled = arena_text(object->build->arena, filled, strlen(filled));
-    if (filled == NULL)
-        return no_memory(object);
-    *out = filled;
-    return 0;
+    if (value == NULL)
+        rc = ERR_INVALID;
+    else if (filled.failed)
+        rc = report_no_memory(&build->report);
+    else if (copied > 0 && filled.size + strlen(text + copied) > max)
+        rc = object_error(object, path, "with variables expanded it has more than %zu bytes", max);
+    else if (copied > 0)
+        *out = build_text(build, build->arena, "%s%s", filled.data, text + copied);
+    text_free(&filled);
+    return rc;
 }
 
 static int note_reference(const struct object *object, const struct kind_workload *spec,

@@ -85,19 +85,23 @@ static bool is_package(const char *text)
            made_of(text, LOWER DIGITS "+-.", 100);
 }
 
-/* As the kernel lists it: without an empty part, "." or "..". */
+bool format_has_plain_parts(const char *path)
+{
+    for (;; path++) {
+        size_t len = strcspn(path, "/");
+
+        if (strncmp(path, "..", len) == 0)
+            return false;
+        path += len;
+        if (*path == '\0')
+            return true;
+    }
+}
+
+/* As the kernel lists it. */
 static bool is_mount_point(const char *text)
 {
-    if (!is_absolute_path(text))
-        return false;
-    while (*text == '/') {
-        size_t len = strcspn(++text, "/");
-
-        if (strncmp(text, "..", len) == 0)
-            return false;
-        text += len;
-    }
-    return true;
+    return is_absolute_path(text) && format_has_plain_parts(text + 1);
 }
 
 static bool is_logs_to(const char *text)
@@ -163,18 +167,7 @@ static bool is_object(const char *text)
 
 static bool is_relative_path(const char *text)
 {
-    const char *part = text;
-
-    if (!made_of(text, LOWER UPPER DIGITS "-._/", 200))
-        return false;
-    for (;;) {
-        size_t len = strcspn(part, "/");
-        if (len == 0 || strncmp(part, "..", len) == 0)
-            return false;
-        if (part[len] == '\0')
-            return true;
-        part += len + 1;
-    }
+    return made_of(text, LOWER UPPER DIGITS "-._/", 200) && format_has_plain_parts(text);
 }
 
 /* Nobody but the owner may write. */

@@ -36,6 +36,9 @@ extern const struct schema_format format_ipv4;       /* of a host */
 extern const struct schema_format format_network;    /* "10.0.0.0/8", or one address */
 extern const struct schema_format format_pool;       /* "10.0.0.210-10.0.0.230" or one address */
 
+/* Whether no part of the relative @path is empty, "." or "..". */
+bool format_has_plain_parts(const char *path);
+
 bool format_read_oom_score(const char *text, int32_t *score);
 
 bool format_read_ipv4(const char *text, struct addr *address);

@@ -3,8 +3,9 @@
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+
+#include "proto/base/unicode.h"
 
 #define SUGGEST_MAX 32 /* longer words are not compared */
 
@@ -12,6 +13,11 @@ int report_no_memory(struct report *report)
 {
     report->no_memory = true;
     return ERR_NOMEM;
+}
+
+bool report_failed(const struct report *report, unsigned known)
+{
+    return report->no_memory || report->count > known;
 }
 
 bool report_full(const struct report *report)
@@ -27,30 +33,15 @@ static void make_harmless(char *text)
             *text = '?';
 }
 
-static int append(struct report *report, const char *line)
-{
-    size_t len = strlen(line);
-    char *grown = realloc(report->rest, report->used + len + 2);
-
-    if (grown == NULL)
-        return report_no_memory(report);
-    memcpy(grown + report->used, line, len);
-    report->used += len;
-    grown[report->used++] = '\n';
-    grown[report->used] = '\0';
-    report->rest = grown;
-    return 0;
-}
-
 static int keep(struct report *report, int code, char *line)
 {
     report->count++;
     make_harmless(line);
     if (report->count == 1)
         return err_set(&report->first, code, "%s", line);
-    if (report->count > REPORT_MAX)
-        return code;
-    return append(report, line) != 0 ? ERR_NOMEM : code;
+    if (report->count <= REPORT_MAX)
+        text_put(&report->rest, "%s\n", line);
+    return report->rest.failed ? report_no_memory(report) : code;
 }
 
 int report_add(struct report *report, int code, const char *file, int line, const char *format, ...)
@@ -80,21 +71,18 @@ int report_err(struct report *report, const struct err *err)
 
 int report_finish(struct report *report, char **rest, struct err *err)
 {
-    int code = report->no_memory ? ERR_NOMEM : report->first.code;
-    char more[64];
+    int code = report->first.code;
 
-    if (report->count > REPORT_MAX && !report->no_memory) {
-        snprintf(more, sizeof more, "and %u more errors", report->count - REPORT_MAX);
-        append(report, more);
-    }
-    if (report->no_memory)
-        err_set(err, code, "out of memory");
+    if (report->count > REPORT_MAX)
+        text_put(&report->rest, "and %u more errors\n", report->count - REPORT_MAX);
+    if (report->no_memory || report->rest.failed)
+        code = err_set(err, ERR_NOMEM, "out of memory");
     else if (report->count > 0)
         err_set(err, code, "%s", report->first.text);
-    if (rest != NULL && !report->no_memory)
-        *rest = report->rest;
-    else
-        free(report->rest);
+    if (rest == NULL || code == ERR_NOMEM)
+        text_free(&report->rest);
+    if (rest != NULL)
+        *rest = report->rest.data;
     *report = (struct report){0};
     return code;
 }
@@ -102,14 +90,9 @@ int report_finish(struct report *report, char **rest, struct err *err)
 const char *report_quote(const char *text, char quoted[REPORT_QUOTED])
 {
     size_t len = strlen(text);
-    size_t cut = REPORT_QUOTED - 4;
+    size_t cut = len < REPORT_QUOTED ? len : utf8_prefix(text, len, REPORT_QUOTED - 4);
 
-    if (len < REPORT_QUOTED)
-        return memcpy(quoted, text, len + 1);
-    while (cut > 0 && ((unsigned char)text[cut] & 0xc0) == 0x80) /* never inside a character */
-        cut--;
-    memcpy(quoted, text, cut);
-    memcpy(quoted + cut, "...", 4);
+    snprintf(quoted, REPORT_QUOTED, "%.*s%s", (int)cut, text, cut < len ? "..." : "");
     return quoted;
 }
 

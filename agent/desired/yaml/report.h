@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "proto/base/err.h"
+#include "proto/base/text.h"
 
 #define REPORT_MAX 50    /* errors kept; more are only counted */
 #define REPORT_LINE 640  /* bytes of one error, terminating zero included */
@@ -14,8 +15,7 @@
 /* {0} is empty. */
 struct report {
     struct err first;
-    char *rest; /* all errors but the first, one a line; NULL if there are none */
-    size_t used;
+    struct text rest; /* all errors but the first, one a line */
     unsigned count;
     bool no_memory;
 };
@@ -29,11 +29,14 @@ int report_err(struct report *report, const struct err *err);
 
 int report_no_memory(struct report *report);
 
+/* Whether memory ran out, or there are more errors than the @known ones. */
+bool report_failed(const struct report *report, unsigned known);
+
 /* No use in looking for more. */
 bool report_full(const struct report *report);
 
 /* The code of the first error, 0 if there is none. Fills @err and hands the other errors to *@rest
- * (NULL is allowed; owned by the caller then). The report is empty afterwards. */
+ * (@rest may be NULL; the caller frees them; NULL without any). The report is empty afterwards. */
 int report_finish(struct report *report, char **rest, struct err *err);
 
 /* The start of @text, fit for a message in quotes: cut with "..." when it is long. */

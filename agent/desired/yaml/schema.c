@@ -63,17 +63,6 @@ static const char *kind_name(const struct tree_node *node)
     }
 }
 
-static void join_choices(const char *const *choices, char *text, size_t size)
-{
-    size_t used = 0;
-
-    text[0] = '\0';
-    for (size_t i = 0; choices[i] != NULL && used + 1 < size; i++) {
-        snprintf(text + used, size - used, i > 0 ? ", %s" : "%s", choices[i]);
-        used = strlen(text);
-    }
-}
-
 /* As many of @names as fit, and how many there are besides. */
 static void join_names(const char *const *names, char *text, size_t size)
 {
@@ -104,7 +93,7 @@ void schema_expected(const struct schema_field *field, char *text, size_t size)
         break;
     case SCHEMA_CONSTANT:
     case SCHEMA_CHOICE:
-        join_choices(field->choices, choices, sizeof choices);
+        join_names(field->choices, choices, sizeof choices);
         snprintf(text, size, "%s%s", field->choices[1] != NULL ? "one of " : "", choices);
         break;
     case SCHEMA_TEXT:

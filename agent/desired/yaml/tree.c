@@ -112,7 +112,7 @@ static int find_duplicate(struct builder *b, const struct tree_node *map)
     size_t count = 0;
     char text[160];
 
-    if (map->count < 2)
+    if (map->kind != TREE_MAP || map->count < 2)
         return 0;
     sorted = malloc(map->count * sizeof *sorted);
     if (sorted == NULL)
@@ -171,13 +171,6 @@ static bool wants_key(const struct builder *b)
     return top->node->kind == TREE_MAP && top->key == NULL;
 }
 
-static int set_key(struct builder *b, const char *text, int line)
-{
-    b->stack[b->depth - 1].key = text;
-    b->stack[b->depth - 1].key_line = line;
-    return 0;
-}
-
 static int note_decoration(struct builder *b, int line, const yaml_char_t *anchor,
                            const yaml_char_t *tag)
 {
@@ -197,15 +190,15 @@ static int add_leaf(struct builder *b, enum tree_kind kind, const char *text, in
 {
     struct tree_node *node;
 
-    if (wants_key(b))
-        return set_key(b, text, line);
+    if (wants_key(b)) {
+        b->stack[b->depth - 1].key = text;
+        b->stack[b->depth - 1].key_line = line;
+        return 0;
+    }
     node = arena_alloc(b->arena, sizeof *node);
     if (node == NULL)
         return no_memory(b);
-    node->kind = kind;
-    node->line = line;
-    node->plain = plain;
-    node->text = text;
+    *node = (struct tree_node){.kind = kind, .line = line, .plain = plain, .text = text};
     return link_node(b, node);
 }
 
@@ -275,13 +268,6 @@ static int open_node(struct builder *b, const yaml_event_t *event)
     return 0;
 }
 
-static int close_node(struct builder *b)
-{
-    const struct tree_node *node = b->stack[--b->depth].node;
-
-    return node->kind == TREE_MAP ? find_duplicate(b, node) : 0;
-}
-
 static int open_document(struct builder *b, const struct tree_document ***tail,
                          const yaml_event_t *event)
 {
@@ -314,7 +300,7 @@ static int handle(struct builder *b, const struct tree_document ***tail, const y
         return open_node(b, event);
     case YAML_SEQUENCE_END_EVENT:
     case YAML_MAPPING_END_EVENT:
-        return close_node(b);
+        return find_duplicate(b, b->stack[--b->depth].node);
     default:
         return 0;
     }

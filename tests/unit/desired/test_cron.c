@@ -231,7 +231,7 @@ static void downtime_runs_the_last_tick_once_within_the_deadline(void **state)
     cron_step(&c, day + 9 * 3600 + 600, false, &out);
     assert_int_equal(out.action, CRON_START);
 
-    /* Years: the count stops, the answer does not take years. */
+    /* After years of downtime, the answer does not take years. */
     cron_step(&c, at("2036-06-01 00:00:00"), false, &out);
     assert_int_equal(out.action, CRON_START);
     /* After a clock was set back its next tick counts. */
