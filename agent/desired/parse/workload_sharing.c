@@ -63,9 +63,11 @@ static int link_owner(struct build *build, struct workload_item *item)
     struct workload_item *owner = build->workload_items;
     const char *objection;
 
-    while (strcmp(owner->workload.name, w->data_from) != 0) /* graph_finish has found it */
+    while (owner != NULL && strcmp(owner->workload.name, w->data_from) != 0)
         owner = owner->next;
-    objection = find_objection(w, &owner->workload);
+    /* Without an owner, what graph_finish has found is a document for k3s. */
+    objection = owner != NULL ? find_objection(w, &owner->workload)
+                              : "is not one of Covey's; expected apiVersion: " KIND_API_VERSION;
     if (objection != NULL)
         return report_add(&build->report, ERR_INVALID, w->file, item->data_from_line,
                           FIELD ": the workload %s %s", w->data_from, objection);

@@ -158,6 +158,9 @@ static void a_shared_folder_has_one_owner(void **state)
     assert_int_equal(desired_workload(desired, "db")->node_selector.count, 1);
     desired_free(desired);
     assert_refused(FILES(DOCUMENT(SHARER)), "there is no workload \"web\"");
+    assert_refused(FILES(DOCUMENT(SHARER "---\n{apiVersion: kueue.x-k8s.io/v1, kind: Workload, "
+                                         "metadata: {name: web}}\n")),
+                   "the workload web is not one of Covey's");
     assert_refused(FILES(DOCUMENT(SHARER), FILE_OF("apps/b/b.yaml", PLAIN)), "another app");
     assert_refused(FILES(DOCUMENT(PLAIN "  dataFrom: web\n")), "has dataFrom itself");
     assert_refused(FILES(DOCUMENT(PLAIN "  replicas: 2\n---\n" SHARER)), "several replicas");
