@@ -238,8 +238,8 @@ size_t door_slots_removed(const struct door_slots *from, const struct door_slots
     for (size_t i = 0; i < from->count; i++) {
         const struct door_row *old = &from->rows[i];
         const struct door_row *row = find_row(to, old->name, i);
-        for (uint8_t k = 0; !old->udp && k < 2 * old->slots && count < max; k++) {
-            const struct addr *was = k < old->slots ? &old->here[k] : &old->remote[k - old->slots];
+        for (unsigned k = 0; !old->udp && k < 2U * old->slots && count < max; k++) {
+            const struct addr *was = door_row_slot(old, k);
             if (was->family != 0 && (row == NULL || (!has_slot(row->here, row->slots, was) &&
                                                      !has_slot(row->remote, row->slots, was))))
                 removed[count++] = *was;
@@ -291,10 +291,10 @@ static void put_slot_commands(const char *service, char kind, unsigned number,
 static void put_row_commands(const struct door_row *old, const struct door_row *row, bool taken,
                              struct text *commands)
 {
-    for (uint8_t i = 0; i < 2 * row->slots; i++) {
+    for (unsigned i = 0; i < 2U * row->slots; i++) {
         bool here = i < row->slots;
-        uint8_t at = here ? i : (uint8_t)(i - row->slots);
-        const struct addr *now = here ? &row->here[at] : &row->remote[at];
+        unsigned at = here ? i : i - row->slots;
+        const struct addr *now = door_row_slot(row, i);
         const struct addr *then = NULL;
         if (old != NULL)
             then = here ? &old->here[at] : &old->remote[at];

@@ -37,6 +37,12 @@ struct door_row { /* the slots of one service */
     mono_t hold_until;                  /* zero: it has not lost its replica */
 };
 
+/* The local slots of @row, then the remote ones; @index is less than 2 * row->slots. */
+static inline const struct addr *door_row_slot(const struct door_row *row, unsigned index)
+{
+    return index < row->slots ? &row->here[index] : &row->remote[index - row->slots];
+}
+
 struct door_slots {
     struct door_row *rows; /* in the order of the plan's services */
     size_t count;

@@ -65,8 +65,8 @@ static void add_listener(struct door_udp *udp, const struct door_listener *liste
     unsigned port = listener->at.port;
     char ip[ADDR_TEXT];
 
-    for (uint8_t i = 0; i < 2 * row->slots; i++) {
-        const struct addr *to = i < row->slots ? &row->here[i] : &row->remote[i - row->slots];
+    for (unsigned i = 0; i < 2U * row->slots; i++) {
+        const struct addr *to = door_row_slot(row, i);
         if (to->family != 0)
             udp->targets[udp->target_count++] = (struct door_udp_target){listener->at, *to};
     }

@@ -396,6 +396,9 @@ static void test_a_reused_port_is_not_kept(void **state)
 
 static void test_more_replicas_than_slots(void **state)
 {
+    struct addr removed[2 * DOOR_SLOTS_MAX];
+    struct text commands = {0};
+
     (void)state;
     load_files(FILES(FILE_OF("cluster.yaml", CLUSTER),
                      FILE_OF("apps/edge/a.yaml", VIP("front", "mode: solo")),
@@ -406,6 +409,12 @@ static void test_more_replicas_than_slots(void **state)
     assert_int_equal(slots.rows[0].slots, DOOR_SLOTS_MAX);
     for (int i = 0; i < DOOR_SLOTS_MAX; i++)
         assert_int_equal(slots.rows[0].remote[i].family, 4);
+    assert_int_equal(
+        door_slots_removed(&slots, &(struct door_slots){0}, removed, 2 * DOOR_SLOTS_MAX),
+        DOOR_SLOTS_MAX);
+    door_slots_put_commands(NULL, &slots, &commands);
+    assert_non_null(strstr(commands.data, "/t128 state ready\n"));
+    text_free(&commands);
 }
 
 /* ---- HAProxy configuration ---- */
