@@ -34,17 +34,13 @@ static int write_file(const char *folder, const char *name, const char *text, st
  * configuration names too. */
 static int write_socket(const char *folder, uint32_t number, struct err *err)
 {
-    struct text text = {0};
-    int rc;
+    char text[128];
 
-    text_put(&text,
+    snprintf(text, sizeof text,
              "global\n    stats socket unix@%u" OS_RUNTIME_SOCKET
              " mode 600 level admin expose-fd listeners\n",
              (unsigned)number);
-    rc = text.failed ? err_set(err, ERR_NOMEM, "write %s", folder)
-                     : write_file(folder, OS_CONFIG_SOCKET, text.data, err);
-    text_free(&text);
-    return rc;
+    return write_file(folder, OS_CONFIG_SOCKET, text, err);
 }
 
 /* Rewrites "…: [ALERT] (424) : config : …" without the pid, so that the message stays the same. */

@@ -148,10 +148,8 @@ static int wait_until_ready(const struct os_door *door, uint32_t number, struct 
                             struct err *err)
 {
     mono_t end = mono_add(os_clock_now(), START_MS);
-    char folder[PATH_MAX_BYTES + 16];
 
-    format_folder(door, number, folder);
-    while (os_runtime_send(folder, number, "show version\n", NULL, NULL) != ERR_NONE) {
+    while (os_runtime_send(door->folder, number, "show version\n", NULL, NULL) != ERR_NONE) {
         struct os_shim_event event;
         os_shim_read(shim, &event);
         if (event.type == OS_SHIM_EXITED || event.type == OS_SHIM_LOST)
@@ -176,8 +174,7 @@ static bool read_access(const struct os_door *door, uint32_t number, struct text
 }
 
 /* Tells the current HAProxy which requests to refuse once it is replaced by the one of @next. */
-static void limit_requests(const struct os_door *door, const char *folder,
-                           const struct door_config *next)
+static void limit_requests(const struct os_door *door, const struct door_config *next)
 {
     struct text before = {0};
     struct text commands = {0};
@@ -187,7 +184,7 @@ static void limit_requests(const struct os_door *door, const char *folder,
     text_put(&commands, "set var proc.until int(%lld)\n",
              (long long)os_clock_wall_ms() / 1000 + DOOR_RETIRED_S);
     if (!commands.failed)
-        (void)os_runtime_send(folder, door->number, commands.data, NULL, NULL);
+        (void)os_runtime_send(door->folder, door->number, commands.data, NULL, NULL);
     text_free(&commands);
     text_free(&before);
 }
@@ -219,7 +216,7 @@ static int reload_haproxy(struct os_door *door, const struct door_target *target
     }
     if (door->shim != NULL) {
         os_replaced_add(&door->replaced, door->folder, door->number, &door->slots);
-        limit_requests(door, former, &target->config);
+        limit_requests(door, &target->config);
     }
     os_shim_close(door->shim);
     door->shim = next;
@@ -438,8 +435,7 @@ bool os_door_check_stalled(struct os_door *door, struct proxied *proxied)
 }
 
 /* Asks HAProxy, which may use an earlier certificate in place of one that it has rejected. */
-static void inspect_certificates(struct os_door *door, const char *folder,
-                                 const struct door_config *config)
+static void inspect_certificates(struct os_door *door, const struct door_config *config)
 {
     door->certificates = (struct door_certificates){0};
     door->inspected = door->number;
@@ -453,7 +449,7 @@ static void inspect_certificates(struct os_door *door, const char *folder,
         snprintf(command, sizeof command, "show ssl cert %s\n", certificate->name);
         snprintf(route, sizeof route, "%.*s", (int)strcspn(certificate->name, "."),
                  certificate->name);
-        if (os_runtime_send(folder, door->number, command, &shown, NULL) != ERR_NONE)
+        if (os_runtime_send(door->folder, door->number, command, &shown, NULL) != ERR_NONE)
             door->inspected = 0;
         else if (shown.data != NULL)
             door_certificates_read(&door->certificates, route, certificate->hosts.data, shown.data);
@@ -468,36 +464,32 @@ const struct door_certificates *os_door_certificates(const struct os_door *door)
 
 static int update_slots(struct os_door *door, const struct door_slots *slots, struct err *err)
 {
-    char folder[PATH_MAX_BYTES + 16];
     struct text commands = {0};
     int rc = ERR_NONE;
 
-    format_folder(door, door->number, folder);
     if (door->slots.rows == NULL) /* an earlier agentd may have exited during a drain */
         text_put(&commands, "clear acl " DOOR_LEAVING_FILE "\n");
     door_slots_put_commands(door->slots.rows != NULL ? &door->slots : NULL, slots, &commands);
     if (commands.failed)
         rc = err_set(err, ERR_NOMEM, "update HAProxy's list of ready replicas");
     else if (commands.size > 0)
-        rc = os_runtime_send(folder, door->number, commands.data, NULL, err);
+        rc = os_runtime_send(door->folder, door->number, commands.data, NULL, err);
     text_free(&commands);
     return rc;
 }
 
 int os_door_read_stats(const struct os_door *door, struct door_stats *stats, struct err *err)
 {
-    char folder[PATH_MAX_BYTES + 16];
     struct text stat = {0};
     struct text table = {0};
     int rc;
 
     if (door->shim == NULL)
         return err_set(err, ERR_NOTFOUND, "HAProxy is not running");
-    format_folder(door, door->number, folder);
-    rc = os_runtime_send(folder, door->number, "show stat -1 2 -1\n", &stat, err);
+    rc = os_runtime_send(door->folder, door->number, "show stat -1 2 -1\n", &stat, err);
     if (rc == ERR_NONE)
         rc =
-            os_runtime_send(folder, door->number, "show table " DOOR_SPANS_TABLE "\n", &table, err);
+            os_runtime_send(door->folder, door->number, "show table " DOOR_SPANS_TABLE "\n", &table, err);
     if (rc == ERR_NONE) {
         rc = door_stats_read(stat.data, table.data, stats);
         if (rc != ERR_NONE)
@@ -552,7 +544,7 @@ static int apply_tcp(struct os_door *door, const struct door_target *target, str
         set_bridge_rules(door);
     format_folder(door, door->number, folder);
     if (rc == ERR_NONE && door->inspected != door->number)
-        inspect_certificates(door, folder, &target->config);
+        inspect_certificates(door, &target->config);
     if (rc == ERR_NONE)
         os_config_read_rejection(folder, err);
     return rc;

@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,7 +20,6 @@
 #define NFT_MS 1000
 #define FORMER_MS 1000 /* time for a replaced HAProxy to close its connections */
 #define END_ROUNDS 5   /* attempts to close sessions and check that they are gone */
-#define FOLDER_MAX 4352
 
 struct drain {
     const struct os_shims *shims;
@@ -33,27 +31,24 @@ struct drain {
     bool unlisted;
 };
 
-typedef void visit(struct drain *drain, const char *folder, uint32_t number);
+typedef void visit(struct drain *drain, uint32_t number);
 
-/* Visits the folder of each HAProxy. There are two during a reload. */
+/* Visits each HAProxy that has a folder. There are two during a reload. */
 static void for_each_haproxy(struct drain *drain, visit *callback)
 {
     DIR *folder = opendir(drain->shims->run_dir);
     const struct dirent *entry;
-    char path[FOLDER_MAX];
 
     while (folder != NULL && (entry = readdir(folder)) != NULL) {
         unsigned long number = strtoul(entry->d_name, NULL, 10);
-        if (number == 0 || number > UINT32_MAX)
-            continue;
-        snprintf(path, sizeof path, "%s/%lu", drain->shims->run_dir, number);
-        callback(drain, path, (uint32_t)number);
+        if (number > 0 && number <= UINT32_MAX)
+            callback(drain, (uint32_t)number);
     }
     if (folder != NULL)
         closedir(folder);
 }
 
-static void update_acl(const struct drain *drain, const char *folder, uint32_t number,
+static void update_acl(const struct drain *drain, uint32_t number,
                        const char *verb)
 {
     struct text commands = {0};
@@ -64,35 +59,35 @@ static void update_acl(const struct drain *drain, const char *folder, uint32_t n
         text_put(&commands, "%s acl " DOOR_LEAVING_FILE " %s\n", verb, ip);
     }
     if (!commands.failed && commands.data != NULL)
-        (void)os_runtime_send(folder, number, commands.data, NULL, NULL);
+        (void)os_runtime_send(drain->shims->run_dir, number, commands.data, NULL, NULL);
     text_free(&commands);
 }
 
-static void mark_draining(struct drain *drain, const char *folder, uint32_t number)
+static void mark_draining(struct drain *drain, uint32_t number)
 {
-    update_acl(drain, folder, number, "add");
+    update_acl(drain, number, "add");
 }
 
-static void unmark_draining(struct drain *drain, const char *folder, uint32_t number)
+static void unmark_draining(struct drain *drain, uint32_t number)
 {
-    update_acl(drain, folder, number, "del");
+    update_acl(drain, number, "del");
 }
 
 /* Closes the sessions to the drained addresses. Returns whether there were any. */
-static bool close_listed_sessions(struct drain *drain, const char *folder, uint32_t number)
+static bool close_listed_sessions(struct drain *drain, uint32_t number)
 {
     struct text sessions = {0};
     struct text commands = {0};
     bool any;
 
-    if (os_runtime_send(folder, number, "show sess all\n", &sessions, NULL) == ERR_NONE) {
+    if (os_runtime_send(drain->shims->run_dir, number, "show sess all\n", &sessions, NULL) == ERR_NONE) {
         drain->newest = number > drain->newest ? number : drain->newest;
         if (sessions.data != NULL)
             door_sessions_end(sessions.data, drain->vips, drain->count, &commands);
     }
     any = commands.data != NULL && !commands.failed;
     if (any)
-        (void)os_runtime_send(folder, number, commands.data, NULL, NULL);
+        (void)os_runtime_send(drain->shims->run_dir, number, commands.data, NULL, NULL);
     text_free(&commands);
     text_free(&sessions);
     return any;
@@ -100,22 +95,19 @@ static bool close_listed_sessions(struct drain *drain, const char *folder, uint3
 
 /* Repeats until no session is left. HAProxy confirms a shutdown before it closes the connection,
  * and once the fence is closed the client would not see the close. */
-static void close_sessions(struct drain *drain, const char *folder, uint32_t number)
+static void close_sessions(struct drain *drain, uint32_t number)
 {
     for (int round = 0; round < END_ROUNDS; round++)
-        if (!close_listed_sessions(drain, folder, number) ||
+        if (!close_listed_sessions(drain, number) ||
             mono_reached(os_clock_now(), drain->until))
             return;
 }
 
-static uint32_t find_folder(const struct drain *drain, const struct shim_record *record,
-                            char folder[FOLDER_MAX])
+static uint32_t find_number(const struct shim_record *record)
 {
     const char *dot = strrchr(record->instance, '.');
-    uint32_t number = dot != NULL ? (uint32_t)strtoul(dot + 1, NULL, 10) : 0;
 
-    snprintf(folder, FOLDER_MAX, "%s/%u", drain->shims->run_dir, (unsigned)number);
-    return number;
+    return dot != NULL ? (uint32_t)strtoul(dot + 1, NULL, 10) : 0;
 }
 
 /* Terminates a replaced HAProxy, which has no runtime API and serves only long streams. Its record
@@ -124,13 +116,12 @@ static uint32_t find_folder(const struct drain *drain, const struct shim_record 
 static void stop_replaced(void *context, enum os_shim_found how, const struct shim_record *record)
 {
     const struct drain *drain = context;
-    char folder[FOLDER_MAX];
-    uint32_t number = find_folder(drain, record, folder);
+    uint32_t number = find_number(record);
     struct os_shim_event event;
     struct os_shim *shim;
 
     if (how != OS_SHIM_FOUND_ALIVE || number >= drain->newest ||
-        os_runtime_send(folder, number, "show version\n", NULL, NULL) == ERR_NONE ||
+        os_runtime_send(drain->shims->run_dir, number, "show version\n", NULL, NULL) == ERR_NONE ||
         os_shim_connect(drain->shims, record->instance, &shim, NULL) != ERR_NONE)
         return;
     (void)os_shim_stop(shim, SIGTERM, FORMER_MS, NULL);
@@ -177,22 +168,14 @@ void os_drain(const struct os_shims *shims, const struct addr *vips, size_t coun
     (void)os_shim_scan(shims, stop_replaced, &drain, &damaged, NULL);
 }
 
-void os_drain_end(const struct os_shims *shims, const struct addr *vips, size_t count)
-{
-    struct drain drain = {.shims = shims, .vips = vips, .count = count};
-
-    for_each_haproxy(&drain, unmark_draining);
-}
-
 static void list_sessions(void *context, enum os_shim_found how, const struct shim_record *record)
 {
     struct drain *drain = context;
-    char folder[FOLDER_MAX];
-    uint32_t number = find_folder(drain, record, folder);
+    uint32_t number = find_number(record);
     struct text reply = {0};
 
     if (how == OS_SHIM_FOUND_ALIVE &&
-        os_runtime_send(folder, number, "show sess\n", &reply, NULL) != ERR_NONE)
+        os_runtime_send(drain->shims->run_dir, number, "show sess\n", &reply, NULL) != ERR_NONE)
         drain->unlisted = true;
     text_put(drain->sessions, "%s", reply.data != NULL ? reply.data : "");
     text_free(&reply);

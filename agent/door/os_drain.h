@@ -17,15 +17,12 @@
  * requests. @shims comes from os_door_shims. */
 void os_drain(const struct os_shims *shims, const struct addr *vips, size_t count, mono_t until);
 
-/* Call after @vips have moved, so that they are served normally if they return. */
-void os_drain_end(const struct os_shims *shims, const struct addr *vips, size_t count);
-
 /* Before os_drain, a drain of the node waits for the open requests in these steps. */
 enum os_drain_step {
     OS_DRAIN_FIRST, /* from now on, responses carry "Connection: close" */
     OS_DRAIN_WAIT,  /* pauses */
     OS_DRAIN_BLOCK, /* blocks new connections for up to a second, and pauses */
-    OS_DRAIN_LAST,  /* undoes the first step, and lists nothing */
+    OS_DRAIN_LAST,  /* undoes the first step, or os_drain after a move; lists nothing */
 };
 
 /* Takes @step for @vips, then appends each HAProxy's reply to "show sess" to @sessions. Returns

@@ -1,7 +1,6 @@
 #include "agent/door/os_replaced.h"
 
 #include "agent/door/os_runtime.h"
-#include "agent/sys/os_file.h"
 
 /* "disable frontend" would shut down the sockets, which the next HAProxy shares. */
 static const char stop_accepting[] = "set maxconn frontend names 0\n"
@@ -17,19 +16,11 @@ static bool holds_requests(const struct door_slots *slots)
     return false;
 }
 
-static bool send_commands(const char *door, uint32_t number, const char *commands)
-{
-    char folder[PATH_MAX];
-
-    return os_path_format(folder, NULL, "%s/%u", door, (unsigned)number) == ERR_NONE &&
-           os_runtime_send(folder, number, commands, NULL, NULL) == ERR_NONE;
-}
-
 void os_replaced_add(struct os_replaced *replaced, const char *door, uint32_t number,
                      const struct door_slots *slots)
 {
     if (replaced->count < OS_REPLACED_MAX && holds_requests(slots) &&
-        send_commands(door, number, stop_accepting))
+        os_runtime_send(door, number, stop_accepting, NULL, NULL) == ERR_NONE)
         replaced->numbers[replaced->count++] = number;
 }
 
@@ -51,7 +42,7 @@ bool os_replaced_update(struct os_replaced *replaced, const char *door,
         return false;
     door_slots_put_commands(from, to, &commands);
     for (size_t i = 0; !commands.failed && commands.size > 0 && i < replaced->count; i++)
-        (void)send_commands(door, replaced->numbers[i], commands.data);
+        (void)os_runtime_send(door, replaced->numbers[i], commands.data, NULL, NULL);
     text_free(&commands);
     if (holds_requests(to))
         return false;

@@ -15,17 +15,18 @@
 #define TIMEOUT_S 2
 
 /* Connects through /proc/self/fd, because the path may be too long for sun_path. */
-static int open_socket(const char *folder, uint32_t number, struct err *err)
+static int open_socket(const char *door, uint32_t number, struct err *err)
 {
     const struct timeval timeout = {.tv_sec = TIMEOUT_S};
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    int dir = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int dir = open(door, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int fd = -1;
     int errnum = errno;
 
     if (dir >= 0) {
-        snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/%u" OS_RUNTIME_SOCKET,
-                 dir, (unsigned)number);
+        snprintf(address.sun_path, sizeof address.sun_path,
+                 "/proc/self/fd/%d/%u/%u" OS_RUNTIME_SOCKET, dir, (unsigned)number,
+                 (unsigned)number);
         fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
         if (fd >= 0 && (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
                         setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0 ||
@@ -52,10 +53,10 @@ static int read_answer(int fd, struct text *answer, struct err *err)
 }
 
 /* HAProxy answers one line per connection; ';' separates the commands in it. */
-static int send_line(const char *folder, uint32_t number, const char *line, size_t len,
+static int send_line(const char *door, uint32_t number, const char *line, size_t len,
                      struct text *answer, struct err *err)
 {
-    int fd = open_socket(folder, number, err);
+    int fd = open_socket(door, number, err);
     int rc = ERR_NONE;
 
     if (fd < 0)
@@ -81,7 +82,7 @@ static int check_answer(const struct text *answer, struct err *err)
     return ERR_NONE;
 }
 
-int os_runtime_send(const char *folder, uint32_t number, const char *commands, struct text *answer,
+int os_runtime_send(const char *door, uint32_t number, const char *commands, struct text *answer,
                     struct err *err)
 {
     struct text answers = {0};
@@ -102,7 +103,7 @@ int os_runtime_send(const char *folder, uint32_t number, const char *commands, s
         if (len == 0)
             return err_set(err, ERR_LIMIT, "a command for HAProxy is too long");
         line[len - 1] = '\n';
-        rc = send_line(folder, number, line, len, &answers, err);
+        rc = send_line(door, number, line, len, &answers, err);
     }
     if (rc == ERR_NONE)
         rc = check_answer(&answers, err);

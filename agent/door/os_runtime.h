@@ -9,10 +9,10 @@
 
 #define OS_RUNTIME_SOCKET ".sock"
 
-/* Sends @commands, one per line, to @folder/@number.sock and stores the replies in @answer (may be
- * NULL). Errors: ERR_UNREACHABLE, ERR_TIMEOUT, ERR_CONFLICT (HAProxy does not know an object that a
- * command names, because it runs another configuration). */
-int os_runtime_send(const char *folder, uint32_t number, const char *commands, struct text *answer,
+/* Sends @commands, one per line, to the HAProxy @number below the folder @door, and stores the
+ * replies in @answer (may be NULL). Errors: ERR_UNREACHABLE, ERR_TIMEOUT, ERR_CONFLICT (HAProxy
+ * does not know an object that a command names, because it runs another configuration). */
+int os_runtime_send(const char *door, uint32_t number, const char *commands, struct text *answer,
                     struct err *err);
 
 #endif

@@ -48,7 +48,6 @@ static void on_drained(void *context, const struct addr *vips, size_t count)
 
 static void report_certificates(struct door *door)
 {
-    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = "certificate"};
     char what[VALUE_REASON_MAX];
 
     if (!door->serves || !door_certificates_problem(&door->certificates, time(NULL), what))
@@ -56,8 +55,7 @@ static void report_certificates(struct door *door)
     if (strcmp(what, door->certificate) == 0)
         return;
     memcpy(door->certificate, what, sizeof what);
-    event.trouble.what = what[0] != '\0' ? what : NULL;
-    queue_submit(door->queue, &event);
+    queue_trouble(door->queue, "certificate", what);
 }
 
 /* Computes the mean rate since the last reading. After a HAProxy restart, uses HAProxy's rate. */
@@ -91,7 +89,6 @@ static void report_state(struct door *door, const struct err *err)
 {
     struct node_event event = {.type = NODE_DOOR,
                                .door = {.needed = door->serves, .open = err->code == ERR_NONE}};
-    struct node_event trouble = {.type = NODE_TROUBLE, .trouble.subject = "door"};
     const char *shut = err->code == ERR_INVALID ? "the reverse proxy was not updated: "
                        : err->code != ERR_NONE  ? "the reverse proxy is not running: "
                                                 : "";
@@ -104,8 +101,7 @@ static void report_state(struct door *door, const struct err *err)
     door->reported = true;
     door->last_report = event.door;
     shorten_format(what, sizeof what, "%s%s", shut, err->text);
-    trouble.trouble.what = err->text[0] != '\0' ? what : NULL;
-    queue_submit(door->queue, &trouble);
+    queue_trouble(door->queue, "door", err->text[0] != '\0' ? what : NULL);
 }
 
 /* A commit gets no verdict until HAProxy has its configuration and certificates. */
@@ -246,15 +242,13 @@ static int add_policies(struct door *door, struct door_plan *plan)
 {
     const struct node *node = door->self->node;
     char before[ERR_TEXT_MAX];
-    struct node_event trouble = {.type = NODE_TROUBLE, .trouble.subject = "lock"};
 
     memcpy(before, door->policies.err.text, sizeof before);
     if (policies_load(&door->policies, door->self, node_desired(node), door->entries,
                       door->entries_digest) != ERR_NONE)
         return ERR_NOMEM;
-    trouble.trouble.what = door->policies.err.code != ERR_NONE ? door->policies.err.text : NULL;
     if (strcmp(before, door->policies.err.text) != 0)
-        queue_submit(door->queue, &trouble);
+        queue_trouble(door->queue, "lock", door->policies.err.text);
     plan->policies = door->policies.list;
     plan->policy_count = door->policies.count;
     plan->proxies = node_desired(node)->proxies;
@@ -456,7 +450,7 @@ void door_close(struct door *door)
     uv_changes_close(&door->changes);
     locker_close(&door->locker);
     door->open = false;
-    uv_door_close(door->haproxy, self_closed, NULL);
+    uv_door_close(door->haproxy);
     door->haproxy = NULL;
     door_slots_free(&door->slots);
     door_stats_free(&door->stats);

@@ -86,7 +86,6 @@ static int apply_lock(struct locker *locker, struct door_lock *lock, struct err 
 
 int locker_update(struct locker *locker, struct err *err)
 {
-    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = "ports"};
     struct door_lock lock;
     bool failed;
     int rc;
@@ -96,13 +95,11 @@ int locker_update(struct locker *locker, struct err *err)
     lock.port_count = lock.machine_count = 0;
     rc = apply_lock(locker, &lock, err);
     failed = rc != ERR_NONE && lock.port_count > 0;
-    if (failed) {
+    if (failed)
         err_wrap(err, "the ports of protected workloads are not locked");
-        event.trouble.what = err->text;
-    }
     if (failed != locker->failed) {
         locker->failed = failed;
-        queue_submit(locker->queue, &event);
+        queue_trouble(locker->queue, "ports", failed ? err->text : NULL);
     }
     return rc;
 }

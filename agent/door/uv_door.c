@@ -58,8 +58,6 @@ struct uv_door {
     uv_timer_t drain_timer; /* batches the addresses of one step */
     struct drain *drain;    /* the batch that waits for the timer */
 
-    void (*closed)(void *context);
-    void *closed_context;
     int open; /* handles and workers still to be closed */
     bool closing;
     bool adopted;
@@ -135,17 +133,25 @@ static void run_drain(struct worker_job *job, struct store *store)
     os_drain(drain->shims, drain->vips, drain->count, drain->until);
 }
 
-static void run_drain_end(struct worker_job *job, struct store *store)
+static void run_look(struct worker_job *job, struct store *store)
 {
-    struct drain *drain = (struct drain *)job;
+    struct drain *look = (struct drain *)job;
 
     (void)store;
-    os_drain_end(drain->shims, drain->vips, drain->count);
+    look->unlisted =
+        os_drain_look(look->shims, look->vips, look->count, look->step, &look->sessions);
 }
 
-static void free_job(struct worker_job *job)
+static void on_look_done(struct worker_job *job)
 {
-    free(job);
+    struct drain *look = (struct drain *)job;
+    const struct uv_door_config *config = &look->door->config;
+
+    if (!look->door->closing && look->step != OS_DRAIN_LAST)
+        config->listed(config->context, look->sessions.data != NULL ? look->sessions.data : "",
+                       look->unlisted);
+    text_free(&look->sessions);
+    free(look);
 }
 
 static void on_drain_done(struct worker_job *job)
@@ -155,7 +161,8 @@ static void on_drain_done(struct worker_job *job)
 
     if (!door->closing)
         door->config.drained(door->config.context, drain->vips, drain->count);
-    *job = (struct worker_job){.run = run_drain_end, .done = free_job};
+    drain->step = OS_DRAIN_LAST; /* so that the addresses are served normally if they return */
+    *job = (struct worker_job){.run = run_look, .done = on_look_done};
     if (door->closing || worker_submit(door->drain_worker, job, NULL) != ERR_NONE)
         free(drain);
 }
@@ -189,27 +196,6 @@ bool uv_door_drain(struct uv_door *door, const struct addr *vip, mono_t until)
     door->drain->vips[door->drain->count++] = *vip;
     door->drain->until = mono_min(door->drain->until, until);
     return true;
-}
-
-static void run_look(struct worker_job *job, struct store *store)
-{
-    struct drain *look = (struct drain *)job;
-
-    (void)store;
-    look->unlisted =
-        os_drain_look(look->shims, look->vips, look->count, look->step, &look->sessions);
-}
-
-static void on_look_done(struct worker_job *job)
-{
-    struct drain *look = (struct drain *)job;
-    const struct uv_door_config *config = &look->door->config;
-
-    if (!look->door->closing && look->step != OS_DRAIN_LAST)
-        config->listed(config->context, look->sessions.data != NULL ? look->sessions.data : "",
-                       look->unlisted);
-    text_free(&look->sessions);
-    free(look);
 }
 
 bool uv_door_look(struct uv_door *door, const struct addr *vips, size_t count,
@@ -377,11 +363,15 @@ void uv_door_set_target(struct uv_door *door, struct door_target *target)
 
 /* ---- creating and closing ---- */
 
-static void on_never_opened(void *context)
+static void part_closed(void *context)
 {
     struct uv_door *door = context;
 
+    if (--door->open > 0)
+        return;
     os_door_close(door->door);
+    door_target_free(&door->target);
+    door_target_free(&door->job_target);
     free(door);
 }
 
@@ -420,7 +410,8 @@ int uv_door_create(struct uv_loop_s *loop, const struct uv_door_config *config,
     return ERR_NONE;
 
 err_after_worker:
-    worker_stop(door->worker, on_never_opened, door);
+    door->open = 1;
+    worker_stop(door->worker, part_closed, door);
     return rc;
 err_after_open:
     os_door_close(door->door);
@@ -429,41 +420,16 @@ err_after_alloc:
     return rc;
 }
 
-static void part_closed(struct uv_door *door)
-{
-    void (*closed)(void *context) = door->closed;
-    void *context = door->closed_context;
-
-    if (--door->open > 0)
-        return;
-    os_door_close(door->door);
-    door_target_free(&door->target);
-    door_target_free(&door->job_target);
-    free(door);
-    if (closed != NULL)
-        closed(context);
-}
-
 static void on_timer_closed(uv_handle_t *handle)
 {
     part_closed(handle->data);
 }
 
-static void on_stopped(void *door)
+void uv_door_close(struct uv_door *door)
 {
-    part_closed(door);
-}
-
-void uv_door_close(struct uv_door *door, void (*closed)(void *context), void *context)
-{
-    if (door == NULL) {
-        if (closed != NULL)
-            closed(context);
+    if (door == NULL)
         return;
-    }
     door->closing = true;
-    door->closed = closed;
-    door->closed_context = context;
     door->open = 6;
     stop_watching(door);
     uv_close((uv_handle_t *)&door->retry, on_timer_closed);
@@ -472,6 +438,6 @@ void uv_door_close(struct uv_door *door, void (*closed)(void *context), void *co
     uv_close((uv_handle_t *)&door->stalled_timer, on_timer_closed);
     free(door->drain);
     door->drain = NULL;
-    worker_stop(door->drain_worker, on_stopped, door);
-    worker_stop(door->worker, on_stopped, door);
+    worker_stop(door->drain_worker, part_closed, door);
+    worker_stop(door->worker, part_closed, door);
 }

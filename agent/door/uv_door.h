@@ -60,7 +60,7 @@ bool uv_door_drain(struct uv_door *door, const struct addr *vip, mono_t until);
 bool uv_door_look(struct uv_door *door, const struct addr *vips, size_t count,
                   enum os_drain_step step);
 
-/* HAProxy keeps running. @closed (may be NULL) is called on the loop. @door may be NULL. */
-void uv_door_close(struct uv_door *door, void (*closed)(void *context), void *context);
+/* HAProxy keeps running. @door may be NULL. */
+void uv_door_close(struct uv_door *door);
 
 #endif

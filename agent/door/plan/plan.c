@@ -348,8 +348,7 @@ static void add_endpoints(const struct door_view *view, struct door_plan *plan)
                 if (view->replicas[k].workload == service->workload &&
                     view->replicas[k].doubtful == (doubtful == 1))
                     add_endpoint(service, &view->replicas[k]);
-        if (service->endpoint_count > 0)
-            qsort(service->endpoints, service->endpoint_count, sizeof service->endpoints[0],
+        qsort(service->endpoints, service->endpoint_count, sizeof service->endpoints[0],
                   compare_endpoints);
     }
 }
@@ -378,11 +377,7 @@ static bool allocate_plan(const struct door_view *view, struct door_plan *plan)
                      : 0;
     for (size_t i = 0; i < view->desired->route_count; i++) {
         const struct desired_route *route = &view->desired->routes[i];
-        size_t paths = 1;
-        while (route->exempt != NULL && route->exempt[paths - 1] != NULL)
-            paths++;
-        for (size_t k = 0; route->hosts[k] != NULL; k++)
-            hosts += paths;
+        hosts += text_list_count(route->hosts) * (1 + text_list_count(route->exempt));
     }
     for (size_t i = 0; i < view->desired->vip_count; i++)
         written += view->desired->vips[i].port_count;
@@ -418,8 +413,7 @@ int door_plan_make(const struct door_view *view, struct door_plan *plan)
     add_endpoints(view, plan);
     add_ingress(view, plan);
     add_pods(view, plan);
-    if (plan->listener_count > 0)
-        qsort(plan->listeners, plan->listener_count, sizeof plan->listeners[0], compare_listeners);
+    qsort(plan->listeners, plan->listener_count, sizeof plan->listeners[0], compare_listeners);
     return ERR_NONE;
 }
 

@@ -31,14 +31,6 @@ static bool is_valid(const struct leaf *leaf, int64_t now)
     return leaf->from <= now && now < leaf->expires;
 }
 
-static bool lists(const struct desired_route *route, const char *host)
-{
-    for (const char *const *own = route->hosts; *own != NULL; own++)
-        if (strcmp(*own, host) == 0)
-            return true;
-    return false;
-}
-
 static void compare(struct offer *best, struct offer offer)
 {
     if (best->policy == NULL || offer.rank > best->rank ||
@@ -51,7 +43,7 @@ static void take_offers(const struct chooser *c, size_t i, const char *host, str
     struct door_policy *policy = &c->policies[i];
     const struct desired_route *route = policy->route;
     const struct entry *entry = wanted_served(c->entries, c->desired, route, host, c->now);
-    int rank = lists(route, host) ? EXACT : 0;
+    int rank = text_list_has(route->hosts, host) ? EXACT : 0;
 
     if (policy->certificate != NULL) {
         bool valid = is_valid(&policy->leaf, c->now) && c->names[i].data != NULL &&
@@ -115,7 +107,7 @@ static void add_name(struct chooser *c, const struct offer *offer, const char *m
 static bool is_listed_before(const struct chooser *c, size_t end, const char *host)
 {
     for (size_t i = 0; i < end; i++)
-        if (desired_route_has_tls(c->policies[i].route) && lists(c->policies[i].route, host))
+        if (desired_route_has_tls(c->policies[i].route) && text_list_has(c->policies[i].route->hosts, host))
             return true;
     return false;
 }

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/array.h"
+
 const uint32_t door_span_ms[DOOR_SPANS] = {1,   2,   5,   10,   20,   50,
                                            100, 200, 500, 1000, 5000, UINT32_MAX};
 
@@ -128,12 +130,10 @@ static int read_stat(const char *text, struct door_stats *stats)
         read_line(text, at, found);
         if (!cell_equals(&found[KIND], "BACKEND") || !is_service(&found[NAME]))
             continue;
-        if (stats->count == capacity) {
-            struct door_stat *grown = realloc(stats->list, (capacity += 32) * sizeof *grown);
-            if (grown == NULL)
-                return ERR_NOMEM;
-            stats->list = grown;
-        }
+        stat = array_grow(stats->list, stats->count, &capacity, sizeof *stat);
+        if (stat == NULL)
+            return ERR_NOMEM;
+        stats->list = stat;
         stat = &stats->list[stats->count++];
         *stat = (struct door_stat){.requests = parse_number(&found[TOTAL]),
                                    .errors = count_errors(found),
