@@ -81,12 +81,10 @@ int git_commit_exists(const struct git_repo *repo, const char *commit, struct er
         return rc;
     snprintf(line, sizeof line, "%s\n", commit);
     snprintf(expected, sizeof expected, "%s commit\n", commit);
-    rc = git_run(repo, &call, &result, err);
+    rc = git_read(repo, &call, &result, err, "look for a commit");
     if (rc != ERR_NONE)
         return rc;
-    if (result.status != 0)
-        rc = git_failed(&result, ERR_IO, err, "look for a commit");
-    else if (strcmp(result.output, expected) != 0)
+    if (strcmp(result.output, expected) != 0)
         rc = err_set(err, ERR_NOTFOUND, "%s has no commit %s", repo->path, commit);
     child_result_free(&result);
     return rc;
@@ -95,23 +93,17 @@ int git_commit_exists(const struct git_repo *repo, const char *commit, struct er
 int git_is_ancestor(const struct git_repo *repo, const char *ancestor, const char *commit,
                     bool *is_ancestor, struct err *err)
 {
-    struct git_call call = {.args = {"merge-base", "--is-ancestor", ancestor, commit}};
+    struct git_call call = {.args = {"merge-base", "--is-ancestor", ancestor, commit},
+                            .commits = {ancestor, commit},
+                            .may_deny = true};
     struct child_result result;
-    int rc = git_check_commit(ancestor, err);
+    int rc = git_read(repo, &call, &result, err, "compare two commits");
 
-    if (rc == ERR_NONE)
-        rc = git_check_commit(commit, err);
-    if (rc == ERR_NONE)
-        rc = git_run(repo, &call, &result, err);
     if (rc != ERR_NONE)
         return rc;
-    if (result.status == 0 || result.status == 1)
-        *is_ancestor = result.status == 0;
-    else
-        rc = git_or_missing(repo, ancestor, commit,
-                            git_failed(&result, ERR_IO, err, "compare two commits"), err);
+    *is_ancestor = result.status == 0;
     child_result_free(&result);
-    return rc;
+    return ERR_NONE;
 }
 
 /* Copies a line without control characters, which would reach terminals and pages; cut at a whole
@@ -136,31 +128,24 @@ int git_describe(const struct git_repo *repo, const char *commit, struct git_com
 {
     struct git_call call = {.args = {"log", "-1", "--no-show-signature", "--encoding=UTF-8",
                                      "--format=%P%n%ct%n%an%n" CANARY "%n%s", commit, "--"},
+                            .commits = {commit},
                             .output_max = 256 * 1024};
-    struct git_commit found = {0};
     struct child_result result;
-    int rc = git_check_commit(commit, err);
+    char time_text[24];
+    const char *at;
+    int rc = git_read(repo, &call, &result, err, "describe a commit");
 
-    if (rc == ERR_NONE)
-        rc = git_run(repo, &call, &result, err);
     if (rc != ERR_NONE)
         return rc;
-    if (result.status != 0) {
-        rc = git_or_missing(repo, commit, NULL,
-                            git_failed(&result, ERR_IO, err, "describe a commit"), err);
-    } else {
-        char time_text[24];
-        const char *at = take_line(result.output, found.parent, sizeof found.parent);
-
-        at = take_line(at, time_text, sizeof time_text);
-        found.time = strtoll(time_text, NULL, 10);
-        at = take_line(at, found.author, sizeof found.author);
-        at = take_line(at, found.canary, sizeof found.canary);
-        (void)take_line(at, found.subject, sizeof found.subject);
-        *info = found;
-    }
+    *info = (struct git_commit){0};
+    at = take_line(result.output, info->parent, sizeof info->parent);
+    at = take_line(at, time_text, sizeof time_text);
+    info->time = strtoll(time_text, NULL, 10);
+    at = take_line(at, info->author, sizeof info->author);
+    at = take_line(at, info->canary, sizeof info->canary);
+    (void)take_line(at, info->subject, sizeof info->subject);
     child_result_free(&result);
-    return rc;
+    return ERR_NONE;
 }
 
 int git_count(const struct git_repo *repo, const char *commit, int64_t *count, struct err *err)
@@ -170,13 +155,10 @@ int git_count(const struct git_repo *repo, const char *commit, int64_t *count, s
     int rc = git_check_commit(commit, err);
 
     if (rc == ERR_NONE)
-        rc = git_run(repo, &call, &result, err);
+        rc = git_read(repo, &call, &result, err, "count the commits");
     if (rc != ERR_NONE)
         return rc;
-    if (result.status == 0)
-        *count = strtoll(result.output, NULL, 10);
-    else
-        rc = git_failed(&result, ERR_IO, err, "count the commits");
+    *count = strtoll(result.output, NULL, 10);
     child_result_free(&result);
     return rc;
 }

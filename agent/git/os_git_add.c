@@ -1,4 +1,4 @@
-/* Builds a commit that changes some files, without a working tree. */
+/* Builds a tree that changes some files, without a working tree. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -102,20 +102,4 @@ int git_change_tree(const struct git_repo *repo, const char *base, const struct 
         rc = apply_change(repo, before, &changes[i], tree, err);
     }
     return rc;
-}
-
-int git_add_text(const struct git_repo *repo, const struct git_addition *addition, const char *head,
-                 int64_t now, char *text, size_t size, struct err *err)
-{
-    char id[COMMIT_TEXT];
-    int n, rc = git_change_tree(repo, head, addition->changes, addition->count, id, err);
-
-    if (rc != ERR_NONE)
-        return rc;
-    n = snprintf(text, size,
-                 "tree %s\n%s%s%sauthor agentctl <agentctl@localhost> %lld +0000\n"
-                 "committer agentctl <agentctl@localhost> %lld +0000\n\n%s\n",
-                 id, head[0] != '\0' ? "parent " : "", head, head[0] != '\0' ? "\n" : "",
-                 (long long)now, (long long)now, addition->subject);
-    return n > 0 && (size_t)n < size ? ERR_NONE : err_set(err, ERR_LIMIT, "the commit is too long");
 }

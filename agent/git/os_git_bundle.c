@@ -15,7 +15,6 @@ static const char signature[] = "# v2 git bundle\n";
 static int pack(const struct git_repo *repo, const char *have, const char *want, size_t max,
                 struct child_result *result, struct err *err)
 {
-    static const char what[] = "pack commits";
     char revisions[2 * COMMIT_TEXT + 2];
     struct git_call call = {.args = {"-c", "pack.threads=1", "-c", "pack.windowMemory=16m",
                                      "pack-objects", "--revs", "--thin", "--stdout", "-q",
@@ -24,15 +23,9 @@ static int pack(const struct git_repo *repo, const char *have, const char *want,
                             .output_max = max};
     int n = snprintf(revisions, sizeof revisions, "%s\n%s%s%s", want, have != NULL ? "^" : "",
                      have != NULL ? have : "", have != NULL ? "\n" : "");
-    int rc;
 
     call.input_size = (size_t)n;
-    rc = git_run(repo, &call, result, err);
-    if (rc == ERR_NONE && result->status != 0) {
-        rc = git_failed(result, ERR_IO, err, what);
-        child_result_free(result);
-    }
-    return rc;
+    return git_read(repo, &call, result, err, "pack commits");
 }
 
 /* What is to be sent: @have becomes NULL where it is unknown here. */

@@ -5,13 +5,6 @@
 
 #include "agent/git/os_git_run.h"
 
-struct git_mixed {
-    struct desired_file *files;
-    size_t count;
-    struct git_tree **trees; /* the commit's, then those of frozen apps; NULL where there is none */
-    size_t tree_count;
-};
-
 static bool in_app(const char *path, const char *app)
 {
     size_t len = strlen(app);
@@ -68,59 +61,35 @@ static bool continued_by(const struct git_repo *repo, const char *old, const cha
 
 bool git_is_empty(const struct git_repo *repo, const char *commit, const char *parent)
 {
-    struct git_call call = {.args = {"diff-tree", "--quiet", parent, commit, "--"}};
+    struct git_call call = {.args = {"diff-tree", "--quiet", parent, commit, "--"},
+                            .commits = {parent, commit}};
 
-    return git_check_commit(parent, NULL) == ERR_NONE &&
-           git_check_commit(commit, NULL) == ERR_NONE &&
-           git_do(repo, &call, ERR_IO, NULL, "compare two commits") == ERR_NONE;
+    return git_do(repo, &call, ERR_IO, NULL, "compare two commits") == ERR_NONE;
 }
 
 int git_mixed_read(const struct git_repo *repo, const char *commit, const struct git_frozen *frozen,
-                   size_t count, struct git_mixed **out, struct err *err)
+                   size_t count, struct git_mixed *mixed, struct err *err)
 {
-    struct git_mixed *mixed = calloc(1, sizeof *mixed);
     int rc;
 
-    if (mixed == NULL)
+    *mixed = (struct git_mixed){.trees = calloc(count + 1, sizeof(struct git_tree *))};
+    if (mixed->trees == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     mixed->tree_count = count + 1;
-    mixed->trees = calloc(mixed->tree_count, sizeof *mixed->trees);
-    if (mixed->trees == NULL) {
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-        goto err_after_mixed;
-    }
     rc = git_read_tree(repo, commit, &mixed->trees[0], err);
     if (rc != ERR_NONE)
-        goto err_after_mixed;
+        return rc;
     for (size_t i = 0; i < count; i++)
-        if (continued_by(repo, frozen[i].commit, commit) &&
-            git_read_tree(repo, frozen[i].commit, &mixed->trees[i + 1], NULL) != ERR_NONE)
-            mixed->trees[i + 1] = NULL;
-    if (collect(mixed, frozen, count) != ERR_NONE) {
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-        goto err_after_mixed;
-    }
-    *out = mixed;
-    return ERR_NONE;
-
-err_after_mixed:
-    git_mixed_free(mixed);
-    return rc;
-}
-
-const struct desired_file *git_mixed_files(const struct git_mixed *mixed, size_t *count)
-{
-    *count = mixed->count;
-    return mixed->files;
+        if (continued_by(repo, frozen[i].commit, commit))
+            (void)git_read_tree(repo, frozen[i].commit, &mixed->trees[i + 1], NULL);
+    rc = collect(mixed, frozen, count);
+    return rc == ERR_NONE ? rc : err_set(err, rc, "%s", err_text(rc));
 }
 
 void git_mixed_free(struct git_mixed *mixed)
 {
-    if (mixed == NULL)
-        return;
-    for (size_t t = 0; mixed->trees != NULL && t < mixed->tree_count; t++)
+    for (size_t t = 0; t < mixed->tree_count; t++)
         git_tree_free(mixed->trees[t]);
     free(mixed->trees);
     free(mixed->files);
-    free(mixed);
 }

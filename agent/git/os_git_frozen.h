@@ -10,18 +10,22 @@ struct git_frozen {
     char commit[COMMIT_TEXT];
 };
 
-struct git_mixed;
+struct git_mixed {
+    struct desired_file *files;
+    size_t count;
+    struct git_tree **trees; /* the commit's, then those of frozen apps; NULL where there is none */
+    size_t tree_count;
+};
 
 /* An app whose commit is not here (yet), or is not continued by @commit, is taken from @commit as
- * the others are. Freed by git_mixed_free. Errors: those of git_read_tree, about @commit. */
+ * the others are. Call git_mixed_free, also after an error. Errors: those of git_read_tree, about
+ * @commit. */
 int git_mixed_read(const struct git_repo *repo, const char *commit, const struct git_frozen *frozen,
-                   size_t count, struct git_mixed **mixed, struct err *err);
+                   size_t count, struct git_mixed *mixed, struct err *err);
 
 /* Whether @commit has the same files as @parent, which may be "". False if Git cannot say. */
 bool git_is_empty(const struct git_repo *repo, const char *commit, const char *parent);
 
-/* Borrowed until git_mixed_free. */
-const struct desired_file *git_mixed_files(const struct git_mixed *mixed, size_t *count);
-void git_mixed_free(struct git_mixed *mixed); /* NULL is allowed */
+void git_mixed_free(struct git_mixed *mixed);
 
 #endif

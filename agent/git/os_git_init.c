@@ -138,46 +138,13 @@ static int apply_head(const struct git_repo *repo, struct err *err)
     return same ? ERR_NONE : git_do(repo, &write, ERR_IO, err, what);
 }
 
-/* Appends @text in single quotes for sh. False if there is no room. */
-static bool append_quoted(char *script, size_t *used, const char *text)
+/* Appends @text in single quotes for sh. */
+static void put_quoted(struct text *script, const char *text)
 {
-    bool fits = true;
-
-    for (const char *p = text; fits; p++) {
-        const char *piece = p == text ? "'" : "";
-        int n = *p == '\0'   ? snprintf(script + *used, SCRIPT_MAX - *used, "%s'", piece)
-                : *p == '\'' ? snprintf(script + *used, SCRIPT_MAX - *used, "%s'\\''", piece)
-                             : snprintf(script + *used, SCRIPT_MAX - *used, "%s%c", piece, *p);
-
-        fits = n > 0 && (size_t)n < SCRIPT_MAX - *used;
-        if (fits)
-            *used += (size_t)n;
-        if (*p == '\0')
-            break;
-    }
-    return fits;
-}
-
-static int write_script(const struct git_hooks *hooks, const char *name, char script[SCRIPT_MAX],
-                        struct err *err)
-{
-    size_t used = (size_t)snprintf(script, SCRIPT_MAX,
-                                   "#!/bin/sh\n"
-                                   "# Written by agentd when it starts: changes are lost.\n"
-                                   "exec ");
-    bool fits = append_quoted(script, &used, hooks->agentctl);
-    int n = fits ? snprintf(script + used, SCRIPT_MAX - used, " hook %s --socket ", name) : -1;
-
-    if (n > 0 && (size_t)n < SCRIPT_MAX - used) {
-        used += (size_t)n;
-        fits = append_quoted(script, &used, hooks->socket) && used + 1 < SCRIPT_MAX;
-    } else {
-        fits = false;
-    }
-    if (!fits)
-        return err_set(err, ERR_LIMIT, "cannot write the hook %s: paths are too long", name);
-    memcpy(script + used, "\n", 2);
-    return ERR_NONE;
+    text_put(script, "'");
+    for (; *text != '\0'; text++)
+        text_put(script, *text == '\'' ? "'\\'%c" : "%c", *text);
+    text_put(script, "'");
 }
 
 static bool file_holds(int folder, const char *name, const char *text)
@@ -192,12 +159,23 @@ static bool file_holds(int folder, const char *name, const char *text)
 
 /* Writes under another name and renames: a push that comes meanwhile finds a whole script. Links
  * are not followed: the folder may belong to a user with fewer rights than this process. */
-static int put_script(int folder, const char *name, const char *text, struct err *err)
+static int put_script(int folder, const struct git_hooks *hooks, const char *name, struct err *err)
 {
-    int rc = file_holds(folder, name, text)
-                 ? ERR_NONE
-                 : os_file_replace(folder, name, text, strlen(text), 0755, OS_DURABLE, err);
+    struct text script = {0};
+    int rc = ERR_NONE;
 
+    text_put(&script, "#!/bin/sh\n# Written by agentd when it starts: changes are lost.\nexec ");
+    put_quoted(&script, hooks->agentctl);
+    text_put(&script, " hook %s --socket ", name);
+    put_quoted(&script, hooks->socket);
+    text_put(&script, "\n");
+    if (script.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    else if (script.size >= SCRIPT_MAX)
+        rc = err_set(err, ERR_LIMIT, "paths are too long");
+    else if (!file_holds(folder, name, script.data))
+        rc = os_file_replace(folder, name, script.data, script.size, 0755, OS_DURABLE, err);
+    text_free(&script);
     if (rc != ERR_NONE)
         err_wrap(err, "cannot write the hook %s", name);
     return rc;
@@ -206,7 +184,6 @@ static int put_script(int folder, const char *name, const char *text, struct err
 static int apply_hooks(const struct git_repo *repo, const struct git_hooks *hooks, struct err *err)
 {
     static const char *const names[] = {"pre-receive", "post-receive"};
-    char script[SCRIPT_MAX];
     int rc = ERR_NONE;
     int base, folder;
 
@@ -222,11 +199,8 @@ static int apply_hooks(const struct git_repo *repo, const struct git_hooks *hook
         rc = err_errno(err, ERR_IO, errno, "cannot open %s/hooks", repo->path);
         goto err_after_base;
     }
-    for (size_t i = 0; i < 2 && rc == ERR_NONE; i++) {
-        rc = write_script(hooks, names[i], script, err);
-        if (rc == ERR_NONE)
-            rc = put_script(folder, names[i], script, err);
-    }
+    for (size_t i = 0; i < 2 && rc == ERR_NONE; i++)
+        rc = put_script(folder, hooks, names[i], err);
     close(folder);
 err_after_base:
     close(base);

@@ -71,6 +71,9 @@ int git_run(const struct git_repo *repo, const struct git_call *call, struct chi
     size_t used = 1;
     int rc;
 
+    for (size_t i = 0; i < 2 && call->commits[i] != NULL; i++)
+        if (git_check_commit(call->commits[i], err) != ERR_NONE)
+            return ERR_INVALID;
     if (strlen(repo->path) >= DESIRED_PATH_MAX)
         return err_set(err, ERR_LIMIT, "the path of the repository is longer than %d bytes",
                        DESIRED_PATH_MAX - 1);
@@ -94,6 +97,22 @@ int git_failed(const struct child_result *result, int code, struct err *err, con
     if (strstr(result->errors, "No space left on device") != NULL)
         code = ERR_NOSPACE;
     return child_failed(result, code, err, what);
+}
+
+int git_read(const struct git_repo *repo, const struct git_call *call, struct child_result *result,
+             struct err *err, const char *what)
+{
+    struct err why;
+    int rc = git_run(repo, call, result, err);
+
+    if (rc != ERR_NONE || result->status == 0 || (result->status == 1 && call->may_deny))
+        return rc;
+    rc = git_failed(result, ERR_IO, err, what);
+    child_result_free(result);
+    for (size_t i = 0; i < 2 && call->commits[i] != NULL; i++)
+        if (git_commit_exists(repo, call->commits[i], &why) == ERR_NOTFOUND)
+            return err_set(err, ERR_NOTFOUND, "%s", why.text);
+    return rc;
 }
 
 int git_do(const struct git_repo *repo, const struct git_call *call, int code, struct err *err,
@@ -152,18 +171,4 @@ int git_check_branch(const struct git_repo *repo, struct err *err)
         err, ERR_INVALID,
         "\"%.64s\" is not a valid branch name: use letters, digits, \".\", \"_\", \"-\", \"/\"",
         name);
-}
-
-int git_or_missing(const struct git_repo *repo, const char *a, const char *b, int code,
-                   struct err *err)
-{
-    const char *const commits[] = {a, b};
-
-    for (int i = 0; i < 2; i++) {
-        struct err why;
-
-        if (commits[i] != NULL && git_commit_exists(repo, commits[i], &why) == ERR_NOTFOUND)
-            return err_set(err, ERR_NOTFOUND, "%s", why.text);
-    }
-    return code;
 }

@@ -11,8 +11,10 @@
 
 struct git_call {
     const char *args[GIT_ARGS_MAX]; /* behind "git --git-dir=PATH"; NULL-terminated */
+    const char *commits[2];         /* the ids among them that callers gave: they are checked */
     bool no_repository;             /* leave out --git-dir */
     bool bytes;                     /* patterns match bytes, also in text that is not UTF-8 */
+    bool may_deny;                  /* git_read: the exit code 1 is an answer too */
     bool (*keep)(const void *context, const char *record); /* as in child_spec */
     const void *context;
     const void *input;
@@ -28,6 +30,11 @@ int git_run(const struct git_repo *repo, const struct git_call *call, struct chi
 /* The error of a run whose exit code is not what it should be; ERR_NOSPACE where git says so. */
 int git_failed(const struct child_result *result, int code, struct err *err, const char *what);
 
+/* git_run for commands that shall exit with 0. After an error there is nothing to free. It is
+ * ERR_NOTFOUND if git has failed because one of call->commits is missing. */
+int git_read(const struct git_repo *repo, const struct git_call *call, struct child_result *result,
+             struct err *err, const char *what);
+
 /* git_run for commands that shall exit with 0 and whose output nobody needs. */
 int git_do(const struct git_repo *repo, const struct git_call *call, int code, struct err *err,
            const char *what);
@@ -41,10 +48,5 @@ int git_check_commit(const char *commit, struct err *err);
 
 /* ERR_INVALID unless the branch is a plain name: letters, digits, and ".", "_", "-", "/" inside. */
 int git_check_branch(const struct git_repo *repo, struct err *err);
-
-/* Keeps @code unless the reason is that one of the commits (NULL: none) is missing; then
- * ERR_NOTFOUND and a text that says which. */
-int git_or_missing(const struct git_repo *repo, const char *a, const char *b, int code,
-                   struct err *err);
 
 #endif

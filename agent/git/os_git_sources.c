@@ -18,15 +18,12 @@ static int list_candidates(const struct git_repo *repo, const char *commit,
                                            "c\\x00?o\\x00?v\\x00?e\\x00?y", "-e",
                                            "b\\x00?u\\x00?i\\x00?l\\x00?d", commit, "--",
                                            "apps/*.yaml", "apps/*.yml"},
+                                  .commits = {commit},
                                   .bytes = true,
+                                  .may_deny = true,
                                   .output_max = NAMES_MAX};
-    int rc = git_run(repo, &call, names, err);
 
-    if (rc != ERR_NONE || names->status <= 1) /* 1: there is none */
-        return rc;
-    rc = git_or_missing(repo, commit, NULL, git_failed(names, ERR_IO, err, WHAT), err);
-    child_result_free(names);
-    return rc;
+    return git_read(repo, &call, names, err, WHAT);
 }
 
 static int run_cat_file(const struct git_repo *repo, const char *option, const struct text *input,
@@ -40,13 +37,9 @@ static int run_cat_file(const struct git_repo *repo, const char *option, const s
 
     if (input->failed)
         return err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM));
-    rc = git_run(repo, &call, result, err);
+    rc = git_read(repo, &call, result, err, WHAT);
     if (rc == ERR_LIMIT)
         return err_set(err, rc, "the manifests of the commit exceed %d bytes", DESIRED_TREE_MAX);
-    if (rc != ERR_NONE || result->status == 0)
-        return rc;
-    rc = git_failed(result, ERR_IO, err, WHAT);
-    child_result_free(result);
     return rc;
 }
 
@@ -141,10 +134,8 @@ int git_find_sources(const struct git_repo *repo, const char *commit, struct sou
                      struct err *err)
 {
     struct child_result names;
-    int rc = git_check_commit(commit, err);
+    int rc = list_candidates(repo, commit, &names, err);
 
-    if (rc == ERR_NONE)
-        rc = list_candidates(repo, commit, &names, err);
     if (rc != ERR_NONE)
         return rc;
     rc = scan_candidates(repo, &names, sources, err);

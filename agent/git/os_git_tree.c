@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/yaml/formats.h"
 #include "agent/git/os_git_run.h"
 #include "agent/git/os_git_sources.h"
 #include "proto/base/array.h"
@@ -30,8 +31,6 @@ struct entry {
 
 static int refuse_path(const char *path, struct err *err)
 {
-    const char *part = path;
-
     if (strlen(path) >= DESIRED_PATH_MAX)
         return err_set(err, ERR_LIMIT, "%.80s...: the path is longer than %d bytes", path,
                        DESIRED_PATH_MAX - 1);
@@ -42,14 +41,8 @@ static int refuse_path(const char *path, struct err *err)
                            (int)(p - path), path);
     }
     /* Git's own checks on arrival refuse these too; a repository may have been filled without. */
-    while (part != NULL) {
-        size_t length = strcspn(part, "/");
-
-        if (length == 0 || (length == 1 && part[0] == '.') ||
-            (length == 2 && part[0] == '.' && part[1] == '.'))
-            return err_set(err, ERR_INVALID, "%s: not a plain path", path);
-        part = part[length] == '/' ? part + length + 1 : NULL;
-    }
+    if (!format_has_plain_parts(path))
+        return err_set(err, ERR_INVALID, "%s: not a plain path", path);
     return ERR_NONE;
 }
 
@@ -199,14 +192,9 @@ static int read_content(const struct git_repo *repo, struct git_tree *tree, cons
 
     if (tree->count == 0)
         return ERR_NONE;
-    rc = git_run(repo, &call, &result, err);
+    rc = git_read(repo, &call, &result, err, "read the commit's files");
     if (rc != ERR_NONE)
         return rc;
-    if (result.status != 0) {
-        rc = git_failed(&result, ERR_IO, err, "read the commit's files");
-        child_result_free(&result);
-        return rc;
-    }
     tree->content = result.output;
     return place_content(tree, result.output_size, ids, err);
 }
@@ -225,19 +213,15 @@ static int list_files(const struct git_repo *repo, const char *commit,
     struct git_call call = {.args = {"ls-tree", "-r", "-z", "-l", "--full-tree", commit, "--",
                                      "cluster.yaml", "apps", DESIRED_BESIDE,
                                      DESIRED_CLUSTERS_ASTRAY},
+                            .commits = {commit},
                             .keep = sources != NULL ? is_outside_sources : NULL,
                             .context = sources,
                             .output_max = sources != NULL ? LISTING_MAX : SMALL_LISTING};
-    int rc = git_run(repo, &call, result, err);
+    int rc = git_read(repo, &call, result, err, "list the commit's files");
 
     if (rc == ERR_LIMIT)
         return err_set(err, ERR_LIMIT, "the commit has more than %d files, or very long paths",
                        DESIRED_FILES_MAX);
-    if (rc == ERR_NONE && result->status != 0) {
-        rc = git_or_missing(repo, commit, NULL,
-                            git_failed(result, ERR_IO, err, "list the commit's files"), err);
-        child_result_free(result);
-    }
     return rc;
 }
 
@@ -339,13 +323,11 @@ int git_list_blobs(const struct git_repo *repo, const char *commit,
     struct git_call call = {.args = {"ls-tree", "-r", "-z", "-l", "--full-tree", commit},
                             .output_max = LISTING_MAX};
     struct child_result listing;
-    int rc = git_run(repo, &call, &listing, err);
+    int rc = git_read(repo, &call, &listing, err, "list the commit's files");
 
     if (rc != ERR_NONE)
         return rc;
-    if (listing.status != 0)
-        rc = git_failed(&listing, ERR_IO, err, "list the commit's files");
-    for (size_t at = 0, next; rc == ERR_NONE && at < listing.output_size; at = next) {
+    for (size_t at = 0, next; at < listing.output_size; at = next) {
         struct entry entry;
         next = at + strlen(listing.output + at) + 1;
         if (split_entry(listing.output + at, &entry))

@@ -56,21 +56,17 @@ int git_verify(const struct git_repo *repo, const char *commit, char signer[GIT_
     /* Git takes the format from the commit: the others' programs are ones that always fail. */
     struct git_call call = {.args = {"-c", option, "-c", "gpg.program=false", "-c",
                                      "gpg.x509.program=false", "log", "-1", "--no-show-signature",
-                                     "--format=%G?%n%GS", commit, "--"}};
+                                     "--format=%G?%n%GS", commit, "--"},
+                            .commits = {commit}};
     struct child_result result;
-    int rc = git_check_commit(commit, err);
+    int rc;
 
-    if (rc == ERR_NONE && git_signers_path(repo, option + used, sizeof option - used) != ERR_NONE)
-        rc = err_set(err, ERR_LIMIT, "the path of the repository is too long");
-    if (rc == ERR_NONE)
-        rc = git_run(repo, &call, &result, err);
+    if (git_signers_path(repo, option + used, sizeof option - used) != ERR_NONE)
+        return err_set(err, ERR_LIMIT, "the path of the repository is too long");
+    rc = git_read(repo, &call, &result, err, "verify a commit");
     if (rc != ERR_NONE)
         return rc;
-    if (result.status != 0)
-        rc = git_or_missing(repo, commit, NULL, git_failed(&result, ERR_IO, err, "verify a commit"),
-                            err);
-    else
-        rc = judge(commit, result.output, signer, err);
+    rc = judge(commit, result.output, signer, err);
     child_result_free(&result);
     return rc;
 }
@@ -171,38 +167,43 @@ int git_fetch_remote(const struct git_repo *repo, const struct git_remote *remot
 
 /* ---- commits that are made here ---- */
 
+static int format_commit(const char *tree, const char *head, int64_t now, const char *subject,
+                         char *text, size_t size, struct err *err)
+{
+    int n = snprintf(text, size,
+                     "tree %s\n%s%s%sauthor agentctl <agentctl@localhost> %lld +0000\n"
+                     "committer agentctl <agentctl@localhost> %lld +0000\n\n%s\n",
+                     tree, head[0] != '\0' ? "parent " : "", head, head[0] != '\0' ? "\n" : "",
+                     (long long)now, (long long)now, subject);
+
+    return n > 0 && (size_t)n < size ? ERR_NONE : err_set(err, ERR_LIMIT, "the commit is too long");
+}
+
+int git_add_text(const struct git_repo *repo, const struct git_addition *addition, const char *head,
+                 int64_t now, char *text, size_t size, struct err *err)
+{
+    char tree[COMMIT_TEXT];
+    int rc = git_change_tree(repo, head, addition->changes, addition->count, tree, err);
+
+    return rc == ERR_NONE ? format_commit(tree, head, now, addition->subject, text, size, err) : rc;
+}
+
 int git_revert_text(const struct git_repo *repo, const char *to, const char *head, int64_t now,
                     char *text, size_t size, struct err *err)
 {
-    char tree[COMMIT_TEXT + 16];
-    struct git_call call = {.args = {"rev-parse", "--verify", "--quiet", "--end-of-options", tree}};
-    struct child_result result;
+    char name[COMMIT_TEXT + 16], tree[COMMIT_TEXT], subject[GIT_SUBJECT_MAX + 32];
+    struct git_call call = {.args = {"rev-parse", "--verify", "--quiet", "--end-of-options", name}};
     struct git_commit info;
     int rc = git_check_commit(head, err);
-    int n;
 
     if (rc == ERR_NONE)
         rc = git_describe(repo, to, &info, err);
     if (rc != ERR_NONE)
         return rc;
-    snprintf(tree, sizeof tree, "%s^{tree}", to);
-    rc = git_run(repo, &call, &result, err);
-    if (rc != ERR_NONE)
-        return rc;
-    if (result.status != 0 || result.output_size != COMMIT_TEXT) {
-        rc = git_failed(&result, ERR_IO, err, "look up a tree");
-    } else {
-        result.output[COMMIT_TEXT - 1] = '\0';
-        n = snprintf(text, size,
-                     "tree %s\nparent %s\nauthor agentctl <agentctl@localhost> %lld +0000\n"
-                     "committer agentctl <agentctl@localhost> %lld +0000\n\n"
-                     "Go back to %.10s: %s\n",
-                     result.output, head, (long long)now, (long long)now, to, info.subject);
-        if (n < 0 || (size_t)n >= size)
-            rc = err_set(err, ERR_LIMIT, "the commit is too long");
-    }
-    child_result_free(&result);
-    return rc;
+    snprintf(name, sizeof name, "%s^{tree}", to);
+    snprintf(subject, sizeof subject, "Go back to %.10s: %s", to, info.subject);
+    rc = git_do_for_id(repo, &call, tree, ERR_IO, err, "look up a tree");
+    return rc == ERR_NONE ? format_commit(tree, head, now, subject, text, size, err) : rc;
 }
 
 int git_write_commit(const struct git_repo *repo, const char *text, size_t size,

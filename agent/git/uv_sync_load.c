@@ -10,9 +10,7 @@ static enum outcome parse_commit(const struct uv_sync *sync, const struct app_so
                                  size_t app_count, struct desired **desired, struct err *err)
 {
     struct git_frozen frozen[SUSPEND_MAX + HOLDS_MAX];
-    const struct desired_file *files;
-    struct git_mixed *tree;
-    size_t count;
+    struct git_mixed tree;
     int rc;
 
     for (size_t i = 0; i < app_count; i++) {
@@ -20,14 +18,12 @@ static enum outcome parse_commit(const struct uv_sync *sync, const struct app_so
         memcpy(frozen[i].commit, apps[i].commit, sizeof frozen[i].commit);
     }
     rc = git_mixed_read(sync->config.repo, sync->commit, frozen, app_count, &tree, err);
-    if (rc != ERR_NONE)
-        return rc == ERR_INVALID || rc == ERR_LIMIT ? OUTCOME_FAILED : OUTCOME_BLOCKED;
-    files = git_mixed_files(tree, &count);
-    rc = desired_parse(sync->commit, files, count, desired, NULL, err);
-    git_mixed_free(tree);
+    if (rc == ERR_NONE)
+        rc = desired_parse(sync->commit, tree.files, tree.count, desired, NULL, err);
+    git_mixed_free(&tree);
     if (rc == ERR_NONE)
         return OUTCOME_LOADED;
-    return rc == ERR_NOMEM ? OUTCOME_BLOCKED : OUTCOME_FAILED;
+    return rc == ERR_INVALID || rc == ERR_LIMIT ? OUTCOME_FAILED : OUTCOME_BLOCKED;
 }
 
 static struct desired *parse_mixture(void *context, const struct app_source *apps, size_t count)

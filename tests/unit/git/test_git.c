@@ -232,19 +232,17 @@ static void files_of_a_commit_are_read(void **state)
 static void expect_mixed(const struct bench *bench, const char *commit,
                          const struct git_frozen *frozen, size_t frozen_count, const char *wanted)
 {
-    const struct desired_file *files;
-    struct git_mixed *mixed = NULL;
+    struct git_mixed mixed;
     struct err err = {0};
     char text[512] = "";
-    size_t count, used = 0;
+    size_t used = 0;
 
     OK(git_mixed_read(&bench->one, commit, frozen, frozen_count, &mixed, &err));
-    files = git_mixed_files(mixed, &count);
-    for (size_t i = 0; i < count; i++)
-        used += (size_t)snprintf(text + used, sizeof text - used, "%s=%.*s ", files[i].path,
-                                 (int)files[i].size, files[i].data);
+    for (const struct desired_file *f = mixed.files; f < mixed.files + mixed.count; f++)
+        used += (size_t)snprintf(text + used, sizeof text - used, "%s=%.*s ", f->path, (int)f->size,
+                                 f->data);
     assert_string_equal(text, wanted);
-    git_mixed_free(mixed);
+    git_mixed_free(&mixed);
 }
 
 static void frozen_apps_stay_as_they_were(void **state)
