@@ -9,9 +9,9 @@
 
 #include "agent/logs/os_pods.h"
 #include "agent/shim/shim.h"
+#include "proto/base/array.h"
 
 #define VIEW_PREVIOUS 2 /* in a request, where 1 is to follow */
-#define PATH_SIZE 4096
 /* Bytes of log that are read for one page, of all instances together, and that are searched for the
  * last lines of each. An SD card delivers them in half a second. */
 #define SCAN_MAX (8 << 20)
@@ -133,63 +133,29 @@ struct making {
     size_t unwanted; /* lines to be left out, of the tail of each */
 };
 
-static int add_container(struct making *m, const char *folder, const char *container,
-                         struct err *err)
+/* That of a pod that is still here, or was until some minutes ago. */
+static int add_container(void *context, const char *folder, struct err *err)
 {
+    struct making *m = context;
     const char *pod = strchr(folder, '_') + 1, *name = m->query->name;
     size_t i = m->page.source_count, len = strlen(name);
     char instance[1024]; /* what is too long for the page is cut there */
 
-    snprintf(instance, sizeof instance, "%.*s/%.*s/%s", (int)(pod - 1 - folder), folder,
-             (int)strcspn(pod, "_"), pod, container);
+    snprintf(instance, sizeof instance, "%.*s/%.*s%s", (int)(pod - 1 - folder), folder,
+             (int)strcspn(pod, "_"), pod, strchr(pod, '/'));
     if (!pod_is_of(folder, name) &&
         (strchr(name, '/') == NULL || strncmp(instance, name, len) != 0 ||
          (instance[len] != '/' && instance[len] != '\0')))
         return ERR_NONE;
     if (i == LOG_SOURCES_MAX)
         return err_set(err, ERR_LIMIT, "more than %d instances: name one of them", LOG_SOURCES_MAX);
-    if (asprintf(&m->containers[i], "%s/%s", folder, container) < 0) {
-        m->containers[i] = NULL;
+    m->containers[i] = strdup(folder);
+    if (m->containers[i] == NULL)
         return err_set(err, ERR_NOMEM, "read logs: %s", err_text(ERR_NOMEM));
-    }
     snprintf(m->page.sources[i].instance, sizeof m->page.sources[i].instance, "%.*s",
              INSTANCE_MAX - 1, instance);
     m->page.source_count++;
     return ERR_NONE;
-}
-
-/* Those of a pod that is still here, or was until some minutes ago. */
-static int find_containers(struct making *m, const char *pods, const char *folder, struct err *err)
-{
-    char path[PATH_SIZE];
-    const struct dirent *entry;
-    DIR *dir;
-    int rc = ERR_NONE;
-
-    snprintf(path, sizeof path, "%.3000s/%.1000s", pods, folder);
-    dir = opendir(path);
-    while (dir != NULL && rc == ERR_NONE && (entry = readdir(dir)) != NULL)
-        if (entry->d_name[0] != '.')
-            rc = add_container(m, folder, entry->d_name, err);
-    if (dir != NULL)
-        closedir(dir);
-    return rc;
-}
-
-static int find_pods(struct making *m, const char *pods, struct err *err)
-{
-    const struct dirent *entry;
-    DIR *dir = opendir(pods);
-    int rc = ERR_NONE;
-
-    while (dir != NULL && rc == ERR_NONE && (entry = readdir(dir)) != NULL) {
-        const char *pod = strchr(entry->d_name, '_');
-        if (pod != NULL && strchr(pod + 1, '_') != NULL)
-            rc = find_containers(m, pods, entry->d_name, err);
-    }
-    if (dir != NULL)
-        closedir(dir);
-    return rc;
 }
 
 static void place(struct making *m, size_t i)
@@ -255,15 +221,10 @@ static void count_tail(struct making *m)
     size_t room = 0;
 
     for (size_t i; (i = earliest(m)) < m->page.source_count;) {
-        if (log_reader_state(m->readers[i]) != LOG_LINE)
+        size_t *grown = array_grow(sizes, count, &room, sizeof *sizes);
+        sizes = grown != NULL ? grown : sizes;
+        if (grown == NULL || log_reader_state(m->readers[i]) != LOG_LINE)
             break;
-        if (count == room) {
-            size_t *grown = realloc(sizes, (room + 1024) * sizeof *sizes);
-            if (grown == NULL)
-                break;
-            sizes = grown;
-            room += 1024;
-        }
         sizes[count] = log_reader_line(m->readers[i])->len + 64;
         bytes += sizes[count++];
         log_reader_next(m->readers[i]);
@@ -343,7 +304,7 @@ int os_pages_make(const char *dir, const char *pods, const struct log_query *que
     m->page.until_ms = now_ms;
     rc = find_sources(dir, query->name, &m->page, err);
     if (rc == ERR_NONE)
-        rc = find_pods(m, pods, err);
+        rc = pods_each(pods, add_container, m, err);
     if (rc == ERR_NONE)
         rc = open_readers(m, dir, pods, err);
     for (size_t i = 0; i < m->page.source_count && rc == ERR_NONE; i++)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
 #include "proto/base/rfc3339.h"
 
 #define SECONDS 19 /* bytes of "2026-12-23T16:00:00" */
@@ -47,6 +48,18 @@ bool pod_is_of(const char *folder, const char *name)
         return false;
     snprintf(own, sizeof own, "%.*s", (int)(uid - pod - 1), pod + 1);
     return strncmp(own, name, len) == 0 && (own[len] == '\0' || is_controller_suffix(own + len));
+}
+
+int pods_each(const char *pods, int (*found)(void *context, const char *folder, struct err *err),
+              void *context, struct err *err)
+{
+    glob_t all;
+    int rc = os_folder_glob(pods, "*_*_*/*", 0, &all, err);
+
+    for (size_t i = 0; rc == ERR_NONE && i < all.gl_pathc; i++)
+        rc = found(context, all.gl_pathv[i] + strlen(pods) + 1, err);
+    globfree(&all);
+    return rc;
 }
 
 /* ---- files of a container ---- */
@@ -144,9 +157,10 @@ bool pod_line_read(const char *at, const char *end, struct pod_line *line)
         (strncmp(at, " stdout ", 8) != 0 && strncmp(at, " stderr ", 8) != 0) ||
         (at[8] != 'F' && at[8] != 'P') || at[9] != ' ')
         return false;
-    line->stream = at[4] == 'o' ? LOG_STDOUT : LOG_STDERR;
-    line->text = at + 10;
-    line->len = (size_t)(end - line->text);
-    line->part = at[8] == 'P' && line->len >= POD_PART_BYTES;
+    line->frame = (struct log_frame){.time_ms = line->time_ns / 1000000,
+                                     .stream = at[4] == 'o' ? LOG_STDOUT : LOG_STDERR,
+                                     .part = at[8] == 'P' && end - at - 10 >= POD_PART_BYTES,
+                                     .text = at + 10,
+                                     .len = (size_t)(end - at - 10)};
     return true;
 }

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "agent/logs/line.h"
+#include "proto/base/err.h"
 
 #define PODS_FOLDER "/var/log/pods"
 #define POD_FILES_MAX 64 /* per container: the newest few files of each restart */
@@ -25,6 +26,11 @@ struct pod_file {
     uint64_t size;
 };
 
+/* Calls @found with "NAMESPACE_POD_UID/CONTAINER" for each container that has a folder below @pods,
+ * until it fails. Errors: ERR_NOMEM, and those of @found. */
+int pods_each(const char *pods, int (*found)(void *context, const char *folder, struct err *err),
+              void *context, struct err *err);
+
 /* Lists the log files in a container's folder, oldest first. Returns their number. */
 size_t pod_files(DIR *dir, struct pod_file files[POD_FILES_MAX]);
 
@@ -34,10 +40,7 @@ int64_t pod_file_begin_ms(int fd);
 
 struct pod_line { /* borrows from "2026-12-23T16:00:00.123456789+01:00 stdout F text" */
     int64_t time_ns;
-    enum log_stream stream;
-    bool part; /* the stream's next line continues this one */
-    const char *text;
-    size_t len;
+    struct log_frame frame;
 };
 
 /* Parses the line from @at to @end, without its newline. False: it is malformed. */

@@ -170,11 +170,7 @@ static bool read_frame(const struct log_reader *r, const char *data, size_t len,
         return log_frame_read(data, len, frame);
     if (!pod_line_read(data, data + len, &line))
         return false;
-    *frame = (struct log_frame){.time_ms = line.time_ns / 1000000,
-                                .stream = line.stream,
-                                .part = line.part,
-                                .text = line.text,
-                                .len = line.len};
+    *frame = line.frame;
     return true;
 }
 
@@ -291,6 +287,13 @@ void log_reader_next(struct log_reader *r)
 
 /* ---- going somewhere ---- */
 
+static void start_at(struct log_reader *r, size_t file, uint64_t offset)
+{
+    stand(r, file, offset);
+    r->time_ms = 0;
+    log_reader_next(r);
+}
+
 bool log_reader_seek(struct log_reader *r, const struct log_position *position)
 {
     bool begin = position->inode == 0;
@@ -368,9 +371,7 @@ bool log_reader_seek_tail(struct log_reader *r, size_t lines, uint64_t max)
         done = lines == 0 || (file == 0 && end == 0) || time_at(r, file, end) < r->filter.since_ms;
     }
     r->budget = budget;
-    stand(r, file, from);
-    r->time_ms = 0;
-    log_reader_next(r);
+    start_at(r, file, from);
     return done;
 }
 
@@ -386,9 +387,7 @@ static void seek_previous_life(struct log_reader *r)
     r->bounded = true;
     r->end_file = end;
     r->end_offset = 0;
-    stand(r, begin, 0);
-    r->time_ms = 0;
-    log_reader_next(r);
+    start_at(r, begin, 0);
 }
 
 void log_reader_seek_previous(struct log_reader *r)
@@ -419,9 +418,7 @@ void log_reader_seek_previous(struct log_reader *r)
         r->at += used;
     }
     r->budget = budget;
-    stand(r, begin_file[0], begin[0]);
-    r->time_ms = 0;
-    log_reader_next(r);
+    start_at(r, begin_file[0], begin[0]);
 }
 
 void log_reader_seek_since(struct log_reader *r)
@@ -442,9 +439,7 @@ void log_reader_seek_since(struct log_reader *r)
             low = middle;
     }
     r->budget = budget;
-    stand(r, file, low);
-    r->time_ms = 0;
-    log_reader_next(r);
+    start_at(r, file, low);
 }
 
 /* ---- the reader ---- */

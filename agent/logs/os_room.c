@@ -109,22 +109,15 @@ static bool is_gone(const struct log_room_instances *instances, int shims, const
     return true;
 }
 
-static int look(struct looked *l, int dir, int shims, const struct log_room_instances *instances)
+static int look(struct looked *l, DIR *dir, int shims, const struct log_room_instances *instances)
 {
-    int fd = openat(dir, ".", O_DIRECTORY | O_RDONLY | O_CLOEXEC);
-    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
     struct dirent *entry;
     int rc = ERR_NONE;
 
-    if (folder == NULL) {
-        if (fd >= 0)
-            close(fd);
-        return ERR_IO;
-    }
-    while (rc == ERR_NONE && (entry = readdir(folder)) != NULL)
+    while (rc == ERR_NONE && (entry = readdir(dir)) != NULL)
         if (entry->d_name[0] != '.' && strlen(entry->d_name) < INSTANCE_MAX)
-            rc = look_at_folder(l, dir, entry->d_name, is_gone(instances, shims, entry->d_name));
-    closedir(folder);
+            rc = look_at_folder(l, dirfd(dir), entry->d_name,
+                                is_gone(instances, shims, entry->d_name));
     return rc;
 }
 
@@ -154,15 +147,15 @@ int os_room_make(const char *dir, const char *shims, const struct log_room *room
 {
     struct looked looked = {0};
     int shims_fd = open(shims, O_DIRECTORY | O_PATH | O_CLOEXEC);
-    int fd = open(dir, O_DIRECTORY | O_RDONLY | O_CLOEXEC);
+    DIR *logs = opendir(dir);
     int rc;
 
     *found = (struct log_room_found){0};
-    if (fd < 0 || shims_fd < 0) {
+    if (logs == NULL || shims_fd < 0) {
         rc = errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "open %s", dir);
         goto out;
     }
-    rc = look(&looked, fd, shims_fd, instances);
+    rc = look(&looked, logs, shims_fd, instances);
     if (rc != ERR_NONE) {
         err_set(err, rc, "inspect the logs in %s: %s", dir, err_text(rc));
         goto out;
@@ -170,10 +163,10 @@ int os_room_make(const char *dir, const char *shims, const struct log_room *room
     found->bytes = log_room_plan(looked.files, looked.count, room, now_s);
     for (size_t i = 0; i < looked.count; i++)
         if (looked.files[i].remove)
-            remove_file(fd, &looked, &looked.files[i], found);
+            remove_file(dirfd(logs), &looked, &looked.files[i], found);
 out:
-    if (fd >= 0)
-        close(fd);
+    if (logs != NULL)
+        closedir(logs);
     if (shims_fd >= 0)
         close(shims_fd);
     free(looked.files);

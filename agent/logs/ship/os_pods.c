@@ -13,36 +13,6 @@
 #define BUFFER (64 * 1024)     /* containerd splits lines at 16 KiB */
 #define READ_MAX (BATCH_BYTES) /* bytes that are read at a time */
 
-/* ---- listing containers ---- */
-
-void pods_each(const char *pods, bool (*found)(struct sources *sources, const char *folder),
-               struct sources *sources)
-{
-    DIR *all = opendir(pods);
-    const struct dirent *pod;
-    bool more = true;
-
-    while (all != NULL && more && (pod = readdir(all)) != NULL) {
-        int fd = pod->d_name[0] != '.'
-                     ? openat(dirfd(all), pod->d_name, O_DIRECTORY | O_RDONLY | O_CLOEXEC)
-                     : -1;
-        DIR *containers = fd >= 0 ? fdopendir(fd) : NULL;
-        const struct dirent *container;
-        while (containers != NULL && more && (container = readdir(containers)) != NULL) {
-            char folder[SOURCE_MAX];
-            int len = snprintf(folder, sizeof folder, "%s/%s", pod->d_name, container->d_name);
-            if (container->d_name[0] != '.' && len < (int)sizeof folder)
-                more = found(sources, folder);
-        }
-        if (containers != NULL)
-            closedir(containers);
-        else if (fd >= 0)
-            close(fd);
-    }
-    if (all != NULL)
-        closedir(all);
-}
-
 bool pods_labels(const char *folder, struct batch_source *labels)
 {
     const char *pod = strchr(folder, '_');
@@ -100,20 +70,21 @@ static void advance(struct reading *r, uint64_t offset)
  * at @offset. */
 static void join_line(struct reading *r, const struct pod_line *line, uint64_t offset)
 {
-    struct join *join = &r->joins[line->stream == LOG_STDERR];
+    const struct log_frame *frame = &line->frame;
+    struct join *join = &r->joins[frame->stream == LOG_STDERR];
 
-    if (!line->part && join->len == 0) {
-        emit_line(r, line->time_ns, line->text, line->len);
+    if (!frame->part && join->len == 0) {
+        emit_line(r, line->time_ns, frame->text, frame->len);
         return;
     }
-    if (line->len > sizeof join->text - join->len) {
+    if (frame->len > sizeof join->text - join->len) {
         emit_join(r, join);
         advance(r, offset);
     }
-    memcpy(join->text + join->len, line->text, line->len); /* shorter than the buffer */
-    join->len += line->len;
+    memcpy(join->text + join->len, frame->text, frame->len); /* shorter than the buffer */
+    join->len += frame->len;
     join->time_ns = line->time_ns;
-    if (!line->part)
+    if (!frame->part)
         emit_join(r, join);
 }
 

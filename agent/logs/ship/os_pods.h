@@ -6,10 +6,6 @@
 #include "agent/logs/os_pods.h"
 #include "agent/logs/ship/os_sources.h"
 
-/* Calls @found with "NAMESPACE_POD_UID/CONTAINER" for each container that has a log below @pods. */
-void pods_each(const char *pods, bool (*found)(struct sources *sources, const char *folder),
-               struct sources *sources);
-
 /* Derives the labels from @folder. False: it is not a pod's folder name. */
 bool pods_labels(const char *folder, struct batch_source *labels);
 

@@ -98,22 +98,18 @@ void sources_close(struct sources *sources)
     sources->list = NULL;
 }
 
-static bool mark_present(struct sources *sources, const char *folder)
+static int mark_present(void *sources, const char *folder, struct err *err)
 {
     struct source *source = find_source(sources, folder);
 
+    if (strlen(folder) >= SOURCE_MAX)
+        return ERR_NONE;
     if (source == NULL)
         source = add_source(sources, folder);
-    if (source != NULL)
-        source->present = true;
-    return source != NULL;
-}
-
-static bool mark_pod_present(struct sources *sources, const char *folder)
-{
-    struct batch_source labels;
-
-    return !pods_labels(folder, &labels) || mark_present(sources, folder);
+    if (source == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    source->present = true;
+    return ERR_NONE;
 }
 
 int sources_scan(struct sources *sources, struct err *err)
@@ -128,12 +124,12 @@ int sources_scan(struct sources *sources, struct err *err)
     for (size_t i = 0; i < sources->count; i++)
         sources->list[i].present = false;
     while (rc == ERR_NONE && dir != NULL && (entry = readdir(dir)) != NULL)
-        if (entry->d_name[0] != '.' && strlen(entry->d_name) < INSTANCE_MAX &&
-            !mark_present(sources, entry->d_name))
-            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+        if (entry->d_name[0] != '.' && strlen(entry->d_name) < INSTANCE_MAX)
+            rc = mark_present(sources, entry->d_name, err);
     if (dir != NULL)
         closedir(dir);
-    pods_each(sources->pods, mark_pod_present, sources);
+    if (rc == ERR_NONE)
+        rc = pods_each(sources->pods, mark_present, sources, err);
     for (size_t i = 0; rc == ERR_NONE && i < sources->count; i++)
         if (sources->list[i].present)
             sources->list[remaining++] = sources->list[i];
@@ -164,9 +160,8 @@ static int read_source(const struct sources *sources, struct source *source, str
     }
     while (log_reader_state(reader) == LOG_LINE && batch->body.size < BATCH_BYTES) {
         const struct log_line *line = log_reader_line(reader);
-        if (line->stream != LOG_RUN)
-            batch_add(batch, &source->labels, line->level,
-                      batch_time(line->time_ms * 1000000, &source->next_ns), line->text, line->len);
+        batch_add(batch, &source->labels, line->level,
+                  batch_time(line->time_ms * 1000000, &source->next_ns), line->text, line->len);
         log_reader_behind(reader, &source->next);
         log_reader_next(reader);
     }

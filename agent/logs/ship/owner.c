@@ -8,10 +8,7 @@
 /* Shows @what as a problem in the cluster's status; NULL clears it. */
 static void report_trouble(struct ship *ship, const char *what)
 {
-    struct node_event event = {.type = NODE_TROUBLE,
-                               .trouble = {.subject = "logs-sent", .what = what}};
-
-    queue_submit(ship->queue, &event);
+    queue_trouble(ship->queue, "logs-sent", what);
 }
 
 static void on_line(void *context, const char *line)
