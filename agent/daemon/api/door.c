@@ -216,13 +216,13 @@ void api_door_metrics(const struct api *api, struct exposition *e)
 
 /* ---- mDNS names and their state on this node ---- */
 
-static json_t *name_json(const struct uv_names *published, const struct names_entry *entry)
+static json_t *name_json(const struct names *names, const struct names_entry *entry)
 {
-    static const char *const states[] = {[UV_NAMES_PENDING] = "coming",
-                                         [UV_NAMES_PUBLISHED] = "published",
-                                         [UV_NAMES_REFUSED] = "refused"};
+    static const char *const states[] = {[NAMES_PENDING] = "coming",
+                                         [NAMES_PUBLISHED] = "published",
+                                         [NAMES_REFUSED] = "refused"};
     const char *why;
-    enum uv_names_state state = uv_names_state(published, entry->name, &why);
+    enum names_state state = names_state(names, entry->name, &why);
     char address[ADDR_TEXT] = "";
 
     if (entry->address.family != 0)
@@ -246,9 +246,9 @@ void api_get_names(struct api *api, struct http_request *request)
     json_t *document;
 
     for (size_t i = 0; list != NULL && i < count; i++)
-        json_array_append_new(items, name_json(names->published, &list[i]));
+        json_array_append_new(items, name_json(names, &list[i]));
     document = status_json_list("NameList", items);
-    json_object_set_new(document, "missing", json_string(uv_names_missing(names->published)));
+    json_object_set_new(document, "missing", json_string(names->missing));
     json_object_set_new(document, "interface", json_string(api->self->config->interface));
     free(list);
     api_reply_json(request, document);
