@@ -44,8 +44,8 @@ bool desired_sealed_for(const struct desired_workload *workload, const char *nam
 
 const char *desired_map_get(const struct desired_map *map, const char *name)
 {
-    const struct desired_pair *pair = array_find(map->pairs, map->count, sizeof *pair,
-                                                 offsetof(struct desired_pair, name), name);
+    const struct desired_pair *pair =
+        array_find(map->pairs, map->count, sizeof *pair, offsetof(struct desired_pair, name), name);
 
     return pair != NULL ? pair->value : NULL;
 }

@@ -169,7 +169,8 @@ static bool opens_ports(struct change *c)
 
 static bool opens_workload(struct change *c)
 {
-    return c->workload->replicas > 0 && desired_restricting_route(c->before, c->workload->name) != NULL &&
+    return c->workload->replicas > 0 &&
+           desired_restricting_route(c->before, c->workload->name) != NULL &&
            (any_path(c, c->next, opens_path) || any_path(c, c->before, opens_path) ||
             opens_ports(c));
 }
@@ -197,7 +198,8 @@ static const struct desired_route *find_closing(const struct desired *desired, c
 {
     const struct desired_workload *w = desired_workload(desired, name);
 
-    return w != NULL && w->listen == DESIRED_LISTEN_ALL ? desired_restricting_route(desired, name) : NULL;
+    return w != NULL && w->listen == DESIRED_LISTEN_ALL ? desired_restricting_route(desired, name)
+                                                        : NULL;
 }
 
 void protection_report_closed_ports(const struct desired *before, const struct desired *next,

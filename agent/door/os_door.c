@@ -488,8 +488,8 @@ int os_door_read_stats(const struct os_door *door, struct door_stats *stats, str
         return err_set(err, ERR_NOTFOUND, "HAProxy is not running");
     rc = os_runtime_send(door->folder, door->number, "show stat -1 2 -1\n", &stat, err);
     if (rc == ERR_NONE)
-        rc =
-            os_runtime_send(door->folder, door->number, "show table " DOOR_SPANS_TABLE "\n", &table, err);
+        rc = os_runtime_send(door->folder, door->number, "show table " DOOR_SPANS_TABLE "\n",
+                             &table, err);
     if (rc == ERR_NONE) {
         rc = door_stats_read(stat.data, table.data, stats);
         if (rc != ERR_NONE)

@@ -48,8 +48,7 @@ static void for_each_haproxy(struct drain *drain, visit *callback)
         closedir(folder);
 }
 
-static void update_acl(const struct drain *drain, uint32_t number,
-                       const char *verb)
+static void update_acl(const struct drain *drain, uint32_t number, const char *verb)
 {
     struct text commands = {0};
     char ip[ADDR_TEXT];
@@ -80,7 +79,8 @@ static bool close_listed_sessions(struct drain *drain, uint32_t number)
     struct text commands = {0};
     bool any;
 
-    if (os_runtime_send(drain->shims->run_dir, number, "show sess all\n", &sessions, NULL) == ERR_NONE) {
+    if (os_runtime_send(drain->shims->run_dir, number, "show sess all\n", &sessions, NULL) ==
+        ERR_NONE) {
         drain->newest = number > drain->newest ? number : drain->newest;
         if (sessions.data != NULL)
             door_sessions_end(sessions.data, drain->vips, drain->count, &commands);
@@ -98,8 +98,7 @@ static bool close_listed_sessions(struct drain *drain, uint32_t number)
 static void close_sessions(struct drain *drain, uint32_t number)
 {
     for (int round = 0; round < END_ROUNDS; round++)
-        if (!close_listed_sessions(drain, number) ||
-            mono_reached(os_clock_now(), drain->until))
+        if (!close_listed_sessions(drain, number) || mono_reached(os_clock_now(), drain->until))
             return;
 }
 

@@ -218,9 +218,8 @@ void api_door_metrics(const struct api *api, struct exposition *e)
 
 static json_t *name_json(const struct names *names, const struct names_entry *entry)
 {
-    static const char *const states[] = {[NAMES_PENDING] = "coming",
-                                         [NAMES_PUBLISHED] = "published",
-                                         [NAMES_REFUSED] = "refused"};
+    static const char *const states[] = {
+        [NAMES_PENDING] = "coming", [NAMES_PUBLISHED] = "published", [NAMES_REFUSED] = "refused"};
     const char *why;
     enum names_state state = names_state(names, entry->name, &why);
     char address[ADDR_TEXT] = "";

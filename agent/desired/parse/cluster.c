@@ -166,8 +166,8 @@ static int check_address(struct build *build, const struct vip_item *items, size
     for (size_t i = 0; i < index; i++)
         if (items[i].vip.address.family != 0 && addr_equal(&items[i].vip.address, &vip->address))
             return report_add(&build->report, ERR_INVALID, vip->file, items[index].address_line,
-                              "spec.address: %s is taken by %s (%s:%d)", address,
-                              items[i].vip.name, items[i].vip.file, items[i].address_line);
+                              "spec.address: %s is taken by %s (%s:%d)", address, items[i].vip.name,
+                              items[i].vip.file, items[i].address_line);
     return 0;
 }
 

@@ -262,8 +262,8 @@ static void add_objects(struct graph *g)
                                                   .line = i->route.line,
                                                   .needs = i->needs.first};
     if (k3s != NULL)
-        g->vertices[g->count++] = (struct vertex){
-            .kind = "K3s", .name = k3s->name, .file = k3s->file, .line = k3s->line};
+        g->vertices[g->count++] =
+            (struct vertex){.kind = "K3s", .name = k3s->name, .file = k3s->file, .line = k3s->line};
     for (const struct secret_item *i = g->build->secret_items; i != NULL; i = i->next)
         g->vertices[g->count++] = (struct vertex){.kind = "SealedSecret",
                                                   .name = i->secret.name,

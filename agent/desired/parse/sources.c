@@ -64,8 +64,8 @@ const char *sources_resolve(const char *file, const char *written, char folder[D
         return "is the folder of an app; name a subfolder of it, or a folder outside apps/";
     if (inside != NULL && is_within(inside, "files"))
         return "is below files/, which is for spec.files; move the sources to a folder such as src";
-    len =
-        snprintf(marker, DESIRED_PATH_MAX, "%.*s/%s/", (int)(files_skip_app(file) - file), file, folder);
+    len = snprintf(marker, DESIRED_PATH_MAX, "%.*s/%s/", (int)(files_skip_app(file) - file), file,
+                   folder);
     return len < 0 || len >= DESIRED_PATH_MAX ? "is too long" : NULL;
 }
 

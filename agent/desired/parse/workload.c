@@ -143,7 +143,8 @@ static int read_probe_port(const struct object *object, const char *path, const 
     if (wanted == NULL && workload->port_count != 1)
         return object_error(object, path, "specify a port of the workload (it has %s)", names);
     if (port == NULL)
-        return object_error(object, path, "the workload has no port \"%s\"; it has %s", wanted, names);
+        return object_error(object, path, "the workload has no port \"%s\"; it has %s", wanted,
+                            names);
     if (port->udp)
         return object_error(object, path, "%s is a UDP port: probe a TCP port, or use exec",
                             port->name);

@@ -349,7 +349,7 @@ static void add_endpoints(const struct door_view *view, struct door_plan *plan)
                     view->replicas[k].doubtful == (doubtful == 1))
                     add_endpoint(service, &view->replicas[k]);
         qsort(service->endpoints, service->endpoint_count, sizeof service->endpoints[0],
-                  compare_endpoints);
+              compare_endpoints);
     }
 }
 

@@ -107,7 +107,8 @@ static void add_name(struct chooser *c, const struct offer *offer, const char *m
 static bool is_listed_before(const struct chooser *c, size_t end, const char *host)
 {
     for (size_t i = 0; i < end; i++)
-        if (desired_route_has_tls(c->policies[i].route) && text_list_has(c->policies[i].route->hosts, host))
+        if (desired_route_has_tls(c->policies[i].route) &&
+            text_list_has(c->policies[i].route->hosts, host))
             return true;
     return false;
 }
