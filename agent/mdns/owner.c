@@ -43,7 +43,7 @@ static void set_missing(struct names *names, const char *why)
 {
     if (strcmp(names->missing, why) == 0)
         return;
-    snprintf(names->missing, sizeof names->missing, "%s", why);
+    snprintf(names->missing, sizeof names->missing, "%.*s", NAMES_REASON - 1, why);
     report_changes(names);
 }
 

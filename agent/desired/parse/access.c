@@ -17,7 +17,8 @@ static int read_certificate(const struct object *object, struct route_item *item
     item->route.certificate =
         build_text(object->build, object->build->arena, "${secret:%s/%s}\n${secret:%s/%s}\n",
                    secret, DESIRED_CERTIFICATE, secret, DESIRED_CERTIFICATE_KEY);
-    if (needs_add(object, &item->needs, path, "SealedSecret", secret, DESIRED_CERTIFICATE, false) != 0)
+    if (needs_add(object, &item->needs, path, "SealedSecret", secret, DESIRED_CERTIFICATE, false) !=
+        0)
         return ERR_INVALID;
     return needs_add(object, &item->needs, path, "SealedSecret", secret, DESIRED_CERTIFICATE_KEY,
                      false);
