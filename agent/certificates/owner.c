@@ -262,9 +262,10 @@ static bool step(struct certifier *certifier, struct renewal_view *view,
     if (job->action == RENEWAL_NOTHING || job->action == RENEWAL_ORDER)
         deliver(certifier, view->desired, record);
     renewal_find_problems(view, certifier->failure, problems);
-    if (job->action != RENEWAL_NOTHING && job->process == NULL &&
-        (job->action != RENEWAL_ORDER || !certifier->saving))
-        certifier_run_job(certifier);
+    job_queue_set_due(&certifier->jobs->queue, &job->queued, JOB_RENEWAL,
+                      job->action == RENEWAL_ORDER ? !certifier->saving
+                                                   : job->action != RENEWAL_NOTHING,
+                      os_clock_now());
     if (measure(&certifier->missing_since, problems->missing[0] != '\0') < MISSING_MS) {
         busy = busy || problems->missing[0] != '\0';
         problems->missing[0] = '\0';
@@ -374,6 +375,7 @@ void certifier_open(struct certifier *certifier)
     uv_timer_init(self->loop, &certifier->timer);
     certifier->timer.data = certifier;
     certifier->open = true;
+    certifier->jobs->owners[JOB_RENEWAL] = (struct job_owner){certifier_run_job, NULL, certifier};
     if (os_certificates_load(self->config->state_dir, &self->identity, &certifier->entries, &err) !=
         ERR_NONE)
         journal_report(certifier->journal, EFFECT_WARNING, "https",

@@ -5,13 +5,14 @@
 #define COVEY_CERTIFICATES_OWNER_H
 
 #include "agent/certificates/renewal.h"
+#include "agent/jobs/uv_jobs.h"
 #include "agent/link/wire.h"
 
 #define CERTIFIER_SEEN_MAX 16
 
 struct certifier_job {
     enum renewal_action action; /* RENEWAL_NOTHING: there is no job */
-    struct uv_job *process;     /* NULL while an order waits until it is on the disk */
+    struct queued_job queued;   /* not pending while an order waits until it is on the disk */
     char route[NODE_NAME_MAX + 1];
     struct entry entry; /* the kind, key and source of the result */
     struct text request, reply;
@@ -22,6 +23,7 @@ struct certifier {
     struct journal *journal;
     struct queue *queue;
     struct wire *wire;
+    struct uv_jobs *jobs;
     struct worker **disk;                /* the store's worker */
     const struct keys_identity *cluster; /* the cluster key; read only on its holder */
     const char *program;                 /* agent-cert */
@@ -72,11 +74,11 @@ bool certifier_keep_sealed(struct certifier *certifier, const struct desired *de
 /* Whether this node can open the secret of the DNS provider, if there is one. */
 bool certifier_opens_secret(const struct certifier *certifier, const struct desired *desired);
 
-/* Prepares certifier->job. An order is recorded in the entries; call certifier_run_job when they
- * are on the disk. */
+/* Prepares certifier->job. An order is recorded in the entries; the job is due when they are on
+ * the disk. */
 void certifier_prepare_job(struct certifier *certifier, const struct renewal_view *view,
                            enum renewal_action action, const struct renewal_subject *subject);
-void certifier_run_job(struct certifier *certifier);
+void certifier_run_job(void *certifier, struct queued_job *queued); /* job_owner.start */
 void certifier_drop_job(struct certifier *certifier);
 
 void certifier_wake(struct certifier *certifier, int64_t delay_ms);

@@ -7,7 +7,6 @@
 #include "agent/certificates/job.h"
 #include "agent/certificates/owner.h"
 #include "agent/instance/instance_secret.h"
-#include "agent/runtime/uv_job.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
 #include "proto/base/rfc3339.h"
@@ -222,7 +221,6 @@ static void finish_job(struct certifier *certifier, const char *why)
         shorten_format(certifier->failure, sizeof certifier->failure, "%s", err.text);
     if (err.text[0] != '\0' && (job->action != RENEWAL_ORDER || job->request.failed))
         certifier->job_after = mono_add(os_clock_now(), RETRY_MS);
-    job->process = NULL;
     certifier_drop_job(certifier);
     certifier_wake(certifier, 0);
 }
@@ -242,10 +240,11 @@ static void on_done(void *context, const struct uv_job_result *result)
     finish_job(context, result->status != 0 || result->signal != 0 ? result->why : NULL);
 }
 
-void certifier_run_job(struct certifier *certifier)
+void certifier_run_job(void *context, struct queued_job *queued)
 {
     static const char *const commands[] = {
         [RENEWAL_AUTHORITY] = "authority", [RENEWAL_ISSUE] = "issue", [RENEWAL_ORDER] = "order"};
+    struct certifier *certifier = context;
     struct certifier_job *job = &certifier->job;
     const char *const args[] = {certifier->program, commands[job->action], NULL};
     const struct uv_job_spec spec = {
@@ -254,22 +253,20 @@ void certifier_run_job(struct certifier *certifier)
         .line = on_line,
         .done = on_done,
         .context = certifier};
-    struct err err = {.text = "no memory"};
-    char why[VALUE_REASON_MAX];
+    struct uv_job *process = NULL;
 
     text_put(&job->request, "\n");
-    if (job->request.failed ||
-        uv_job_start(certifier->self->loop, &spec, &job->process, &err) != ERR_NONE) {
-        shorten_format(why, sizeof why, "cannot be started: %s", err.text);
-        finish_job(certifier, why);
-    } else if (uv_job_write(job->process, job->request.data, job->request.size) != ERR_NONE) {
-        uv_job_kill(job->process, SIGKILL);
-    }
+    if (job->request.failed)
+        finish_job(certifier, "cannot be started: no memory");
+    else
+        process = uv_jobs_run(certifier->jobs, queued, &spec);
+    if (process != NULL && uv_job_write(process, job->request.data, job->request.size) != ERR_NONE)
+        uv_job_kill(process, SIGKILL);
 }
 
 void certifier_drop_job(struct certifier *certifier)
 {
-    uv_job_close(certifier->job.process, SIGKILL);
+    job_queue_end(&certifier->jobs->queue, &certifier->job.queued);
     entries_wipe(&certifier->job.request);
     entries_wipe(&certifier->job.reply);
     certifier->job = (struct certifier_job){.action = RENEWAL_NOTHING};

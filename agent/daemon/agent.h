@@ -58,6 +58,7 @@ struct agent {
     struct executor executor;
     struct data_runner data;
     struct offsite_runner offsite;
+    struct uv_jobs jobs;
     struct upgrade upgrade;
     struct api api;
 

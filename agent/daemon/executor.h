@@ -35,7 +35,6 @@ struct executor {
     struct copier *copier;
     struct data_machine *data;
     struct folders *folders;
-    struct uv_jobs jobs; /* of the next two */
     struct provider provider;
     struct builder builder;
     const char *shim, *seccomp;   /* programs */

@@ -67,9 +67,8 @@ void agent_close(struct agent *agent)
     trust_join_cancel(&agent->trust);
     uv_sync_close(agent->repository.sync);
     wire_close(&agent->wire);
-    uv_jobs_close(&agent->executor.jobs);
+    uv_jobs_close(&agent->jobs);
     executor_close(&agent->executor, !agent->released);
-    offsite_runner_close(&agent->offsite);
     folders_close(&agent->folders);
     certifier_close(&agent->certifier);
     door_close(&agent->door);

@@ -207,6 +207,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     struct self *self = &a->self;
     struct journal *journal = &a->journal;
     struct queue *queue = &a->queue;
+    struct uv_jobs *jobs = &a->jobs;
 
     a->persist = (struct persist){self, journal, queue, .damaged = on_damage, .context = a};
     a->folders = (struct folders){self, journal, queue, .worker = &a->persist.store};
@@ -242,6 +243,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                                       journal,
                                       queue,
                                       &a->wire,
+                                      jobs,
                                       .disk = &a->persist.store,
                                       .cluster = &a->trust.cluster,
                                       .program = a->cert_program,
@@ -262,10 +264,10 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                                  queue,
                                  &a->wire,
                                  .program = a->k3s_keeper,
-                                 .jobs = {self, journal, queue, .agentctl = a->agentctl}};
+                                 .jobs = {self, journal, queue, jobs, .agentctl = a->agentctl}};
     a->kube = (struct kube_runner){self, journal, queue, .program = a->applier,
                                    .services = {.self = self, .journal = journal, .queue = queue}};
-    a->copier = (struct copier){self, journal, queue, &a->wire, .program = a->data_program};
+    a->copier = (struct copier){self, journal, queue, &a->wire, jobs, .program = a->data_program};
     a->executor = (struct executor){
         self,      journal,        queue,     &a->persist,     &a->wire,
         &a->trust, &a->repository, &a->hooks, &a->door,        &a->names,
@@ -273,9 +275,9 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->executor.copier = &a->copier;
     a->executor.folders = &a->folders;
     a->executor.provider =
-        (struct provider){self, journal, queue, &a->executor.jobs, .program = a->packages_program};
-    a->executor.builder = (struct builder){
-        self, journal, queue, &a->executor.jobs, a->build_program, .repo = &a->repository.repo};
+        (struct provider){self, journal, queue, jobs, .program = a->packages_program};
+    a->executor.builder =
+        (struct builder){self, journal, queue, jobs, a->build_program, .repo = &a->repository.repo};
     a->upgrade = (struct upgrade){self,           journal,        &a->persist,
                                   &a->repository, &a->executor,   .config_path = path,
                                   .argv = argv,   .trial = *trial};
@@ -285,7 +287,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->api.kube = &a->kube;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};
     a->api.data = a->executor.data = &a->data.machine;
-    a->offsite = (struct offsite_runner){self, journal, queue, .agentctl = a->agentctl};
+    a->offsite = (struct offsite_runner){self, journal, queue, jobs, .agentctl = a->agentctl};
     a->api.offsite = &a->offsite;
     a->api.certifier = &a->certifier;
 }
@@ -309,7 +311,7 @@ int agent_run(struct config *config, const char *path, char **argv, const struct
     connect_modules(agent, path, argv, trial);
     agent->upgrade.fd_page = fd_page;
     journal_open(&agent->journal, agent->self.loop, api_changed, &agent->api);
-    uv_jobs_open(&agent->executor.jobs, agent->self.loop);
+    uv_jobs_open(&agent->jobs, agent->self.loop, &agent->self.stopping);
     uv_timer_init(agent->self.loop, &agent->periodic);
     uv_timer_init(agent->self.loop, &agent->leave);
     agent->periodic.data = agent->leave.data = agent;

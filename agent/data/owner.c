@@ -188,12 +188,15 @@ void data_runner_enter(struct data_runner *runner)
                                       .load_dump = load_dump,
                                       .verify = verify};
     const struct self *self = runner->self;
+    struct uv_jobs *jobs = runner->copier->background;
 
+    jobs->owners[JOB_COPY] = (struct job_owner){data_machine_start_copy, NULL, &runner->machine};
     runner->machine = (struct data_machine){.io = &io,
                                             .context = runner,
                                             .node = self->node,
                                             .id = self->identity.id,
                                             .name = self->name,
                                             .state_dir = self->config->state_dir,
-                                            .stopping = &self->stopping};
+                                            .stopping = &self->stopping,
+                                            .queue = &jobs->queue};
 }

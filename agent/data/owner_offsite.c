@@ -1,7 +1,6 @@
 #include "agent/data/owner_offsite.h"
 
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,7 +9,6 @@
 #include "agent/desired/offsite.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/instance/instance_secret.h"
-#include "agent/runtime/uv_job.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_zone.h"
@@ -97,6 +95,12 @@ static void read_results(struct offsite_runner *runner, const struct desired_off
     runner->schedule.proven = os_offsite_read_proven(state_dir);
 }
 
+static void cancel_job(struct offsite_runner *runner)
+{
+    runner->has_reported = true; /* its end is no failure */
+    job_queue_end(&runner->jobs->queue, &runner->job);
+}
+
 static void follow_settings(struct offsite_runner *runner, const struct desired *desired)
 {
     const struct desired_offsite *offsite = desired->offsite;
@@ -105,9 +109,8 @@ static void follow_settings(struct offsite_runner *runner, const struct desired 
 
     if (digest == runner->schedule.settings)
         return;
-    if (runner->job != NULL) {
-        runner->has_reported = true; /* its end is no failure */
-        uv_job_kill(runner->job, SIGTERM);
+    if (runner->schedule.backup.running) {
+        cancel_job(runner);
         return;
     }
     runner->schedule =
@@ -143,7 +146,7 @@ void offsite_runner_report(struct offsite_runner *runner, const char *problem)
     runner->has_reported = true;
     read_results(runner, desired->offsite);
     set_problem(runner, problem);
-    if (runner->job == NULL)
+    if (!runner->schedule.backup.running)
         backup_note_request(&runner->schedule.backup);
     if (problem[0] != '\0')
         return;
@@ -159,19 +162,23 @@ static void on_done(void *context, const struct uv_job_result *result)
     bool succeeded = result->signal == 0 && result->status == 0;
     char problem[VALUE_REASON_MAX];
 
-    runner->job = NULL;
+    job_queue_end(&runner->jobs->queue, &runner->job);
     backup_end(&runner->schedule.backup, &runner->schedule.plan, succeeded, os_clock_now());
     if (succeeded) /* an agentctl of release 0.3 does not record that */
         runner->schedule.proven = runner->schedule.settings;
     if (succeeded || runner->has_reported)
         return;
-    snprintf(problem, sizeof problem, "it %s. Run sudo agentctl offsite backup to see why",
-             result->timed_out ? "took more than a day" : result->why);
+    if (result->status < 0)
+        snprintf(problem, sizeof problem, "agentctl %s", result->why);
+    else
+        snprintf(problem, sizeof problem, "it %s. Run sudo agentctl offsite backup to see why",
+                 result->timed_out ? "took more than a day" : result->why);
     set_problem(runner, problem);
 }
 
-static void start_job(struct offsite_runner *runner)
+static void start_job(void *context, struct queued_job *job)
 {
+    struct offsite_runner *runner = context;
     char socket[PATH_MAX];
     const char *const args[] = {runner->agentctl, "--socket", socket,        "-q",
                                 "offsite",        "backup",   "--scheduled", NULL};
@@ -179,16 +186,11 @@ static void start_job(struct offsite_runner *runner)
                                      .timeout_ms = (int64_t)OFFSITE_TIMEOUT_S * 1000,
                                      .done = on_done,
                                      .context = runner};
-    struct err err;
 
+    snprintf(socket, sizeof socket, "%.4000s/agent.sock", runner->self->config->run_dir);
     runner->has_reported = false;
     backup_begin(&runner->schedule.backup, NODE_NONE, os_clock_wall_ms() / 1000);
-    if (os_path_format(socket, &err, "%s/agent.sock", runner->self->config->run_dir) == ERR_NONE &&
-        uv_job_start(runner->self->loop, &spec, &runner->job, &err) == ERR_NONE)
-        return;
-    backup_end(&runner->schedule.backup, &runner->schedule.plan, false, os_clock_now());
-    err_wrap(&err, "agentctl cannot be started");
-    set_problem(runner, err.text);
+    (void)uv_jobs_run(runner->jobs, job, &spec);
 }
 
 static void follow_schedule(struct offsite_runner *runner)
@@ -196,6 +198,7 @@ static void follow_schedule(struct offsite_runner *runner)
     struct offsite_schedule *schedule = &runner->schedule;
     int64_t wall = os_clock_wall_ms() / 1000;
     enum offsite_damage damage = os_offsite_read_damage(runner->self->config->state_dir);
+    bool is_due;
 
     if (runner->problem[0] == '\0')
         publish_trouble(runner, TROUBLE_BACKUP,
@@ -210,9 +213,10 @@ static void follow_schedule(struct offsite_runner *runner)
                         ? "some off-site snapshots lack files that no Pi has, so none is thinned "
                           "out. To delete those: sudo agentctl offsite forget damaged"
                         : "");
-    if (offsite_schedule_step(schedule, os_clock_now(), wall) &&
-        access(OFFSITE_RESTIC, X_OK) == 0) /* else it is being installed */
-        start_job(runner);
+    is_due = offsite_schedule_step(schedule, os_clock_now(), wall) &&
+             access(OFFSITE_RESTIC, X_OK) == 0; /* else it is being installed */
+    runner->jobs->owners[JOB_OFFSITE] = (struct job_owner){start_job, NULL, runner};
+    job_queue_set_due(&runner->jobs->queue, &runner->job, JOB_OFFSITE, is_due, os_clock_now());
 }
 
 void offsite_runner_check(struct offsite_runner *runner)
@@ -227,21 +231,13 @@ void offsite_runner_check(struct offsite_runner *runner)
         follow_settings(runner, desired);
         follow_schedule(runner);
     } else {
-        runner->has_reported = true;
-        if (runner->job != NULL)
-            uv_job_kill(runner->job, SIGTERM);
+        cancel_job(runner);
         runner->schedule.settings = 0;
         runner->problem[0] = '\0';
         publish_trouble(runner, TROUBLE_BACKUP, "");
         publish_trouble(runner, TROUBLE_DAMAGE, "");
     }
     publish_trouble(runner, TROUBLE_SETUP, flaw);
-}
-
-void offsite_runner_close(struct offsite_runner *runner)
-{
-    uv_job_close(runner->job, SIGTERM);
-    runner->job = NULL;
 }
 
 /* ---- the settings, for agentctl ---- */

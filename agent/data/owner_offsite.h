@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "agent/data/offsite_schedule.h"
+#include "agent/jobs/uv_jobs.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
@@ -14,17 +15,17 @@ struct offsite_runner {
     struct self *self;
     struct journal *journal;
     struct queue *queue;
+    struct uv_jobs *jobs;
     const char *agentctl;
 
     struct offsite_schedule schedule; /* its .settings are 0 if this node makes no backups */
     char problem[VALUE_REASON_MAX];   /* of the last attempt; "": it succeeded */
     bool has_reported;                /* the running job has called offsite_runner_report */
     unsigned troubles;                /* a bit for each trouble that is published */
-    struct uv_job *job;
+    struct queued_job job;
 };
 
 void offsite_runner_check(struct offsite_runner *runner); /* call periodically */
-void offsite_runner_close(struct offsite_runner *runner); /* ends a running backup */
 
 /* Returns the settings with the secret's values in plain text, or NULL. Errors: ERR_NOTFOUND (there
  * is no spec.offsite), ERR_DENIED (this node cannot open the secret), ERR_NOMEM. With

@@ -1,1 +1,2 @@
-covey_layer(jobs LINKS covey_runtime)
+covey_layer(job_queue SOURCES job_queue.c LINKS covey_base)
+covey_layer(jobs SOURCES uv_jobs.c LINKS covey_job_queue covey_runtime)

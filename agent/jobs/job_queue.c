@@ -5,12 +5,32 @@
 
 #include "proto/base/backoff.h"
 
-enum resource { RECORDS = 1, APT = 2, DOWNLOADS = 4, BUILDS = 8 };
+#define KIND(name) (1U << JOB_##name)
+#define APT (KIND(CHECK) | KIND(INSTALL))
+#define K3S (KIND(K3S_NOW) | KIND(K3S_COPY))
+#define COPIES (KIND(COPY_NOW) | KIND(COPY) | KIND(K3S_COPY))
 
-/* A job gets all of these at once or none, so no two jobs can wait for each other. */
-static const unsigned resources[JOB_KINDS] = {
-    [JOB_SURVEY] = RECORDS,     [JOB_CHECK] = APT,    [JOB_INSTALL] = APT,
-    [JOB_DOWNLOAD] = DOWNLOADS, [JOB_BUILD] = BUILDS, [JOB_PRUNE] = RECORDS | DOWNLOADS | BUILDS};
+/* Only running jobs hold others up, so no two jobs can wait for each other. Kinds that a row does
+ * not name run beside it. */
+static const struct {
+    unsigned waits_for; /* until they have ended */
+    unsigned yields_to; /* until their turn has, so that they do not share the network */
+} rules[JOB_KINDS] = {
+    [JOB_RENEWAL] = {.waits_for = KIND(RENEWAL)},
+    [JOB_TRANSFER] = {0},
+    [JOB_COPY_NOW] = {0},
+    [JOB_K3S_NOW] = {.waits_for = K3S},
+    [JOB_SURVEY] = {.waits_for = KIND(SURVEY) | KIND(PRUNE)},
+    [JOB_CHECK] = {.waits_for = APT},
+    [JOB_INSTALL] = {.waits_for = APT},
+    [JOB_DOWNLOAD] = {.waits_for = KIND(DOWNLOAD) | KIND(PRUNE)},
+    [JOB_BUILD] = {.waits_for = KIND(BUILD) | KIND(PRUNE)},
+    [JOB_PRUNE] = {.waits_for = KIND(SURVEY) | KIND(DOWNLOAD) | KIND(BUILD) | KIND(PRUNE)},
+    [JOB_COPY] = {.yields_to = COPIES},
+    [JOB_K3S_COPY] = {.waits_for = K3S, .yields_to = COPIES},
+    [JOB_OFFSITE] = {.waits_for = KIND(OFFSITE), .yields_to = COPIES},
+    [JOB_VERIFY] = {.waits_for = KIND(VERIFY) | KIND(TRANSFER)},
+};
 
 void job_queue_remove(struct job_queue *queue, const struct queued_job *job)
 {
@@ -33,24 +53,44 @@ void job_queue_add(struct job_queue *queue, struct queued_job *job)
     *at = job;
 }
 
-static bool may_start(const struct job_queue *queue, const struct queued_job *job)
+/* When the running jobs let one of @kind start at the latest; MONO_NEVER: one must end first. */
+static mono_t find_opening(const struct job_queue *queue, enum job_kind kind)
 {
-    for (size_t kind = 0; kind < JOB_KINDS; kind++)
-        if (queue->has_process[kind] && (resources[kind] & resources[job->kind]) != 0)
-            return false;
-    return job->is_pending;
+    mono_t opening = MONO_ZERO;
+    unsigned running = 0;
+
+    for (unsigned other = 0; other < JOB_KINDS; other++)
+        running |= queue->has_process[other] ? 1U << other : 0;
+    for (const struct queued_job *job = queue->first; job != NULL; job = job->next) {
+        unsigned bit = job->is_running ? 1U << job->kind : 0;
+
+        running |= bit;
+        if ((rules[kind].yields_to & bit) != 0)
+            opening = mono_max(opening, job->turn_ends);
+    }
+    return (rules[kind].waits_for & running) != 0 ? MONO_NEVER : opening;
+}
+
+bool job_queue_may_start(const struct job_queue *queue, enum job_kind kind, mono_t now)
+{
+    return mono_reached(now, find_opening(queue, kind));
 }
 
 struct queued_job *job_queue_next(const struct job_queue *queue, mono_t now, mono_t *deadline)
 {
     struct queued_job *next = NULL;
+    mono_t openings[JOB_KINDS];
 
+    for (enum job_kind kind = 0; kind < JOB_KINDS; kind++)
+        openings[kind] = find_opening(queue, kind);
     *deadline = MONO_NEVER;
     for (struct queued_job *job = queue->first; job != NULL; job = job->next) {
-        if (!may_start(queue, job))
+        mono_t at = mono_max(job->due, openings[job->kind]);
+
+        if (!job->is_pending || job->is_running)
             continue;
-        if (!mono_reached(now, job->due))
-            *deadline = mono_min(*deadline, job->due);
+        if (!mono_reached(now, at))
+            *deadline = mono_min(*deadline, at);
         else if (next == NULL || job->due.ms < next->due.ms ||
                  (job->due.ms == next->due.ms && job->kind < next->kind))
             next = job;
@@ -58,10 +98,52 @@ struct queued_job *job_queue_next(const struct job_queue *queue, mono_t now, mon
     return next;
 }
 
-void job_queue_start(struct job_queue *queue, struct queued_job *job)
+void job_queue_begin(struct job_queue *queue, struct queued_job *job, enum job_kind kind,
+                     mono_t now)
 {
-    assert(may_start(queue, job) && !job->is_running);
-    job->is_running = queue->has_process[job->kind] = true;
+    assert(job_queue_may_start(queue, kind, now) && !job->is_running);
+    if (!job->is_pending)
+        job_queue_add(queue, job);
+    job->kind = kind;
+    job->is_running = true;
+    job->turn_ends = mono_add(now, JOB_TURN_MS);
+}
+
+void job_queue_start(struct job_queue *queue, struct queued_job *job, mono_t now)
+{
+    job_queue_begin(queue, job, job->kind, now);
+    queue->has_process[job->kind] = true;
+}
+
+static void note_change(struct job_queue *queue)
+{
+    if (queue->changed != NULL)
+        queue->changed(queue);
+}
+
+void job_queue_end(struct job_queue *queue, struct queued_job *job)
+{
+    if (!job->is_pending && !job->is_running)
+        return;
+    job_queue_remove(queue, job);
+    *job = (struct queued_job){0};
+    note_change(queue);
+}
+
+/* A renewal goes before all first tries. The others go in the order in which they became due. */
+void job_queue_set_due(struct job_queue *queue, struct queued_job *job, enum job_kind kind,
+                       bool is_due, mono_t now)
+{
+    if (job->is_running || job->is_pending == is_due)
+        return;
+    if (!is_due) {
+        job_queue_end(queue, job);
+        return;
+    }
+    *job = (struct queued_job){
+        .kind = kind, .is_pending = true, .due = kind == JOB_RENEWAL ? MONO_ZERO : now};
+    job_queue_add(queue, job);
+    note_change(queue);
 }
 
 struct queued_job *job_queue_find_running(const struct job_queue *queue, enum job_kind kind)

@@ -9,34 +9,47 @@
 #define JOB_RETRY_BUILD_MS 60000 /* the same, after JOB_FAILED of a download or a build */
 #define JOB_BLOCKED_MAX_MS 300000
 #define JOB_FAILED_MAX_MS 3600000
+#define JOB_TURN_MS 600000 /* the longest that one backup delays another */
 
-/* The most urgent first. */
+/* The most urgent first. The table in job_queue.c says what each kind waits for. */
 enum job_kind {
-    JOB_SURVEY, /* looks for results on the disk, and reports their states; it has no process */
-    JOB_CHECK,  /* asks whether packages are installed */
+    JOB_RENEWAL,  /* issues or orders a certificate */
+    JOB_TRANSFER, /* any work of agent-data, and a verification that a user waits for */
+    JOB_COPY_NOW, /* a backup that a user or an update waits for, or the copy of a new dump */
+    JOB_K3S_NOW,  /* work on k3s' data that a user or the start of k3s waits for */
+    JOB_SURVEY,   /* looks for results on the disk, and reports their states; it has no process */
+    JOB_CHECK,    /* asks whether packages are installed */
     JOB_INSTALL,
     JOB_DOWNLOAD,
     JOB_BUILD,
     JOB_PRUNE, /* removes old results */
+    JOB_COPY,  /* the scheduled backup of a folder; the rest have schedules too */
+    JOB_K3S_COPY,
+    JOB_OFFSITE,
+    JOB_VERIFY,
     JOB_KINDS
 };
 
-struct queued_job { /* the first member of its owner's item */
+struct queued_job { /* starts as {0}; the first member of an item of which there are several */
     struct queued_job *next;
     enum job_kind kind;
     bool is_pending;  /* it is to run, now or again */
     bool is_running;  /* from its start until its result */
     mono_t due;       /* the earliest goes first, and first tries are due at MONO_ZERO */
+    mono_t turn_ends; /* JOB_TURN_MS after its start */
     int64_t retry_ms; /* the last delay; 0: it has not failed */
 };
 
 struct job_queue { /* starts as {0} */
     struct queued_job *first;
     bool has_process[JOB_KINDS]; /* the caller clears it when the process has exited */
+    /* Another job may be able to start, after job_queue_set_due or job_queue_end. May be NULL. */
+    void (*changed)(struct job_queue *queue);
 };
 
-/* A job prints lines "progress TEXT", and then one result: "ready", "missing" (another job must
- * follow), "blocked TEXT" (this node is at fault) or "failed TEXT" (the commit is). */
+/* The process of a job from JOB_CHECK to JOB_PRUNE prints lines "progress TEXT", and then one
+ * result: "ready", "missing" (another job must follow), "blocked TEXT" (this node is at fault) or
+ * "failed TEXT" (the commit is). */
 enum job_word { JOB_PROGRESS, JOB_READY, JOB_MISSING, JOB_BLOCKED, JOB_FAILED, JOB_WORDS };
 
 struct job_report {
@@ -52,7 +65,10 @@ void job_queue_remove(struct job_queue *queue, const struct queued_job *job); /*
 /* The job that is to start now. If there is none, *@deadline says when to ask again, unless a job
  * changes or a process exits before. */
 struct queued_job *job_queue_next(const struct job_queue *queue, mono_t now, mono_t *deadline);
-void job_queue_start(struct job_queue *queue, struct queued_job *job);
+bool job_queue_may_start(const struct job_queue *queue, enum job_kind kind, mono_t now);
+
+/* @job, which may start, has a process from now on. */
+void job_queue_start(struct job_queue *queue, struct queued_job *job, mono_t now);
 
 /* NULL: a process of @kind is of no use, because its job has a result or was removed. */
 struct queued_job *job_queue_find_running(const struct job_queue *queue, enum job_kind kind);
@@ -60,5 +76,18 @@ struct queued_job *job_queue_find_running(const struct job_queue *queue, enum jo
 /* Takes a line that the process of @kind has printed. */
 struct job_report job_queue_take_line(struct job_queue *queue, enum job_kind kind, mono_t now,
                                       const char *line);
+
+/* ---- jobs whose owner has a schedule of its own, with its own retries ---- */
+
+/* Says whether @job is due, unless it is running. It keeps its place while it stays due. */
+void job_queue_set_due(struct job_queue *queue, struct queued_job *job, enum job_kind kind,
+                       bool is_due, mono_t now);
+
+/* As job_queue_start, for work of @kind that is not one process. @job need not be pending. */
+void job_queue_begin(struct job_queue *queue, struct queued_job *job, enum job_kind kind,
+                     mono_t now);
+
+/* Takes @job out of the queue, if it is pending or running. Its process is then of no use. */
+void job_queue_end(struct job_queue *queue, struct queued_job *job);
 
 #endif

@@ -15,6 +15,8 @@ static void on_timer(uv_timer_t *timer)
     for (enum job_kind kind = 0; kind < JOB_KINDS; kind++)
         if (jobs->slots[kind].process != NULL && job_queue_find_running(&jobs->queue, kind) == NULL)
             uv_job_kill(jobs->slots[kind].process, SIGTERM);
+    if (*jobs->stopping)
+        return;
     if (job != NULL) {
         uv_jobs_wake(jobs);
         jobs->owners[job->kind].start(jobs->owners[job->kind].context, job);
@@ -28,7 +30,53 @@ void uv_jobs_wake(struct uv_jobs *jobs)
     uv_timer_start(&jobs->timer, on_timer, 0, 0);
 }
 
+static void on_changed(struct job_queue *queue)
+{
+    uv_jobs_wake((struct uv_jobs *)queue);
+}
+
+/* ---- processes ---- */
+
 static void on_line(void *context, const char *line)
+{
+    const struct job_slot *slot = context;
+
+    slot->line(slot->context, line);
+}
+
+static void on_done(void *context, const struct uv_job_result *result)
+{
+    struct job_slot *slot = context;
+
+    slot->process = NULL;
+    slot->jobs->queue.has_process[slot - slot->jobs->slots] = false;
+    uv_jobs_wake(slot->jobs);
+    slot->done(slot->context, result);
+}
+
+struct uv_job *uv_jobs_run(struct uv_jobs *jobs, struct queued_job *job,
+                           const struct uv_job_spec *spec)
+{
+    struct job_slot *slot = &jobs->slots[job->kind];
+    struct uv_job_result failure = {.status = -1};
+    struct uv_job_spec own = *spec;
+    struct err err;
+
+    job_queue_start(&jobs->queue, job, os_clock_now());
+    *slot = (struct job_slot){jobs, spec->args[0], NULL, spec->line, spec->done, spec->context};
+    own.line = spec->line != NULL ? on_line : NULL;
+    own.done = on_done;
+    own.context = slot;
+    if (uv_job_start(jobs->timer.loop, &own, &slot->process, &err) == ERR_NONE)
+        return slot->process;
+    shorten_format(failure.why, sizeof failure.why, "cannot be started: %s", err.text);
+    on_done(slot, &failure);
+    return NULL;
+}
+
+/* ---- processes that print the queue's words ---- */
+
+static void take_line(void *context, const char *line)
 {
     const struct job_slot *slot = context;
     struct uv_jobs *jobs = slot->jobs;
@@ -41,39 +89,29 @@ static void on_line(void *context, const char *line)
 }
 
 /* The line that this adds means nothing if the job has a result. */
-static void end_process(struct job_slot *slot, const char *how, const char *why)
+static void take_exit(void *context, const struct uv_job_result *result)
 {
+    const struct job_slot *slot = context;
     const char *slash = strrchr(slot->program, '/');
     char line[ERR_TEXT_MAX];
 
-    slot->process = NULL;
-    slot->jobs->queue.has_process[slot - slot->jobs->slots] = false;
-    shorten_format(line, sizeof line, "blocked %s %s%s", slash != NULL ? slash + 1 : slot->program,
-                   how, why);
-    on_line(slot, line);
-}
-
-static void on_done(void *context, const struct uv_job_result *result)
-{
-    end_process(context, "", result->why);
+    shorten_format(line, sizeof line, "blocked %s %s", slash != NULL ? slash + 1 : slot->program,
+                   result->why);
+    take_line(context, line);
 }
 
 struct uv_job *uv_jobs_spawn(struct uv_jobs *jobs, struct queued_job *job, const char *const *args)
 {
-    struct job_slot *slot = &jobs->slots[job->kind];
     const struct uv_job_spec spec = {
-        .args = args, .line = on_line, .done = on_done, .context = slot};
-    struct err err;
+        .args = args, .line = take_line, .done = take_exit, .context = &jobs->slots[job->kind]};
 
-    *slot = (struct job_slot){.jobs = jobs, .program = args[0]};
-    job_queue_start(&jobs->queue, job);
-    if (uv_job_start(jobs->timer.loop, &spec, &slot->process, &err) != ERR_NONE)
-        end_process(slot, "cannot be started: ", err.text);
-    return slot->process;
+    return uv_jobs_run(jobs, job, &spec);
 }
 
-void uv_jobs_open(struct uv_jobs *jobs, uv_loop_t *loop)
+void uv_jobs_open(struct uv_jobs *jobs, uv_loop_t *loop, const bool *stopping)
 {
+    jobs->queue.changed = on_changed;
+    jobs->stopping = stopping;
     uv_timer_init(loop, &jobs->timer);
     jobs->timer.data = jobs;
 }

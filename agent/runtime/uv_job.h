@@ -20,7 +20,7 @@ struct uv_job_result {
     int status; /* the exit code, if signal is 0 */
     int signal;
     bool timed_out;
-    char why[48]; /* "exited with code 1" or "was killed by signal 9" */
+    char why[56]; /* "exited with code 1" or "was killed by signal 9" */
 };
 
 struct uv_job_spec {         /* borrowed for the call */

@@ -58,7 +58,7 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
   scenarios_house.c cluster_house.c
   figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
-  cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c ${CMAKE_SOURCE_DIR}/agent/jobs/job_queue.c
+  cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c
   ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
 target_link_libraries(covey-sim PRIVATE covey_data_machine covey_wire m)
 

@@ -111,7 +111,7 @@ void builds_task(struct machine *m)
         delay_ms = world_range(m->cluster, 200, 15000);
         builds->job_ends = world_now(m->cluster) + delay_ms;
         plan_start(plan, (struct plan_item *)job);
-        job_queue_start(queue, job);
+        job_queue_start(queue, job, world_local(m));
     } else if (!mono_is_never(deadline)) {
         delay_ms = mono_diff(deadline, world_local(m));
     }

@@ -275,6 +275,8 @@ void data_task(struct machine *m)
     int64_t now = world_now(m->cluster);
     struct sim_data *data = &m->data;
     struct data_call call;
+    struct queued_job *job;
+    mono_t deadline; /* the next check comes soon enough */
 
     if (!data_is_idle(m)) {
         (void)data_plan(m, m->paused_until > now ? m->paused_until - now : RETRY_MS);
@@ -294,6 +296,8 @@ void data_task(struct machine *m)
         data->check_at = data_plan(m, ALERTS_INTERVAL_MS);
         data_machine_check(&data->machine);
     }
+    while ((job = job_queue_next(&data->queue, read_now(m), &deadline)) != NULL)
+        data_machine_start_copy(&data->machine, job);
     data->is_running = false;
 }
 
@@ -315,10 +319,10 @@ void data_begin(struct machine *m)
                                       .cancel = copies_cancel};
     static const bool stopping = false;
 
-    m->data = (struct sim_data){
-        .machine = {&io, m, m->node, m->id, m->heads[m->index].name, "", .stopping = &stopping},
-        .tick_at = FOREVER,
-        .check_at = data_plan(m, ALERTS_INTERVAL_MS)};
+    m->data = (struct sim_data){.machine = {&io, m, m->node, m->id, m->heads[m->index].name, "",
+                                            &stopping, .queue = &m->data.queue},
+                                .tick_at = FOREVER,
+                                .check_at = data_plan(m, ALERTS_INTERVAL_MS)};
     copies_publish(m);
 }
 

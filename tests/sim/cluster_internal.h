@@ -133,6 +133,7 @@ struct sim_backup { /* the newest copy of an instance's folder on one card */
 
 struct sim_data { /* what agent/data/owner.c has */
     struct data_machine machine;
+    struct job_queue queue; /* of its backups; no build waits for one, or the reverse */
     struct data_call *calls;
     struct copy_job *transfers;
     uint64_t staged[SIM_FOLDERS]; /* the content */

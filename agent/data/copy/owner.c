@@ -7,7 +7,6 @@
 
 #include "agent/data/copy/owner_inside.h"
 #include "agent/desired/versions.h"
-#include "agent/runtime/uv_job.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 
@@ -184,6 +183,9 @@ static struct copy_job *add_job(struct copier *copier, node_id peer, const char 
     uv_timer_init(copier->self->loop, &job->end);
     job->end.data = job;
     copier->jobs = job;
+    if (!copier->transfers.is_running)
+        job_queue_begin(&copier->background->queue, &copier->transfers, JOB_TRANSFER,
+                        os_clock_now());
     return job;
 }
 
@@ -350,6 +352,7 @@ void copier_close(struct copier *copier)
         close_if_idle(job);
     }
     copier->jobs = NULL;
+    job_queue_end(&copier->background->queue, &copier->transfers);
     copier->instances = NULL;
     lost_dumps_free(copier);
     verifier_free(copier);

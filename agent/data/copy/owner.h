@@ -8,6 +8,7 @@
 
 #include "agent/data/copy/os_copies.h"
 #include "agent/data/copy/result.h"
+#include "agent/jobs/uv_jobs.h"
 #include "agent/link/wire.h"
 
 #define COPY_JOBS_MAX 8 /* transfers that a node takes part in at a time */
@@ -19,9 +20,11 @@ struct copier {
     struct journal *journal;
     struct queue *queue;
     struct wire *wire;
+    struct uv_jobs *background;
     const char *program;            /* agent-data */
     struct uv_instances *instances; /* NULL until this node is in a cluster */
     struct copy_job *jobs;
+    struct queued_job transfers; /* runs from the first of those until the listing after the last */
     struct lost_dump *lost_dumps;
     struct verifier *verifier;
     struct restore *restores;

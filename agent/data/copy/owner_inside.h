@@ -23,7 +23,7 @@ struct newest_copy {
 
 /* Takes the newest copy of each folder id that this node has now. */
 void verifier_update(struct copier *copier, const struct newest_copy *copies, size_t count);
-void verifier_check(struct copier *copier); /* starts what is due */
+void verifier_check(struct copier *copier); /* queues what is due */
 void verifier_free(struct copier *copier);
 
 /* Runs backup.restore, or with @is_verify backup.verify, as the process INSTANCE.verify at idle

@@ -60,12 +60,15 @@ static void list_copies(void *value, struct store *store)
 static void on_listed(void *value)
 {
     const struct listing *listing = value;
+    struct copier *copier = listing->copier;
 
+    if (copier->jobs == NULL) /* a verification that has waited takes the new copy */
+        job_queue_end(&copier->background->queue, &copier->transfers);
     if (listing->rc == ERR_NONE)
-        queue_submit(listing->copier->queue,
+        queue_submit(copier->queue,
                      &(struct node_event){.type = NODE_COPIES, .copies = listing->newest});
-    if (listing->rc == ERR_NONE && listing->list != NULL && listing->copier->instances != NULL)
-        verifier_update(listing->copier, listing->list, listing->count);
+    if (listing->rc == ERR_NONE && listing->list != NULL && copier->instances != NULL)
+        verifier_update(copier, listing->list, listing->count);
     free(listing->list);
 }
 

@@ -35,7 +35,7 @@ struct verifier {
     struct copier *copier;
     struct subject *subjects;
     size_t count;
-    bool running;
+    struct queued_job job;
     /* The rest is about the running verification. */
     struct copy_info copy;
     uint64_t settings; /* hash */
@@ -247,7 +247,7 @@ static void finish(struct verifier *v)
     struct copy_result result = v->result;
     char subject[INSTANCE_MAX + 8];
 
-    v->running = false;
+    job_queue_end(&v->copier->background->queue, &v->job);
     if (s != NULL && s->schedule.running)
         take_result(v, s);
     snprintf(subject, sizeof subject, "app/%s", v->copy.name);
@@ -350,11 +350,12 @@ static void run_step(struct verifier *v)
     finish(v); /* the next verification or start of the agent removes the scratch folder */
 }
 
-static void begin(struct verifier *v, struct subject *s, const struct copy_watcher *watcher)
+static void begin(struct verifier *v, struct subject *s, enum job_kind kind,
+                  const struct copy_watcher *watcher)
 {
     backup_begin(&s->schedule, v->copier->self->identity.id, os_clock_wall_ms() / 1000);
     s->attempted = hash_attempt(v->copier, &s->copy.info);
-    v->running = true;
+    job_queue_begin(&v->copier->background->queue, &v->job, kind, os_clock_now());
     v->copy = s->copy.info;
     v->settings = hash_settings(v->copier, v->copy.name);
     v->step = VERIFY_COPY;
@@ -394,6 +395,25 @@ static bool is_due(const struct verifier *v, struct subject *s)
            0;
 }
 
+static struct subject *find_due(const struct verifier *v)
+{
+    for (struct subject *s = v->subjects; s < v->subjects + v->count; s++)
+        if (is_due(v, s))
+            return s;
+    return NULL;
+}
+
+static void start_scheduled(void *context, struct queued_job *job)
+{
+    struct verifier *v = context;
+    struct subject *s = find_due(v);
+
+    if (s != NULL)
+        begin(v, s, JOB_VERIFY, &(struct copy_watcher){0});
+    else
+        job_queue_end(&v->copier->background->queue, job);
+}
+
 void verifier_check(struct copier *copier)
 {
     struct verifier *v = copier->verifier;
@@ -401,7 +421,7 @@ void verifier_check(struct copier *copier)
     if (v == NULL || copier->self->stopping || copier->self->node == NULL ||
         node_desired(copier->self->node) == NULL)
         return;
-    if (v->running && v->settings != hash_settings(copier, v->copy.name))
+    if (v->job.is_running && v->settings != hash_settings(copier, v->copy.name))
         copier_stop_test(copier, v->copy.name);
     for (struct subject *s = v->subjects; s < v->subjects + v->count; s++) {
         bool is_short = has_short_history(v, s);
@@ -411,10 +431,10 @@ void verifier_check(struct copier *copier)
         s->shows_short = is_short;
         if (s->copy.verdict.problem[0] != '\0' || s->obstacle[0] != '\0')
             report_name(v, s->copy.info.name);
-        /* Transfers go first, and so does the sweep after a start. */
-        if (!v->running && copier->jobs == NULL && is_due(v, s))
-            begin(v, s, &(struct copy_watcher){0});
     }
+    copier->background->owners[JOB_VERIFY] = (struct job_owner){start_scheduled, NULL, v};
+    job_queue_set_due(&copier->background->queue, &v->job, JOB_VERIFY,
+                      !v->job.is_running && find_due(v) != NULL, os_clock_now());
 }
 
 int copier_verify_now(struct copier *copier, const char *name, const struct copy_watcher *watcher,
@@ -425,9 +445,9 @@ int copier_verify_now(struct copier *copier, const char *name, const struct copy
     for (size_t i = 0; v != NULL && i < v->count; i++) {
         if (strcmp(v->subjects[i].copy.info.name, name) != 0 || !is_current(v, &v->subjects[i]))
             continue;
-        if (v->running)
+        if (v->job.is_running)
             return err_set(err, ERR_BUSY, "%s is being verified", v->copy.name);
-        begin(v, &v->subjects[i], watcher);
+        begin(v, &v->subjects[i], JOB_TRANSFER, watcher);
         return ERR_NONE;
     }
     return err_set(err, ERR_NOTFOUND, "%s has no copy of its present folder", copier->self->name);
@@ -435,8 +455,10 @@ int copier_verify_now(struct copier *copier, const char *name, const struct copy
 
 void verifier_free(struct copier *copier)
 {
-    if (copier->verifier != NULL)
-        free(copier->verifier->subjects);
+    if (copier->verifier == NULL)
+        return;
+    job_queue_end(&copier->background->queue, &copier->verifier->job);
+    free(copier->verifier->subjects);
     free(copier->verifier);
     copier->verifier = NULL;
 }

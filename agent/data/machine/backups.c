@@ -1,6 +1,7 @@
 /* Makes the backups of spec.backup: copies the folders that are kept on this node to another one,
  * and stores each dump that a backup job has written here as a copy.
- * agent/desired/cron/backup.h decides when and where. */
+ * agent/desired/cron/backup.h decides when one is due and where it goes, and the job queue when a
+ * scheduled one starts. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@ enum backup_state {
 };
 
 struct backup_task {
+    struct queued_job queued; /* runs as long as an attempt does */
     struct data_machine *machine;
     struct backup_task *next;
     char source[DATA_INSTANCE_MAX]; /* the instance whose folder is read: its own, or its job's */
@@ -159,6 +161,12 @@ static void tell_watcher(struct backup_task *b, const struct copy_result *result
         watcher.done(watcher.context, result);
 }
 
+static void end_attempt(struct backup_task *b, bool succeeded)
+{
+    backup_end(&b->schedule, &b->plan, succeeded, data_now(b->machine));
+    job_queue_end(b->machine->queue, &b->queued);
+}
+
 static void on_done(void *context, const struct copy_result *result)
 {
     struct backup_task *b = context;
@@ -171,14 +179,14 @@ static void on_done(void *context, const struct copy_result *result)
     b->job = NULL;
     if (b->state == BACKUP_COPYING) /* else the next dump has begun */
         b->state = failed && b->is_dump ? BACKUP_DUMPED : BACKUP_IDLE;
-    backup_end(&b->schedule, &b->plan, !failed, data_now(b->machine));
+    end_attempt(b, !failed);
     if (result->err.code == ERR_NONE)
         report_success(b, result);
     release_instance(b);
     report_trouble(b, failed && settings != NULL ? result->err.text : NULL);
     if (b->state != BACKUP_DUMPING)
         tell_watcher(b, result);
-    data_wake(b->machine, 0); /* another backup may be waiting */
+    data_wake(b->machine, 0); /* to look for its record */
 }
 
 static void start_copy(struct backup_task *b)
@@ -209,8 +217,9 @@ static void start_copy(struct backup_task *b)
 }
 
 /* The copy starts from the timer, when the instance has stopped if it must. */
-static void begin_attempt(struct backup_task *b, node_id target, bool stops)
+static void begin_attempt(struct backup_task *b, enum job_kind kind, node_id target, bool stops)
 {
+    job_queue_begin(b->machine->queue, &b->queued, kind, data_now(b->machine));
     b->state = BACKUP_STOPPING;
     backup_begin(&b->schedule, target, data_wall(b->machine));
     b->held = b->stops = stops;
@@ -259,16 +268,28 @@ static node_id choose_target(struct backup_task *b, const struct desired_backup 
     return target;
 }
 
-static void copy_if_due(struct backup_task *b, const struct desired_backup *settings)
+static void queue_if_due(struct backup_task *b, const struct desired_backup *settings)
 {
-    node_id target = choose_target(b, settings, true);
+    bool is_due = !node_id_none(choose_target(b, settings, true));
+    mono_t now = data_now(b->machine);
 
-    if (!node_id_none(target) && is_ready_here(b->machine, b->instance))
-        begin_attempt(b, target, settings->stop);
+    job_queue_set_due(b->machine->queue, &b->queued, JOB_COPY, is_due, now);
     /* The scheduler notices the loss of a copy only if it has seen that copy in a record. */
-    else if (b->schedule.copied != 0 && !b->schedule.is_published &&
-             mono_diff(data_now(b->machine), b->schedule.retry_at) < RECORD_WAIT_MS)
+    if (!is_due && b->schedule.copied != 0 && !b->schedule.is_published &&
+        mono_diff(now, b->schedule.retry_at) < RECORD_WAIT_MS)
         data_wake(b->machine, STOP_POLL_MS);
+}
+
+void data_machine_start_copy(void *machine, struct queued_job *job)
+{
+    struct backup_task *b = (struct backup_task *)job;
+    const struct desired_backup *settings = find_settings(b);
+    node_id target = settings != NULL ? choose_target(b, settings, true) : NODE_NONE;
+
+    if (settings != NULL && !node_id_none(target) && is_ready_here(machine, b->instance))
+        begin_attempt(b, JOB_COPY, target, settings->stop);
+    else
+        job_queue_end(b->machine->queue, job);
 }
 
 /* Returns the backup of the folder of @instance, or NULL if this node has no such kept folder. */
@@ -301,7 +322,7 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
         return err_set(err, ERR_UNREACHABLE, "no other node is reachable. See agentctl members");
     b->watcher = *watcher;
     backup_note_request(&b->schedule);
-    begin_attempt(b, target, w->backup.stop);
+    begin_attempt(b, JOB_COPY_NOW, target, w->backup.stop);
     return ERR_NONE;
 }
 
@@ -329,7 +350,7 @@ static struct backup_task *track_dump(struct data_machine *machine, const char *
 static void set_dump_state(struct backup_task *b, enum backup_state state)
 {
     if (b->state == BACKUP_STOPPING) /* the last dump was about to be stored */
-        backup_end(&b->schedule, &b->plan, true, data_now(b->machine));
+        end_attempt(b, true);
     b->state = state;
 }
 
@@ -460,7 +481,7 @@ static void back_up_for_update(struct data_machine *machine, const struct desire
         return;
     if (w->backup.folder && b != NULL && find_settings(b) != NULL) {
         target = choose_target(b, &w->backup, false);
-        begin_attempt(b, node_id_none(target) ? machine->id : target,
+        begin_attempt(b, JOB_COPY_NOW, node_id_none(target) ? machine->id : target,
                       w->backup.stop || !node_folder(machine->node, instance).has_files);
     } else if (!w->backup.folder && node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
                strcmp(node, machine->name) == 0) {
@@ -468,13 +489,8 @@ static void back_up_for_update(struct data_machine *machine, const struct desire
     }
 }
 
-static bool has_turn(const struct backup_task *b)
-{
-    return backup_has_turn(&b->schedule, data_wall(b->machine));
-}
-
 /* False: @b is no longer needed. */
-static bool advance_backup(struct backup_task *b, bool may_start)
+static bool advance_backup(struct backup_task *b)
 {
     const struct desired_backup *settings;
 
@@ -494,9 +510,9 @@ static bool advance_backup(struct backup_task *b, bool may_start)
         return b->state == BACKUP_DUMPING;
     } else if (b->state == BACKUP_DUMPED &&
                mono_reached(data_now(b->machine), b->schedule.retry_at)) {
-        begin_attempt(b, b->machine->id, false);
-    } else if (!b->is_dump && may_start) {
-        copy_if_due(b, settings);
+        begin_attempt(b, JOB_COPY_NOW, b->machine->id, false);
+    } else if (!b->is_dump) {
+        queue_if_due(b, settings);
     }
     return true;
 }
@@ -504,7 +520,6 @@ static bool advance_backup(struct backup_task *b, bool may_start)
 void backups_check(struct data_machine *machine)
 {
     const struct data_claim *claims;
-    bool may_start = true;
     size_t count;
 
     if (node_desired(machine->node) == NULL)
@@ -524,15 +539,13 @@ void backups_check(struct data_machine *machine)
             back_up_for_update(machine, w, instance);
         claims = node_claims(machine->node, &count);
     }
-    for (const struct backup_task *b = machine->backups; b != NULL; b = b->next)
-        may_start = may_start && !has_turn(b);
     for (struct backup_task **at = &machine->backups, *b; (b = *at) != NULL;) {
-        if (advance_backup(b, may_start)) {
-            may_start = may_start && !has_turn(b);
+        if (advance_backup(b)) {
             at = &b->next;
             continue;
         }
         *at = b->next;
+        job_queue_end(machine->queue, &b->queued);
         report_trouble(b, NULL);
         free(b);
     }
@@ -543,6 +556,7 @@ void backups_free(struct data_machine *machine)
     while (machine->backups != NULL) {
         struct backup_task *b = machine->backups;
         machine->backups = b->next;
+        job_queue_remove(machine->queue, &b->queued);
         free(b);
     }
 }

@@ -72,7 +72,7 @@ data_verb data_verb_switchover, data_verb_promote;
 void data_hand_back(struct data_machine *machine);
 
 /* backups.c */
-void backups_check(struct data_machine *machine); /* starts and stops what is due */
+void backups_check(struct data_machine *machine); /* queues, starts and stops what is due */
 /* Backs up @instance without waiting for its schedule. Its folder, or its backup job if it has one,
  * must be on this node. Errors: ERR_NOTFOUND, ERR_CONFLICT, ERR_BUSY, ERR_UNREACHABLE. */
 int backups_start(struct data_machine *machine, const char *instance,

@@ -20,6 +20,7 @@
 #include <jansson.h>
 
 #include "agent/data/machine/io.h"
+#include "agent/jobs/job_queue.h"
 
 #define DATA_OPERATIONS_MAX 16 /* running or finished; the oldest finished one makes room */
 #define DATA_HOLD_MS 20000     /* an instance runs again if its hold is not renewed in this time */
@@ -33,6 +34,7 @@ struct data_machine {
     const char *name;
     const char *state_dir;
     const bool *stopping; /* while it is true, no step begins */
+    struct job_queue *queue;
 
     bool is_ticking; /* a call of data_machine_tick is due at .tick_at */
     mono_t tick_at;
@@ -44,10 +46,12 @@ struct data_machine {
 /* No callback of io.h may follow. */
 void data_machine_free(struct data_machine *machine);
 
-/* Starts the backups that are due, and hands folders back after a rename was undone. Call it
+/* Queues the backups that are due, and hands folders back after a rename was undone. Call it
  * periodically. */
 void data_machine_check(struct data_machine *machine);
 void data_machine_tick(struct data_machine *machine); /* see data_io.wake */
+
+void data_machine_start_copy(void *machine, struct queued_job *job); /* the next, a JOB_COPY */
 
 /* Returns the answer to @request, or NULL and @err. */
 json_t *data_machine_answer(struct data_machine *machine, const json_t *request, struct err *err);

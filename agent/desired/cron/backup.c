@@ -135,11 +135,6 @@ void backup_note_request(struct backup *backup)
     backup->delays = 0;
 }
 
-bool backup_has_turn(const struct backup *backup, int64_t wall)
-{
-    return backup->running && wall >= backup->began && wall - backup->began < BACKUP_TURN_S;
-}
-
 int64_t backup_overdue_at(const struct backup_plan *plan, int64_t newest)
 {
     /* A holder whose clock is behind stamps the copy of a tick with a time before that tick. */

@@ -13,7 +13,6 @@
 
 #define BACKUP_SKEW_S 300 /* a copy further in the future was stamped by a wrong clock */
 #define BACKUP_LOST_S 600 /* the copies of a holder that is away for this long count as lost */
-#define BACKUP_TURN_S 600 /* the longest that one backup delays the others of its node */
 #define BACKUP_GRACE_MIN_S 900
 #define BACKUP_GRACE_MAX_S 21600
 
@@ -69,10 +68,6 @@ void backup_end(struct backup *backup, const struct backup_plan *plan, bool succ
 /* A user has asked for an attempt. Its failure must not postpone the retries for hours, so their
  * delay starts again at the shortest one. */
 void backup_note_request(struct backup *backup);
-
-/* Whether the other scheduled backups of this node wait for @backup, so that they do not share the
- * network and the disk. */
-bool backup_has_turn(const struct backup *backup, int64_t wall);
 
 /* When the backup after the copy of @newest (0: there is none) becomes overdue: one period of the
  * schedule after its tick, within the BACKUP_GRACE bounds. CRON_NEVER: it never does. */

@@ -320,12 +320,10 @@ void k3s_sync(struct k3s_runner *k3s)
         return;
     if (role != K3S_NONE) {
         apply_role(k3s, role);
-        if (k3s->runs && k3s->ready)
-            k3s_jobs_check(&k3s->jobs);
-        k3s_jobs_report_overdue(&k3s->jobs, true);
+        k3s_jobs_check(&k3s->jobs, true, k3s->runs && k3s->ready);
         return;
     }
-    k3s_jobs_report_overdue(&k3s->jobs, false);
+    k3s_jobs_check(&k3s->jobs, false, false);
     /* k3s keeps running, so that moving or removing the K3s document does not stop pods. */
     (void)uv_helper_run(k3s->helper, NULL, NULL);
     for (enum k3s_warning i = 0; k3s->runs && i < K3S_WARNINGS; i++)
@@ -336,7 +334,6 @@ void k3s_sync(struct k3s_runner *k3s)
 
 void k3s_close(struct k3s_runner *k3s)
 {
-    k3s_jobs_close(&k3s->jobs);
     uv_helper_close(k3s->helper);
     k3s->helper = NULL;
     k3s->runs = false;

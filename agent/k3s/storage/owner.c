@@ -1,6 +1,5 @@
 #include "agent/k3s/storage/owner.h"
 
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +38,7 @@ static void finish_job(struct k3s_jobs *jobs, bool failed, const char *message)
     enum k3s_job job = jobs->running;
 
     jobs->running = K3S_JOB_NONE;
-    jobs->process = NULL;
+    job_queue_end(&jobs->background->queue, &jobs->job);
     if (job == K3S_JOB_NIGHTLY) {
         finish_nightly(jobs, failed, message);
     } else if (job == K3S_JOB_CHECK) {
@@ -85,26 +84,38 @@ static void on_done(void *context, const struct uv_job_result *result)
     finish_job(jobs, jobs->result[0] != 'o', message);
 }
 
-static int start_job(struct k3s_jobs *jobs, enum k3s_job job, const char *verb, const char *name,
-                     const char *copy, struct err *err)
+static bool is_free(const struct k3s_jobs *jobs)
+{
+    return !jobs->self->stopping &&
+           job_queue_may_start(&jobs->background->queue, JOB_K3S_NOW, os_clock_now());
+}
+
+static void start_job(struct k3s_jobs *jobs, enum k3s_job job, const char *verb, const char *name,
+                      const char *copy)
 {
     char socket[PATH_MAX];
     const char *const args[] = {jobs->agentctl, "--socket", socket, "k3s-data",
                                 verb,           name,       copy,   NULL};
     const struct uv_job_spec spec = {
         .args = args, .line = on_output, .done = on_done, .context = jobs};
-    struct err why;
 
-    if (jobs->running != K3S_JOB_NONE || jobs->self->stopping)
-        return err_set(err, ERR_BUSY, "another job is running");
     snprintf(socket, sizeof socket, "%.4000s/agent.sock", jobs->self->config->run_dir);
     jobs->running = job;
     jobs->result[0] = '\0';
-    if (uv_job_start(jobs->self->loop, &spec, &jobs->process, &why) != ERR_NONE) {
-        err_wrap(&why, "agentctl k3s-data has failed: it cannot be started");
-        finish_job(jobs, true, why.text);
-    }
-    return ERR_NONE;
+    jobs->job.kind = job == K3S_JOB_NIGHTLY ? JOB_K3S_COPY : JOB_K3S_NOW;
+    (void)uv_jobs_run(jobs->background, &jobs->job, &spec);
+}
+
+static void start_nightly(void *context, struct queued_job *job)
+{
+    struct k3s_jobs *jobs = context;
+    char failures[16];
+
+    (void)job;
+    backup_begin(&jobs->nightly, jobs->self->identity.id, os_clock_wall_ms() / 1000);
+    jobs->folder_count = 0;
+    snprintf(failures, sizeof failures, "%u", jobs->nightly.failures);
+    start_job(jobs, K3S_JOB_NIGHTLY, "nightly", failures, NULL);
 }
 
 /* Whether another node is present, and whether one has a copy of @folder that is not lost. */
@@ -136,7 +147,7 @@ static bool has_data(void)
     return os_storage_has_datastore() || access(K3S_VOLUMES_DIR, F_OK) == 0;
 }
 
-void k3s_jobs_report_overdue(struct k3s_jobs *jobs, bool is_wanted)
+static void report_overdue(struct k3s_jobs *jobs, bool is_wanted)
 {
     static const char what[] = "the backup of k3s' data is overdue: see agentctl data";
     int64_t last = is_wanted ? os_storage_backup_time(jobs->self->config->state_dir) : 0;
@@ -157,53 +168,49 @@ void k3s_jobs_report_overdue(struct k3s_jobs *jobs, bool is_wanted)
  * copy is lost if one of its folders has none. The job skips what is not due, so it may run at any
  * time.
  */
-void k3s_jobs_check(struct k3s_jobs *jobs)
+static bool is_nightly_due(struct k3s_jobs *jobs)
 {
     const struct backup_plan plan = make_plan(jobs);
     struct backup_holder others = {.id = jobs->self->identity.id, .newest = jobs->last_night};
-    int64_t wall = os_clock_wall_ms() / 1000;
-    char failures[16];
     bool has_copy;
 
-    if (jobs->running != K3S_JOB_NONE || jobs->self->stopping || !has_data())
-        return;
     find_holders(jobs, 0, &others.present, &has_copy);
     for (size_t i = 0; i < jobs->folder_count && others.newest != 0; i++) {
         find_holders(jobs, jobs->folders[i], &others.present, &has_copy);
         others.newest = has_copy ? others.newest : 0;
     }
     others.present = others.present || is_tainted(jobs);
-    if (backup_step(&jobs->nightly, &plan, &others, 1, os_clock_now(), wall) < 0)
-        return;
-    backup_begin(&jobs->nightly, others.id, wall);
-    jobs->folder_count = 0;
-    snprintf(failures, sizeof failures, "%u", jobs->nightly.failures);
-    (void)start_job(jobs, K3S_JOB_NIGHTLY, "nightly", failures, NULL, NULL);
+    return backup_step(&jobs->nightly, &plan, &others, 1, os_clock_now(),
+                       os_clock_wall_ms() / 1000) >= 0;
+}
+
+void k3s_jobs_check(struct k3s_jobs *jobs, bool is_wanted, bool is_ready)
+{
+    bool is_due = is_ready && jobs->running == K3S_JOB_NONE && has_data() && is_nightly_due(jobs);
+
+    jobs->background->owners[JOB_K3S_COPY] = (struct job_owner){start_nightly, NULL, jobs};
+    job_queue_set_due(&jobs->background->queue, &jobs->job, JOB_K3S_COPY, is_due, os_clock_now());
+    report_overdue(jobs, is_wanted);
 }
 
 bool k3s_jobs_may_start(struct k3s_jobs *jobs)
 {
     if (jobs->fresh_start || access(K3S_TOKEN, F_OK) == 0 || access(K3S_RESTORE_DIR, F_OK) == 0)
         return true;
-    (void)start_job(jobs, K3S_JOB_CHECK, "check", NULL, NULL, NULL); /* or at the next call */
+    if (is_free(jobs)) /* or at the next call */
+        start_job(jobs, K3S_JOB_CHECK, "check", NULL, NULL);
     return false;
 }
 
 int k3s_jobs_request(struct k3s_jobs *jobs, const char *verb, const char *name, const char *copy,
                      struct err *err)
 {
-    if (jobs->running != K3S_JOB_NONE)
+    if (!is_free(jobs))
         return err_set(err, ERR_BUSY, "another job is running");
     /* A number that a restarted agent does not use again. */
     jobs->requested.number = (uint64_t)os_clock_now().ms + 1;
     jobs->requested.is_new = strcmp(verb, "new") == 0;
     jobs->requested.message[0] = '\0';
-    return start_job(jobs, K3S_JOB_REQUESTED, verb, name, copy, err);
-}
-
-void k3s_jobs_close(struct k3s_jobs *jobs)
-{
-    uv_job_close(jobs->process, SIGTERM);
-    jobs->process = NULL;
-    jobs->running = K3S_JOB_NONE;
+    start_job(jobs, K3S_JOB_REQUESTED, verb, name, copy);
+    return ERR_NONE;
 }

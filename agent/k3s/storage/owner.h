@@ -5,10 +5,10 @@
 #ifndef COVEY_K3S_STORAGE_OWNER_H
 #define COVEY_K3S_STORAGE_OWNER_H
 
+#include "agent/jobs/uv_jobs.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
-#include "agent/runtime/uv_job.h"
 
 #define K3S_JOB_TEXT 512 /* bytes of a message, terminating zero included */
 
@@ -18,11 +18,12 @@ struct k3s_jobs {
     struct self *self;
     struct journal *journal;
     struct queue *queue;
+    struct uv_jobs *background;
     const char *agentctl;
     void (*may_start)(void *context); /* k3s_jobs_may_start has become true */
     void *context;
 
-    struct uv_job *process; /* of the running job */
+    struct queued_job job; /* the running one, or the nightly one while it is due */
     enum k3s_job running;
     char result[K3S_JOB_TEXT + 3];  /* its last line; "": none yet */
     bool fresh_start;               /* no other node has a copy, or the user has said "new" */
@@ -39,12 +40,9 @@ struct k3s_jobs {
     } requested; /* the last job that a user has asked for */
 };
 
-/* Starts the nightly job if it is due. Call it periodically while k3s is running. */
-void k3s_jobs_check(struct k3s_jobs *jobs);
-
-/* Reports whether the nightly job is overdue. Call it periodically, also while k3s is not running.
- * @is_wanted: the applied commit gives this node a role in k3s. */
-void k3s_jobs_report_overdue(struct k3s_jobs *jobs, bool is_wanted);
+/* Queues the nightly job if it is due, and reports whether it is overdue. Call it periodically.
+ * @is_wanted: the applied commit gives this node a role in k3s. @is_ready: and k3s is ready. */
+void k3s_jobs_check(struct k3s_jobs *jobs, bool is_wanted, bool is_ready);
 
 /* Whether the cluster's only server may start here. Without a datastore it would create an empty
  * cluster, so it waits while another node has a copy; jobs->hold_reason then says what to do. */
@@ -53,7 +51,5 @@ bool k3s_jobs_may_start(struct k3s_jobs *jobs);
 /* Starts a job for a user. @copy may be NULL. Errors: ERR_BUSY. */
 int k3s_jobs_request(struct k3s_jobs *jobs, const char *verb, const char *name, const char *copy,
                      struct err *err);
-
-void k3s_jobs_close(struct k3s_jobs *jobs);
 
 #endif

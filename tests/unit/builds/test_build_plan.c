@@ -34,7 +34,7 @@ static struct plan_item *start_next(mono_t now)
             job->is_pending = plan.untidy = false;
     if (job != NULL) {
         plan_start(&plan, (struct plan_item *)job);
-        job_queue_start(&queue, job);
+        job_queue_start(&queue, job, now);
     }
     return (struct plan_item *)job;
 }

@@ -15,14 +15,32 @@
 #define JOBS 12
 #define LONGEST_MS 600000 /* of a process */
 
+static bool is_k3s(enum job_kind kind)
+{
+    return kind == JOB_K3S_NOW || kind == JOB_K3S_COPY;
+}
+
 /* What docs/design/builds.md says; each pair is listed once. */
 static bool excludes(enum job_kind a, enum job_kind b)
 {
     enum job_kind low = a < b ? a : b, high = a < b ? b : a;
 
     if (high == JOB_PRUNE)
-        return low != JOB_CHECK && low != JOB_INSTALL;
-    return a == b || (low == JOB_CHECK && high == JOB_INSTALL);
+        return low >= JOB_SURVEY && low != JOB_CHECK && low != JOB_INSTALL;
+    if (a == b)
+        return a != JOB_TRANSFER && a != JOB_COPY_NOW && a != JOB_COPY;
+    return (low == JOB_CHECK && high == JOB_INSTALL) || (is_k3s(a) && is_k3s(b));
+}
+
+/* For how long a job of @kind waits for one of the kind @running that has just begun. */
+static int64_t expected_wait_ms(enum job_kind kind, enum job_kind running)
+{
+    if (excludes(kind, running) || (kind == JOB_VERIFY && running == JOB_TRANSFER))
+        return INT64_MAX;
+    if ((kind == JOB_COPY || kind == JOB_K3S_COPY || kind == JOB_OFFSITE) &&
+        (running == JOB_COPY || running == JOB_K3S_COPY || running == JOB_COPY_NOW))
+        return 600000;
+    return 0;
 }
 
 static struct queued_job *start_next(struct job_queue *queue, mono_t now)
@@ -31,7 +49,7 @@ static struct queued_job *start_next(struct job_queue *queue, mono_t now)
     struct queued_job *job = job_queue_next(queue, now, &deadline);
 
     if (job != NULL)
-        job_queue_start(queue, job);
+        job_queue_start(queue, job, now);
     return job;
 }
 
@@ -120,7 +138,107 @@ static void delays_double_up_to_their_limit(void **state)
     }
 }
 
-/* ---- random histories ---- */
+/* ---- priorities ---- */
+
+static void each_kind_waits_only_for_what_the_manual_says(void **state)
+{
+    (void)state;
+    for (enum job_kind running = 0; running < JOB_KINDS; running++)
+        for (enum job_kind kind = 0; kind < JOB_KINDS; kind++) {
+            struct queued_job first = {0}, second = {0};
+            struct job_queue queue = {0};
+            mono_t at;
+
+            job_queue_begin(&queue, &first, running, NOW);
+            job_queue_set_due(&queue, &second, kind, true, NOW);
+            if (job_queue_next(&queue, NOW, &at) == &second)
+                at = NOW;
+            if (mono_diff(at, NOW) != expected_wait_ms(kind, running))
+                fail_msg("kind %d waits %lld ms for kind %d", (int)kind,
+                         (long long)mono_diff(at, NOW), (int)running);
+            job_queue_end(&queue, &first);
+            assert_ptr_equal(job_queue_next(&queue, NOW, &at), &second);
+        }
+}
+
+static void a_renewal_goes_before_all_that_have_waited(void **state)
+{
+    struct queued_job build = {.kind = JOB_BUILD, .is_pending = true}, copy = {0}, renewal = {0};
+    struct job_queue queue = {0};
+    mono_t later = mono_add(NOW, 1);
+
+    (void)state;
+    job_queue_add(&queue, &build);
+    job_queue_set_due(&queue, &copy, JOB_COPY, true, NOW);
+    job_queue_set_due(&queue, &renewal, JOB_RENEWAL, true, later);
+    assert_ptr_equal(start_next(&queue, later), &renewal);
+    assert_ptr_equal(start_next(&queue, later), &build);
+    assert_ptr_equal(start_next(&queue, later), &copy);
+}
+
+static void backups_take_turns_in_the_order_in_which_they_became_due(void **state)
+{
+    struct queued_job stuck = {0}, offsite = {0}, copy = {0}, asked = {0};
+    mono_t turn_ends = mono_add(NOW, JOB_TURN_MS), deadline;
+    struct job_queue queue = {0};
+
+    (void)state;
+    job_queue_begin(&queue, &stuck, JOB_COPY, NOW);
+    job_queue_set_due(&queue, &offsite, JOB_OFFSITE, true, NOW);
+    job_queue_set_due(&queue, &copy, JOB_COPY, true, mono_add(NOW, 1));
+    job_queue_set_due(&queue, &offsite, JOB_OFFSITE, true, mono_add(NOW, 2)); /* keeps its place */
+    job_queue_begin(&queue, &asked, JOB_COPY_NOW, mono_add(NOW, 3));
+    job_queue_end(&queue, &asked);
+    assert_null(job_queue_next(&queue, mono_add(turn_ends, -1), &deadline));
+    assert_int_equal(deadline.ms, turn_ends.ms);
+    assert_ptr_equal(start_next(&queue, turn_ends), &offsite);
+    assert_ptr_equal(start_next(&queue, turn_ends), &copy);
+}
+
+static void a_job_that_is_no_longer_due_leaves_unless_it_runs(void **state)
+{
+    struct queued_job job = {0};
+    struct job_queue queue = {0};
+
+    (void)state;
+    job_queue_set_due(&queue, &job, JOB_OFFSITE, true, NOW);
+    job_queue_set_due(&queue, &job, JOB_OFFSITE, false, NOW);
+    assert_null(queue.first);
+    job_queue_set_due(&queue, &job, JOB_OFFSITE, true, NOW);
+    assert_ptr_equal(start_next(&queue, NOW), &job);
+    job_queue_set_due(&queue, &job, JOB_OFFSITE, false, NOW);
+    assert_ptr_equal(job_queue_find_running(&queue, JOB_OFFSITE), &job);
+}
+
+/* Jobs of all other kinds become due, start and end at random. */
+static void a_renewal_never_waits_for_another_kind(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct queued_job jobs[2 * JOB_KINDS] = {0}, renewal = {0};
+        struct job_queue queue = {0};
+        mono_t now = NOW, deadline;
+        struct rng rng;
+
+        rng_seed(&rng, seed);
+        for (int step = 0; step < STEPS; step++) {
+            struct queued_job *job = &jobs[rng_index(&rng, sizeof jobs / sizeof jobs[0])];
+            enum job_kind kind = (enum job_kind)(JOB_RENEWAL + 1 + rng_index(&rng, JOB_KINDS - 1));
+
+            now = mono_add(now, rng_range(&rng, 0, JOB_TURN_MS / 10));
+            job_queue_end(&queue, job);
+            job_queue_set_due(&queue, job, kind, true, rng_below(&rng, 2) ? now : MONO_ZERO);
+            while (rng_below(&rng, 2) && (job = job_queue_next(&queue, now, &deadline)) != NULL)
+                job_queue_begin(&queue, job, job->kind, now);
+            job_queue_set_due(&queue, &renewal, JOB_RENEWAL, true, now);
+            if (job_queue_next(&queue, now, &deadline) != &renewal)
+                fail_msg("seed %u: a renewal waits", (unsigned)seed);
+            job_queue_end(&queue, &renewal);
+        }
+    }
+}
+
+/* ---- random histories of the jobs that the queue retries ---- */
 
 struct world {
     uint64_t seed;
@@ -162,10 +280,10 @@ static void replace_job(struct world *w)
 {
     size_t index = rng_index(&w->rng, JOBS);
     struct queued_job *job = &w->jobs[index];
+    enum job_kind kind = (enum job_kind)rng_range(&w->rng, JOB_SURVEY, JOB_PRUNE);
 
     job_queue_remove(&w->queue, job);
-    *job = (struct queued_job){.kind = (enum job_kind)rng_index(&w->rng, JOB_KINDS),
-                               .is_pending = true};
+    *job = (struct queued_job){.kind = kind, .is_pending = true};
     job_queue_add(&w->queue, job);
     forget_passes(w, index);
     for (size_t i = 0; i < JOBS; i++)
@@ -196,7 +314,7 @@ static void start_jobs(struct world *w)
 {
     for (struct queued_job *job; (job = job_queue_next(&w->queue, w->now, &w->deadline)) != NULL;) {
         check_start(w, job);
-        job_queue_start(&w->queue, job);
+        job_queue_start(&w->queue, job, w->now);
         w->exits[job->kind] = mono_add(w->now, rng_range(&w->rng, 1, LONGEST_MS));
     }
     for (const struct queued_job *job = w->jobs; job < w->jobs + JOBS; job++)
@@ -254,6 +372,11 @@ int main(void)
         cmocka_unit_test(a_cancelled_job_keeps_its_place_until_its_process_exits),
         cmocka_unit_test(the_first_result_counts),
         cmocka_unit_test(delays_double_up_to_their_limit),
+        cmocka_unit_test(each_kind_waits_only_for_what_the_manual_says),
+        cmocka_unit_test(a_renewal_goes_before_all_that_have_waited),
+        cmocka_unit_test(backups_take_turns_in_the_order_in_which_they_became_due),
+        cmocka_unit_test(a_job_that_is_no_longer_due_leaves_unless_it_runs),
+        cmocka_unit_test(a_renewal_never_waits_for_another_kind),
         cmocka_unit_test(the_rules_hold_in_random_histories),
     };
 

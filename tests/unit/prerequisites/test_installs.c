@@ -41,7 +41,7 @@ static enum prerequisite_state run(mono_t at, enum job_kind kind, const char *na
     if (job == NULL) {
         job = job_queue_next(&queue, at, &deadline);
         assert_non_null(job);
-        job_queue_start(&queue, job);
+        job_queue_start(&queue, job, at);
     }
     assert_int_equal(job->kind, kind);
     assert_string_equal(((struct install *)job)->names, names);
