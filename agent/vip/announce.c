@@ -1,5 +1,7 @@
 #include "agent/vip/announce.h"
 
+#include "proto/base/backoff.h"
+
 static bool target_done(const struct announce_target *t)
 {
     return t->answered || t->tries == ANNOUNCE_TRIES;
@@ -82,8 +84,7 @@ static void notify(struct announce *a, mono_t now, struct announce_target *t,
 {
     arp_notify_request(&out->frames[out->count++], a->own, a->vip, t->mac, t->ip);
     arp_notify_reply(&out->frames[out->count++], a->own, a->vip, t->mac, t->ip);
-    t->next = mono_add(now, (int64_t)ANNOUNCE_RETRY_MS << t->tries);
-    t->tries++;
+    t->next = mono_add(now, backoff_after(ANNOUNCE_RETRY_MS, t->tries++, INT64_MAX));
 }
 
 void announce_step(struct announce *a, mono_t now, struct announce_out *out)

@@ -217,16 +217,16 @@ void register_lapsed(const struct leases *l, mono_t now, struct claim *c)
 
 void register_wrote(const struct leases *l, mono_t now, struct claim *c)
 {
+    uint32_t heartbeat = timing_heartbeat(l->term);
+    uint32_t first = heartbeat < REGISTER_REWRITE_MS ? heartbeat : REGISTER_REWRITE_MS;
+
     if (c->unwritten || (c->state == LEASE_HELD && mono_reached(now, c->end)))
         c->written = mono_max(c->written, now); /* a stall has held it up */
     if (c->unwritten || c->state == LEASE_HELD)
         return;
     c->written = mono_before(now, c->write_asked) ? now : MONO_ZERO; /* else all over again */
     c->write_asked = MONO_ZERO;
-    c->rewrite_at =
-        mono_add(now, (timing_heartbeat(l->term) < REGISTER_REWRITE_MS ? timing_heartbeat(l->term)
-                                                                       : REGISTER_REWRITE_MS)
-                          << c->rewrites);
+    c->rewrite_at = mono_add(now, backoff_after(first, c->rewrites, INT64_MAX));
     if (c->rewrites < REGISTER_REWRITES)
         c->rewrites++;
 }

@@ -5,6 +5,8 @@
 
 #include <assert.h>
 
+#include "proto/base/backoff.h"
+
 /* No lease outlives a longer gap: that was a peer that was away, and a longer T would only make the
  * next fail-over slower. */
 #define AGE_ABSENT LEASE_TERM_MAX
@@ -64,16 +66,15 @@ uint32_t timing_campaign(const struct leases *l, const struct claim *c)
     uint32_t length = 2 * timing_heartbeat(l->term);
     if (length < 3 * l->rtt)
         length = 3 * l->rtt;
-    length <<= c->fails < 2 ? c->fails : 2;
-    return length < l->term ? length : l->term;
+    return (uint32_t)backoff_after(length, c->fails < 2 ? c->fails : 2, l->term);
 }
 
 uint32_t timing_backoff(struct leases *l, const struct claim *c)
 {
     uint32_t step = timing_step(l);
     uint32_t rank = c->rank < 4 ? c->rank : 4;
-    uint32_t spread = step << (c->fails < 4 ? c->fails : 4);
-    return step * rank + (uint32_t)rng_below(&l->rng, spread < 1000 ? spread : 1000);
+    int64_t spread = backoff_after(step, c->fails < 4 ? c->fails : 4, 1000);
+    return step * rank + (uint32_t)rng_below(&l->rng, (uint64_t)spread);
 }
 
 void timing_stream_starts(struct leases *l, mono_t now)

@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "proto/base/backoff.h"
+
 struct health_policy health_policy_default(void)
 {
     return (struct health_policy){
@@ -130,8 +132,7 @@ static void judge(struct health *h, mono_t now, enum health_probe probe, bool su
         t->eager_ms = 0;
     } else if (t->eager_ms > 0) {
         t->next = mono_min(t->regular, mono_add(now, t->eager_ms));
-        if (t->eager_ms < t->policy.period_ms)
-            t->eager_ms *= 2;
+        t->eager_ms = backoff_after(t->eager_ms, 1, t->policy.period_ms);
         if (!t->counts)
             return;
     }

@@ -215,7 +215,8 @@ void apply_schedule_recreate(struct object *object, int64_t now_ms)
 
 void apply_wait_for_kind(struct object *object, int64_t now_ms)
 {
-    object->pause_ms = 2 * object->pause_ms + APPLY_DISCOVER_SOON_MS;
+    object->pause_ms =
+        backoff_after(object->pause_ms, 1, APPLY_BACKOFF_MAX_MS) + APPLY_DISCOVER_SOON_MS;
     object->state = OBJECT_DUE;
     object->due_ms = now_ms + object->pause_ms;
 }

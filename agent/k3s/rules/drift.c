@@ -4,6 +4,12 @@
 #include <string.h>
 
 #include "agent/k3s/rules/apply.h"
+#include "proto/base/backoff.h"
+
+static int64_t lengthen_pause(int64_t last_ms)
+{
+    return backoff_after(last_ms, 1, DRIFT_REPEAT_MS - DRIFT_BACKOFF_MS) + DRIFT_BACKOFF_MS;
+}
 
 /* @live is NULL if the object was deleted. */
 static enum drift_action handle_drift(const struct drift_context *context, struct object *object,
@@ -24,9 +30,7 @@ static enum drift_action handle_drift(const struct drift_context *context, struc
     }
     object->drifted_ms = context->now_ms;
     object->state = OBJECT_DUE;
-    object->pause_ms = repeated ? 2 * object->pause_ms + DRIFT_BACKOFF_MS : 0;
-    if (object->pause_ms > DRIFT_REPEAT_MS)
-        object->pause_ms = DRIFT_REPEAT_MS;
+    object->pause_ms = repeated ? lengthen_pause(object->pause_ms) : 0;
     object->due_ms = context->now_ms + object->pause_ms;
     return repeated ? DRIFT_REVERT_LATER : DRIFT_REVERT;
 }
