@@ -65,13 +65,13 @@ static int format_paths(struct paths *paths, const char *state_dir, const char *
 /* ---- what a folder holds ---- */
 
 /* Does not update the access time, which would be a write to the card. */
-static DIR *open_directory(int parent, const char *name, int flags)
+static DIR *open_directory(const char *path)
 {
-    int fd = openat(parent, name, flags | O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOATIME);
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOATIME);
     DIR *dir;
 
     if (fd < 0 && errno == EPERM)
-        fd = openat(parent, name, flags | O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     dir = fd >= 0 ? fdopendir(fd) : NULL;
     if (fd >= 0 && dir == NULL)
         close(fd);
@@ -100,7 +100,7 @@ void os_folders_read(const char *state_dir, const char *instance, struct data_fo
 
     snprintf(found.instance, sizeof found.instance, "%.*s", DATA_INSTANCE_MAX - 1, instance);
     if (format_paths(&paths, state_dir, instance, NULL) == ERR_NONE) {
-        DIR *dir = open_directory(AT_FDCWD, paths.folder, 0);
+        DIR *dir = open_directory(paths.folder);
 
         found.exists = dir != NULL || errno == EACCES;
         found.has_files = dir == NULL && found.exists;
@@ -128,37 +128,41 @@ void os_folders_scan(const char *state_dir, const char *instance, struct data_fo
         folder->was_used = write_id(paths.id, folder->id, true, NULL) == ERR_NONE;
 }
 
-int os_folders_list(const char *state_dir, struct data_folder **list, size_t *count,
-                    struct err *err)
+static bool is_listed(const struct data_folder *list, size_t count, const char *instance)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(list[i].instance, instance) == 0)
+            return true;
+    return false;
+}
+
+void os_folders_list(const char *state_dir, struct data_folder **list, size_t *count)
 {
     char path[PATH_MAX];
-    int rc = os_path_format(path, err, "%s/instances", state_dir);
+    DIR *dir = os_path_format(path, NULL, "%s/instances", state_dir) == ERR_NONE
+                   ? open_directory(path)
+                   : NULL;
     const struct dirent *entry;
-    DIR *dir;
+    size_t found = 0;
 
-    *list = NULL;
-    *count = 0;
-    if (rc != ERR_NONE)
-        return rc;
-    dir = open_directory(AT_FDCWD, path, 0);
     if (dir == NULL)
-        return errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "list %s", path);
-    while (*count < FOLDERS_MAX && (entry = readdir(dir)) != NULL) {
+        return;
+    while (found < FOLDERS_MAX && (entry = readdir(dir)) != NULL) {
         struct data_folder *grown;
 
         if (!data_instance_valid(entry->d_name))
             continue;
+        found++;
+        if (is_listed(*list, *count, entry->d_name))
+            continue;
         grown = realloc(*list, (*count + 1) * sizeof *grown);
-        if (grown == NULL) {
-            rc = err_errno(err, ERR_NOMEM, ENOMEM, "list %s", path);
+        if (grown == NULL)
             break;
-        }
         *list = grown;
         grown[*count] = (struct data_folder){0};
         memcpy(grown[(*count)++].instance, entry->d_name, strlen(entry->d_name));
     }
     closedir(dir);
-    return rc;
 }
 
 /* ---- changing folders ---- */

@@ -21,10 +21,9 @@ void os_folders_read(const char *state_dir, const char *instance, struct data_fo
 /* As os_folders_read, and records in the identity that the folder has had files. */
 void os_folders_scan(const char *state_dir, const char *instance, struct data_folder *folder);
 
-/* Lists the instances that have a folder; only .instance is set. The caller frees *@list. Errors:
- * ERR_IO, ERR_NOMEM. */
-int os_folders_list(const char *state_dir, struct data_folder **list, size_t *count,
-                    struct err *err);
+/* Adds the instances that have a folder to the *@count in *@list (malloc, or NULL), unless they are
+ * there; only .instance is set. After a failure some are missing. */
+void os_folders_list(const char *state_dir, struct data_folder **list, size_t *count);
 
 /* Makes the folder if there is none, and gives it the identity @id, durably. Does nothing unless
  * its present id is @previous. Errors: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */

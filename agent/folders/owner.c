@@ -68,37 +68,13 @@ struct scan {
     size_t count;
 };
 
-static bool is_listed(const struct scan *scan, const char *instance)
-{
-    for (size_t i = 0; i < scan->count; i++)
-        if (strcmp(scan->list[i].instance, instance) == 0)
-            return true;
-    return false;
-}
-
-/* Adds the folders on the disk. After a failure the next scan tries again. */
-static void add_listed(struct scan *scan)
-{
-    struct data_folder *found, *grown;
-    size_t count;
-
-    (void)os_folders_list(state_dir(scan->folders), &found, &count, NULL);
-    grown = realloc(scan->list, (scan->count + count + 1) * sizeof *grown);
-    if (grown != NULL)
-        scan->list = grown;
-    for (size_t i = 0; grown != NULL && i < count; i++)
-        if (!is_listed(scan, found[i].instance))
-            scan->list[scan->count++] = found[i];
-    free(found);
-}
-
 static void run_scan(void *value, struct store *store)
 {
     struct scan *scan = value;
 
     (void)store;
-    if (scan->all)
-        add_listed(scan);
+    if (scan->all) /* after a failure the next scan tries again */
+        os_folders_list(state_dir(scan->folders), &scan->list, &scan->count);
     for (size_t i = 0; i < scan->count; i++)
         os_folders_scan(state_dir(scan->folders), scan->list[i].instance, &scan->list[i]);
 }
@@ -165,7 +141,7 @@ void folders_open(struct folders *folders)
     struct scan scan = {folders, .all = true};
 
     /* This one scan blocks the loop: no claim of a peer may be stored before it is complete. */
-    add_listed(&scan);
+    os_folders_list(state_dir(folders), &scan.list, &scan.count);
     for (size_t i = 0; i < scan.count; i++)
         os_folders_read(state_dir(folders), scan.list[i].instance, &scan.list[i]);
     on_scanned(&scan);
@@ -261,10 +237,7 @@ void folders_store_claims(struct folders *folders, const struct effect_claims *e
 
 static int check_instance(const struct folders *folders, const char *instance, struct err *err)
 {
-    char workload[NODE_NAME_MAX + 1];
-    uint32_t replica;
-
-    if (!data_instance_parse(instance, workload, &replica))
+    if (!data_instance_valid(instance))
         return err_set(err, ERR_INVALID, "\"%.80s\" is not the name of an instance", instance);
     if (folders->queue->node == NULL)
         return err_set(err, ERR_BUSY, "agentd is stopping, or is not in a cluster");
