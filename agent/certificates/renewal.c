@@ -106,12 +106,6 @@ static int64_t later(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
-static const struct entry *find_served(const struct renewal_view *view,
-                                       const struct desired_route *route, const char *host)
-{
-    return wanted_served(view->entries, view->desired, route, host, view->now);
-}
-
 /* A certificate is renewed after two thirds of its life. If the clock that recorded it was ahead,
  * its life counts from its first day, and it is replaced at once if that has not come. */
 static bool is_fresh(const struct renewal_view *view, const struct desired_route *route,
@@ -420,7 +414,8 @@ static const char *format_time(int64_t seconds, char text[RFC3339_TEXT])
 static void judge_host(const struct renewal_view *view, const struct desired_route *route,
                        const char *host, const char *failure, struct renewal_problems *problems)
 {
-    const struct entry *served = find_served(view, route, host);
+    const struct entry *served =
+        wanted_served(view->entries, view->desired, route, host, view->now);
     bool due = is_due(view, route, host);
     const char *why = due ? find_cause(view, route, host, failure) : NULL;
     const char *cause = why != NULL ? why : due ? "it is being issued" : "check the clocks";

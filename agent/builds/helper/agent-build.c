@@ -65,10 +65,8 @@ static bool parse_number(const char *text, uint64_t *number)
 
 static bool append(const char **list, size_t max, const char *item)
 {
-    size_t count = 0;
+    size_t count = text_list_count(list);
 
-    while (list[count] != NULL)
-        count++;
     if (count < max)
         list[count] = item;
     return count < max;

@@ -57,7 +57,7 @@ static bool read_record(const char *state_dir, const char *id, struct result_inf
     info->duration_ms = strtoll(at, &at, 10);
     info->finished = strtoll(at, &at, 10);
     snprintf(info->cause, sizeof info->cause, "%s", at + (*at == ' '));
-    if (strncmp(text, "ready ", strlen("ready ")) != 0)
+    if (!text_starts_with(text, "ready "))
         return true;
     info->ready = results_folder(state_dir, id, path) && access(path, F_OK) == 0;
     if (!info->ready) /* somebody has removed the folder */

@@ -73,12 +73,9 @@ static void finish_restore(struct restore *restore)
 /* Returns NULL without memory. The caller frees the array. */
 static const char **add_idle_priority(const char *const *args, bool is_idle)
 {
-    size_t count = 0, first = is_idle ? IDLE_WORDS : 0;
-    const char **words;
+    size_t count = text_list_count(args), first = is_idle ? IDLE_WORDS : 0;
+    const char **words = (const char **)calloc(first + count + 1, sizeof *words);
 
-    while (args[count] != NULL)
-        count++;
-    words = (const char **)calloc(first + count + 1, sizeof *words);
     for (size_t i = 0; words != NULL && i < first + count; i++)
         words[i] = i < first ? idle[i] : args[i - first];
     return words;
@@ -264,15 +261,13 @@ bool copier_take_event(struct copier *copier, const struct node_event *event)
 {
     struct effect_stop stop = {0};
     struct restore *restore;
-    const char *suffix;
 
     if (copier->instances == NULL || (event->type != NODE_FOUND && event->type != NODE_STARTED &&
                                       event->type != NODE_EXITED && event->type != NODE_NOTE))
         return false;
     stop.instance = event->instance.instance;
-    suffix = strrchr(stop.instance, '.');
-    if (suffix == NULL ||
-        (strcmp(suffix, RESTORE_SUFFIX) != 0 && strcmp(suffix, VERIFY_SUFFIX) != 0))
+    if (!text_ends_with(stop.instance, RESTORE_SUFFIX) &&
+        !text_ends_with(stop.instance, VERIFY_SUFFIX))
         return false;
     if (event->type == NODE_FOUND) /* an earlier agent started it; nobody waits for its result */
         uv_instances_stop(copier->instances, &stop);

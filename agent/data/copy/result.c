@@ -3,13 +3,12 @@
 #include <string.h>
 
 #include "agent/core/work/exit_reason.h"
+#include "proto/base/text.h"
 
 const char *copy_find_quote(const struct node_event_instance *event)
 {
-    size_t len = strlen(EXIT_REASON_QUOTED);
-
-    return event->reason != NULL && strncmp(event->reason, EXIT_REASON_QUOTED, len) == 0
-               ? event->reason + len
+    return event->reason != NULL && text_starts_with(event->reason, EXIT_REASON_QUOTED)
+               ? event->reason + strlen(EXIT_REASON_QUOTED)
                : NULL;
 }
 

@@ -154,15 +154,10 @@ static int run_transfer(const char *verb, const char *state_dir, const char *run
 
 static void lower_priority(bool is_idle)
 {
-    int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-
     (void)syscall(SYS_ioprio_set, 1, 0, is_idle ? IO_IDLE : IO_PRIORITY);
     if (is_idle)
         (void)setpriority(PRIO_PROCESS, 0, NICEST);
-    if (fd < 0)
-        return;
-    (void)os_write_all(fd, OOM_SCORE, strlen(OOM_SCORE));
-    close(fd);
+    (void)os_file_set(AT_FDCWD, "/proc/self/oom_score_adj", OOM_SCORE);
 }
 
 static int print_usage(void)

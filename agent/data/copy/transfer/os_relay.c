@@ -327,7 +327,6 @@ bool relay_peer_failed(const struct relay *relay)
 
 struct pump {
     struct relay_session *session;
-    int watched;
     size_t delivered; /* bytes of the current frame's data that rsync has taken */
     bool sent_end, got_end;
 };
@@ -417,14 +416,14 @@ static int pump_once(struct relay *r, struct pump *p, struct err *err)
         [PEER_OUT] = {r->out_size > 0 ? r->fd : -1, POLLOUT, 0},
         [LOCAL_IN] = {r->out_size == 0 && !p->sent_end ? p->session->from : -1, POLLIN, 0},
         [LOCAL_OUT] = {r->frame != NULL ? p->session->to : -1, POLLOUT, 0},
-        [WATCHED] = {p->watched, POLLIN, 0},
+        [WATCHED] = {p->session->watched, POLLIN, 0},
     };
     int rc = ERR_NONE;
 
     if (poll(fds, COUNT, TICK_MS) < 0 && errno != EINTR)
         return err_errno(err, ERR_IO, errno, "wait for rsync");
     if (fds[WATCHED].revents != 0 && !p->session->readable(p->session->context))
-        p->watched = -1;
+        p->session->watched = -1;
     if (fds[PEER_IN].revents != 0)
         rc = read_some(r, err);
     if (rc == ERR_NONE)
@@ -438,7 +437,7 @@ static int pump_once(struct relay *r, struct pump *p, struct err *err)
 
 int relay_run(struct relay *relay, struct relay_session *session, struct err *err)
 {
-    struct pump pump = {.session = session, .watched = session->watched};
+    struct pump pump = {.session = session};
     int rc = deliver_input(relay, &pump, err);
 
     relay->ticked = os_clock_now();

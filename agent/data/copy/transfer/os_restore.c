@@ -58,13 +58,9 @@ static int stop_at_file(void *context, const struct tree_entry *entry, struct er
 /* The command may have replaced its HOME by a link, or left it empty by mistake. */
 static int check_home(const struct paths *p, int code, struct err *err)
 {
-    int home = open(p->home, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    bool has_files = home >= 0 && os_folder_walk(home, 0, stop_at_file, NULL, NULL) == ERR_EXISTS;
-
-    if (home >= 0)
-        close(home);
-    return has_files ? ERR_NONE
-                     : err_set(err, code, "backup.restore has written no file below its HOME");
+    if (os_folder_walk_path(p->home, 0, stop_at_file, NULL, NULL) == ERR_EXISTS)
+        return ERR_NONE;
+    return err_set(err, code, "backup.restore has written no file below its HOME");
 }
 
 static int stage_home(const struct paths *p, struct err *err)
