@@ -60,20 +60,14 @@ const struct listing_entry *listing_newer_folder(const struct listing_item *item
 
 /* ---- the nodes' answers ---- */
 
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text != NULL ? text : "";
-}
-
 /* Keeps @array sorted by the string @key; @order is 1 for ascending and -1 for descending. */
 static void insert_sorted(json_t *array, json_t *value, const char *key, int order)
 {
     size_t at = json_array_size(array);
 
     for (; at > 0; at--) {
-        int compared = strcmp(text_of(json_array_get(array, at - 1), key), text_of(value, key));
+        int compared =
+            strcmp(listing_text(json_array_get(array, at - 1), key), listing_text(value, key));
         if (order * compared <= 0)
             break;
     }
@@ -147,12 +141,12 @@ static void add_answer(json_t *items, const char *node, const json_t *answer)
         entry.node = node;
         entry.id = entry.kind == LISTING_FOLDER ? id : entry.id;
         listing_write_entry(&entry);
-        add_entry(items, &entry, text_of(answer, "nodeId"));
+        add_entry(items, &entry, listing_text(answer, "nodeId"));
         json_decref(entry.json);
     }
     json_array_foreach(json_object_get(answer, "operations"), i, value)
     {
-        struct listing_item item = listing_read_item(find_item(items, text_of(value, "name")));
+        struct listing_item item = listing_read_item(find_item(items, listing_text(value, "name")));
 
         item.operation = value;
         store(&item);
@@ -367,7 +361,8 @@ json_t *listing_make(const json_t *expected, const json_t *answers, bool all)
 
     json_array_foreach(expected, i, value)
     {
-        json_object_update_new(find_item(by_name, text_of(value, "name")), json_deep_copy(value));
+        json_object_update_new(find_item(by_name, listing_text(value, "name")),
+                               json_deep_copy(value));
     }
     json_array_foreach(answers, i, value)
     {
@@ -375,7 +370,7 @@ json_t *listing_make(const json_t *expected, const json_t *answers, bool all)
             json_array_append(json_object_get(list, "problems"), value);
         else
             json_array_append(json_object_get(list, "nodes"), json_object_get(value, "node"));
-        add_answer(by_name, text_of(value, "node"), json_object_get(value, "answer"));
+        add_answer(by_name, listing_text(value, "node"), json_object_get(value, "answer"));
     }
     json_object_foreach(by_name, name, value)
     {

@@ -117,6 +117,9 @@ struct listing {
 
 /* ---- listing_json.c ---- */
 
+const char *listing_text(const json_t *json, const char *name); /* the member, or "" */
+bool listing_has_name(const json_t *names, const char *name);   /* @name may be NULL */
+
 /* Reads the list @json, which may be NULL, and keeps a reference to it. False: there is no memory,
  * and @list is empty. */
 bool listing_read(json_t *json, struct listing *list);

@@ -18,9 +18,20 @@ static const char *get_optional(const json_t *json, const char *name)
     return json_string_value(json_object_get(json, name));
 }
 
-static const char *get_text(const json_t *json, const char *name)
+const char *listing_text(const json_t *json, const char *name)
 {
     return get_optional(json, name) != NULL ? get_optional(json, name) : "";
+}
+
+bool listing_has_name(const json_t *names, const char *name)
+{
+    for (size_t i = 0; name != NULL && i < json_array_size(names); i++) {
+        const char *own = json_string_value(json_array_get(names, i));
+
+        if (own != NULL && strcmp(own, name) == 0)
+            return true;
+    }
+    return false;
 }
 
 static bool get_flag(const json_t *json, const char *name)
@@ -31,7 +42,7 @@ static bool get_flag(const json_t *json, const char *name)
 static unsigned get_choice(const json_t *json, const char *name, const char *const *choices)
 {
     for (unsigned i = 0; choices[i] != NULL; i++)
-        if (strcmp(get_text(json, name), choices[i]) == 0)
+        if (strcmp(listing_text(json, name), choices[i]) == 0)
             return i;
     return 0;
 }
@@ -50,22 +61,22 @@ struct listing_entry listing_read_entry(json_t *json)
     struct listing_entry entry = {
         .json = json,
         .kind = get_choice(json, "kind", listing_kind_names),
-        .kind_name = get_text(json, "kind"),
-        .name = get_text(json, "name"),
-        .id = get_text(json, "id"),
-        .node = get_text(json, "node"),
-        .path = get_text(json, "path"),
-        .time = get_text(json, "time"),
-        .folder = get_text(json, "folder"),
-        .from = get_text(json, "from"),
+        .kind_name = listing_text(json, "kind"),
+        .name = listing_text(json, "name"),
+        .id = listing_text(json, "id"),
+        .node = listing_text(json, "node"),
+        .path = listing_text(json, "path"),
+        .time = listing_text(json, "time"),
+        .folder = listing_text(json, "folder"),
+        .from = listing_text(json, "from"),
         .size = get_size(json, "bytes"),
         .damaged = get_flag(json, "damaged"),
         .empty = get_flag(json, "empty"),
         .emptied = get_flag(json, "emptied"),
         .needed = get_flag(json, "needed"),
-        .problem = get_text(json, "problem"),
-        .verification = {get_text(verification, "time"), get_text(verification, "copy"),
-                         get_text(verification, "problem")},
+        .problem = listing_text(json, "problem"),
+        .verification = {listing_text(verification, "time"), listing_text(verification, "copy"),
+                         listing_text(verification, "problem")},
         .file = json_object_get(json, "file"),
     };
 
@@ -85,17 +96,18 @@ struct listing_item listing_read_item(json_t *json)
         .state = get_choice(json, "state", listing_state_names),
         .data = get_choice(json, "data", listing_data_names),
         .backup = get_choice(json, "backup", backup_names),
-        .kind_name = get_text(json, "kind"),
-        .name = get_text(json, "name"),
-        .workload = get_text(json, "workload"),
-        .node = get_text(json, "node"),
-        .folder = get_text(json, "folder"),
-        .reason = get_text(json, "reason"),
-        .note = get_text(json, "note"),
+        .kind_name = listing_text(json, "kind"),
+        .name = listing_text(json, "name"),
+        .workload = listing_text(json, "workload"),
+        .node = listing_text(json, "node"),
+        .folder = listing_text(json, "folder"),
+        .reason = listing_text(json, "reason"),
+        .note = listing_text(json, "note"),
         .size = get_size(json, "bytes"),
         .standby_size = get_size(json, "standbyBytes"),
         .claim = {claim != NULL, get_flag(claim, "renamed"), get_flag(claim, "unpinned"),
-                  get_text(claim, "nodeId"), json_integer_value(json_object_get(claim, "epoch"))},
+                  listing_text(claim, "nodeId"),
+                  json_integer_value(json_object_get(claim, "epoch"))},
         .nodes = json_object_get(json, "nodes"),
         .off = get_flag(json, "off"),
         .empty = get_flag(json, "empty"),
@@ -113,8 +125,8 @@ struct listing_item listing_read_item(json_t *json)
         .verification_problem = get_optional(json, "verificationProblem"),
         .operation = operation,
         .copy_count = json_array_size(json_object_get(json, "copies")),
-        .operation_type = get_text(operation, "type"),
-        .operation_node = get_text(operation, "node"),
+        .operation_type = listing_text(operation, "type"),
+        .operation_node = listing_text(operation, "node"),
     };
 }
 
@@ -270,7 +282,7 @@ void listing_write_note(struct listing_item *item, json_t *note)
     json_object_del(item->json, "reason");
     json_object_set_new(item->json, "note", note);
     item->reason = "";
-    item->note = get_text(item->json, "note");
+    item->note = listing_text(item->json, "note");
 }
 
 void listing_write_entry(const struct listing_entry *entry)

@@ -45,9 +45,9 @@ static struct data_hold *find_by_name(const struct data_machine *machine, const 
 static struct data_hold *find_own(const struct data_machine *machine, const json_t *request,
                                   struct err *err)
 {
-    struct data_hold *hold = find_by_name(machine, data_text(request, "name"));
+    struct data_hold *hold = find_by_name(machine, listing_text(request, "name"));
 
-    if (hold != NULL && strcmp(hold->id, data_text(request, "id")) == 0)
+    if (hold != NULL && strcmp(hold->id, listing_text(request, "id")) == 0)
         return hold;
     err_set(err, ERR_CONFLICT,
             "the instance was started again, because the agent was restarted or heard nothing of "
@@ -59,7 +59,7 @@ static struct data_hold *find_own(const struct data_machine *machine, const json
 static struct data_hold *add_hold(struct data_machine *machine, const json_t *request,
                                   struct err *err)
 {
-    const char *name = data_text(request, "name");
+    const char *name = listing_text(request, "name");
     uint32_t epoch = data_epoch(machine->node, name);
     struct data_hold *hold;
 
@@ -76,7 +76,7 @@ static struct data_hold *add_hold(struct data_machine *machine, const json_t *re
         return NULL;
     *hold = (struct data_hold){.next = machine->holds, .machine = machine, .epoch = epoch};
     snprintf(hold->name, sizeof hold->name, "%s", name);
-    snprintf(hold->id, sizeof hold->id, "%s", data_text(request, "id"));
+    snprintf(hold->id, sizeof hold->id, "%s", listing_text(request, "id"));
     machine->holds = hold;
     data_set_held(machine, name, true);
     data_wake(machine, DATA_TICK_MS);
@@ -166,12 +166,12 @@ static void on_assigned(void *context, int rc, const struct err *err)
 
 json_t *data_verb_switch(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    const struct data_claim *claim = data_kept_claim(machine->node, data_text(request, "name"));
+    const struct data_claim *claim = data_kept_claim(machine->node, listing_text(request, "name"));
     struct data_hold *hold = find_own(machine, request, err);
     node_id node, folder;
 
-    if (node_id_parse(data_text(request, "nodeId"), &node) != ERR_NONE || node_id_none(node) ||
-        node_id_parse(data_text(request, "folder"), &folder) != ERR_NONE) {
+    if (node_id_parse(listing_text(request, "nodeId"), &node) != ERR_NONE || node_id_none(node) ||
+        node_id_parse(listing_text(request, "folder"), &folder) != ERR_NONE) {
         err_set(err, ERR_INVALID, "expected the ids of a node and a folder");
         return NULL;
     }
@@ -207,7 +207,7 @@ static void on_finished(void *context, int rc, const struct err *err)
 
 json_t *data_verb_confirm(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    const char *name = data_text(request, "name");
+    const char *name = listing_text(request, "name");
 
     if (find_by_name(machine, name) == NULL &&
         data_epoch(machine->node, name) <= json_integer_value(json_object_get(request, "epoch")))
@@ -219,7 +219,7 @@ json_t *data_verb_confirm(struct data_machine *machine, const json_t *request, s
 
 json_t *data_verb_forget(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    const char *name = data_text(request, "name");
+    const char *name = listing_text(request, "name");
     const struct data_claim *claim = node_claim(machine->node, name);
 
     if (data_owning_workload(machine->node, name) != NULL) {
@@ -235,7 +235,7 @@ json_t *data_verb_forget(struct data_machine *machine, const json_t *request, st
 
 json_t *data_verb_retire(struct data_machine *machine, const json_t *request, struct err *err)
 {
-    const char *name = data_text(request, "name");
+    const char *name = listing_text(request, "name");
     const struct data_claim *claim = data_kept_claim(machine->node, name);
     bool claimed_here = claim != NULL && node_id_equal(claim->node, machine->id);
 

@@ -2,6 +2,7 @@
 #ifndef COVEY_DATA_MACHINE_INSIDE_H
 #define COVEY_DATA_MACHINE_INSIDE_H
 
+#include "agent/data/listing.h"
 #include "agent/data/machine/machine.h"
 #include "agent/data/machine/operation.h"
 
@@ -50,13 +51,12 @@ void data_report(const struct data_machine *machine, enum effect_severity severi
  * runs again wherever its claim says. */
 void data_set_held(const struct data_machine *machine, const char *instance, bool on);
 
-/* requests.c */
-const char *data_text(const json_t *object, const char *name); /* "" if it is missing */
-
 /* steps.c */
 void data_job_run(struct data_job *job);  /* begins the current step */
 void data_job_tick(struct data_job *job); /* at least every DATA_TICK_MS */
 int data_job_cancel(struct data_job *job, struct err *err);
+/* The instance whose folder is the source, or NULL if that is a copy or was set aside. */
+const char *data_job_source(const struct data_job *job);
 
 /* holds.c */
 typedef json_t *data_verb(struct data_machine *machine, const json_t *request, struct err *err);

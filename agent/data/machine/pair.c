@@ -13,7 +13,7 @@ static json_t *submit_request(struct data_machine *machine, const json_t *reques
 {
     struct node_event event = {.type = NODE_PAIR, .pair.type = type};
     struct status *status = data_status(machine);
-    const char *name = data_text(request, "name");
+    const char *name = listing_text(request, "name");
     struct value_pair own = node_pair_copy(machine->node, name);
     const struct status_pair *pair = NULL;
     int rc = ERR_NONE;

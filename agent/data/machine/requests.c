@@ -4,15 +4,7 @@
 #include <string.h>
 
 #include "agent/core/data/lineage.h"
-#include "agent/data/listing.h"
 #include "agent/data/machine/inside.h"
-
-const char *data_text(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text != NULL ? text : "";
-}
 
 static bool is_running(const struct data_job *job)
 {
@@ -96,7 +88,7 @@ static struct data_job *find_job(struct data_machine *machine, const json_t *req
                                  struct err *err)
 {
     for (struct data_job *job = machine->jobs; job != NULL; job = job->next)
-        if (strcmp(job->id, data_text(request, "id")) == 0)
+        if (strcmp(job->id, listing_text(request, "id")) == 0)
             return job;
     err_set(err, ERR_NOTFOUND, "the agent of %s was restarted", machine->name);
     return NULL;
@@ -124,24 +116,24 @@ static json_t *verb_cancel(struct data_machine *machine, const json_t *request, 
 static int read_type(const json_t *request, struct data_job *job, struct err *err)
 {
     for (enum operation_type type = 0; type < OPERATION_TYPES; type++)
-        if (strcmp(data_text(request, "type"), operation_type_name(type)) == 0) {
+        if (strcmp(listing_text(request, "type"), operation_type_name(type)) == 0) {
             job->operation = operation_begin(type);
             return ERR_NONE;
         }
     return err_set(err, ERR_INVALID, "there is no data operation \"%.32s\"",
-                   data_text(request, "type"));
+                   listing_text(request, "type"));
 }
 
 static int read_source(const json_t *request, struct data_job *job, struct err *err)
 {
-    snprintf(job->source, sizeof job->source, "%s", data_text(request, "source"));
+    snprintf(job->source, sizeof job->source, "%s", listing_text(request, "source"));
     if (!copy_source_shared(job->source))
         return err_set(err, ERR_INVALID, "\"%.100s\" is neither a data folder nor a copy",
                        job->source);
     job->source_node = job->machine->id;
     if (job->operation.type == OPERATION_REMOVE)
         return ERR_NONE;
-    snprintf(job->source_name, sizeof job->source_name, "%s", data_text(request, "sourceNode"));
+    snprintf(job->source_name, sizeof job->source_name, "%s", listing_text(request, "sourceNode"));
     return data_find_node(job->machine, job->source_name, &job->source_node, err);
 }
 
@@ -175,11 +167,9 @@ static int read_move(struct data_job *job, const struct data_claim *claim, struc
 /* The new folder's identity records whose folder it was, so that a rollback can hand it back. */
 static void note_takeover(struct data_job *job)
 {
-    static const char prefix[] = "instances/";
-    const char *from = job->source + strlen(prefix);
+    const char *from = data_job_source(job);
 
-    job->takes_over = strncmp(job->source, prefix, strlen(prefix)) == 0 &&
-                      strcmp(from, job->name) != 0 &&
+    job->takes_over = from != NULL && strcmp(from, job->name) != 0 &&
                       data_owning_workload(job->machine->node, from) == NULL;
     if (job->takes_over)
         job->folder = lineage_mark(job->folder, from);
@@ -222,7 +212,7 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
         return read_move(job, claim, err);
     if (job->operation.type == OPERATION_NEW)
         return ERR_NONE;
-    if (node_id_parse(data_text(request, "folder"), &folder) == ERR_NONE && folder.v != 0)
+    if (node_id_parse(listing_text(request, "folder"), &folder) == ERR_NONE && folder.v != 0)
         job->folder = folder.v;
     if (read_source(request, job, err) != ERR_NONE)
         return err->code;
@@ -232,7 +222,7 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
 
 static int read_request(const json_t *request, struct data_job *job, struct err *err)
 {
-    const char *name = data_text(request, "name");
+    const char *name = listing_text(request, "name");
     const struct data_machine *machine = job->machine;
 
     if (read_type(request, job, err) != ERR_NONE)
@@ -252,7 +242,7 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
     case OPERATION_VERIFY:
         return ERR_NONE;
     case OPERATION_EXPORT:
-        if (snprintf(job->only, sizeof job->only, "%s", data_text(request, "only")) >=
+        if (snprintf(job->only, sizeof job->only, "%s", listing_text(request, "only")) >=
             (int)sizeof job->only)
             return err_set(err, ERR_INVALID, "the path is too long");
         return read_source(request, job, err);
@@ -333,7 +323,7 @@ json_t *data_machine_answer(struct data_machine *machine, const json_t *request,
     }
     err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++)
-        if (strcmp(verbs[i].name, data_text(request, "verb")) == 0)
+        if (strcmp(verbs[i].name, listing_text(request, "verb")) == 0)
             return verbs[i].answer(machine, request, err);
     err_set(err, ERR_INVALID, "this agent does not know that data request");
     return NULL;

@@ -13,8 +13,7 @@
 #define OFFER_MS 30000        /* an export is removed when agentctl has not asked for so long */
 #define SWITCH_FAILURES_MAX 3 /* requests without an answer; repeating one is safe */
 
-/* The instance whose folder is the source, or NULL if that is a copy or was set aside. */
-static const char *source_instance(const struct data_job *job)
+const char *data_job_source(const struct data_job *job)
 {
     static const char prefix[] = "instances/";
 
@@ -94,7 +93,7 @@ static int start_discard(struct data_job *job, const char *path, struct err *err
 static int start_delete(struct data_job *job, struct err *err)
 {
     const struct data_machine *machine = job->machine;
-    const char *instance = source_instance(job);
+    const char *instance = data_job_source(job);
     const struct data_claim *claim =
         instance != NULL ? data_kept_claim(machine->node, instance) : NULL;
 
@@ -113,8 +112,8 @@ static int start_install(struct data_job *job, struct err *err)
     assert(job->operation.stopped && job->held);
     if (data_epoch(machine->node, job->name) != job->epoch)
         return err_set(err, ERR_CONFLICT, "another operation has changed its folder meanwhile");
-    if (job->takes_over && data_owning_workload(machine->node, source_instance(job)) != NULL)
-        return err_set(err, ERR_CONFLICT, "%s is in the repository again", source_instance(job));
+    if (job->takes_over && data_owning_workload(machine->node, data_job_source(job)) != NULL)
+        return err_set(err, ERR_CONFLICT, "%s is in the repository again", data_job_source(job));
     return machine->io->install(machine->context, job->name,
                                 job->operation.type == OPERATION_NEW ? NULL : job->staged,
                                 job->folder, finish_step, job, err);
@@ -152,7 +151,7 @@ static int start_copy(struct data_job *job, struct err *err)
     /* The first pass of a move need not be consistent, but files may vanish during it. */
     struct copy_request request = {
         .kind = COPY_STAGED,
-        .live = job->operation.step == OPERATION_COPY && source_instance(job) != NULL &&
+        .live = job->operation.step == OPERATION_COPY && data_job_source(job) != NULL &&
                 (job->operation.type == OPERATION_MOVE || job->operation.type == OPERATION_EXPORT),
         .max_rate = workload != NULL ? workload->backup.max_rate : 0};
 
@@ -276,7 +275,7 @@ static void ask_for_step(struct data_job *job)
     job->asking = true;
     job->renewed_ms = data_now(job->machine).ms;
     if (step == OPERATION_RETIRE)
-        send_request(job, job->source_node, "retire", source_instance(job), on_answer);
+        send_request(job, job->source_node, "retire", data_job_source(job), on_answer);
     else
         send_request(job, job->owner,
                      step == OPERATION_STOP     ? "hold"
@@ -306,7 +305,7 @@ static void on_confirmed(void *context, int code, uint8_t *data, size_t size, co
 static void start_confirm(struct data_job *job)
 {
     const struct node *node = job->machine->node;
-    const char *instance = source_instance(job);
+    const char *instance = data_job_source(job);
     const struct data_claim *claim = instance != NULL ? data_kept_claim(node, instance) : NULL;
 
     if (claim == NULL || node_folder(node, instance).id != claim->folder ||
@@ -322,7 +321,7 @@ static void start_confirm(struct data_job *job)
 /* Whether the source is a folder that would otherwise stay where an instance could start on it. */
 static bool needs_retiring(const struct data_job *job)
 {
-    const char *instance = source_instance(job);
+    const char *instance = data_job_source(job);
 
     if (job->operation.type == OPERATION_REMOVE) /* its node then drops the folder's identity */
         return instance != NULL;
@@ -359,12 +358,9 @@ static int begin_step(struct data_job *job, struct err *err)
     case OPERATION_OFFER:
         job->polled_ms = data_now(job->machine).ms;
         return ERR_NONE;
-    case OPERATION_RETIRE:
-        if (!needs_retiring(job))
-            return err_set(err, ERR_NOTFOUND, "there is no folder to retire");
-        ask_for_step(job);
-        return ERR_NONE;
     default:
+        if (job->operation.step == OPERATION_RETIRE && !needs_retiring(job))
+            return err_set(err, ERR_NOTFOUND, "there is no folder to retire");
         ask_for_step(job);
         return ERR_NONE;
     }

@@ -247,15 +247,10 @@ static int make_staging(const struct staging *staging, int *lock, struct err *er
     return child_call(clear, "", REMOVE_MS, err);
 }
 
-struct archive {
-    const struct context *context;
-    const char *from;
-};
-
-static int unpack_archive(void *archive, const char *folder, struct err *err)
+int data_unpack_archive(void *argument, const char *folder, struct err *err)
 {
-    const struct context *context = ((struct archive *)archive)->context;
-    const char *from = ((struct archive *)archive)->from;
+    const struct context *context = argument;
+    const char *from = option_value(context, "--from");
     const char *const argv[] = {
         "tar", "-xzf", "-", "--numeric-owner", "--xattrs", "--xattrs-include=user.*",
         "-C",  folder, NULL};
@@ -294,16 +289,9 @@ static int check_unpacked(const struct staging *staging, const char *from, bool 
     return rc;
 }
 
-int data_import(const struct context *context, const struct listing_item *item, const char *from,
+int data_import(const struct context *context, const struct listing_item *item,
+                data_unpacker *unpack, void *unpack_context, const char *from,
                 struct listing_entry *copy, struct err *err)
-{
-    return data_import_with(context, item, unpack_archive, &(struct archive){context, from}, from,
-                            copy, err);
-}
-
-int data_import_with(const struct context *context, const struct listing_item *item,
-                     data_unpacker *unpack, void *unpack_context, const char *from,
-                     struct listing_entry *copy, struct err *err)
 {
     const char *name = item->name;
     json_t *operation = NULL;

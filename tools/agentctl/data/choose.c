@@ -221,23 +221,12 @@ bool choose_is_default(const struct listing_item *item, const struct listing_ent
     return true;
 }
 
-static bool has_name(const json_t *names, const char *name)
-{
-    for (size_t i = 0; name != NULL && i < json_array_size(names); i++) {
-        const char *own = json_string_value(json_array_get(names, i));
-
-        if (own != NULL && strcmp(own, name) == 0)
-            return true;
-    }
-    return false;
-}
-
 bool item_is_unsettled(const struct listing *list, const struct listing_item *item)
 {
     if (item == NULL || !item->claim.exists || item->workload[0] == '\0')
         return item != NULL && item->claim.renamed;
-    if (has_name(list->nodes, item->node))
-        return !has_name(item->nodes, item->node);
+    if (listing_has_name(list->nodes, item->node))
+        return !listing_has_name(item->nodes, item->node);
     return json_array_size(item->nodes) == 0;
 }
 
@@ -248,7 +237,7 @@ const char *choose_node(const struct listing_item *item, const char *wanted, con
     const char *name = item->name;
     const char *own = item->node;
 
-    if (wanted != NULL && !has_name(item->nodes, wanted)) {
+    if (wanted != NULL && !listing_has_name(item->nodes, wanted)) {
         err_set(err, ERR_CONFLICT,
                 "%s cannot run on %s. The node must be a live member that matches its nodeSelector "
                 "and can decrypt its secrets: see agentctl members",
@@ -257,9 +246,9 @@ const char *choose_node(const struct listing_item *item, const char *wanted, con
     }
     if (wanted != NULL)
         return wanted;
-    if (has_name(item->nodes, own))
+    if (listing_has_name(item->nodes, own))
         return own;
-    if (has_name(item->nodes, preferred))
+    if (listing_has_name(item->nodes, preferred))
         return preferred;
     if (any == NULL)
         err_set(err, ERR_CONFLICT,

@@ -34,11 +34,10 @@ static int require_kept(const struct call *call, struct err *err)
 }
 
 /* The epoch makes the agent refuse the request if the claim has changed since the list was made. */
-static json_t *make_request(const struct call *call, const char *type, const char *node)
+static json_t *make_request(const struct listing_item *item, const char *type, const char *node)
 {
-    return json_pack("{s:s, s:s, s:s, s:o*}", "type", type, "name", call->name, "node", node,
-                     "epoch",
-                     call->item->claim.exists ? json_integer(call->item->claim.epoch) : NULL);
+    return json_pack("{s:s, s:s, s:s, s:o*}", "type", type, "name", item->name, "node", node,
+                     "epoch", item->claim.exists ? json_integer(item->claim.epoch) : NULL);
 }
 
 /* Performs @request, waits for the instance, and prints "NAME @outcome". */
@@ -87,19 +86,19 @@ static int run_move(const struct call *call, struct err *err)
     }
     if (choose_node(call->item, call->argument, NULL, err) == NULL)
         return err->code;
-    return install(call, make_request(call, "move", call->argument), "was moved", err);
+    return install(call, make_request(call->item, "move", call->argument), "was moved", err);
 }
 
-static json_t *make_restore_request(const struct call *call, const struct listing_entry *source,
-                                    const char *node)
+static json_t *make_restore_request(const struct listing_item *item,
+                                    const struct listing_entry *source, const char *node)
 {
     json_t *request =
-        make_request(call, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
+        make_request(item, source->kind == LISTING_DUMP ? "restore-dump" : "restore", node);
 
     json_object_set_new(request, "sourceNode", json_string(source->node));
     json_object_set_new(request, "source", json_string(source->path));
     /* The folder keeps its identity, and with it its copies. Another instance's gets a new one. */
-    if (strcmp(source->name, call->name) == 0)
+    if (strcmp(source->name, item->name) == 0)
         json_object_set_new(request, "folder", json_string(source->folder));
     return request;
 }
@@ -107,11 +106,10 @@ static json_t *make_restore_request(const struct call *call, const struct listin
 int data_install(const struct context *context, const struct listing_item *item,
                  const struct listing_entry *source, const char *node, struct err *err)
 {
-    const struct call call = {.context = context, .item = item, .name = item->name};
     json_t *operation;
     int rc = data_perform(context,
-                          source != NULL ? make_restore_request(&call, source, node)
-                                         : make_request(&call, "new", node),
+                          source != NULL ? make_restore_request(item, source, node)
+                                         : make_request(item, "new", node),
                           &operation, err);
 
     json_decref(operation);
@@ -132,7 +130,7 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
     else
         snprintf(outcome, sizeof outcome, "was restored from %s (%s old)", source->id,
                  age_of(source->time, text, sizeof text));
-    return install(call, make_restore_request(call, source, node), outcome, err);
+    return install(call, make_restore_request(call->item, source, node), outcome, err);
 }
 
 static int run_restore(const struct call *call, struct err *err)
@@ -154,7 +152,8 @@ static int run_restore(const struct call *call, struct err *err)
         data_warn_failed(source);
         return restore_from(call, source, err);
     }
-    rc = data_import(call->context, call->item, from, &imported, err);
+    rc = data_import(call->context, call->item, data_unpack_archive, (void *)call->context, from,
+                     &imported, err);
     if (rc == ERR_NONE)
         rc = restore_from(call, &imported, err);
     json_decref(imported.json);
@@ -170,7 +169,7 @@ static int run_new(const struct call *call, struct err *err)
 
     if (node == NULL)
         return err->code;
-    return install(call, make_request(call, "new", node), "has a new, empty folder", err);
+    return install(call, make_request(call->item, "new", node), "has a new, empty folder", err);
 }
 
 /* ---- the other verbs ---- */
@@ -178,10 +177,9 @@ static int run_new(const struct call *call, struct err *err)
 int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
                  struct err *err)
 {
-    const struct call call = {.context = context, .item = item, .name = item->name};
     const char *node = item->dump_node != NULL ? item->dump_node : item->node;
 
-    return data_perform(context, make_request(&call, "backup", node), operation, err);
+    return data_perform(context, make_request(item, "backup", node), operation, err);
 }
 
 static int run_backup(const struct call *call, struct err *err)
@@ -217,7 +215,8 @@ static int run_verify(const struct call *call, struct err *err)
         return err_set(err, ERR_NOTFOUND,
                        "no reachable Pi has a copy of %s. To make one: agentctl data backup %s",
                        call->name, call->name);
-    rc = data_perform(call->context, make_request(call, "verify", copy->node), &operation, err);
+    rc = data_perform(call->context, make_request(call->item, "verify", copy->node), &operation,
+                      err);
     if (rc == ERR_NONE && call->context->json)
         print_json(call->context, operation);
     else if (rc == ERR_NONE && !call->context->quiet)
@@ -232,14 +231,13 @@ static int run_export(const struct call *call, struct err *err)
 {
     const char *to = option_value(call->context, "--to");
     bool live = call->argument == NULL && call->item->state == LISTING_IN_USE &&
-                call->item->backup != LISTING_BACKUP_DUMP &&
+                !storage_is_name(call->name) && call->item->backup != LISTING_BACKUP_DUMP &&
                 call->item->backup != LISTING_BACKUP_STOP;
     char path[DATA_PATH_MAX];
     const struct listing_entry folder = data_own_folder(call->item, path);
     const struct listing_entry *source = &folder, *newest = listing_newest_copy(call->item, NULL);
     char text[24];
 
-    live = live && !storage_is_name(call->name);
     if (storage_is_name(call->name))
         source = data_k3s_copy(call->item, call->argument, err);
     else if (!live && call->argument == NULL && call->item->state == LISTING_ORPHANED)
@@ -258,7 +256,7 @@ static int run_export(const struct call *call, struct err *err)
 static int remove_entry(const struct call *call, const char *node, const char *path,
                         struct err *err)
 {
-    json_t *request = make_request(call, "remove", node);
+    json_t *request = make_request(call->item, "remove", node);
     json_t *operation;
     int rc;
 
@@ -368,18 +366,21 @@ static const struct verb {
     {"cancel", "one workload", 1, 1, run_cancel},
 };
 
-/* Fetches the list. A restore usually follows a join or a push at once, so it waits for those. */
-static int fetch_list(const struct context *context, const struct verb *verb, const char *name,
-                      struct listing *list, struct err *err)
+int data_fetch_settled(const struct context *context, const char *name, struct listing *list,
+                       struct err *err)
 {
     int64_t end_ms = os_clock_now().ms + DATA_SETTLE_MS;
-    bool waits = verb->run == run_restore || verb->run == run_new;
-    int rc;
 
-    while ((rc = client_get_data(context, "/v1/data?all=1", list, err)) == 0 && waits &&
-           item_is_unsettled(list, choose_item(list, name, err)) && os_clock_now().ms < end_ms)
+    for (;;) {
+        int rc = client_get_data(context, "/v1/data?all=1", list, err);
+        bool waits = name != NULL && item_is_unsettled(list, choose_item(list, name, NULL));
+
+        for (size_t i = 0; name == NULL && i < list->count; i++)
+            waits = waits || item_is_unsettled(list, &list->items[i]);
+        if (!waits || os_clock_now().ms >= end_ms)
+            return rc;
         sleep(1);
-    return rc;
+    }
 }
 
 /* A backup and a verification cannot be cancelled. */
@@ -398,7 +399,9 @@ static int run_verb(const struct context *context, const struct verb *verb, char
     struct call call = {.context = context, .argument = argv[1]};
     struct listing list = {0};
     struct err err;
-    int rc = fetch_list(context, verb, argv[0], &list, &err);
+    int rc = verb->run == run_restore || verb->run == run_new
+                 ? data_fetch_settled(context, argv[0], &list, &err)
+                 : client_get_data(context, "/v1/data?all=1", &list, &err);
 
     call.list = &list;
     if (rc == ERR_NONE && storage_is_name(argv[0]) && verb->run != run_export &&

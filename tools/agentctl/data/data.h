@@ -29,6 +29,11 @@ void data_warn_downtime(const struct context *context);
 
 /* ---- cmd_data.c ---- */
 
+/* Fetches the whole list. A restore usually follows a join or a push at once, so this waits until
+ * the item @name, or with NULL every item, is settled. */
+int data_fetch_settled(const struct context *context, const char *name, struct listing *list,
+                       struct err *err);
+
 /* Makes a copy or a dump of @item now. *@operation is as in data_perform. */
 int data_back_up(const struct context *context, const struct listing_item *item, json_t **operation,
                  struct err *err);
@@ -104,15 +109,14 @@ int data_export_folder(const struct context *context, const struct listing_item 
 int data_export(const struct context *context, const struct listing_item *item,
                 const struct listing_entry *source, const char *to, struct err *err);
 
-/* Stores the export in the file @from ("-": standard input) as a copy of @item on this node.
- * @copy describes it as the list would; the caller frees its .json. */
-int data_import(const struct context *context, const struct listing_item *item, const char *from,
-                struct listing_entry *copy, struct err *err);
-
-/* The same for an export that @unpack writes into the empty @folder. Messages call it @from. */
+/* Writes an export into the empty @folder. */
 typedef int data_unpacker(void *context, const char *folder, struct err *err);
-int data_import_with(const struct context *context, const struct listing_item *item,
-                     data_unpacker *unpack, void *unpack_context, const char *from,
-                     struct listing_entry *copy, struct err *err);
+data_unpacker data_unpack_archive; /* takes a struct context, whose --from may be "-" */
+
+/* Stores the export that @unpack writes as a copy of @item on this node. Messages call it @from.
+ * @copy describes it as the list would; the caller frees its .json. */
+int data_import(const struct context *context, const struct listing_item *item,
+                data_unpacker *unpack, void *unpack_context, const char *from,
+                struct listing_entry *copy, struct err *err);
 
 #endif

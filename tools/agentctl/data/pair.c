@@ -48,16 +48,11 @@ void data_print_pairs(const struct context *context, const json_t *pairs)
 /* Returns the status of the pair @name, which the caller frees; or NULL and @err. */
 static json_t *fetch_pair(const struct context *context, const char *name, struct err *err)
 {
-    json_t *status = NULL, *found = NULL, *pair;
-    size_t i;
+    json_t *status = NULL, *found;
 
     if (client_request(context, "GET", "/v1/status", NULL, &status, NULL, err) != ERR_NONE)
         return NULL;
-    json_array_foreach(json_object_get(status, "pairs"), i, pair)
-    {
-        if (found == NULL && member_is(pair, "name", name))
-            found = json_incref(pair);
-    }
+    found = json_incref((json_t *)member_find(json_object_get(status, "pairs"), "name", name));
     json_decref(status);
     if (found == NULL)
         err_set(err, ERR_NOTFOUND, "%s is not a pair. agentctl status lists the pairs", name);

@@ -155,8 +155,7 @@ static int make_snapshot(struct run *run, bool reads_all, struct err *err)
         offsite_say(offsite, "Running restic");
         rc = restic_run(
             offsite,
-            &(struct restic_call){.args = args, .cwd = run->gathering.root, .shows_progress = true},
-            err);
+            &(struct restic_call){.args = args, .cwd = OFFSITE_TREE, .shows_progress = true}, err);
     }
     text_free(&tags);
     run->is_saved = rc == ERR_NONE;

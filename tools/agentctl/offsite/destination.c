@@ -60,16 +60,15 @@ static int run_sftp(const struct offsite *offsite, const char *verb, const char 
     bool is_url = strncmp(offsite->repository, "sftp://", strlen("sftp://")) == 0;
     const char *start = offsite->repository + (is_url ? 0 : strlen("sftp:"));
     const char *end = is_url ? strchr(start + strlen("sftp://"), '/') : strchr(start, ':');
-    char server[PATH_MAX], ssh[PATH_MAX];
-    const char *const argv[] = {"sftp", "-b", "-", "-S", ssh, "--", server, NULL};
+    char server[PATH_MAX];
+    const char *const argv[] = {"sftp", "-b",   "-", "-S", (OFFSITE_MEMORY "/ssh"),
+                                "--",   server, NULL};
     const char *folder = end != NULL && end[1] != '\0' ? end + 1 : ".";
     const char *const remote[] = {folder, "/", from, NULL};
     struct child_result result = {0};
     struct text input = {0};
-    int rc = os_path_format(ssh, err, "%s/ssh", offsite->memory);
+    int rc;
 
-    if (rc != ERR_NONE)
-        return rc;
     snprintf(server, sizeof server, "%.*s", (int)(end != NULL ? end - start : 0), start);
     text_put(&input, "%s", verb);
     put_quoted(&input, from[0] == '/' ? remote + 2 : remote);

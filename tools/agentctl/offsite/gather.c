@@ -65,14 +65,13 @@ static bool find_in_place(const struct offsite *offsite, const struct listing_en
            os_path_format(path, NULL, "%s/%s/files", offsite->state_dir, source->path) == ERR_NONE;
 }
 
-static int add_source(const struct offsite *offsite, const struct gathering *gathering,
-                      const struct listing_item *item, const struct listing_entry *source,
-                      struct err *err)
+static int add_source(const struct offsite *offsite, const struct listing_item *item,
+                      const struct listing_entry *source, struct err *err)
 {
     const char *name = item->name;
     char files[PATH_MAX], folder[PATH_MAX], target[PATH_MAX];
     bool in_place = find_in_place(offsite, source, files);
-    int rc = os_path_format(folder, err, "%s/data/%s", gathering->root, name);
+    int rc = os_path_format(folder, err, OFFSITE_TREE "/data/%s", name);
 
     if (rc == ERR_NONE && !in_place)
         rc = os_path_format(files, err, STAGED "/%s", offsite->folder, name);
@@ -217,10 +216,10 @@ static int add_item(const struct offsite *offsite, struct gathering *gathering,
         offsite_say(offsite, "Adding %s: its %s, %s old", name,
                     copy->kind == LISTING_DUMP ? "dump" : "copy",
                     age_of(copy->time, text, sizeof text));
-        return add_source(offsite, gathering, item, copy, err);
+        return add_source(offsite, item, copy, err);
     }
     offsite_say(offsite, "Adding %s: its folder on %s", name, item->node);
-    return add_source(offsite, gathering, item, &folder, err);
+    return add_source(offsite, item, &folder, err);
 }
 
 static int add_data(const struct offsite *offsite, struct gathering *gathering, struct err *err)
@@ -249,16 +248,14 @@ static int add_data(const struct offsite *offsite, struct gathering *gathering, 
 }
 
 /* The archive is too large for the tmpfs if the repository is. */
-static int add_node(const struct offsite *offsite, const struct gathering *gathering,
-                    struct err *err)
+static int add_node(const struct offsite *offsite, struct err *err)
 {
-    char file[PATH_MAX], target[PATH_MAX];
+    const char *target = OFFSITE_TREE "/" OFFSITE_ARCHIVE;
+    char file[PATH_MAX];
     int rc = os_path_format(file, err, STAGED "/" OFFSITE_ARCHIVE, offsite->folder);
 
     if (rc == ERR_NONE)
         rc = backup_node_plain(offsite->context, file, err);
-    if (rc == ERR_NONE)
-        rc = os_path_format(target, err, "%s/" OFFSITE_ARCHIVE, gathering->root);
     if (rc == ERR_NONE)
         rc = os_file_replace(AT_FDCWD, target, "", 0, 0600, OS_VOLATILE, err);
     return rc == ERR_NONE ? mount_at(file, target, err) : rc;
@@ -266,7 +263,7 @@ static int add_node(const struct offsite *offsite, const struct gathering *gathe
 
 int gather_all(const struct offsite *offsite, struct gathering *gathering, struct err *err)
 {
-    char staged[PATH_MAX], data[PATH_MAX];
+    char staged[PATH_MAX];
     int rc = os_path_format(staged, err, STAGED, offsite->folder);
 
     *gathering = (struct gathering){.names = json_array()};
@@ -275,15 +272,11 @@ int gather_all(const struct offsite *offsite, struct gathering *gathering, struc
     if (rc == ERR_NONE)
         rc = os_folder_make(staged, 0700, 0700, err);
     if (rc == ERR_NONE)
-        rc = os_path_format(gathering->root, err, "%s/snapshot", offsite->memory);
-    if (rc == ERR_NONE)
-        rc = os_path_format(data, err, "%s/data", gathering->root);
-    if (rc == ERR_NONE)
-        rc = os_folder_make(data, 0700, 0700, err);
+        rc = os_folder_make(OFFSITE_TREE "/data", 0700, 0700, err);
     if (rc == ERR_NONE)
         rc = add_data(offsite, gathering, err);
     /* The claims are read last, so that the snapshot has no data without its claim. */
-    return rc == ERR_NONE ? add_node(offsite, gathering, err) : rc;
+    return rc == ERR_NONE ? add_node(offsite, err) : rc;
 }
 
 void gather_clean(const struct offsite *offsite, struct gathering *gathering)

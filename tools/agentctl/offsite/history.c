@@ -12,17 +12,8 @@
 
 static bool matches(const json_t *snapshot, const char *host, const char *name)
 {
-    const json_t *tag;
-    size_t i;
-
-    if (host != NULL && !member_is(snapshot, "cluster", host))
-        return false;
-    json_array_foreach(json_object_get(snapshot, "data"), i, tag)
-    {
-        if (name != NULL && strcmp(json_string_value(tag), name) == 0)
-            return true;
-    }
-    return name == NULL;
+    return (host == NULL || member_is(snapshot, "cluster", host)) &&
+           (name == NULL || listing_has_name(json_object_get(snapshot, "data"), name));
 }
 
 const json_t *snapshot_find(const json_t *snapshots, const char *id, const char *host,

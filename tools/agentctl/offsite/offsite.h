@@ -17,6 +17,8 @@
 
 #define OFFSITE_TAG "covey"
 #define OFFSITE_ARCHIVE "node.archive"
+#define OFFSITE_MEMORY "/run/covey-offsite"     /* a tmpfs that only this process and restic see */
+#define OFFSITE_TREE OFFSITE_MEMORY "/snapshot" /* what restic reads */
 
 struct offsite {
     const struct context *context;
@@ -25,7 +27,6 @@ struct offsite {
     const char *state_dir;  /* NULL without .settings */
     char host[32];          /* of this cluster's snapshots; "" without .settings */
     char folder[PATH_MAX];  /* STATE/OFFSITE_FOLDER */
-    char memory[PATH_MAX];  /* a tmpfs that only this process and restic see */
     int lock;
     bool may_ask; /* for the password, because the user has given none */
 };
@@ -150,13 +151,12 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err);
 /* ---- gather.c ---- */
 
 struct gathering {
-    char root[PATH_MAX]; /* the tree of the snapshot */
-    json_t *names;       /* of the data in it */
-    json_t *snapshots;   /* that the repository has; NULL until they are needed */
-    struct err missing;  /* about the first data that could not be added; ERR_NONE: all is there */
+    json_t *names;      /* of the data in OFFSITE_TREE */
+    json_t *snapshots;  /* that the repository has; NULL until they are needed */
+    struct err missing; /* about the first data that could not be added; ERR_NONE: all is there */
 };
 
-/* Makes the tree of a snapshot. It lasts until this process ends. Call gather_clean afterwards, in
+/* Makes OFFSITE_TREE. It lasts until this process ends. Call gather_clean afterwards, in
  * either case. */
 int gather_all(const struct offsite *offsite, struct gathering *gathering, struct err *err);
 void gather_clean(const struct offsite *offsite, struct gathering *gathering);

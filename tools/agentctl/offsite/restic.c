@@ -75,16 +75,11 @@ static int spawn_restic(const struct offsite *offsite, const struct restic_call 
     bool shows = call->shows_progress && !offsite->context->quiet && isatty(STDERR_FILENO);
     long long rate = member_integer(offsite->settings, "maxRate");
     char cache[PATH_MAX + 32], limit[48];
-    size_t count = 0, used = 0;
-    const char **argv;
+    size_t count = text_list_count(call->args), used = 0;
+    const char **argv = call->args != NULL ? (const char **)calloc(count + 5, sizeof *argv) : NULL;
     int output;
     pid_t pid;
 
-    if (call->args == NULL)
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    while (call->args[count] != NULL)
-        count++;
-    argv = (const char **)calloc(count + 5, sizeof *argv);
     if (argv == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     snprintf(cache, sizeof cache, "--cache-dir=%s/cache", offsite->folder);
@@ -215,12 +210,10 @@ int restic_run(const struct offsite *offsite, const struct restic_call *call, st
 
 const char **restic_add_arguments(const char *const *args, json_t *more)
 {
-    size_t count = 0, i;
+    size_t count = text_list_count(args), i;
     const json_t *value;
     const char **all, *key;
 
-    while (args[count] != NULL)
-        count++;
     all = (const char **)calloc(count + json_array_size(more) + json_object_size(more) + 1,
                                 sizeof *all);
     if (all == NULL)

@@ -2,11 +2,9 @@
  * restore, which gives the workloads their data. Neither overwrites any. */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agent/data/os_offsite.h"
 #include "agent/k3s/storage/os_storage.h"
-#include "agent/sys/os_clock.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/offsite/offsite.h"
@@ -155,7 +153,7 @@ static int restore_item(const struct offsite *offsite, const struct listing_item
     if (node == NULL)
         return err->code;
     offsite_say(offsite, "Reading %s from snapshot %s", name, member_string(snapshot, "id"));
-    rc = data_import_with(context, item, download_unpack, &download, "the snapshot", &copy, err);
+    rc = data_import(context, item, download_unpack, &download, "the snapshot", &copy, err);
     if (rc == ERR_NONE)
         rc = install_download(item, &copy, node, &download, err);
     else
@@ -168,23 +166,6 @@ static int restore_item(const struct offsite *offsite, const struct listing_item
 }
 
 /* ---- which ones ---- */
-
-/* The list, once a card that has just joined may run its workloads. */
-static int fetch_settled_list(const struct context *context, struct listing *list, struct err *err)
-{
-    int64_t end_ms = os_clock_now().ms + DATA_SETTLE_MS;
-
-    for (;;) {
-        int rc = client_get_data(context, "/v1/data?all=1", list, err);
-        bool is_settled = true;
-
-        for (size_t i = 0; i < list->count; i++)
-            is_settled = is_settled && !item_is_unsettled(list, &list->items[i]);
-        if (is_settled || os_clock_now().ms >= end_ms)
-            return rc;
-        sleep(1);
-    }
-}
 
 /* The data of a member that does not answer may be newer than any snapshot. So may a copy or an
  * unused folder in the cluster. */
@@ -287,7 +268,7 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
     if (rc == ERR_NONE)
         rc = offsite_list(offsite, &snapshots, err);
     if (rc == ERR_NONE)
-        rc = fetch_settled_list(offsite->context, &list, err);
+        rc = data_fetch_settled(offsite->context, NULL, &list, err);
     if (rc == ERR_NONE && name == NULL) {
         rc = restore_all(offsite, &list, snapshots, err);
     } else if (rc == ERR_NONE) {

@@ -21,14 +21,13 @@
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/offsite/offsite.h"
 
-#define MEMORY "/run/covey-offsite"
 #define CREDENTIAL_MAX 65536 /* bytes of a password's or an SSH key's file */
 
 /* restic 0.14 has no option for ssh's arguments, so it finds this script as ssh. The data is
  * encrypted, so the first host key is accepted; a changed one is refused. */
 #define SSH_SCRIPT                                                                                 \
     "#!/bin/sh\n"                                                                                  \
-    "exec /usr/bin/ssh -i " MEMORY "/key -o IdentitiesOnly=yes -o BatchMode=yes \\\n"              \
+    "exec /usr/bin/ssh -i " OFFSITE_MEMORY "/key -o IdentitiesOnly=yes -o BatchMode=yes \\\n"      \
     "  -o ConnectTimeout=30 -o ServerAliveInterval=30 -o ServerAliveCountMax=10 \\\n"              \
     "  -o LogLevel=ERROR -o StrictHostKeyChecking=accept-new \\\n"                                 \
     "  -o \"UserKnownHostsFile=\\\"$COVEY_KNOWN_HOSTS\\\"\" \"$@\"\n"
@@ -72,11 +71,9 @@ static int set_variable(const char *name, const char *value, size_t len, struct 
 /* A value that was sealed from a file has that file's line ending, and perhaps its BOM. */
 static int set_credential(const char *name, const char *value, struct err *err)
 {
-    static const char bom[] = "\xef\xbb\xbf";
     size_t len;
 
-    if (strncmp(value, bom, strlen(bom)) == 0)
-        value += strlen(bom);
+    value += utf8_bom_length(value, strlen(value));
     len = strcspn(value, "\r\n");
     if (len == 0 || value[len + strspn(value + len, "\r\n")] != '\0')
         return err_set(err, ERR_INVALID, "%s must be one line of text",
@@ -87,7 +84,7 @@ static int set_credential(const char *name, const char *value, struct err *err)
 /* ssh refuses a key with CR or without a final newline. */
 static int use_ssh_key(const struct offsite *offsite, const char *key, struct err *err)
 {
-    static const char path[] = MEMORY ":" CHILD_PATH;
+    static const char path[] = OFFSITE_MEMORY ":" CHILD_PATH;
     char *text = malloc(strlen(key) + 1);
     char hosts[PATH_MAX];
     size_t len = 0;
@@ -99,10 +96,10 @@ static int use_ssh_key(const struct offsite *offsite, const char *key, struct er
         if (*key != '\r')
             text[len++] = *key;
     text[len++] = '\n';
-    rc = os_file_replace(AT_FDCWD, MEMORY "/key", text, len, 0600, OS_VOLATILE, err);
+    rc = os_file_replace(AT_FDCWD, OFFSITE_MEMORY "/key", text, len, 0600, OS_VOLATILE, err);
     secret_free(text, len - 1);
     if (rc == ERR_NONE)
-        rc = os_file_replace(AT_FDCWD, MEMORY "/ssh", SSH_SCRIPT, strlen(SSH_SCRIPT), 0700,
+        rc = os_file_replace(AT_FDCWD, OFFSITE_MEMORY "/ssh", SSH_SCRIPT, strlen(SSH_SCRIPT), 0700,
                              OS_VOLATILE, err);
     if (rc == ERR_NONE)
         rc = os_path_format(hosts, err, "%s/known_hosts", offsite->folder);
@@ -113,20 +110,19 @@ static int use_ssh_key(const struct offsite *offsite, const char *key, struct er
 
 /* In a private mount namespace, a disk that is unmounted during the backup stays mounted, so restic
  * never writes into the folder below it. */
-static int begin_session(struct offsite *offsite, struct err *err)
+static int begin_session(const struct offsite *offsite, struct err *err)
 {
     static const char *const unwanted[] = {"RESTIC_REPOSITORY_FILE", "RESTIC_PASSWORD_FILE",
                                            "RESTIC_PASSWORD_COMMAND"};
-    int rc = os_folder_make(MEMORY, 0700, 0755, err);
+    int rc = os_folder_make(OFFSITE_MEMORY, 0700, 0755, err);
 
     if (rc != ERR_NONE)
         return rc;
     if (access(OFFSITE_RESTIC, X_OK) != 0)
         return err_set(err, ERR_IO, "restic is not installed: sudo apt install restic");
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
-        mount("tmpfs", MEMORY, "tmpfs", MS_NOSUID | MS_NODEV, "mode=700") != 0)
-        return err_errno(err, ERR_IO, errno, "mount a private tmpfs at " MEMORY);
-    snprintf(offsite->memory, sizeof offsite->memory, MEMORY);
+        mount("tmpfs", OFFSITE_MEMORY, "tmpfs", MS_NOSUID | MS_NODEV, "mode=700") != 0)
+        return err_errno(err, ERR_IO, errno, "mount a private tmpfs at " OFFSITE_MEMORY);
     for (size_t i = 0; i < sizeof unwanted / sizeof unwanted[0]; i++)
         unsetenv(unwanted[i]);
     return set_variable("RESTIC_REPOSITORY", offsite->repository, strlen(offsite->repository), err);
@@ -227,7 +223,7 @@ int offsite_open_bare(struct offsite *offsite, const struct context *context,
     int rc;
 
     *offsite = (struct offsite){
-        .context = context, .repository = repository, .folder = MEMORY, .lock = -1};
+        .context = context, .repository = repository, .folder = OFFSITE_MEMORY, .lock = -1};
     if (geteuid() != 0)
         return err_set(err, ERR_DENIED, "only root may use the off-site backup: use sudo");
     rc = begin_session(offsite, err);
