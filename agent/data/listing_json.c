@@ -58,7 +58,8 @@ static struct listing_size get_size(const json_t *json, const char *name)
 struct listing_entry listing_read_entry(json_t *json)
 {
     const json_t *verification = json_object_get(json, "verification");
-    struct listing_entry entry = {
+
+    return (struct listing_entry){
         .json = json,
         .kind = get_choice(json, "kind", listing_kind_names),
         .kind_name = listing_text(json, "kind"),
@@ -67,6 +68,7 @@ struct listing_entry listing_read_entry(json_t *json)
         .node = listing_text(json, "node"),
         .path = listing_text(json, "path"),
         .time = listing_text(json, "time"),
+        .time_us = rfc3339_read(listing_text(json, "time")),
         .folder = listing_text(json, "folder"),
         .from = listing_text(json, "from"),
         .size = get_size(json, "bytes"),
@@ -79,10 +81,6 @@ struct listing_entry listing_read_entry(json_t *json)
                          listing_text(verification, "problem")},
         .file = json_object_get(json, "file"),
     };
-
-    if (!rfc3339_parse(entry.time, strlen(entry.time), &entry.time_us))
-        entry.time_us = 0;
-    return entry;
 }
 
 struct listing_item listing_read_item(json_t *json)

@@ -2,7 +2,6 @@
  * directory "files", then a description. gzip's checksum detects damage, and the description comes
  * last, so that a truncated archive lacks it. */
 #include <errno.h>
-#include <poll.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <string.h>
@@ -67,7 +66,7 @@ static int run_tar(const struct context *context, const char *const *argv, int f
     if (error != 0)
         return err_errno(err, ERR_IO, error, "run tar");
     while (waitpid(pid, &status, operation != NULL ? WNOHANG : 0) == 0 && operation != NULL) {
-        poll(NULL, 0, POLL_MS);
+        os_clock_sleep(POLL_MS);
         rc = data_refresh(context, operation, err);
     }
     if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)

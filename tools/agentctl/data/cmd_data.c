@@ -287,7 +287,6 @@ static bool confirm_removal(const struct call *call, const struct listing_entry 
 static int remove_entries(const struct call *call, const struct listing_entry *only,
                           struct err *err)
 {
-    json_t *body;
     int rc = ERR_NONE;
 
     if (!confirm_removal(call, only, err))
@@ -300,11 +299,9 @@ static int remove_entries(const struct call *call, const struct listing_entry *o
         if (rc != ERR_NONE)
             return rc;
     }
-    if (call->argument == NULL) {
-        body = json_pack("{s:s}", "name", call->name);
-        rc = client_request(call->context, "POST", "/v1/data/forget", body, NULL, NULL, err);
-        json_decref(body);
-    }
+    if (call->argument == NULL)
+        rc = client_post(call->context, "/v1/data/forget", json_pack("{s:s}", "name", call->name),
+                         NULL, err);
     if (rc == ERR_NONE && call->context->json)
         print_member(call->context, "DataRemove", "name", call->name);
     else if (rc == ERR_NONE && !call->context->quiet)

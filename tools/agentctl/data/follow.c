@@ -82,10 +82,8 @@ int data_cancel(const struct context *context, const json_t *operation, struct e
 {
     json_t *body = json_pack("{s:s, s:s}", "node", member_string(operation, "node"), "id",
                              member_string(operation, "id"));
-    int rc = client_request(context, "POST", "/v1/data/cancel", body, NULL, NULL, err);
 
-    json_decref(body);
-    return rc;
+    return client_post(context, "/v1/data/cancel", body, NULL, err);
 }
 
 static int follow(const struct context *context, json_t **operation, const sigset_t *interrupt,
@@ -170,7 +168,7 @@ int data_wait_ready(const struct context *context, const char *name, const char 
 
     do {
         json_t *apps = NULL;
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        os_clock_sleep(POLL_MS);
         if (client_request(context, "GET", "/v1/apps", NULL, &apps, NULL, err) == ERR_NONE)
             check_ready(apps, name, node, err);
         json_decref(apps);

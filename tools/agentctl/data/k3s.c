@@ -2,9 +2,9 @@
  * (tools/agentctl/k3s); this file chooses that node and the copy, and shows the job's progress. */
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/k3s/storage/os_storage.h"
+#include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
 
 #define MESSAGE_MAX 512 /* bytes of a job's message */
@@ -14,10 +14,8 @@
 static int poll_job(const struct context *context, const json_t *body, json_t **job,
                     struct err *err)
 {
-    const struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
-
     if (*job != NULL)
-        nanosleep(&pause, NULL);
+        os_clock_sleep(POLL_MS);
     json_decref(*job);
     *job = NULL;
     return client_request(context, "POST", "/v1/k3s/job", body, job, NULL, err);

@@ -1,7 +1,6 @@
 /* agentctl data switchover and promote, and the table of pairs. */
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/data/data.h"
@@ -71,7 +70,7 @@ static int await_primary(const struct context *context, const json_t *before, co
     while (!done && os_clock_now().ms < end_ms) {
         json_t *pair;
 
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        os_clock_sleep(POLL_MS);
         pair = fetch_pair(context, name, err);
         if (pair == NULL) /* a workload without spec.pair is no longer listed */
             done = err->code == ERR_NOTFOUND;
@@ -124,11 +123,10 @@ int data_change_roles(const struct context *context, bool promote, const char *n
     if (chosen == NULL)
         chosen = member_string(pair, member_is(pair, "primary", "") ? "standby" : "primary");
     body = json_pack("{s:s, s:s*}", "name", name, "node", chosen[0] != '\0' ? chosen : NULL);
-    rc = client_request(context, "POST", promote ? "/v1/data/promote" : "/v1/data/switchover", body,
-                        NULL, NULL, &err);
+    rc = client_post(context, promote ? "/v1/data/promote" : "/v1/data/switchover", body, NULL,
+                     &err);
     if (rc == ERR_NONE)
         rc = await_primary(context, pair, promote ? chosen : member_string(pair, "standby"), &err);
-    json_decref(body);
     json_decref(pair);
     return rc == ERR_NONE ? 0 : fail(&err);
 }

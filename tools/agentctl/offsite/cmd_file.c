@@ -114,13 +114,9 @@ static void add_match(void *context, const json_t *found)
     snapshot = snapshot_find(search->snapshots, id, search->offsite.host, NULL);
     json_array_foreach(json_object_get(found, "matches"), i, match)
     {
-        const char *time = member_string(match, "mtime");
-        int64_t us = 0;
-
         if (snapshot == NULL || !member_is(match, "path", search->stored))
             continue;
-        (void)rfc3339_parse(time, strlen(time), &us);
-        rfc3339_format(us, 0, modified);
+        rfc3339_format(member_time(match, "mtime"), 0, modified);
         add_version(search,
                     &(struct listing_entry){.id = member_string(snapshot, "id"),
                                             .node = OUTSIDE,
@@ -235,20 +231,6 @@ static void print_versions(const struct search *search)
     table_print(table);
     if (!context->quiet)
         printf("\nTo fetch one: sudo agentctl file get %s PATH VERSION\n", search->name);
-}
-
-static void list_versions(const struct search *search)
-{
-    json_t *list;
-
-    if (!search->offsite.context->json) {
-        print_versions(search);
-        return;
-    }
-    list = json_pack("{s:s, s:s, s:s, s:O}", "apiVersion", "covey.dev/v1", "kind",
-                     "FileVersionList", "name", search->name, "items", search->versions);
-    print_json(search->offsite.context, list);
-    json_decref(list);
 }
 
 /* ---- get ---- */
@@ -440,8 +422,11 @@ static int cmd_file(const struct context *context, int argc, char **argv)
     rc = find_versions(&search, argv[1], id, &err);
     if (rc == ERR_NONE && gets)
         rc = get_version(&search, id, &err);
+    else if (rc == ERR_NONE && context->json)
+        print_document(context, "FileVersionList",
+                       json_pack("{s:s, s:O}", "name", search.name, "items", search.versions));
     else if (rc == ERR_NONE)
-        list_versions(&search);
+        print_versions(&search);
     json_decref(search.versions);
     json_decref(search.snapshots);
     listing_free(&search.list);

@@ -40,11 +40,9 @@ static int list_snapshots(struct offsite *offsite, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     if (context->json) {
-        json_t *list =
-            json_pack("{s:s, s:s, s:s, s:O}", "apiVersion", "covey.dev/v1", "kind", "SnapshotList",
-                      "repository", offsite->repository, "items", snapshots);
-        print_json(context, list);
-        json_decref(list);
+        print_document(
+            context, "SnapshotList",
+            json_pack("{s:s, s:O}", "repository", offsite->repository, "items", snapshots));
     } else if (json_array_size(snapshots) == 0) {
         printf("%s has no snapshot yet.\n", offsite->repository);
     } else {
@@ -61,13 +59,10 @@ static int list_snapshots(struct offsite *offsite, struct err *err)
 static void report_result(const struct context *context, int rc, const struct err *err)
 {
     char problem[ERR_TEXT_MAX];
-    json_t *body;
 
     snprintf(problem, sizeof problem, "%s", rc == ERR_NONE ? "" : err->text);
-    utf8_repair(problem);
-    body = json_pack("{s:s}", "problem", problem);
-    (void)client_request(context, "POST", "/v1/offsite", body, NULL, NULL, NULL);
-    json_decref(body);
+    (void)client_post(context, "/v1/offsite", json_pack("{s:s}", "problem", utf8_repair(problem)),
+                      NULL, NULL);
 }
 
 static int run_backup(struct offsite *offsite, const struct context *context, bool repairs,

@@ -149,15 +149,6 @@ static bool make_copies(const struct offsite *offsite, const struct listing *lis
     return made;
 }
 
-/* The "time" of @object in Unix seconds, or 0. */
-static int64_t read_time(const json_t *object)
-{
-    const char *text = member_string(object, "time");
-    int64_t us = 0;
-
-    return rfc3339_parse(text, strlen(text), &us) ? us / RFC3339_SECOND : 0;
-}
-
 /* Whether the repository has newer data of @name than @copy. Restores take the newest snapshot, so
  * @copy would hide that data. What cannot be read does not count, because a repair needs a backup.
  */
@@ -176,13 +167,14 @@ static bool is_superseded(const struct offsite *offsite, struct gathering *gathe
         (void)restic_snapshots(offsite, &gathering->snapshots, &ignored);
     snapshot = snapshot_find(gathering->snapshots, NULL, offsite->host, name);
     args[2] = member_string(snapshot, "id");
-    if (snapshot == NULL || read_time(snapshot) + CLOCK_SLACK_S <= copy_s ||
+    if (snapshot == NULL ||
+        member_time(snapshot, "time") / RFC3339_SECOND + CLOCK_SLACK_S <= copy_s ||
         os_path_format(path, NULL, "/data/%s/" DATA_DESCRIPTION, name) != ERR_NONE ||
         restic_open_output(offsite, args, RESTIC_READ_TIMEOUT_S, &output, &ignored) != ERR_NONE)
         return false;
     description = json_loadf(output, 0, NULL);
     (void)fclose(output);
-    stored = read_time(description);
+    stored = member_time(description, "time") / RFC3339_SECOND;
     json_decref(description);
     return stored > copy_s && stored <= os_clock_wall_ms() / 1000 + CLOCK_SLACK_S;
 }

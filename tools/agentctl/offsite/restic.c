@@ -1,7 +1,6 @@
 /* Runs restic 0.14 or newer, and reads its messages and its list of snapshots. Its exit status
  * tells errors apart only since 0.17, so they are recognised by their text. */
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,7 +58,7 @@ static int wait_for(pid_t pid, int errors, int timeout_s, int *status, struct er
 
     while ((ended = waitpid(pid, status, timeout_s > 0 ? WNOHANG : 0)) == 0 &&
            os_clock_now().ms < end_ms && !keeps_retrying(errors))
-        poll(NULL, 0, POLL_MS);
+        os_clock_sleep(POLL_MS);
     if (ended != 0)
         return ended > 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "wait for restic");
     kill(pid, SIGKILL);
@@ -290,15 +289,12 @@ int restic_read_objects(const struct offsite *offsite, const char *const *args,
 /* Keeps @snapshots sorted. The times are in UTC and of one length, so they compare as text. */
 static void add_snapshot(json_t *snapshots, const json_t *listed)
 {
-    const char *written = member_string(listed, "time");
     json_t *data = json_array();
     char time[RFC3339_TEXT];
     size_t at = 0, i;
-    int64_t us = 0;
     json_t *tag;
 
-    (void)rfc3339_parse(written, strlen(written), &us);
-    rfc3339_format(us, 6, time);
+    rfc3339_format(member_time(listed, "time"), 6, time);
     json_array_foreach(json_object_get(listed, "tags"), i, tag)
     {
         if (json_is_string(tag) && strcmp(json_string_value(tag), OFFSITE_TAG) != 0)

@@ -48,15 +48,13 @@ void offsite_note(const struct offsite *offsite, const char *format, ...)
 {
     char text[ERR_TEXT_MAX];
     va_list args;
-    json_t *body;
 
     va_start(args, format);
     shorten_vformat(text, sizeof text, format, args);
     va_end(args);
     offsite_say(offsite, "Warning: %s", text);
-    body = json_pack("{s:s}", "warning", utf8_repair(text));
-    (void)client_request(offsite->context, "POST", "/v1/offsite", body, NULL, NULL, NULL);
-    json_decref(body);
+    (void)client_post(offsite->context, "/v1/offsite",
+                      json_pack("{s:s}", "warning", utf8_repair(text)), NULL, NULL);
 }
 
 static int set_variable(const char *name, const char *value, size_t len, struct err *err)
