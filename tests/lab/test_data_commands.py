@@ -58,7 +58,9 @@ class Commands(data_lab.DataTest):
 
     def test_4_a_damaged_copy_changes_nothing(self):
         self.flock.apply({PATH: UNSCHEDULED})
-        self.must("data", "backup", "notes")
+        # The other Pi gets its first copy at once. A second one there would make no third one due.
+        eventually(lambda: any(c["node"] == "pi2" and "verification" in c
+                               for c in self.item("notes")["copies"]), lambda: self.item("notes"))
         copy = self.item("notes")["copies"][0]
         stored = self.pi(copy["node"]).state / copy["path"] / "files/note"
         stored.unlink()  # it may be a hard link to that of an older copy
