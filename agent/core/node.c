@@ -539,7 +539,7 @@ bool node_may_run(const struct node *node, const struct desired_workload *worklo
 
 int node_replicas(const struct node *node, struct replica **list, size_t *count)
 {
-    return work_replicas(&node->work, list, count);
+    return work_replicas(&node->work, true, list, count);
 }
 
 size_t node_locked_ports(const struct node *node, struct locked_port *ports, size_t max)

@@ -15,7 +15,6 @@ struct certificate_member *node_certificate_members(const struct node *node, siz
     for (size_t i = 0; list != NULL && i < flock->peer_count; i++) {
         const struct peer *peer = &flock->peers[i];
         struct certificate_member *member = &list[*count];
-        struct record_view view;
 
         if (peer->head.role == VALUE_ROLE_WITNESS || peer->head.name[0] == '\0')
             continue;
@@ -24,9 +23,7 @@ struct certificate_member *node_certificate_members(const struct node *node, siz
                                               .self = peer->self,
                                               .present = flock_present(peer) && !peer->quarantined,
                                               .holder = peer->keys.holder};
-        if (records_get(flock->records, peer->id, KEY, &view) == ERR_NONE &&
-            value_certificates_decode(view.value, view.value_len, &member->record) != ERR_NONE)
-            member->record = (struct value_certificates){0};
+        (void)flock_read(flock, peer->id, KEY, &value_certificates_codec, &member->record);
         (*count)++;
     }
     return list;
@@ -62,9 +59,5 @@ uint64_t node_addresses_digest(const struct node *node)
 
 void node_publish_certificates(struct node *node, const struct value_certificates *value)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
-    if (value_certificates_encode(value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(&node->flock, KEY, bytes, len);
+    flock_publish_value(&node->flock, KEY, &value_certificates_codec, value);
 }

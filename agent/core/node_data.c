@@ -108,7 +108,6 @@ struct value_pair node_pair_copy(const struct node *node, const char *workload)
 {
     struct value_pair value;
 
-    return pairs_read(&node->work, flock_self(&node->flock), workload, &value)
-               ? value
-               : (struct value_pair){0};
+    (void)pairs_read(&node->work, flock_self(&node->flock), workload, &value);
+    return value;
 }

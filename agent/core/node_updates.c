@@ -5,7 +5,7 @@
 
 int node_unready_replicas(const struct node *node, struct replica **list, size_t *count)
 {
-    return work_unready_replicas(&node->work, list, count);
+    return work_replicas(&node->work, false, list, count);
 }
 
 bool node_compares_requests(const struct node *node)

@@ -8,7 +8,6 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/status_parts.h"
-#include "proto/record/value_codec.h"
 
 const char *status_member_state_name(enum status_member_state state)
 {
@@ -93,8 +92,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                                     .commit = peer->commit,
                                     .keys = peer->keys};
         memcpy(out->public_key, peer->head.public_key, sizeof out->public_key);
-        if (!commits_read_holdup(work->commits, peer, &out->holdup))
-            out->holdup = (struct value_holdup){0};
+        (void)commits_read_holdup(work->commits, peer, &out->holdup);
         out->has_door = front_door_state(work->flock, peer, &out->door_open);
         flock_load_of(work->flock, peer, &out->load);
         flock_architecture(work->flock, peer, out->architecture, sizeof out->architecture);
@@ -134,54 +132,30 @@ static void fill_paths(const struct work *work, struct status *status, size_t ro
     }
 }
 
-struct gather {
-    const struct work *work;
-    struct status *status;
-    size_t room;
-    const struct desired_workload *workload;
-};
-
-/* "instance/NAME.3" belongs to the workload NAME. */
-static bool belongs(const char *key, const char *workload)
+/* Adds the instances of @w on all nodes, whose records are "instance/WORKLOAD.NUMBER". */
+static void fill_instances(const struct work *work, const struct desired_workload *w,
+                           struct status *status)
 {
-    const char *name = key + strlen("instance/");
-    size_t len = strlen(workload);
+    char prefix[RECORD_KEY_MAX];
+    struct records_walk walk;
 
-    return strncmp(name, workload, len) == 0 && name[len] == '.' &&
-           strchr(name + len + 1, '.') == NULL;
-}
+    snprintf(prefix, sizeof prefix, "instance/%.100s.", w->name);
+    for (walk = records_walk(work->flock->records, NODE_NONE, prefix); records_next(&walk);) {
+        const struct record_view *view = &walk.record;
+        const struct peer *peer = flock_find(work->flock, view->author);
+        struct status_instance *out = &status->instances[status->instance_count];
 
-static bool gather_instance(void *context, const struct record_view *view)
-{
-    struct gather *gather = context;
-    struct status *status = gather->status;
-    const struct peer *peer = flock_find(gather->work->flock, view->author);
-    struct status_instance *out;
-
-    if (peer == NULL || status->instance_count >= gather->room ||
-        !belongs(view->key, gather->workload->name))
-        return true;
-    out = &status->instances[status->instance_count];
-    memset(out, 0, sizeof *out);
-    if (value_instance_decode(view->value, view->value_len, &out->value) != ERR_NONE)
-        return true;
-    snprintf(out->name, sizeof out->name, "%.*s", INSTANCE_MAX - 1,
-             view->key + strlen("instance/"));
-    out->node = peer->id;
-    out->node_name = peer->head.name;
-    out->node_alive = flock_present(peer);
-    out->outdated = outdated_read(gather->work, peer, out->name, &out->value);
-    status->instance_count++;
-    return true;
-}
-
-static bool count_instance(void *context, const struct record_view *view)
-{
-    size_t *count = context;
-
-    (void)view;
-    (*count)++;
-    return true;
+        if (peer == NULL || strchr(view->key + strlen(prefix), '.') != NULL ||
+            value_instance_decode(view->value, view->value_len, &out->value) != ERR_NONE)
+            continue;
+        snprintf(out->name, sizeof out->name, "%.*s", INSTANCE_MAX - 1,
+                 view->key + strlen("instance/"));
+        out->node = peer->id;
+        out->node_name = peer->head.name;
+        out->node_alive = flock_present(peer);
+        out->outdated = outdated_read(work, peer, out->name, &out->value);
+        status->instance_count++;
+    }
 }
 
 static int64_t next_run(const struct work *work, const struct desired_workload *w, int64_t wall)
@@ -225,12 +199,11 @@ static void fill_singleton(const struct work *work, const struct desired_workloa
     app->no_failover = NULL;
 }
 
-static void fill_apps(const struct work *work, struct status *status, size_t room)
+static void fill_apps(const struct work *work, struct status *status)
 {
     for (size_t i = 0; i < work->core->desired->workload_count; i++) {
         const struct desired_workload *w = &work->core->desired->workloads[i];
         struct status_app *out = &status->apps[status->app_count++];
-        struct gather gather = {.work = work, .status = status, .room = room, .workload = w};
         const struct suspension *suspended = commits_suspended(work->commits, w->app);
 
         *out = (struct status_app){.name = w->name,
@@ -255,7 +228,7 @@ static void fill_apps(const struct work *work, struct status *status, size_t roo
             out->run_count = 0;
         if (suspended != NULL)
             out->suspended = &suspended->value;
-        records_each(work->flock->records, NODE_NONE, "instance/", gather_instance, &gather);
+        fill_instances(work, w, status);
         out->count = status->instance_count - out->first;
         for (size_t k = out->first; k < status->instance_count; k++)
             if (status->instances[k].node_alive && status->instances[k].value.state == VALUE_READY)
@@ -291,11 +264,11 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
 {
     struct status *status = calloc(1, sizeof *status);
     const struct desired *desired = work->core->desired;
-    size_t instances = 0, objects = desired != NULL ? status_count_k3s(work) : 0;
+    size_t instances = records_count(work->flock->records, NODE_NONE, "instance/");
+    size_t objects = desired != NULL ? status_count_k3s(work) : 0;
 
     if (status == NULL)
         return ERR_NOMEM;
-    records_each(work->flock->records, NODE_NONE, "instance/", count_instance, &instances);
     status->now = wall;
     status->self = work->core->config.self;
     status->self_name = work->core->config.head.name;
@@ -322,12 +295,12 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
     fill_paths(work, status, work->flock->peer_count * VALUE_PATHS_MAX);
     if (desired != NULL) {
         status_fill_vips(work, now, status);
-        fill_apps(work, status, instances);
+        fill_apps(work, status);
         status_fill_reach(work, status);
         status_fill_backups(work, status);
         status->foreign = desired->foreign;
         status->foreign_count = desired->foreign_count;
-        status_fill_k3s(work, status, objects);
+        status_fill_k3s(work, status);
         (void)sealed_describe_problem(work, status->secret_problem, sizeof status->secret_problem);
     }
     if (desired != NULL && (status_fill_data(work, status) != ERR_NONE ||

@@ -5,16 +5,8 @@
 #include <string.h>
 
 #include "agent/core/status_parts.h"
-#include "proto/record/value_codec.h"
 
 #define KEY "k3s/"
-
-struct collector {
-    const struct work *work;
-    struct status *status;
-    size_t capacity;
-    bool has_applier; /* a live node applies to k3s, so a dead server's records are stale */
-};
 
 /* Splits a name such as "Deployment/smartbiz/postgres". The namespace may be empty. */
 static bool parse_object_name(struct status_object *object, const char *name)
@@ -45,32 +37,32 @@ static const char *find_source_file(const struct desired *desired,
     return "";
 }
 
-static bool collect_object(void *context, const struct record_view *view)
+/* @has_applier: a live node applies to k3s, so a dead server's records are stale. */
+static void add_object(const struct work *work, const struct record_view *view, bool has_applier,
+                       struct status *status)
 {
-    struct collector *collector = context;
-    struct status *status = collector->status;
-    const struct peer *peer = flock_find(collector->work->flock, view->author);
+    const struct peer *peer = flock_find(work->flock, view->author);
     const struct suspension *suspended;
     struct status_object *out = &status->objects[status->object_count];
     struct status_app *app = &status->apps[status->app_count];
 
-    if (status->object_count >= collector->capacity || peer == NULL ||
+    if (peer == NULL ||
         value_object_decode(view->value, view->value_len, &out->value) != ERR_NONE ||
         !parse_object_name(out, view->key + strlen(KEY)))
-        return true;
+        return;
     if (!peer->self && !flock_present(peer)) {
-        if (collector->has_applier)
-            return true;
+        if (has_applier)
+            return;
         out->value.ready = 0;
         out->value.state = VALUE_WAITING;
         snprintf(out->value.why, sizeof out->value.why, "the k3s server %s is not responding",
                  peer->head.name);
     }
-    suspended = commits_suspended(collector->work->commits, out->value.app);
+    suspended = commits_suspended(work->commits, out->value.app);
     *app = (struct status_app){.name = out->name,
                                .app = out->value.app,
                                .kind = out->kind,
-                               .file = find_source_file(collector->work->core->desired, out),
+                               .file = find_source_file(work->core->desired, out),
                                .desired = out->value.wanted,
                                .ready = out->value.ready,
                                .off = out->value.wanted == 0 && out->value.state == VALUE_READY,
@@ -79,7 +71,6 @@ static bool collect_object(void *context, const struct record_view *view)
                                .object = out};
     status->object_count++;
     status->app_count++;
-    return true;
 }
 
 static int compare_apps(const void *a, const void *b)
@@ -96,16 +87,15 @@ size_t status_count_k3s(const struct work *work)
     return records_count(work->flock->records, NODE_NONE, KEY);
 }
 
-void status_fill_k3s(const struct work *work, struct status *status, size_t capacity)
+void status_fill_k3s(const struct work *work, struct status *status)
 {
-    struct collector collector = {.work = work,
-                                  .status = status,
-                                  .capacity = capacity,
-                                  .has_applier = commits_applier(work->flock) != NULL};
+    struct records_walk walk = records_walk(work->flock->records, NODE_NONE, KEY);
+    bool has_applier = commits_applier(work->flock) != NULL;
     struct value_k3s k3s;
     bool applied = false;
 
-    records_each(work->flock->records, NODE_NONE, KEY, collect_object, &collector);
+    while (records_next(&walk))
+        add_object(work, &walk.record, has_applier, status);
     if (status->object_count > 0)
         qsort(status->apps, status->app_count, sizeof *status->apps, compare_apps);
     for (size_t i = 0; i < work->flock->peer_count; i++)

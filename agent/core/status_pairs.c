@@ -156,8 +156,8 @@ static void fill_pair(const struct work *work, const struct status *status, stru
     if (own.peer == NULL) /* the claim explains why */
         return;
     other.peer = flock_find(work->flock, own.value.partner);
-    if (other.peer != NULL && !pairs_read(work, other.peer, out->name, &other.value))
-        other.value = (struct value_pair){0};
+    if (other.peer != NULL)
+        (void)pairs_read(work, other.peer, out->name, &other.value);
     out->state = own.value.state;
     out->term = own.value.term;
     out->serves = own.value.serves;

@@ -32,6 +32,6 @@ void status_fill_reach(const struct work *work, struct status *status);
 
 /* What runs in k3s: so many at most, and then that many behind the workloads. */
 size_t status_count_k3s(const struct work *work);
-void status_fill_k3s(const struct work *work, struct status *status, size_t room);
+void status_fill_k3s(const struct work *work, struct status *status);
 
 #endif

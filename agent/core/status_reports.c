@@ -4,16 +4,9 @@
 #include <string.h>
 
 #include "agent/core/status_parts.h"
-#include "proto/record/value_codec.h"
 
 #define DRIFT_KEY "drift/"
 #define TROUBLE_KEY "trouble/"
-
-struct collector {
-    const struct flock *flock;
-    struct status *status;
-    void (*add)(struct status *status, const struct peer *peer, const struct record_view *view);
-};
 
 static void add_drift(struct status *status, const struct peer *peer,
                       const struct record_view *view)
@@ -39,16 +32,6 @@ static void add_trouble(struct status *status, const struct peer *peer,
     status->trouble_count++;
 }
 
-static bool collect_record(void *context, const struct record_view *view)
-{
-    struct collector *collector = context;
-    const struct peer *peer = flock_find(collector->flock, view->author);
-
-    if (peer != NULL && (peer->self || flock_present(peer)))
-        collector->add(collector->status, peer, view);
-    return true;
-}
-
 static int compare_drifts(const void *a, const void *b)
 {
     const struct status_drift *x = a;
@@ -70,7 +53,6 @@ static int compare_troubles(const void *a, const void *b)
 int status_fill_reports(const struct work *work, struct status *status)
 {
     const struct records *records = work->flock->records;
-    struct collector collector = {.flock = work->flock, .status = status};
 
     status->drifts =
         calloc(records_count(records, NODE_NONE, DRIFT_KEY) + 1, sizeof *status->drifts);
@@ -78,10 +60,18 @@ int status_fill_reports(const struct work *work, struct status *status)
         calloc(records_count(records, NODE_NONE, TROUBLE_KEY) + 1, sizeof *status->troubles);
     if (status->drifts == NULL || status->troubles == NULL)
         return ERR_NOMEM;
-    collector.add = add_drift;
-    records_each(records, NODE_NONE, DRIFT_KEY, collect_record, &collector);
-    collector.add = add_trouble;
-    records_each(records, NODE_NONE, TROUBLE_KEY, collect_record, &collector);
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+        struct records_walk drifts = records_walk(records, peer->id, DRIFT_KEY);
+        struct records_walk troubles = records_walk(records, peer->id, TROUBLE_KEY);
+
+        if (!peer->self && !flock_present(peer))
+            continue;
+        while (records_next(&drifts))
+            add_drift(status, peer, &drifts.record);
+        while (records_next(&troubles))
+            add_trouble(status, peer, &troubles.record);
+    }
     qsort(status->drifts, status->drift_count, sizeof *status->drifts, compare_drifts);
     qsort(status->troubles, status->trouble_count, sizeof *status->troubles, compare_troubles);
     return ERR_NONE;

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "agent/core/status_parts.h"
-#include "proto/record/value_codec.h"
 
 /* Finds the holder of an address, and its last change, in the nodes' records. */
 static void find_owner(const struct work *work, const char *key, struct status_vip *out)
@@ -13,11 +12,9 @@ static void find_owner(const struct work *work, const char *key, struct status_v
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
-        struct record_view view;
         struct value_vip value;
 
-        if (records_get(work->flock->records, peer->id, key, &view) != ERR_NONE ||
-            value_vip_decode(view.value, view.value_len, &value) != ERR_NONE)
+        if (!flock_read(work->flock, peer->id, key, &value_vip_codec, &value))
             continue;
         if (value.holding && flock_present(peer) && (out->owner.v == 0 || peer->self)) {
             out->owner = peer->id;

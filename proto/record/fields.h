@@ -73,8 +73,16 @@ int fields_decode(struct fields fields, fields_rule *rule, const uint8_t *data, 
 bool fields_pack(struct pack *p, struct fields fields, const void *value);
 void fields_unpack(struct unpack *u, struct fields fields, void *value, size_t size);
 
-/* Defines the two typed functions that a header declares for struct @type. */
+struct value_codec { /* the arguments of fields_encode and fields_decode for one struct */
+    struct fields fields;
+    fields_rule *rule;
+    size_t size;
+};
+
+/* Defines TYPE_codec, and the two typed functions that a header declares for struct @type. */
 #define FIELDS_CODEC(type, table, rule, encode, decode)                                            \
+    const struct value_codec type##_codec = {                                                      \
+        {(table), (table) + sizeof(table) / sizeof *(table)}, (rule), sizeof(struct type)};        \
     int encode(const struct type *v, uint8_t *out, size_t cap, size_t *len)                        \
     {                                                                                              \
         return fields_encode(FIELDS(table), rule, v, out, cap, len);                               \

@@ -239,37 +239,44 @@ int records_get(const struct records *r, node_id author, const char *key, struct
     return ERR_NONE;
 }
 
+struct records_walk records_walk(const struct records *r, node_id author, const char *prefix)
+{
+    return (struct records_walk){
+        .table = r, .author = author, .prefix = prefix, .prefix_len = strlen(prefix)};
+}
+
+bool records_next(struct records_walk *w)
+{
+    for (; w->author_at < w->table->count; w->author_at++, w->record_at = 0) {
+        const struct author *a = w->table->authors[w->author_at];
+        if (!node_id_none(w->author) && !node_id_equal(a->id, w->author))
+            continue;
+        while (w->record_at < a->count) {
+            const struct record *x = a->records[w->record_at++];
+            if (x->value_len > 0 && x->key_len >= w->prefix_len &&
+                memcmp(x->data, w->prefix, w->prefix_len) == 0) {
+                w->record = view_of(a, x);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void records_each(const struct records *r, node_id author, const char *prefix,
                   bool (*visit)(void *ctx, const struct record_view *view), void *ctx)
 {
-    size_t prefix_len = strlen(prefix);
-
-    for (size_t i = 0; i < r->count; i++) {
-        const struct author *a = r->authors[i];
-        if (!node_id_none(author) && !node_id_equal(a->id, author))
-            continue;
-        for (uint16_t k = 0; k < a->count; k++) {
-            const struct record *x = a->records[k];
-            struct record_view view = view_of(a, x);
-            if (x->value_len > 0 && x->key_len >= prefix_len &&
-                memcmp(x->data, prefix, prefix_len) == 0 && !visit(ctx, &view))
-                return;
-        }
-    }
-}
-
-static bool count_one(void *context, const struct record_view *view)
-{
-    (void)view;
-    ++*(size_t *)context;
-    return true;
+    for (struct records_walk w = records_walk(r, author, prefix); records_next(&w);)
+        if (!visit(ctx, &w.record))
+            return;
 }
 
 size_t records_count(const struct records *r, node_id author, const char *prefix)
 {
     size_t count = 0;
 
-    records_each(r, author, prefix, count_one, &count);
+    for (struct records_walk w = records_walk(r, author, prefix); records_next(&w);)
+        count++;
     return count;
 }
 

@@ -162,9 +162,22 @@ uint64_t records_root(const struct records *r);
 /* Errors: ERR_NOTFOUND (unknown author or key, or deleted). */
 int records_get(const struct records *r, node_id author, const char *key, struct record_view *view);
 
-/* Calls @visit for each live record whose key starts with @prefix ("" for all), ordered by author,
- * then key; of one author only unless @author is NODE_NONE. Stops when @visit returns false. The
- * table must not be changed meanwhile. */
+/* Goes through the live records whose key starts with @prefix ("" for all), ordered by author, then
+ * key; of one author only unless @author is NODE_NONE. The table must not be changed meanwhile.
+ *
+ *     for (struct records_walk w = records_walk(r, author, prefix); records_next(&w);)
+ *         use(&w.record); */
+struct records_walk {
+    struct record_view record;
+    const struct records *table;
+    node_id author;
+    const char *prefix;
+    size_t prefix_len, author_at, record_at;
+};
+struct records_walk records_walk(const struct records *r, node_id author, const char *prefix);
+bool records_next(struct records_walk *walk);
+
+/* Calls @visit for each record of such a walk, until it returns false. */
 void records_each(const struct records *r, node_id author, const char *prefix,
                   bool (*visit)(void *ctx, const struct record_view *view), void *ctx);
 

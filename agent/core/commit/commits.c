@@ -9,7 +9,6 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/commit/gates.h"
 #include "agent/desired/protection.h"
-#include "proto/record/value_codec.h"
 
 #define HOLDUP_KEY "holdup"
 #define FLUX_NOTE "k3s was not rolled back: it keeps what Flux has applied"
@@ -256,10 +255,7 @@ static uint8_t find_health(const struct commits *commits)
 bool commits_read_holdup(const struct commits *commits, const struct peer *peer,
                          struct value_holdup *holdup)
 {
-    struct record_view record;
-
-    return records_get(commits->flock->records, peer->id, HOLDUP_KEY, &record) == ERR_NONE &&
-           value_holdup_decode(record.value, record.value_len, holdup) == ERR_NONE;
+    return flock_read(commits->flock, peer->id, HOLDUP_KEY, &value_holdup_codec, holdup);
 }
 
 /* Says in a code what write_reason says in a sentence. */
@@ -268,22 +264,16 @@ static void publish_holdup(struct commits *commits)
     struct value_holdup refused = {.why = VALUE_HOLDUP_REFUSED};
     const struct value_holdup *value =
         commits->refusal.state != 0 ? &refused : &commits->held.holdup;
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     memcpy(refused.commit, commits->refusal.commit, sizeof refused.commit);
-    if (value->commit[0] != '\0' &&
-        value_holdup_encode(value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, HOLDUP_KEY, bytes, len);
-    else
+    if (value->commit[0] == '\0' ||
+        !flock_publish_value(commits->flock, HOLDUP_KEY, &value_holdup_codec, value))
         flock_unpublish(commits->flock, HOLDUP_KEY);
 }
 
 static void publish(struct commits *commits, bool always)
 {
     struct value_commit *own = &commits->own, *shown = &flock_self(commits->flock)->commit;
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     own->state = commits->refusal.state != 0 ? commits->refusal.state
                  : own->commit[0] != '\0'    ? VALUE_COMMIT_APPLIED
@@ -299,8 +289,7 @@ static void publish(struct commits *commits, bool always)
         return;
     *shown = *own;
     publish_holdup(commits);
-    if (value_commit_encode(own, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, "commit", bytes, len);
+    flock_publish_value(commits->flock, "commit", &value_commit_codec, own);
 }
 
 void commits_settle(struct commits *commits)

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/core/commit/commits.h"
-#include "proto/record/value_codec.h"
 
 enum desired_drift commits_drift(const struct commits *commits, const char *app)
 {
@@ -25,9 +24,7 @@ void commits_show_drift(struct commits *commits, const char *subject, const char
     };
     const char *name = strchr(subject, '/') + 1;
     struct value_drift value = {.since = commits->core->wall > 0 ? commits->core->wall : 0};
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     assert((size_t)kind < sizeof texts / sizeof texts[0]);
     if (*shown == kind)
@@ -44,6 +41,5 @@ void commits_show_drift(struct commits *commits, const char *subject, const char
                  name, texts[kind]);
     snprintf(value.app, sizeof value.app, "%s", app);
     snprintf(value.what, sizeof value.what, "%s", texts[kind]);
-    if (value_drift_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, key, bytes, len);
+    flock_publish_value(commits->flock, key, &value_drift_codec, &value);
 }

@@ -12,11 +12,7 @@
 
 void failure_publish(struct commits *commits)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
-    if (value_failure_encode(&commits->marks.failure, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, KEY, bytes, len);
+    flock_publish_value(commits->flock, KEY, &value_failure_codec, &commits->marks.failure);
 }
 
 /* Keeps @failure if it outranks the known one. False: it does not. */
@@ -46,14 +42,14 @@ struct blame failure_describe(const struct commit_row *row, const struct evidenc
 bool failure_read_culprit(const struct commits *commits, struct value_culprit *culprit)
 {
     const struct value_failure *failure = &commits->marks.failure;
-    struct record_view record;
 
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
 
         if (strcmp(peer->head.name, failure->node) == 0 &&
-            records_get(commits->flock->records, peer->id, CULPRIT_KEY, &record) == ERR_NONE)
-            return value_culprit_decode(record.value, record.value_len, culprit) == ERR_NONE &&
+            flock_has_record(commits->flock, peer->id, CULPRIT_KEY))
+            return flock_read(commits->flock, peer->id, CULPRIT_KEY, &value_culprit_codec,
+                              culprit) &&
                    strcmp(culprit->commit, failure->commit) == 0;
     }
     return false;
@@ -63,9 +59,7 @@ void failure_offer(struct commits *commits, struct blame found)
 {
     const struct value_failure *known = &commits->marks.failure;
     bool is_new = strcmp(known->commit, found.failure.commit) != 0;
-    uint8_t bytes[RECORD_VALUE_MAX];
     struct value_culprit last;
-    size_t len;
 
     found.failure.number = known->number + is_new;
     found.failure.until = commits->core->wall > 0 ? commits->core->wall : 0;
@@ -73,9 +67,8 @@ void failure_offer(struct commits *commits, struct blame found)
     if (failure_read_culprit(commits, &last) && last.workload[0] != '\0' &&
         strcmp(last.workload, found.culprit.workload) == 0)
         memcpy(found.culprit.before, is_new ? last.commit : last.before, COMMIT_TEXT);
-    if (value_failure_outranks(&found.failure, known) &&
-        value_culprit_encode(&found.culprit, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, CULPRIT_KEY, bytes, len);
+    if (value_failure_outranks(&found.failure, known))
+        flock_publish_value(commits->flock, CULPRIT_KEY, &value_culprit_codec, &found.culprit);
     (void)adopt(commits, &found.failure);
 }
 

@@ -4,29 +4,22 @@
 #include <string.h>
 
 #include "agent/core/commit/commits.h"
-#include "proto/record/value_codec.h"
 
 #define KEY "k3s"
 
 void commits_k3s(struct commits *commits, const struct value_k3s *value)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
     commits->k3s = *value;
     if (value->state == 0)
         flock_unpublish(commits->flock, KEY);
-    else if (value_k3s_encode(value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, KEY, bytes, len);
+    else
+        flock_publish_value(commits->flock, KEY, &value_k3s_codec, value);
 }
 
 void commits_object(struct commits *commits, const struct node_event_object *event)
 {
     struct value_object value = event->value, before;
-    struct record_view record;
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     snprintf(key, sizeof key, KEY "/%.130s", event->name);
     if (event->gone) {
@@ -34,21 +27,15 @@ void commits_object(struct commits *commits, const struct node_event_object *eve
         return;
     }
     value.since = commits->core->wall > 0 ? commits->core->wall : 0;
-    if (records_get(commits->flock->records, commits->core->config.self, key, &record) ==
-            ERR_NONE &&
-        value_object_decode(record.value, record.value_len, &before) == ERR_NONE &&
+    if (flock_read(commits->flock, commits->core->config.self, key, &value_object_codec, &before) &&
         before.state == value.state)
         value.since = before.since;
-    if (value_object_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, key, bytes, len);
+    flock_publish_value(commits->flock, key, &value_object_codec, &value);
 }
 
 bool commits_peer_k3s(const struct flock *flock, const struct peer *peer, struct value_k3s *value)
 {
-    struct record_view record;
-
-    return records_get(flock->records, peer->id, KEY, &record) == ERR_NONE &&
-           value_k3s_decode(record.value, record.value_len, value) == ERR_NONE;
+    return flock_read(flock, peer->id, KEY, &value_k3s_codec, value);
 }
 
 const struct peer *commits_applier(const struct flock *flock)

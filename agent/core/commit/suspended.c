@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "agent/core/commit/apps.h"
-#include "proto/record/value_codec.h"
 
 #define KEY "suspend/"
 #define EXPIRY_CHECK_MS 60000 /* longest time between expiry checks; the wall clock may be set */
@@ -13,17 +12,14 @@ static int merge_suspension(struct commits *commits, const char *app,
                             const struct value_suspend *value)
 {
     int rc = suspend_merge(&commits->suspensions, app, value);
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     if (rc == ERR_NOMEM)
         commits->outbox->no_memory = true;
     if (rc != ERR_NONE)
         return rc;
     snprintf(key, sizeof key, KEY "%.63s", app);
-    if (value_suspend_encode(value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(commits->flock, key, bytes, len);
+    flock_publish_value(commits->flock, key, &value_suspend_codec, value);
     commits->suspend_dirty = true;
     return rc;
 }

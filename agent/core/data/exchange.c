@@ -20,10 +20,7 @@ static bool is_other_worker(const struct peer *peer)
 
 static bool read_summary(const struct data *data, const struct peer *peer, struct value_data *out)
 {
-    struct record_view view;
-
-    return records_get(data->flock->records, peer->id, SUMMARY_KEY, &view) == ERR_NONE &&
-           value_data_decode(view.value, view.value_len, out) == ERR_NONE;
+    return flock_read(data->flock, peer->id, SUMMARY_KEY, &value_data_codec, out);
 }
 
 static uint64_t digest_members(const struct data *data)
@@ -38,27 +35,21 @@ static uint64_t digest_members(const struct data *data)
 
 /* ---- receiving ---- */
 
-struct merge {
-    struct claims *claims;
-    struct outbox *outbox;
-};
-
-static bool merge_page(void *context, const struct record_view *view)
+/* Merges into @claims those that @author publishes; with NODE_NONE, those of all nodes. */
+static void merge_pages(const struct data *data, node_id author, struct claims *claims)
 {
-    struct merge *merge = context;
+    struct records_walk walk = records_walk(data->flock->records, author, PAGE_KEY);
 
-    if (claims_merge_page(merge->claims, view->value, view->value_len) == ERR_NOMEM)
-        merge->outbox->no_memory = true;
-    return true;
+    while (records_next(&walk))
+        if (claims_merge_page(claims, walk.record.value, walk.record.value_len) == ERR_NOMEM)
+            data->outbox->no_memory = true;
 }
 
 /* An agent of an older release has no claims. The version in the store may be outdated, so it
  * counts only after the peer's records have arrived. */
 static bool is_old_release(const struct data *data, const struct peer *peer)
 {
-    struct record_view view;
-
-    return records_get(data->flock->records, peer->id, "node", &view) == ERR_NONE &&
+    return flock_has_record(data->flock, peer->id, "node") &&
            flock_schema(data->flock, peer) < SCHEMA_0_2;
 }
 
@@ -92,12 +83,10 @@ static void check_progress(struct data *data)
 
 void data_receive(struct data *data)
 {
-    struct merge merge = {&data->claims, data->outbox};
-
     data->flock->data_changed = false;
     if (data->flock->claims_changed) {
         data->flock->claims_changed = false;
-        records_each(data->flock->records, NODE_NONE, PAGE_KEY, merge_page, &merge);
+        merge_pages(data, NODE_NONE, &data->claims);
         data->known = claims_digest(&data->claims);
     }
     /* The stored members are admitted before the first desired state arrives. Until then, this
@@ -192,8 +181,6 @@ static void publish_summary(struct data *data)
                                  .stored = data->stored,
                                  .members = digest_members(data),
                                  .synced = data->synced};
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     for (size_t i = 0; i < data->claims.count && summary.count < VALUE_DATA_FLAGS_MAX; i++) {
         enum data_flag flag = find_own_flag(data, &data->claims.items[i]);
@@ -206,8 +193,7 @@ static void publish_summary(struct data *data)
     /* Otherwise each join would make every node send a record to every other. */
     if (is_same_but_members(data, &summary) && !are_members_awaited(data))
         return;
-    if (value_data_encode(&summary, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(data->flock, SUMMARY_KEY, bytes, len);
+    flock_publish_value(data->flock, SUMMARY_KEY, &value_data_codec, &summary);
 }
 
 /* Fills @news with the claims that this node must publish. The relay is the present, synced member
@@ -215,7 +201,6 @@ static void publish_summary(struct data *data)
 static void collect_news(const struct data *data, struct claims *news)
 {
     struct claims relayed = {0};
-    struct merge merge = {&relayed, data->outbox};
     bool is_relay = false, has_listener = false;
 
     for (size_t i = 0; i < data->flock->peer_count; i++) {
@@ -230,7 +215,7 @@ static void collect_news(const struct data *data, struct claims *news)
             continue;
         if (summary.known == data->known)
             return;
-        records_each(data->flock->records, peer->id, PAGE_KEY, merge_page, &merge);
+        merge_pages(data, peer->id, &relayed);
         break;
     }
     for (size_t i = 0; has_listener && i < data->claims.count; i++) {
@@ -255,31 +240,19 @@ static size_t count_page(const struct claims *news, size_t at)
     return end - at;
 }
 
-struct stale_page {
-    const struct claims *firsts; /* the first claim of each current page */
-    char key[RECORD_KEY_MAX];
-};
-
-static bool find_stale_page(void *context, const struct record_view *view)
-{
-    struct stale_page *stale = context;
-
-    if (claims_find(stale->firsts, view->key + strlen(PAGE_KEY)) != NULL)
-        return true;
-    snprintf(stale->key, sizeof stale->key, "%s", view->key);
-    return false;
-}
-
+/* @firsts has the first claim of each current page. */
 static void unpublish_stale_pages(struct data *data, const struct claims *firsts)
 {
-    while (!data->outbox->no_memory) {
-        struct stale_page stale = {.firsts = firsts};
+    const struct records_walk start =
+        records_walk(data->flock->records, data->core->config.self, PAGE_KEY);
+    char key[RECORD_KEY_MAX];
 
-        records_each(data->flock->records, data->core->config.self, PAGE_KEY, find_stale_page,
-                     &stale);
-        if (stale.key[0] == '\0')
-            return;
-        flock_unpublish(data->flock, stale.key);
+    for (struct records_walk walk = start; !data->outbox->no_memory && records_next(&walk);) {
+        if (claims_find(firsts, walk.record.key + strlen(PAGE_KEY)) != NULL)
+            continue;
+        snprintf(key, sizeof key, "%s", walk.record.key);
+        flock_unpublish(data->flock, key);
+        walk = start; /* the table has changed */
     }
 }
 
@@ -309,21 +282,15 @@ void data_publish(struct data *data)
 
 void data_publish_copies(struct data *data, const struct value_copies *copies)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
     if (copies->count == 0)
         flock_unpublish(data->flock, COPIES_KEY);
-    else if (value_copies_encode(copies, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(data->flock, COPIES_KEY, bytes, len);
+    else
+        flock_publish_value(data->flock, COPIES_KEY, &value_copies_codec, copies);
 }
 
 static bool read_copies(const struct data *data, node_id member, struct value_copies *value)
 {
-    struct record_view view;
-
-    return records_get(data->flock->records, member, COPIES_KEY, &view) == ERR_NONE &&
-           value_copies_decode(view.value, view.value_len, value) == ERR_NONE;
+    return flock_read(data->flock, member, COPIES_KEY, &value_copies_codec, value);
 }
 
 bool data_copies_are_partial(const struct data *data, node_id member)

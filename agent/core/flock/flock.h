@@ -8,6 +8,7 @@
 #include "agent/core/core.h"
 #include "proto/member/member.h"
 #include "proto/record/record.h"
+#include "proto/record/value_codec.h"
 
 #define FLOCK_PATHS_MS 5000    /* interval between checks of the network paths */
 #define FLOCK_SETTLED_MS 30000 /* a member that returns gets its replicas back after this long */
@@ -123,8 +124,18 @@ void flock_architecture(const struct flock *flock, const struct peer *peer, char
 /* The paths that @observer publishes; for this node, the current ones. */
 bool flock_paths(const struct flock *flock, const struct peer *observer, struct value_paths *paths);
 
+/* ---- the records of any member ---- */
+bool flock_has_record(const struct flock *flock, node_id author, const char *key);
+/* Decodes a record into @value, the struct of @codec. False: the record is missing or malformed,
+ * and @value is all zero. */
+bool flock_read(const struct flock *flock, node_id author, const char *key,
+                const struct value_codec *codec, void *value);
+
 /* ---- what this node publishes ---- */
 void flock_publish(struct flock *flock, const char *key, const uint8_t *value, size_t len);
+/* Encodes @value, the struct of @codec, and publishes it. False: a field is out of its range. */
+bool flock_publish_value(struct flock *flock, const char *key, const struct value_codec *codec,
+                         const void *value);
 void flock_unpublish(struct flock *flock, const char *key);
 /* Publishes the machine's load if it changed a lot, or was last published long ago. */
 void flock_load(struct flock *flock, const struct value_load *load);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "agent/core/flock/flock.h"
-#include "proto/record/value_codec.h"
 
 #define LARGE_CHANGE 10 /* a change of this many per cent or degrees is published at once */
 #define SMALL_CHANGE_MS (600000) /* a smaller change waits this long */
@@ -15,19 +14,14 @@ static bool is_large_change(uint8_t before, uint8_t now)
 
 void flock_load_of(const struct flock *flock, const struct peer *peer, struct value_load *load)
 {
-    struct record_view record;
-
-    if (records_get(flock->records, peer->id, "load", &record) != ERR_NONE ||
-        value_load_decode(record.value, record.value_len, load) != ERR_NONE)
+    if (!flock_read(flock, peer->id, "load", &value_load_codec, load))
         memset(load, VALUE_LOAD_NONE, sizeof *load);
 }
 
 void flock_load(struct flock *flock, const struct value_load *load)
 {
     mono_t now = flock->core->now;
-    uint8_t bytes[RECORD_VALUE_MAX];
     struct value_load before;
-    size_t len;
 
     flock_load_of(flock, flock_self(flock), &before);
     if (memcmp(&before, load, sizeof before) == 0 ||
@@ -37,8 +31,6 @@ void flock_load(struct flock *flock, const struct value_load *load)
          !is_large_change(before.disk_pct, load->disk_pct) &&
          !is_large_change(before.temperature, load->temperature)))
         return;
-    if (value_load_encode(load, bytes, sizeof bytes, &len) != ERR_NONE)
-        return;
-    flock->load_published = now;
-    flock_publish(flock, "load", bytes, len);
+    if (flock_publish_value(flock, "load", &value_load_codec, load))
+        flock->load_published = now;
 }

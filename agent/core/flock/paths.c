@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "agent/core/flock/flock.h"
-#include "proto/record/value_codec.h"
 
 #define FIGURES_MS 300000 /* between publications that only correct figures */
 #define RTT_OFF_MS 20 /* figures that are off by less than this and by less than half are right */
@@ -62,8 +61,6 @@ void flock_paths_tick(struct flock *flock)
 {
     struct value_paths now;
     enum difference difference;
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     if (!mono_reached(flock->core->now, flock->paths_next))
         return;
@@ -73,24 +70,20 @@ void flock_paths_tick(struct flock *flock)
     if (difference == SAME ||
         (difference == DRIFTED && mono_diff(flock->core->now, flock->paths_told) < FIGURES_MS))
         return;
-    if (value_paths_encode(&now, bytes, sizeof bytes, &len) != ERR_NONE)
+    if (!flock_publish_value(flock, "paths", &value_paths_codec, &now))
         return;
     flock->paths = now;
     flock->paths_told = flock->core->now;
-    flock_publish(flock, "paths", bytes, len);
 }
 
 /* What @observer says of its paths; of this node the present state. */
 bool flock_paths(const struct flock *flock, const struct peer *observer, struct value_paths *paths)
 {
-    struct record_view view;
-
     if (observer->self) {
         measure(flock, paths);
         return true;
     }
-    return records_get(flock->records, observer->id, "paths", &view) == ERR_NONE &&
-           value_paths_decode(view.value, view.value_len, paths) == ERR_NONE;
+    return flock_read(flock, observer->id, "paths", &value_paths_codec, paths);
 }
 
 /* Datagrams may be lost in one direction only. The sender cannot measure that, because the peer's

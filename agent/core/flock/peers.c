@@ -6,7 +6,6 @@
 
 #include "agent/core/flock/flock.h"
 #include "agent/desired/versions.h"
-#include "proto/record/value_codec.h"
 #include "proto/wire/codec_io.h"
 
 #define SEEK_ALONE_MS 2000
@@ -79,10 +78,9 @@ bool flock_present(const struct peer *peer)
 unsigned flock_schema(const struct flock *flock, const struct peer *peer)
 {
     unsigned schema = versions_schema(peer->head.version);
-    struct record_view view;
 
-    if (schema == SCHEMA_0_1 && records_get(flock->records, peer->id, "node", &view) == ERR_NONE &&
-        records_get(flock->records, peer->id, "own", &view) != ERR_NONE)
+    if (schema == SCHEMA_0_1 && flock_has_record(flock, peer->id, "node") &&
+        !flock_has_record(flock, peer->id, "own"))
         return SCHEMA_FIRST;
     return schema;
 }
@@ -174,23 +172,11 @@ struct peer *flock_self(const struct flock *flock)
     return self;
 }
 
-static void publish_head(struct flock *flock)
-{
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
-    if (value_head_encode(&flock_self(flock)->head, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(flock, "", bytes, len);
-}
-
 static void publish_facts(struct flock *flock)
 {
     struct value_node value = {.facts = flock_self(flock)->facts};
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
-    if (value_node_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(flock, "node", bytes, len);
+    flock_publish_value(flock, "node", &value_node_codec, &value);
 }
 
 void flock_drain(struct flock *flock, bool on)
@@ -254,7 +240,7 @@ void flock_address(struct flock *flock, const struct addr *addr)
     flock_self(flock)->head.addr = *addr;
     flock->moved_until = mono_add(flock->core->now, FLOCK_MOVED_MS);
     flock_members_step(flock, &event);
-    publish_head(flock);
+    flock_publish_value(flock, "", &value_head_codec, &flock_self(flock)->head);
     flock->records_changed = true;
 }
 
@@ -301,7 +287,7 @@ int flock_create(struct flock *flock, const struct core *core, struct outbox *ou
     flock->paths_next = mono_add(config->now, FLOCK_PATHS_MS);
     self->head = config->head;
     self->facts = config->facts;
-    publish_head(flock);
+    flock_publish_value(flock, "", &value_head_codec, &flock_self(flock)->head);
     publish_facts(flock);
     if (config->architecture[0] != '\0')
         flock_publish(flock, "architecture", (const uint8_t *)config->architecture,
@@ -348,11 +334,6 @@ void flock_quarantine(struct flock *flock, const struct node_event_quarantine *e
 
 void flock_keys(struct flock *flock, const struct value_keys *keys)
 {
-    struct peer *self = flock_self(flock);
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
-    self->keys = *keys;
-    if (value_keys_encode(keys, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(flock, "keys", bytes, len);
+    flock_self(flock)->keys = *keys;
+    flock_publish_value(flock, "keys", &value_keys_codec, keys);
 }

@@ -6,7 +6,8 @@
 
 #include "agent/core/flock/flock.h"
 #include "proto/base/array.h"
-#include "proto/record/value_codec.h"
+#include "proto/base/text.h"
+#include "proto/record/fields.h"
 
 /* ---- news ---- */
 
@@ -84,28 +85,27 @@ void flock_set_head(struct flock *flock, struct peer *peer, const struct value_h
 /* Workload records are many, so a change only sets a flag and work/ reads them on demand. */
 static bool is_for_work(const char *key)
 {
-    return strncmp(key, "instance/", strlen("instance/")) == 0 || strcmp(key, "outdated") == 0 ||
-           strncmp(key, "turn/", strlen("turn/")) == 0 ||
-           strncmp(key, "pair/", strlen("pair/")) == 0 ||
-           strncmp(key, "cron/", strlen("cron/")) == 0;
+    return text_starts_with(key, "instance/") || strcmp(key, "outdated") == 0 ||
+           text_starts_with(key, "turn/") || text_starts_with(key, "pair/") ||
+           text_starts_with(key, "cron/");
 }
 
 /* Records that affect placement. */
 static bool is_for_placement(const char *key)
 {
-    return strncmp(key, "unsealed/", strlen("unsealed/")) == 0;
+    return text_starts_with(key, "unsealed/");
 }
 
 /* Records of k3s Services and Ingresses. A change only sets a flag here too. */
 static bool is_for_services(const char *key)
 {
-    return strcmp(key, "lb") == 0 || strncmp(key, "lb/", strlen("lb/")) == 0 ||
-           strncmp(key, "hosts/", strlen("hosts/")) == 0;
+    return strcmp(key, "lb") == 0 || text_starts_with(key, "lb/") ||
+           text_starts_with(key, "hosts/");
 }
 
 static bool is_for_data(const char *key)
 {
-    return strcmp(key, "data") == 0 || strncmp(key, "claims/", strlen("claims/")) == 0;
+    return strcmp(key, "data") == 0 || text_starts_with(key, "claims/");
 }
 
 static void handle_record(struct flock *flock, const struct record_view *record)
@@ -165,38 +165,24 @@ struct change { /* a copy, because the next call into the record table invalidat
     char key[RECORD_KEY_MAX];
 };
 
-struct key_list {
-    struct flock *flock;
-    node_id author;
-    char (*keys)[RECORD_KEY_MAX];
-    size_t count;
-};
-
-static bool list_key(void *context, const struct record_view *view)
-{
-    struct key_list *list = context;
-
-    if (list->count < RECORDS_PER_AUTHOR_MAX)
-        snprintf(list->keys[list->count++], RECORD_KEY_MAX, "%s", view->key);
-    return true;
-}
-
 /* Rereads all records of @author, which has restarted. */
 static void reread_records(struct flock *flock, node_id author)
 {
-    struct key_list list = {.flock = flock, .author = author};
+    char(*keys)[RECORD_KEY_MAX] = malloc(RECORDS_PER_AUTHOR_MAX * sizeof *keys);
+    struct records_walk walk = records_walk(flock->records, author, "");
     struct record_view view;
+    size_t count = 0;
 
-    list.keys = malloc(RECORDS_PER_AUTHOR_MAX * sizeof *list.keys);
-    if (list.keys == NULL) {
+    if (keys == NULL) {
         flock->outbox->no_memory = true;
         return;
     }
-    records_each(flock->records, author, "", list_key, &list);
-    for (size_t i = 0; i < list.count; i++)
-        if (records_get(flock->records, author, list.keys[i], &view) == ERR_NONE)
+    while (count < RECORDS_PER_AUTHOR_MAX && records_next(&walk))
+        snprintf(keys[count++], RECORD_KEY_MAX, "%s", walk.record.key);
+    for (size_t i = 0; i < count; i++) /* each may change the table */
+        if (records_get(flock->records, author, keys[i], &view) == ERR_NONE)
             handle_record(flock, &view);
-    free(list.keys);
+    free(keys);
     flock->data_changed = true;
     flock->services_changed = true;
     flock->records_changed = true;
@@ -290,6 +276,26 @@ void flock_records_step(struct flock *flock, const struct records_event *event)
         apply_change(flock, &changes[i]);
 }
 
+bool flock_has_record(const struct flock *flock, node_id author, const char *key)
+{
+    struct record_view view;
+
+    return records_get(flock->records, author, key, &view) == ERR_NONE;
+}
+
+bool flock_read(const struct flock *flock, node_id author, const char *key,
+                const struct value_codec *codec, void *value)
+{
+    struct record_view view;
+
+    if (records_get(flock->records, author, key, &view) == ERR_NONE &&
+        fields_decode(codec->fields, codec->rule, view.value, view.value_len, value, codec->size) ==
+            ERR_NONE)
+        return true;
+    memset(value, 0, codec->size);
+    return false;
+}
+
 void flock_publish(struct flock *flock, const char *key, const uint8_t *value, size_t len)
 {
     int rc = records_set(flock->records, key, value, len);
@@ -300,6 +306,18 @@ void flock_publish(struct flock *flock, const char *key, const uint8_t *value, s
     else if (rc != ERR_NONE)
         outbox_event(flock->outbox, EFFECT_ERROR, "records",
                      "the record %.100s cannot be published: %s", key, err_text(rc));
+}
+
+bool flock_publish_value(struct flock *flock, const char *key, const struct value_codec *codec,
+                         const void *value)
+{
+    uint8_t bytes[RECORD_VALUE_MAX];
+    size_t len;
+
+    if (fields_encode(codec->fields, codec->rule, value, bytes, sizeof bytes, &len) != ERR_NONE)
+        return false;
+    flock_publish(flock, key, bytes, len);
+    return true;
 }
 
 void flock_unpublish(struct flock *flock, const char *key)

@@ -4,7 +4,6 @@
 
 #include "agent/core/flock/flock.h"
 #include "proto/base/shorten.h"
-#include "proto/record/value_codec.h"
 
 void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
 {
@@ -39,8 +38,7 @@ void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
 bool flock_troubled(const struct flock *flock, const struct peer *peer, const char *subject)
 {
     char key[RECORD_KEY_MAX];
-    struct record_view view;
 
     snprintf(key, sizeof key, "trouble/%.100s", subject);
-    return records_get(flock->records, peer->id, key, &view) == ERR_NONE;
+    return flock_has_record(flock, peer->id, key);
 }

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "agent/core/work/work.h"
-#include "proto/record/value_codec.h"
 
 static const struct desired_vip *find_vip(const struct desired *desired, const char *name)
 {
@@ -21,11 +20,10 @@ static bool vip_ready(const struct work *work, const struct desired_vip *vip)
     addr_format_ip(addresses_of(work->addresses, vip), address);
     snprintf(key, sizeof key, "vip/%s", address);
     for (size_t i = 0; i < work->flock->peer_count; i++) {
-        struct record_view record;
         struct value_vip value;
         if (flock_present(&work->flock->peers[i]) &&
-            records_get(work->flock->records, work->flock->peers[i].id, key, &record) == ERR_NONE &&
-            value_vip_decode(record.value, record.value_len, &value) == ERR_NONE && value.holding)
+            flock_read(work->flock, work->flock->peers[i].id, key, &value_vip_codec, &value) &&
+            value.holding)
             return true;
     }
     return false;

@@ -7,7 +7,6 @@
 #include "agent/core/work/pairs.h"
 #include "agent/desired/reference.h"
 #include "proto/base/text.h"
-#include "proto/record/value_codec.h"
 
 #define ENDPOINTS_MAX 64 /* ready endpoints of one workload that are considered */
 #define CHOICES_MAX 64   /* ways to render an environment that recall tries */
@@ -18,21 +17,6 @@ static uint16_t port_named(const struct value_port *ports, uint8_t count, const 
         if (strcmp(ports[i].name, name) == 0)
             return ports[i].port;
     return 0;
-}
-
-/* The value of the record of @replica on @peer, if it is ready. */
-static bool ready_record(const struct work *work, const struct peer *peer,
-                         const struct desired_workload *workload, uint32_t replica,
-                         struct value_instance *value)
-{
-    char key[RECORD_KEY_MAX];
-    struct record_view record;
-
-    snprintf(key, sizeof key, "instance/%s.%u", workload->name, (unsigned)replica);
-    if (records_get(work->flock->records, peer->id, key, &record) != ERR_NONE)
-        return false;
-    return value_instance_decode(record.value, record.value_len, value) == ERR_NONE &&
-           value->state == VALUE_READY;
 }
 
 struct ready {
@@ -49,7 +33,8 @@ static void add_ready(const struct work *work, const struct peer *peer,
         struct value_instance value;
         uint16_t number = 0;
         struct addr *endpoint = &found->list[found->count];
-        if (!ready_record(work, peer, workload, r, &value))
+        if (!instance_read_replica(work, peer->id, workload, r, &value) ||
+            value.state != VALUE_READY)
             continue;
         if (port != NULL && (number = port_named(value.ports, value.port_count, port)) == 0)
             continue;

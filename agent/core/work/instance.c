@@ -8,7 +8,6 @@
 #include "agent/core/work/trial/trial.h"
 #include "proto/base/earlier.h"
 #include "proto/base/shorten.h"
-#include "proto/record/value_codec.h"
 
 #define MOVE_CHECK_MS 500 /* interval between checks of a move that waits for a commit */
 
@@ -135,9 +134,7 @@ void instance_publish(struct work *work, struct instance *instance)
     const struct process *process = instance->process;
     struct value_instance value = {.state = map_state(work, process)};
     bool was_outdated = instance->is_outdated;
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     if (value.state != instance->published.state)
         instance->since = work->core->wall;
@@ -158,8 +155,7 @@ void instance_publish(struct work *work, struct instance *instance)
                                                            trial_describe_next(instance) != NULL);
     if (instance->is_outdated && !was_outdated)
         outdated_publish(work);
-    if (value_instance_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(work->flock, key, bytes, len);
+    flock_publish_value(work->flock, key, &value_instance_codec, &value);
     if (was_outdated && !instance->is_outdated)
         outdated_publish(work);
 }
@@ -168,11 +164,31 @@ bool instance_read(const struct work *work, node_id node, const char *name,
                    struct value_instance *value)
 {
     char key[RECORD_KEY_MAX];
-    struct record_view record;
 
     snprintf(key, sizeof key, "instance/%.100s", name);
-    return records_get(work->flock->records, node, key, &record) == ERR_NONE &&
-           value_instance_decode(record.value, record.value_len, value) == ERR_NONE;
+    return flock_read(work->flock, node, key, &value_instance_codec, value);
+}
+
+bool instance_read_replica(const struct work *work, node_id node, const struct desired_workload *w,
+                           uint32_t replica, struct value_instance *value)
+{
+    char name[INSTANCE_MAX];
+
+    snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)replica);
+    return instance_read(work, node, name, value);
+}
+
+const struct peer *instance_next_record(const struct work *work, struct records_walk *walk,
+                                        struct value_instance *value)
+{
+    while (records_next(walk)) {
+        const struct peer *peer = flock_find(work->flock, walk->record.author);
+
+        if (peer != NULL && flock_present(peer) &&
+            value_instance_decode(walk->record.value, walk->record.value_len, value) == ERR_NONE)
+            return peer;
+    }
+    return NULL;
 }
 
 void process_publish(struct work *work, struct process *process)

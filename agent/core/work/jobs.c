@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "agent/core/work/jobs.h"
-#include "proto/record/value_codec.h"
 
 #define CLAIM_STORE_RETRY_MS 2000
 #define CLOCK_STEP_S 2 /* less is rounding, or a clock that is made to run slower */
@@ -62,16 +61,13 @@ void jobs_free(struct work *work)
 
 void job_publish(struct work *work, const struct job *job)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     snprintf(key, sizeof key, "cron/%.100s", job->name);
     if (job->left || (job->own.accepted.tick == 0 && job->own.count == 0))
         return;
-    if (job->promised <= job->stored &&
-        value_cron_encode(&job->own, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(work->flock, key, bytes, len);
+    if (job->promised <= job->stored)
+        flock_publish_value(work->flock, key, &value_cron_codec, &job->own);
 }
 
 void job_store(struct work *work, struct job *job, bool binds)
@@ -151,13 +147,11 @@ int job_look(const struct work *work, const char *name, struct job_view *others)
     snprintf(key, sizeof key, "cron/%.100s", name);
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
-        struct record_view record;
         if (peer->self)
             continue;
         others->peers[n] = (struct tick_peer){
             .id = peer->id, .voter = voter_set_has(voters, peer->id), .gone = !flock_present(peer)};
-        if (records_get(work->flock->records, peer->id, key, &record) == ERR_NONE &&
-            value_cron_decode(record.value, record.value_len, &others->values[n]) == ERR_NONE)
+        if (flock_read(work->flock, peer->id, key, &value_cron_codec, &others->values[n]))
             others->peers[n].value = &others->values[n];
         n++;
     }

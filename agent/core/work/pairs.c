@@ -207,9 +207,7 @@ static void publish_copy(struct work *work, struct pair_copy *copy, bool off)
 {
     const struct pair *m = &copy->machine;
     struct value_pair value;
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     memset(&value, 0, sizeof value);
     if (!off && m->mark.role != PAIR_ROLE_NONE) {
@@ -231,8 +229,8 @@ static void publish_copy(struct work *work, struct pair_copy *copy, bool off)
     snprintf(key, sizeof key, PAIR_KEY "%s", copy->workload);
     if (value.role == PAIR_ROLE_NONE)
         flock_unpublish(work->flock, key);
-    else if (value_pair_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(work->flock, key, bytes, len);
+    else
+        flock_publish_value(work->flock, key, &value_pair_codec, &value);
 }
 
 static bool is_under_way(const struct work *work, const struct supervise *machine)
@@ -414,11 +412,9 @@ bool pairs_read(const struct work *work, const struct peer *peer, const char *wo
                 struct value_pair *value)
 {
     char key[RECORD_KEY_MAX];
-    struct record_view record;
 
     snprintf(key, sizeof key, PAIR_KEY "%s", workload);
-    return records_get(work->flock->records, peer->id, key, &record) == ERR_NONE &&
-           value_pair_decode(record.value, record.value_len, value) == ERR_NONE;
+    return flock_read(work->flock, peer->id, key, &value_pair_codec, value);
 }
 
 bool pairs_serves(const struct work *work, const struct peer *peer,

@@ -283,10 +283,7 @@ bool prerequisites_lost_mount(const struct work *work, const struct desired_work
 
 bool prerequisites_peer_installs(const struct work *work, const struct peer *peer)
 {
-    struct record_view record;
-
-    return flock_present(peer) &&
-           records_get(work->flock->records, peer->id, INSTALLING_KEY, &record) == ERR_NONE;
+    return flock_present(peer) && flock_has_record(work->flock, peer->id, INSTALLING_KEY);
 }
 
 bool prerequisites_delay(const struct work *work, const struct instance *instance)

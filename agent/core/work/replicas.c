@@ -5,15 +5,6 @@
 #include "agent/core/work/pairs.h"
 #include "proto/base/array.h"
 #include "proto/member/member.h"
-#include "proto/record/value_codec.h"
-
-struct gather {
-    const struct work *work;
-    bool ready; /* which replicas are listed */
-    struct replica *list;
-    size_t count, capacity;
-    bool no_memory;
-};
 
 /* The workload of a key such as "instance/NAME.3", with *@number set to 3; NULL: not desired. */
 static const struct desired_workload *find_workload(const struct work *work, const char *key,
@@ -33,77 +24,46 @@ static const struct desired_workload *find_workload(const struct work *work, con
     return w != NULL && !w->cron ? w : NULL;
 }
 
-static struct replica *reserve_replica(struct gather *gather)
+int work_replicas(const struct work *work, bool ready, struct replica **list, size_t *count)
 {
-    struct replica *grown =
-        array_grow(gather->list, gather->count, &gather->capacity, sizeof *grown);
-
-    if (grown == NULL) {
-        gather->no_memory = true;
-        return NULL;
-    }
-    gather->list = grown;
-    return &grown[gather->count];
-}
-
-static bool collect_replica(void *context, const struct record_view *record)
-{
-    struct gather *gather = context;
-    const struct peer *peer = flock_find(gather->work->flock, record->author);
-    const struct desired_workload *workload;
+    struct records_walk walk = records_walk(work->flock->records, NODE_NONE, "instance/");
+    struct replica *found = NULL, *out;
+    size_t used = 0, capacity = 0;
     struct value_instance value;
-    struct replica *out;
-    uint32_t number;
+    const struct peer *peer;
 
-    if (peer == NULL || !flock_present(peer) || peer->quarantined ||
-        value_instance_decode(record->value, record->value_len, &value) != ERR_NONE ||
-        (value.state == VALUE_READY) != gather->ready)
-        return true;
-    workload = find_workload(gather->work, record->key, &number);
-    /* A pair's address is on its primary's node, and other nodes' records may be out of date. */
-    if (workload == NULL ||
-        (workload->pair != NULL && !(peer->self && pairs_serves(gather->work, peer, workload))))
-        return true;
-    out = reserve_replica(gather);
-    if (out == NULL)
-        return false;
-    *out = (struct replica){.workload = workload,
-                            .number = number,
-                            .address = peer->head.addr,
-                            .here = peer->self,
-                            .doubtful = !peer->self && peer->state == MEMBER_SUSPECT,
-                            .running = value.state == VALUE_READY || value.state == VALUE_RUNNING,
-                            .pid = value.pid,
-                            .port_count = value.port_count};
-    out->address.port = 0;
-    memcpy(out->ports, value.ports, sizeof out->ports);
-    gather->count++;
-    return true;
-}
+    while (work->core->desired != NULL &&
+           (peer = instance_next_record(work, &walk, &value)) != NULL) {
+        uint32_t number;
+        const struct desired_workload *w = find_workload(work, walk.record.key, &number);
 
-static int list_replicas(const struct work *work, bool ready, struct replica **list, size_t *count)
-{
-    struct gather gather = {.work = work, .ready = ready};
-
-    if (work->core->desired != NULL)
-        records_each(work->flock->records, NODE_NONE, "instance/", collect_replica, &gather);
-    if (gather.no_memory) {
-        free(gather.list);
-        return ERR_NOMEM;
+        if (w == NULL || peer->quarantined || (value.state == VALUE_READY) != ready)
+            continue;
+        /* A pair's address is on its primary's node, and other nodes' records may be outdated. */
+        if (w->pair != NULL && !(peer->self && pairs_serves(work, peer, w)))
+            continue;
+        out = array_grow(found, used, &capacity, sizeof *out);
+        if (out == NULL) {
+            free(found);
+            return ERR_NOMEM;
+        }
+        found = out;
+        out = &found[used++];
+        *out =
+            (struct replica){.workload = w,
+                             .number = number,
+                             .address = peer->head.addr,
+                             .here = peer->self,
+                             .doubtful = !peer->self && peer->state == MEMBER_SUSPECT,
+                             .running = value.state == VALUE_READY || value.state == VALUE_RUNNING,
+                             .pid = value.pid,
+                             .port_count = value.port_count};
+        out->address.port = 0;
+        memcpy(out->ports, value.ports, sizeof out->ports);
     }
-    *list = gather.list;
-    *count = gather.count;
+    *list = found;
+    *count = used;
     return ERR_NONE;
-}
-
-int work_replicas(const struct work *work, struct replica **list, size_t *count)
-{
-    return list_replicas(work, true, list, count);
-}
-
-int work_unready_replicas(const struct work *work, struct replica **list, size_t *count)
-{
-    return list_replicas(work, false, list, count);
 }
 
 /* A request sent to a stopping process is lost or must be retried. So the front doors are notified

@@ -23,31 +23,11 @@ static bool can_decrypt(const struct work *work, const struct desired_secret *se
     return true; /* this node is not a recipient */
 }
 
-static bool is_desired(const struct work *work, const char *secret)
-{
-    return desired_secret(work->core->desired, secret) != NULL;
-}
-
-struct stale {
-    const struct work *work;
-    char secret[NODE_NAME_MAX + 1]; /* "": none */
-};
-
-static bool find_stale(void *context, const struct record_view *view)
-{
-    struct stale *stale = context;
-    const char *secret = view->key + strlen(WORK_UNSEALED);
-
-    if (!is_desired(stale->work, secret))
-        snprintf(stale->secret, sizeof stale->secret, "%s", secret);
-    return stale->secret[0] == '\0';
-}
-
 void sealed_publish(struct work *work)
 {
     static const uint8_t yes[] = {0xc3}; /* msgpack's true; only the record's existence matters */
     const struct desired *desired = work->core->desired;
-    struct stale stale = {.work = work};
+    struct records_walk start;
     char key[RECORD_KEY_MAX];
 
     for (size_t i = 0; i < desired->secret_count; i++) {
@@ -57,23 +37,22 @@ void sealed_publish(struct work *work)
         else
             flock_publish(work->flock, key, yes, sizeof yes);
     }
-    do {
-        stale.secret[0] = '\0';
-        records_each(work->flock->records, work->core->config.self, WORK_UNSEALED, find_stale,
-                     &stale);
-        format_key(stale.secret, key);
-        if (stale.secret[0] != '\0')
-            flock_unpublish(work->flock, key);
-    } while (stale.secret[0] != '\0');
+    start = records_walk(work->flock->records, work->core->config.self, WORK_UNSEALED);
+    for (struct records_walk walk = start; !work->outbox->no_memory && records_next(&walk);) {
+        if (desired_secret(desired, walk.record.key + strlen(WORK_UNSEALED)) != NULL)
+            continue;
+        snprintf(key, sizeof key, "%s", walk.record.key);
+        flock_unpublish(work->flock, key);
+        walk = start; /* the table has changed */
+    }
 }
 
 bool sealed_unreadable(const struct work *work, const struct desired_secret *secret, node_id node)
 {
-    struct record_view view;
     char key[RECORD_KEY_MAX];
 
     format_key(secret->name, key);
-    return records_get(work->flock->records, node, key, &view) == ERR_NONE;
+    return flock_has_record(work->flock, node, key);
 }
 
 void sealed_exclude_nodes(const struct work *work, const struct desired_workload *workload,

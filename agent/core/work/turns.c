@@ -26,7 +26,6 @@
 #include "agent/core/commit/gates.h"
 #include "agent/core/work/turns.h"
 #include "agent/desired/versions.h"
-#include "proto/record/value_codec.h"
 
 #define SEEN_ALL_NODES 5 /* up to so many nodes, the list of seen wishes follows each of them */
 #define SEEN_AHEAD 9 /* wishes that a larger cluster's node lists beyond those that may be next */
@@ -103,12 +102,10 @@ static bool record_of(const struct work *work, const struct peer *peer, const ch
                       struct value_turn *value)
 {
     char key[RECORD_KEY_MAX];
-    struct record_view record;
 
     snprintf(key, sizeof key, "turn/%.100s", workload);
     return !peer->self && flock_present(peer) &&
-           records_get(work->flock->records, peer->id, key, &record) == ERR_NONE &&
-           value_turn_decode(record.value, record.value_len, value) == ERR_NONE;
+           flock_read(work->flock, peer->id, key, &value_turn_codec, value);
 }
 
 static bool names(const struct value_turn *value, uint32_t replica)
@@ -182,14 +179,10 @@ static bool ready_there(const struct look *look, const struct peer *peer, uint32
 {
     struct value_turn theirs;
     struct value_instance value;
-    struct record_view record;
-    char key[RECORD_KEY_MAX];
 
-    snprintf(key, sizeof key, "instance/%.100s.%u", look->workload->name, (unsigned)replica);
     return peer != NULL && record_of(look->work, peer, look->workload->name, &theirs) &&
            has_seen(&theirs, peer->id, own_wish(look)) &&
-           records_get(look->work->flock->records, peer->id, key, &record) == ERR_NONE &&
-           value_instance_decode(record.value, record.value_len, &value) == ERR_NONE &&
+           instance_read_replica(look->work, peer->id, look->workload, replica, &value) &&
            value.state == VALUE_READY;
 }
 
@@ -224,13 +217,12 @@ static bool mark_taken(const struct look *look, bool taken[DESIRED_REPLICAS_MAX]
  * nowhere yet, and nobody counts on it. */
 static bool held_back(const struct look *look, const struct peer *peer, uint32_t replica)
 {
-    struct record_view record;
     char key[RECORD_KEY_MAX];
 
     snprintf(key, sizeof key, "instance/%.100s.%u", look->workload->name, (unsigned)replica);
     return peer != NULL && flock_present(peer) &&
            canary_holds(peer, look->work->commits->own.commit) &&
-           records_get(look->work->flock->records, peer->id, key, &record) != ERR_NONE;
+           !flock_has_record(look->work->flock, peer->id, key);
 }
 
 /* Its turn has come: enough others are ready. */
@@ -384,9 +376,7 @@ static void show_clock(struct look *look, bool changed)
 static void publish(struct work *work, struct turn *turn)
 {
     bool empty = turn->value.number == 0 && turn->value.seen_count == 0;
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     /* Peers count replicas as away only by a numbered wish that names them. */
     assert((turn->value.number == 0) == (turn->value.count == 0));
@@ -394,8 +384,8 @@ static void publish(struct work *work, struct turn *turn)
     snprintf(key, sizeof key, "turn/%.100s", turn->workload);
     if (empty && turn->published)
         flock_unpublish(work->flock, key);
-    if (!empty && value_turn_encode(&turn->value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(work->flock, key, bytes, len);
+    if (!empty)
+        flock_publish_value(work->flock, key, &value_turn_codec, &turn->value);
     turn->published = !empty;
 }
 

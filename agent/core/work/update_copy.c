@@ -141,35 +141,26 @@ void update_copy_withdraw(struct work *work, const char *workload)
     request(work, first, 0);
 }
 
-struct search {
-    const struct work *work;
-    const char *folder;
-    int64_t older;
-};
-
-static bool read_request(void *context, const struct record_view *record)
-{
-    struct search *search = context;
-    const char *instance = record->key + strlen(KEY);
-    const struct peer *peer = flock_find(search->work->flock, record->author);
-    uint32_t replica;
-    const struct desired_workload *w = data_workload(search->work->data, instance, &replica);
-    char folder[INSTANCE_MAX];
-    int64_t older;
-
-    if (w == NULL || peer == NULL || !flock_present(peer) || record->value_len != TIME_BYTES)
-        return true;
-    effect_folder_name(w, instance, folder);
-    older = (int64_t)get_uint(record->value, TIME_BYTES);
-    if (strcmp(folder, search->folder) == 0 && older > search->older)
-        search->older = older;
-    return true;
-}
-
 int64_t update_copy_wanted(const struct work *work, const char *name)
 {
-    struct search search = {.work = work, .folder = name};
+    struct records_walk walk = records_walk(work->flock->records, NODE_NONE, KEY);
+    int64_t wanted = 0;
 
-    records_each(work->flock->records, NODE_NONE, KEY, read_request, &search);
-    return search.older;
+    while (records_next(&walk)) {
+        const char *instance = walk.record.key + strlen(KEY);
+        const struct peer *peer = flock_find(work->flock, walk.record.author);
+        uint32_t replica;
+        const struct desired_workload *w = data_workload(work->data, instance, &replica);
+        char folder[INSTANCE_MAX];
+        int64_t older;
+
+        if (w == NULL || peer == NULL || !flock_present(peer) ||
+            walk.record.value_len != TIME_BYTES)
+            continue;
+        effect_folder_name(w, instance, folder);
+        older = (int64_t)get_uint(walk.record.value, TIME_BYTES);
+        if (strcmp(folder, name) == 0 && older > wanted)
+            wanted = older;
+    }
+    return wanted;
 }

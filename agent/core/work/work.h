@@ -247,10 +247,9 @@ const char *work_pending(const struct work *work, const char *workload);
 int work_runs(const struct work *work, const struct desired_workload *w, struct status_run **runs,
               size_t *count);
 
-/* Lists the ready replicas of the applied desired state. The caller frees *@list. ERR_NOMEM. */
-int work_replicas(const struct work *work, struct replica **list, size_t *count);
-/* Likewise the replicas that present nodes report as not ready. */
-int work_unready_replicas(const struct work *work, struct replica **list, size_t *count);
+/* Lists the replicas of the applied desired state that present nodes report as @ready, or as not
+ * ready. The caller frees *@list. ERR_NOMEM. */
+int work_replicas(const struct work *work, bool ready, struct replica **list, size_t *count);
 size_t work_locked_ports(const struct work *work, struct locked_port *ports, size_t max);
 bool work_may_run(const struct work *work, const struct desired_workload *workload, node_id id);
 
@@ -270,6 +269,13 @@ void instance_publish(struct work *work, struct instance *instance);
 /* Reads what @node has published about the instance @name. False: nothing. */
 bool instance_read(const struct work *work, node_id node, const char *name,
                    struct value_instance *value);
+/* The same for a replica of @w. */
+bool instance_read_replica(const struct work *work, node_id node, const struct desired_workload *w,
+                           uint32_t replica, struct value_instance *value);
+/* Advances @walk to the next record of an instance on a present node, and returns that node; NULL:
+ * there are no more. */
+const struct peer *instance_next_record(const struct work *work, struct records_walk *walk,
+                                        struct value_instance *value);
 /* Whether it is @time. If not, @instance is updated again then. Only during its update. */
 bool instance_reached(const struct work *work, struct instance *instance, mono_t time);
 mono_t instance_deadline(const struct work *work, const struct instance *instance);

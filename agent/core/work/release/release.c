@@ -44,14 +44,11 @@ static bool is_consulted(const struct peer *peer)
 static struct value_release read_peer(const struct work *work, const struct peer *peer,
                                       const char *workload)
 {
-    struct value_release value = {0};
+    struct value_release value;
     char key[RECORD_KEY_MAX];
-    struct record_view record;
 
     snprintf(key, sizeof key, KEY "%s", workload);
-    if (records_get(work->flock->records, peer->id, key, &record) != ERR_NONE ||
-        value_release_decode(record.value, record.value_len, &value) != ERR_NONE)
-        return (struct value_release){0};
+    (void)flock_read(work->flock, peer->id, key, &value_release_codec, &value);
     return value;
 }
 
@@ -242,13 +239,10 @@ static void remember(struct work *work, struct release *release, const struct de
 
 static void publish(struct work *work, const struct release *release)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     snprintf(key, sizeof key, KEY "%s", release->own.workload);
-    if (value_release_encode(&release->own.value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(work->flock, key, bytes, len);
+    flock_publish_value(work->flock, key, &value_release_codec, &release->own.value);
 }
 
 static void update_release(struct work *work, struct release *release, const struct desired *built)

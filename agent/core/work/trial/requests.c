@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/record/value_codec.h"
-
 #define KEY "requests"
 #define TROUBLE "failing/requests"
 
@@ -85,35 +83,22 @@ bool requests_are_urgent(const struct work *work)
            mono_diff(work->core->now, work->desired_at) < REQUESTS_HURRY_MS && is_any_trial(work);
 }
 
-struct generations {
-    const struct flock *flock;
-    uint64_t low, high;
-};
-
-static bool note_generation(void *context, const struct record_view *record)
-{
-    struct generations *seen = context;
-    const struct peer *peer = flock_find(seen->flock, record->author);
-    struct value_instance value;
-
-    if (peer != NULL && flock_present(peer) &&
-        value_instance_decode(record->value, record->value_len, &value) == ERR_NONE &&
-        value.state == VALUE_READY) {
-        seen->low = value.generation < seen->low ? value.generation : seen->low;
-        seen->high = value.generation > seen->high ? value.generation : seen->high;
-    }
-    return true;
-}
-
 /* Changes when the ready replicas of @w begin or cease to run some version. */
 static uint64_t identify_replicas(const struct work *work, const struct desired_workload *w)
 {
-    struct generations seen = {.flock = work->flock, .low = UINT64_MAX};
+    uint64_t low = UINT64_MAX, high = 0;
     char prefix[RECORD_KEY_MAX];
+    struct value_instance value;
+    struct records_walk walk;
 
     snprintf(prefix, sizeof prefix, "instance/%.100s.", w->name);
-    records_each(work->flock->records, NODE_NONE, prefix, note_generation, &seen);
-    return hash64_mix(seen.low, seen.high);
+    walk = records_walk(work->flock->records, NODE_NONE, prefix);
+    while (instance_next_record(work, &walk, &value) != NULL)
+        if (value.state == VALUE_READY) {
+            low = value.generation < low ? value.generation : low;
+            high = value.generation > high ? value.generation : high;
+        }
+    return hash64_mix(low, high);
 }
 
 /* Right after a rollback the failed version still serves, so other replicas of an unchanged

@@ -14,15 +14,11 @@
 #include "agent/core/work/trial/trial.h"
 #include "agent/core/work/turns.h"
 #include "proto/base/earlier.h"
-#include "proto/record/value_codec.h"
 
 /* ---- exits ---- */
 
 struct survey {
-    const struct work *work;
-    const char *name;
-    const char *commit;
-    bool served;   /* a replica is ready on a peer that has applied .commit */
+    bool served;   /* a replica is ready on a peer that has applied the surveyed commit */
     bool placed;   /* a process runs or has run, and is not just leaving its node */
     bool tried;    /* the same, on a node that has applied this commit */
     bool passed;   /* the same, and that peer has found the commit ready */
@@ -30,41 +26,35 @@ struct survey {
     bool outdated; /* a process serves while its next version is not ready */
 };
 
-static bool survey_instance(void *context, const struct record_view *record)
+static struct survey survey_commit(const struct work *work, const char *workload,
+                                   const char *commit)
 {
-    struct survey *survey = context;
-    const struct peer *peer = flock_find(survey->work->flock, record->author);
-    const char *name = record->key + strlen("instance/");
-    const struct instance *own = instance_find(survey->work, name);
-    uint32_t replica = (uint32_t)strtoul(strrchr(record->key, '.') + 1, NULL, 10);
-    struct value_instance value;
-    bool placed;
-
-    if (peer == NULL || !flock_present(peer) ||
-        value_instance_decode(record->value, record->value_len, &value) != ERR_NONE)
-        return true;
-    placed = value.state != VALUE_WAITING &&
-             (peer->self ? own != NULL && placement_is_here(own->placement)
-                         : !placement_is_elsewhere(survey->work, survey->name, replica, peer));
-    survey->placed |= placed;
-    survey->tried |= placed && (peer->self || strcmp(peer->commit.commit,
-                                                     survey->work->commits->own.commit) == 0);
-    survey->passed |= placed && !peer->self && strcmp(peer->commit.commit, survey->commit) == 0 &&
-                      (peer->commit.health == VALUE_HEALTH_READY || commits_peer_proven(peer));
-    survey->served |= !peer->self && value.state == VALUE_READY &&
-                      strcmp(peer->commit.commit, survey->commit) == 0;
-    survey->starting |= value.state == VALUE_STARTING || value.state == VALUE_RUNNING;
-    survey->outdated |= outdated_read(survey->work, peer, name, &value);
-    return true;
-}
-
-static struct survey survey_commit(const struct work *work, const char *name, const char *commit)
-{
-    struct survey survey = {.work = work, .name = name, .commit = commit};
+    struct survey survey = {0};
     char prefix[RECORD_KEY_MAX];
+    struct value_instance value;
+    struct records_walk walk;
+    const struct peer *peer;
 
-    snprintf(prefix, sizeof prefix, "instance/%.100s.", name);
-    records_each(work->flock->records, NODE_NONE, prefix, survey_instance, &survey);
+    snprintf(prefix, sizeof prefix, "instance/%.100s.", workload);
+    walk = records_walk(work->flock->records, NODE_NONE, prefix);
+    while ((peer = instance_next_record(work, &walk, &value)) != NULL) {
+        const char *name = walk.record.key + strlen("instance/");
+        const struct instance *own = instance_find(work, name);
+        uint32_t replica = (uint32_t)strtoul(strrchr(name, '.') + 1, NULL, 10);
+        bool has_commit = !peer->self && strcmp(peer->commit.commit, commit) == 0;
+        bool placed = value.state != VALUE_WAITING &&
+                      (peer->self ? own != NULL && placement_is_here(own->placement)
+                                  : !placement_is_elsewhere(work, workload, replica, peer));
+
+        survey.placed |= placed;
+        survey.tried |=
+            placed && (peer->self || strcmp(peer->commit.commit, work->commits->own.commit) == 0);
+        survey.passed |= placed && has_commit &&
+                         (peer->commit.health == VALUE_HEALTH_READY || commits_peer_proven(peer));
+        survey.served |= has_commit && value.state == VALUE_READY;
+        survey.starting |= value.state == VALUE_STARTING || value.state == VALUE_RUNNING;
+        survey.outdated |= outdated_read(work, peer, name, &value);
+    }
     return survey;
 }
 
