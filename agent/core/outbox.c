@@ -49,6 +49,16 @@ void outbox_defer_free(struct outbox *outbox, void *memory)
     outbox->payloads[outbox->payload_count++] = memory;
 }
 
+void *outbox_alloc(struct outbox *outbox, size_t size)
+{
+    void *memory = calloc(1, size);
+
+    if (memory == NULL)
+        outbox->no_memory = true;
+    outbox_defer_free(outbox, memory);
+    return outbox->no_memory ? NULL : memory;
+}
+
 /* Copies the records of a delta. They point into the record table, which may be reallocated later
  * in the same step. */
 static int copy_delta(struct outbox *outbox, struct msg_delta *delta)
@@ -58,11 +68,8 @@ static int copy_delta(struct outbox *outbox, struct msg_delta *delta)
 
     for (uint8_t i = 0; i < delta->count; i++)
         size += (size_t)delta->records[i].key_len + delta->records[i].value_len;
-    copy = malloc(size);
+    copy = outbox_alloc(outbox, size);
     if (copy == NULL)
-        return ERR_NOMEM;
-    outbox_defer_free(outbox, copy);
-    if (outbox->no_memory)
         return ERR_NOMEM;
     for (uint8_t i = 0; i < delta->count; i++) {
         struct msg_record *record = &delta->records[i];
@@ -80,46 +87,48 @@ static int copy_delta(struct outbox *outbox, struct msg_delta *delta)
 
 void outbox_send(struct outbox *outbox, const struct effect_send *send)
 {
-    struct effect_send *copy = malloc(sizeof *copy);
+    struct effect_send *copy = outbox_alloc(outbox, sizeof *copy);
 
     if (copy == NULL)
-        goto err_memory;
+        return;
     *copy = *send;
-    if (copy->msg.type == MSG_DELTA && copy_delta(outbox, &copy->msg.delta) != ERR_NONE)
-        goto err_after_copy;
-    outbox_defer_free(outbox, copy);
-    if (!outbox->no_memory)
+    if (copy->msg.type != MSG_DELTA || copy_delta(outbox, &copy->msg.delta) == ERR_NONE)
         outbox_add(outbox, EFFECT_SEND)->send = copy;
-    return;
+}
 
-err_after_copy:
-    free(copy);
-err_memory:
-    outbox->no_memory = true;
+__attribute__((format(printf, 5, 0))) static void add_event(struct outbox *outbox, enum effect_severity severity, const char *prefix,
+                      const char *name, const char *format, va_list args)
+{
+    size_t subject_size = strlen(prefix) + strlen(name) + 1;
+    struct effect_event *event = outbox_alloc(outbox, sizeof *event + subject_size);
+
+    if (event == NULL)
+        return;
+    snprintf((char *)(event + 1), subject_size, "%s%s", prefix, name);
+    event->subject = (char *)(event + 1);
+    event->severity = severity;
+    shorten_vformat(event->text, sizeof event->text, format, args);
+    outbox_add(outbox, EFFECT_EVENT)->event = event;
 }
 
 void outbox_event(struct outbox *outbox, enum effect_severity severity, const char *subject,
                   const char *format, ...)
 {
-    size_t subject_size = strlen(subject) + 1;
-    struct effect_event *event = malloc(sizeof *event + subject_size);
-    char *copy;
     va_list args;
 
-    if (event == NULL) {
-        outbox->no_memory = true;
-        return;
-    }
-    copy = (char *)(event + 1);
-    memcpy(copy, subject, subject_size);
-    event->severity = severity;
-    event->subject = copy;
     va_start(args, format);
-    shorten_vformat(event->text, sizeof event->text, format, args);
+    add_event(outbox, severity, "", subject, format, args);
     va_end(args);
-    outbox_defer_free(outbox, event);
-    if (!outbox->no_memory)
-        outbox_add(outbox, EFFECT_EVENT)->event = event;
+}
+
+void outbox_app_event(struct outbox *outbox, enum effect_severity severity, const char *name,
+                      const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    add_event(outbox, severity, "app/", name, format, args);
+    va_end(args);
 }
 
 void outbox_free(struct outbox *outbox)

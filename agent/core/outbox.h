@@ -25,6 +25,11 @@ struct effect *outbox_add(struct outbox *outbox, enum effect_type type);
 void outbox_send(struct outbox *outbox, const struct effect_send *send);
 void outbox_event(struct outbox *outbox, enum effect_severity severity, const char *subject,
                   const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* The same with the subject "app/NAME", for a workload or an instance. */
+void outbox_app_event(struct outbox *outbox, enum effect_severity severity, const char *name,
+                      const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Zeroed memory that lasts until the next step. NULL: there is none, and .no_memory is set. */
+void *outbox_alloc(struct outbox *outbox, size_t size);
 /* Keeps @memory until the next step, then frees it. */
 void outbox_defer_free(struct outbox *outbox, void *memory);
 

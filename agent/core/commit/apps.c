@@ -331,12 +331,10 @@ static void send_holds(struct commits *commits)
     const struct standings *all = &commits->standings;
     int64_t good_place = commits->choice.good != NULL ? commits->choice.good->place : 0;
     struct commit_table *table = &commits->table;
-    struct holds *holds = calloc(1, sizeof *holds);
+    struct holds *holds = outbox_alloc(commits->outbox, sizeof *holds);
 
-    if (holds == NULL) {
-        commits->outbox->no_memory = true;
+    if (holds == NULL)
         return;
-    }
     for (size_t i = 0; i < commits->suspensions.count; i++) {
         const struct suspension *item = &commits->suspensions.items[i];
         struct app_source *source = &holds->suspended[holds->suspended_count];
@@ -364,7 +362,6 @@ static void send_holds(struct commits *commits)
             row->asked = row->held.number = holds->number;
     commits->holds_number = holds->number;
     outbox_add(commits->outbox, EFFECT_HOLDS)->holds = holds;
-    outbox_defer_free(commits->outbox, holds);
 }
 
 void apps_create(struct commits *commits)

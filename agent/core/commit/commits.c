@@ -44,16 +44,13 @@ bool commits_is_back(const struct commits *commits)
 /* Returns the effect, so that the caller can add to the history; NULL: there is no memory. */
 static struct effect_marks *emit_marks(struct commits *commits)
 {
-    struct effect_marks *effect = calloc(1, sizeof *effect);
+    struct effect_marks *effect = outbox_alloc(commits->outbox, sizeof *effect);
 
     rows_list_marks(&commits->table, &commits->marks);
-    if (effect == NULL) {
-        commits->outbox->no_memory = true;
+    if (effect == NULL)
         return NULL;
-    }
     effect->marks = commits->marks;
     outbox_add(commits->outbox, EFFECT_MARKS)->marks = effect;
-    outbox_defer_free(commits->outbox, effect);
     return effect;
 }
 

@@ -72,19 +72,16 @@ void commits_suspend(struct commits *commits, const struct node_event_suspend *e
 
 static void report_suspension(struct commits *commits, const struct suspension *item)
 {
-    char subject[INSTANCE_MAX + 8];
-
-    snprintf(subject, sizeof subject, "app/%s", item->app);
     if (item->active)
-        outbox_event(commits->outbox, EFFECT_INFO, subject,
+        outbox_app_event(commits->outbox, EFFECT_INFO, item->app,
                      "%s is suspended by %s: %.140s. It keeps running, but new commits are not "
                      "applied to it",
                      item->app, item->value.by, item->value.reason);
     else if (item->value.on)
-        outbox_event(commits->outbox, EFFECT_INFO, subject, "%s is resumed: its suspension expired",
+        outbox_app_event(commits->outbox, EFFECT_INFO, item->app, "%s is resumed: its suspension expired",
                      item->app);
     else
-        outbox_event(commits->outbox, EFFECT_INFO, subject, "%s is resumed by %s", item->app,
+        outbox_app_event(commits->outbox, EFFECT_INFO, item->app, "%s is resumed by %s", item->app,
                      item->value.by);
 }
 

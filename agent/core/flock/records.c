@@ -43,15 +43,11 @@ bool flock_next(struct flock *flock, struct flock_news *news)
 /* The effect gets its own copy of @head, because the peer list may be reallocated in this step. */
 static void persist_peer(struct flock *flock, node_id id, const struct value_head *head)
 {
-    struct value_head *copy = malloc(sizeof *copy);
+    struct value_head *copy = outbox_alloc(flock->outbox, sizeof *copy);
 
-    if (copy == NULL) {
-        flock->outbox->no_memory = true;
+    if (copy == NULL)
         return;
-    }
     *copy = *head;
-    outbox_defer_free(flock->outbox, copy);
-    if (!flock->outbox->no_memory)
         outbox_add(flock->outbox, EFFECT_KEEP_PEER)->peer =
             (struct effect_peer){.id = id, .head = copy};
 }

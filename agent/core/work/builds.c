@@ -110,14 +110,12 @@ static void list_results(const struct work *work, const struct desired *desired,
 
 static void send_results(struct builds *builds, struct work *work)
 {
-    struct effect_result *list = calloc(work->prerequisite_count + 1, sizeof *list);
+    struct effect_result *list = outbox_alloc(work->outbox, (work->prerequisite_count + 1) * sizeof *list);
     struct effect_builds effect = {.items = list};
     uint64_t hash = 0;
 
-    if (list == NULL) {
-        work->outbox->no_memory = true;
+    if (list == NULL)
         return;
-    }
     list_results(work, work->core->desired, list, &effect.count);
     list_results(work, work->commits->held.desired, list, &effect.count);
     effect.may_prune = may_prune(work);
@@ -125,13 +123,10 @@ static void send_results(struct builds *builds, struct work *work)
         hash = hash64_mix(hash64_mix(hash, list[i].result->key), list[i].may_start);
     if (effect.count > 0 || (builds->sent != 0 && !effect.may_prune))
         hash = hash64_mix(hash64_mix(hash, builds->number), effect.may_prune) | 1;
-    if (hash == builds->sent) {
-        free(list);
+    if (hash == builds->sent)
         return;
-    }
     builds->sent = hash;
     outbox_add(work->outbox, EFFECT_BUILDS)->builds = effect;
-    outbox_defer_free(work->outbox, list);
 }
 
 /* ---- what to report ---- */

@@ -39,15 +39,13 @@ bool drift_leaves_extra(const struct work *work, const struct instance *instance
 void work_drift(struct work *work, const struct node_event_drift *event)
 {
     struct process *process = process_find(work, event->instance);
-    char subject[SUBJECT_MAX];
 
     if (process == NULL || process->instance->workload == NULL)
         return;
     process->differ = event->differs && event->left;
     if (!event->differs || event->left)
         return;
-    snprintf(subject, sizeof subject, "app/%s", event->instance);
-    outbox_event(work->outbox, EFFECT_WARNING, subject,
+    outbox_app_event(work->outbox, EFFECT_WARNING, event->instance,
                  "the files of %s were edited; they were restored from the repository",
                  event->instance);
 }

@@ -13,17 +13,7 @@
 
 #include "agent/core/work/work.h"
 
-#define SUBJECT_MAX (INSTANCE_MAX + 8)
 #define SPARE_CHECK_MS 250 /* interval between checks whether the spare is still needed */
-
-static void report(struct work *work, const struct instance *instance,
-                   enum effect_severity severity, const char *text)
-{
-    char subject[SUBJECT_MAX];
-
-    snprintf(subject, sizeof subject, "app/%s", instance->name);
-    outbox_event(work->outbox, severity, subject, "%s %s", instance->name, text);
-}
 
 /* Swaps the two processes of an instance. Its name and record stay the same. */
 static void swap_processes(struct work *work, struct instance *instance)
@@ -119,8 +109,7 @@ void handover_port_in_use(struct work *work, const struct process *process)
         return;
     instance->ignores_port = process->judge_generation;
     work->dirty = true;
-    report(work, instance, EFFECT_WARNING,
-           "does not listen on $PORT, so its old version is stopped first");
+    outbox_app_event(work->outbox, EFFECT_WARNING, instance->name, "%s does not listen on $PORT, so its old version is stopped first", instance->name);
 }
 
 /* ---- taking over ---- */
@@ -148,7 +137,7 @@ static void take_over(struct work *work, struct instance *instance)
     bool keep = !shares_sockets(instance) && process_counts(old);
 
     if (supervise_alive(&old->machine))
-        report(work, instance, EFFECT_INFO, "was handed over to its next version");
+        outbox_app_event(work->outbox, EFFECT_INFO, instance->name, "%s was handed over to its next version", instance->name);
     instance->next->relapsed = false;
     if (process_counts(instance->next))
         instance->next->reason[0] = '\0';
@@ -268,8 +257,7 @@ void handover_update_spare(struct work *work, struct instance *instance)
         handover_starts_first(instance)) {
         instance->process->relapsed = true;
         swap_processes(work, instance);
-        report(work, instance, EFFECT_WARNING,
-               "is served by its previous version again: the new one is no longer ready");
+        outbox_app_event(work->outbox, EFFECT_WARNING, instance->name, "%s is served by its previous version again: the new one is no longer ready", instance->name);
     } else if (process_counts(spare) && is_spare_needed(work, instance)) {
         (void)instance_reached(work, instance, mono_add(work->core->now, SPARE_CHECK_MS));
     } else {

@@ -72,12 +72,10 @@ void job_publish(struct work *work, const struct job *job)
 
 void job_store(struct work *work, struct job *job, bool binds)
 {
-    struct effect_cron *effect = calloc(1, sizeof *effect);
+    struct effect_cron *effect = outbox_alloc(work->outbox, sizeof *effect);
 
-    if (effect == NULL) {
-        work->outbox->no_memory = true;
+    if (effect == NULL)
         return;
-    }
     job->number++;
     if (binds)
         job->promised = job->number;
@@ -85,7 +83,6 @@ void job_store(struct work *work, struct job *job, bool binds)
     snprintf(effect->workload, sizeof effect->workload, "%s", job->name);
     effect->value = job->own;
     effect->number = job->number;
-    outbox_defer_free(work->outbox, effect);
     outbox_add(work->outbox, EFFECT_CRON)->cron = effect;
     job_publish(work, job);
 }

@@ -389,7 +389,6 @@ uint64_t kept_starting(struct work *work, const struct process *process)
     struct data *data = work->data;
     const struct data_claim *claim = data_find(data, instance->name);
     struct data_folder folder = data_folder_of(data, instance->name);
-    char subject[INSTANCE_MAX + 8];
     char text[STATUS_DATA_TEXT_MAX];
 
     if (instance->workload->data_from != NULL) {
@@ -405,8 +404,7 @@ uint64_t kept_starting(struct work *work, const struct process *process)
         data_identify(data, instance->name, data_random_id(data));
     if (process->machine.starts == 1) {
         data_describe_left_behind(data, claim, work->core->config.head.name, text, sizeof text);
-        snprintf(subject, sizeof subject, "app/%s", instance->name);
-        outbox_event(work->outbox, EFFECT_WARNING, subject, "%s", text);
+        outbox_app_event(work->outbox, EFFECT_WARNING, instance->name, "%s", text);
     }
     return 0;
 }

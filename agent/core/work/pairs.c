@@ -178,21 +178,19 @@ static void report_role(struct work *work, const struct pair_copy *copy,
 {
     const char *partner = flock_name(work->flock, copy->machine.mark.partner);
     uint8_t before = copy->published.role;
-    char subject[INSTANCE_MAX + 8];
 
-    snprintf(subject, sizeof subject, "app/%s", copy->instance);
     if (now->role == PAIR_ROLE_SOLE && before == PAIR_ROLE_STANDBY)
-        outbox_event(work->outbox, EFFECT_WARNING, subject,
+        outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance,
                      "%s: the standby has taken over from %s (term %u)", copy->workload, partner,
                      (unsigned)now->term);
     else if (now->role == PAIR_ROLE_SOLE && before == PAIR_ROLE_PRIMARY)
-        outbox_event(work->outbox, EFFECT_WARNING, subject,
+        outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance,
                      "%s continues without its standby on %s", copy->workload, partner);
     else if (now->role == PAIR_ROLE_PRIMARY && before == PAIR_ROLE_SOLE)
-        outbox_event(work->outbox, EFFECT_INFO, subject, "%s is paired with its standby on %s",
+        outbox_app_event(work->outbox, EFFECT_INFO, copy->instance, "%s is paired with its standby on %s",
                      copy->workload, partner);
     else if (now->role == PAIR_ROLE_STANDBY && before != now->role)
-        outbox_event(work->outbox, EFFECT_INFO, subject, "%s is the standby of %s (term %u)",
+        outbox_app_event(work->outbox, EFFECT_INFO, copy->instance, "%s is the standby of %s (term %u)",
                      copy->workload, partner, (unsigned)now->term);
 }
 
@@ -338,7 +336,7 @@ static void note_hook(struct work *work, struct pair_copy *copy,
                       const struct node_event_pair *event)
 {
     enum pair_hook hook = copy->machine.hook.running;
-    char subject[INSTANCE_MAX + 8], text[sizeof copy->detail] = "";
+    char text[sizeof copy->detail] = "";
 
     if (copy->machine.hook.killed)
         return;
@@ -350,9 +348,8 @@ static void note_hook(struct work *work, struct pair_copy *copy,
                        : hook == PAIR_HOOK_PAIR ? "pair"
                                                 : "keepsUp",
                        event->text);
-    snprintf(subject, sizeof subject, "app/%s", copy->instance);
     if (event->code != 0 && hook != PAIR_HOOK_KEEPS_UP && strcmp(text, copy->detail) != 0)
-        outbox_event(work->outbox, EFFECT_WARNING, subject, "%s: %s", copy->workload, text);
+        outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance, "%s: %s", copy->workload, text);
     /* Why "pair" fails matters more than the hooks that succeed in between. */
     if (copy->machine.failures == 0 || hook == PAIR_HOOK_PAIR)
         memcpy(copy->detail, text, sizeof text);

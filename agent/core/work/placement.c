@@ -170,7 +170,6 @@ static void add_pending(struct work *work, struct placement *p, const struct des
 {
     const struct pending *before = find_pending(&work->placement, w->name);
     struct pending *grown = realloc(p->pending, (p->pending_count + 1) * sizeof *grown);
-    char subject[INSTANCE_MAX + 8];
 
     if (grown == NULL) {
         work->outbox->no_memory = true;
@@ -184,8 +183,7 @@ static void add_pending(struct work *work, struct placement *p, const struct des
         place_why(w, nodes, count, grown->reason, sizeof grown->reason);
     if (p->is_plan || (before != NULL && before->replicas == replicas) || w->data_from != NULL)
         return; /* the owner of a shared folder has the warning */
-    snprintf(subject, sizeof subject, "app/%s", w->name);
-    outbox_event(work->outbox, EFFECT_WARNING, subject,
+    outbox_app_event(work->outbox, EFFECT_WARNING, w->name,
                  "%u of %u replicas of %s cannot be placed: %s", (unsigned)replicas,
                  (unsigned)w->replicas, w->name, grown->reason);
 }

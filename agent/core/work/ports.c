@@ -136,7 +136,6 @@ static void note_listening(struct work *work, struct process *process,
 void work_port(struct work *work, const struct node_event_port *event)
 {
     struct process *process = process_find(work, event->instance);
-    char subject[INSTANCE_MAX + 8];
 
     if (process == NULL || process->instance->workload == NULL)
         return;
@@ -152,8 +151,7 @@ void work_port(struct work *work, const struct node_event_port *event)
         return;
     if (++process->port_free < FREE_CHECKS)
         return;
-    snprintf(subject, sizeof subject, "app/%s", process->instance->name);
-    outbox_event(work->outbox, EFFECT_INFO, subject, "%s moves back to port %u, which is free now",
+    outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name, "%s moves back to port %u, which is free now",
                  process->instance->name, (unsigned)event->port);
     work->dirty = true;
 }

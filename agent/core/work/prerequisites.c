@@ -152,10 +152,9 @@ void prerequisites_update(struct work *work)
 
     if (room == 0 && work->prerequisite_count == 0)
         return;
-    needed = calloc(room + 1, sizeof *needed);
+    needed = outbox_alloc(work->outbox, (room + 1) * sizeof *needed);
     known = calloc(room + 1, sizeof *known);
     if (needed == NULL || known == NULL) {
-        free(needed);
         free(known);
         work->outbox->no_memory = true;
         return;
@@ -177,7 +176,6 @@ void prerequisites_update(struct work *work)
             (struct effect_prerequisites){needed, count};
         publish_installing(work);
     }
-    outbox_defer_free(work->outbox, needed);
 }
 
 void work_prerequisite(struct work *work, const struct prerequisite *event)

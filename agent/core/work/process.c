@@ -181,9 +181,7 @@ static void run_health_effects(struct work *work, struct process *process,
         process_publish(work, process);
     if (out->dead) {
         struct supervise_event event = {.type = SUPERVISE_PROBE_DEAD};
-        char subject[INSTANCE_MAX + 8];
-        snprintf(subject, sizeof subject, "app/%s", process->instance->name);
-        outbox_event(work->outbox, EFFECT_WARNING, subject,
+        outbox_app_event(work->outbox, EFFECT_WARNING, process->instance->name,
                      "%s is restarted: its probe failed (%s)", process->instance->name,
                      process->reason[0] != '\0' ? process->reason : "no answer in time");
         process_step(work, process, &event);
@@ -311,22 +309,19 @@ static void run_supervise_effect(struct work *work, struct process *process,
 static void report_step(struct work *work, struct process *process,
                         const struct supervise_event *event, const struct supervise_out *out)
 {
-    char subject[INSTANCE_MAX + 8];
-
-    snprintf(subject, sizeof subject, "app/%s", process->instance->name);
     if (out->illegal)
-        outbox_event(work->outbox, EFFECT_ERROR, subject,
+        outbox_app_event(work->outbox, EFFECT_ERROR, process->instance->name,
                      "%s: the event %s came in the state %s; ignored", process->instance->name,
                      supervise_event_name(event->type), supervise_state_name(out->from));
     if (out->start_limit)
-        outbox_event(work->outbox, EFFECT_ERROR, subject,
+        outbox_app_event(work->outbox, EFFECT_ERROR, process->instance->name,
                      "%s exited %u times in a row soon after starting; next try in 5 minutes. See "
                      "agentctl logs %s",
                      process->instance->name, process->machine.failures, process->instance->name);
     if (out->from != out->to && out->to == SUPERVISE_READY &&
         (process == process->instance->process || process->machine.policy.probed) &&
         !(process->instance->workload != NULL && process->instance->workload->cron))
-        outbox_event(work->outbox, EFFECT_INFO, subject, "%s is ready", process->instance->name);
+        outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name, "%s is ready", process->instance->name);
 }
 
 void process_step(struct work *work, struct process *process, const struct supervise_event *event)
@@ -348,13 +343,10 @@ static struct process *find_or_warn(struct work *work, enum node_event_type type
 {
     const char *name = event->instance;
     struct process *process = process_find(work, name);
-    char subject[INSTANCE_MAX + 8];
 
-    if (process == NULL && !release_take_event(work, type, event)) {
-        snprintf(subject, sizeof subject, "app/%.*s", INSTANCE_MAX - 1, name);
-        outbox_event(work->outbox, EFFECT_WARNING, subject,
+    if (process == NULL && !release_take_event(work, type, event))
+        outbox_app_event(work->outbox, EFFECT_WARNING, name,
                      "%s %s, but this node does not know that instance; ignored", name, what);
-    }
     return process;
 }
 
@@ -451,7 +443,6 @@ void work_exited(struct work *work, const struct node_event_instance *event)
                                                : SUPERVISE_EXITED,
                                    .exit = event->exit,
                                    .starved = event->starved};
-    char subject[INSTANCE_MAX + 8];
     bool expected;
 
     if (process == NULL)
@@ -468,9 +459,8 @@ void work_exited(struct work *work, const struct node_event_instance *event)
     process->outside[0] = '\0';
     snprintf(process->before, sizeof process->before, "%s", expected ? "" : process->reason);
     process->before_generation = process->machine.run_generation;
-    snprintf(subject, sizeof subject, "app/%s", process->instance->name);
     if (!expected || process->instance->workload == NULL || !process->instance->workload->cron)
-        outbox_event(work->outbox, expected ? EFFECT_INFO : EFFECT_WARNING, subject, "%s %s",
+        outbox_app_event(work->outbox, expected ? EFFECT_INFO : EFFECT_WARNING, process->instance->name, "%s %s",
                      process->instance->name, process->reason);
     /* A start that the previous agentd began can fail while this one waits to start it. */
     if (step.type != SUPERVISE_START_FAILED || supervise_alive(&process->machine))
@@ -485,15 +475,12 @@ void work_note(struct work *work, const struct node_event_instance *event)
 {
     struct process *process = process_find(work, event->instance);
     const char *note = event->reason != NULL ? event->reason : "";
-    char subject[INSTANCE_MAX + 8];
 
     if (process == NULL || !supervise_alive(&process->machine))
         return;
-    if (process->note[0] == '\0' && note[0] != '\0') {
-        snprintf(subject, sizeof subject, "app/%s", process->instance->name);
-        outbox_event(work->outbox, EFFECT_WARNING, subject, "%s: %s", process->instance->name,
+    if (process->note[0] == '\0' && note[0] != '\0')
+        outbox_app_event(work->outbox, EFFECT_WARNING, process->instance->name, "%s: %s", process->instance->name,
                      note);
-    }
     snprintf(process->note, sizeof process->note, "%s", note);
     process_publish(work, process);
 }
@@ -502,13 +489,11 @@ void work_note(struct work *work, const struct node_event_instance *event)
 static void set_public_url(struct work *work, struct process *process, const char *url)
 {
     const char *name = process->instance->name;
-    char subject[INSTANCE_MAX + 8];
 
     if (strcmp(process->outside, url) == 0)
         return;
     snprintf(process->outside, sizeof process->outside, "%s", url);
-    snprintf(subject, sizeof subject, "app/%s", name);
-    outbox_event(work->outbox, EFFECT_INFO, subject, "%s is reached at %s", name, url);
+    outbox_app_event(work->outbox, EFFECT_INFO, name, "%s is reached at %s", name, url);
     process_publish(work, process);
 }
 

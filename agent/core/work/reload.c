@@ -75,7 +75,7 @@ void reload_checked(struct work *work, struct process *process,
                     const struct node_event_probe *event)
 {
     struct file_check *check = &process->check;
-    char text[EFFECT_TEXT_MAX], subject[INSTANCE_MAX + 8];
+    char text[EFFECT_TEXT_MAX];
 
     if (event->ticket != (uint32_t)check->desired_number)
         return;
@@ -84,10 +84,9 @@ void reload_checked(struct work *work, struct process *process,
     work->dirty = true;
     if (event->success)
         return;
-    snprintf(subject, sizeof subject, "app/%s", process->instance->name);
     snprintf(text, sizeof text, "preReload of %.40s failed: %.170s", process->instance->name,
              event->reason);
-    outbox_event(work->outbox, EFFECT_WARNING, subject, "%s", text);
+    outbox_app_event(work->outbox, EFFECT_WARNING, process->instance->name, "%s", text);
     /* A checker names the first error first. */
     snprintf(check->reason, sizeof check->reason, "%.*s",
              (int)utf8_prefix(text, strlen(text), sizeof check->reason - 1), text);

@@ -111,10 +111,7 @@ static void prepare(struct work *work, struct instance *instance, int64_t newest
 static void tell(struct work *work, const struct job *job, enum effect_severity severity,
                  const char *what)
 {
-    char subject[INSTANCE_MAX + 8];
-
-    snprintf(subject, sizeof subject, "app/%s", job->name);
-    outbox_event(work->outbox, severity, subject, "%.60s: %.150s", job->name, what);
+    outbox_app_event(work->outbox, severity, job->name, "%.60s: %.150s", job->name, what);
 }
 
 static void withdraw(struct work *work, struct job *job)

@@ -54,14 +54,12 @@ static void check_process(struct work *work, struct process *process)
     bool runs = supervise_alive(&process->machine) || process->machine.state == SUPERVISE_BACKOFF;
     bool has_moved = runs && has_changed(&process->endpoints.host, self);
     bool stranded = has_moved || (runs && has_changed(&process->endpoints.primary, primary));
-    char subject[INSTANCE_MAX + 8];
 
     if (stranded == process->stranded)
         return;
     process->stranded = stranded;
-    snprintf(subject, sizeof subject, "app/%s", process->instance->name);
     if (stranded && !process->dismissed && !process->spare)
-        outbox_event(work->outbox, EFFECT_INFO, subject, "%s is restarted: %s has a new address",
+        outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name, "%s is restarted: %s has a new address",
                      process->instance->name, (has_moved ? self : primary)->head.name);
     process_publish(work, process);
 }

@@ -165,7 +165,6 @@ void work_restart(struct work *work, const char *name)
     for (size_t i = 0; i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];
         const struct supervise *machine = &instance->process->machine;
-        char subject[INSTANCE_MAX + 8];
 
         /* A replica that has yet to prove a reload is renewing, but nothing replaces it. */
         if (!(instance->placement == PLACEMENT_HERE ||
@@ -181,8 +180,7 @@ void work_restart(struct work *work, const char *name)
         else
             mark_outdated(instance->process);
         work->dirty = true;
-        snprintf(subject, sizeof subject, "app/%s", instance->name);
-        outbox_event(work->outbox, EFFECT_INFO, subject, "%s is restarted on request",
+        outbox_app_event(work->outbox, EFFECT_INFO, instance->name, "%s is restarted on request",
                      instance->name);
     }
 }

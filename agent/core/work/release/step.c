@@ -66,24 +66,12 @@ void release_set_done(struct work *work, struct release *release, uint64_t versi
 
 void release_store(struct work *work, const struct release *release)
 {
-    struct node_release *copy = malloc(sizeof *copy);
+    struct node_release *copy = outbox_alloc(work->outbox, sizeof *copy);
 
-    if (copy == NULL) {
-        work->outbox->no_memory = true;
+    if (copy == NULL)
         return;
-    }
     *copy = release->own;
     outbox_add(work->outbox, EFFECT_RELEASE)->release = copy;
-    outbox_defer_free(work->outbox, copy);
-}
-
-static void report(struct work *work, const struct release *release, enum effect_severity severity,
-                   const char *text)
-{
-    char subject[INSTANCE_MAX];
-
-    snprintf(subject, sizeof subject, "app/%s", release->own.workload);
-    outbox_event(work->outbox, severity, subject, "%s", text);
 }
 
 void release_fail(struct work *work, struct release *release, uint64_t version, const char *why)
@@ -92,7 +80,7 @@ void release_fail(struct work *work, struct release *release, uint64_t version, 
     shorten_format(release->failure, sizeof release->failure,
                    "%s failed its release step on %s: %s", release->own.workload,
                    work->core->config.head.name, why);
-    report(work, release, EFFECT_ERROR, release->failure);
+    outbox_app_event(work->outbox, EFFECT_ERROR, release->own.workload, "%s", release->failure);
     work->dirty = true;
 }
 
@@ -102,10 +90,10 @@ void release_start(struct work *work, struct release *release, const struct desi
                    const struct desired_workload *w, const struct instance *first)
 {
     const struct data_claim *claim = kept_binding(work, first->workload, 0);
-    struct desired_workload *step = malloc(sizeof *step);
+    struct desired_workload *step = outbox_alloc(work->outbox, sizeof *step);
     struct instance instance = {.workload = w};
     struct process *process;
-    char name[INSTANCE_MAX], text[VALUE_REASON_MAX];
+    char name[INSTANCE_MAX];
     uint64_t generation;
     int rc;
 
@@ -135,8 +123,7 @@ void release_start(struct work *work, struct release *release, const struct desi
             .lease_until = mono_add(work->core->now, (int64_t)w->release.hook.timeout_s * 1000),
             .folder = claim != NULL && claim->state == DATA_KEPT ? claim->folder : 0,
             .quotes_error = true};
-        snprintf(text, sizeof text, "%s runs its release step", w->name);
-        report(work, release, EFFECT_INFO, text);
+        outbox_app_event(work->outbox, EFFECT_INFO, w->name, "%s runs its release step", w->name);
     } else if (rc == ERR_NOMEM) {
         work->outbox->no_memory = true;
     } else {
@@ -144,8 +131,6 @@ void release_start(struct work *work, struct release *release, const struct desi
     }
     if (process != NULL)
         process_free_later(work, process);
-    if (step != NULL)
-        outbox_defer_free(work->outbox, step);
 }
 
 /* ---- the end ---- */
@@ -175,8 +160,7 @@ static void finish(struct work *work, struct release *release,
     work->dirty = true;
     if (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0) {
         release_set_done(work, release, version);
-        snprintf(text, sizeof text, "%s has finished its release step", release->own.workload);
-        report(work, release, EFFECT_INFO, text);
+        outbox_app_event(work->outbox, EFFECT_INFO, release->own.workload, "%s has finished its release step", release->own.workload);
     } else if (work->shutdown.phase == SHUTDOWN_NONE) { /* else the shutdown has ended it */
         describe_exit(event, text);
         release_fail(work, release, version, text);
