@@ -285,127 +285,66 @@ enum {
     BACKOFF = 1 << SUPERVISE_BACKOFF,
     FAILED = 1 << SUPERVISE_FAILED,
     COMPLETED = 1 << SUPERVISE_COMPLETED,
+    SAME = 1 << SUPERVISE_STATES, /* the state stays as it is */
+    ANY = SAME - 1,
+    RUNS = RUNNING | READY,
+    RESTING = BACKOFF | FAILED | COMPLETED, /* a run has ended */
     /* What may follow where nothing lives, where something was just found to live, and an end. */
     BEGIN = WAITING | STARTING,
-    SETTLED = RUNNING | READY | STOPPING,
-    ENDED = STOPPED | BEGIN | BACKOFF | FAILED | COMPLETED
+    SETTLED = RUNS | STOPPING,
+    ENDED = STOPPED | BEGIN | RESTING
 };
 
-/* A cell without an action is an event that this state cannot have: it is refused and counted. */
-static const struct cell {
+/* An event without a row for the present state is refused and counted. */
+static const struct rule {
+    enum supervise_event_type event;
+    unsigned states; /* in which the row applies */
     action *act;
     unsigned next; /* the states that the action may lead to */
-} table[SUPERVISE_STATES][SUPERVISE_EVENTS] =
-    {
-        [SUPERVISE_STOPPED] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_fresh, BEGIN | BACKOFF | FAILED | COMPLETED},
-                [SUPERVISE_WANT_STOP] = {unwant_idle, STOPPED},
-                [SUPERVISE_PERMIT] = {permit, STOPPED},
-                [SUPERVISE_FORBID] = {forbid, STOPPED},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, STOPPED},
-                [SUPERVISE_LEASE_LOST] = {lease_lost, STOPPED},
-                [SUPERVISE_FOUND] = {found, RUNNING | STOPPING},
-                [SUPERVISE_TICK] = {stay, STOPPED},
-            },
-        [SUPERVISE_WAITING] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_fresh, BEGIN},
-                [SUPERVISE_WANT_STOP] = {unwant_idle, STOPPED},
-                [SUPERVISE_PERMIT] = {permit, BEGIN},
-                [SUPERVISE_FORBID] = {forbid, WAITING},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, BEGIN},
-                [SUPERVISE_LEASE_LOST] = {lease_lost, WAITING},
-                [SUPERVISE_FOUND] = {found, SETTLED},
-                [SUPERVISE_TICK] = {stay, WAITING},
-            },
-        [SUPERVISE_STARTING] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_note, STARTING},
-                [SUPERVISE_WANT_STOP] = {unwant_starting, STARTING},
-                [SUPERVISE_PERMIT] = {permit, STARTING},
-                [SUPERVISE_FORBID] = {forbid, STARTING},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, STARTING},
-                [SUPERVISE_LEASE_LOST] = {lease_lost, STARTING},
-                [SUPERVISE_STARTED] = {started, SETTLED},
-                [SUPERVISE_START_FAILED] = {supervise_exited, ENDED},
-                [SUPERVISE_EXITED] = {supervise_exited, ENDED},
-                [SUPERVISE_FOUND] = {found, SETTLED},
-                [SUPERVISE_TICK] = {stay, STARTING},
-            },
-        [SUPERVISE_RUNNING] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_alive, SETTLED},
-                [SUPERVISE_WANT_STOP] = {unwant_alive, STOPPING},
-                [SUPERVISE_PERMIT] = {permit, RUNNING},
-                [SUPERVISE_FORBID] = {forbid, RUNNING},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, RUNNING},
-                [SUPERVISE_LEASE_LOST] = {lease_lost_alive, RUNNING | STOPPING},
-                [SUPERVISE_EXITED] = {supervise_exited, ENDED},
-                [SUPERVISE_PROBE_READY] = {probe_ready, READY},
-                [SUPERVISE_PROBE_UNREADY] = {probe_unready, RUNNING},
-                [SUPERVISE_PROBE_DEAD] = {probe_dead, STOPPING},
-                [SUPERVISE_TICK] = {tick_run, RUNNING},
-            },
-        [SUPERVISE_READY] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_alive, SETTLED},
-                [SUPERVISE_WANT_STOP] = {unwant_alive, STOPPING},
-                [SUPERVISE_PERMIT] = {permit, READY},
-                [SUPERVISE_FORBID] = {forbid, READY},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, READY},
-                [SUPERVISE_LEASE_LOST] = {lease_lost_alive, READY | STOPPING},
-                [SUPERVISE_EXITED] = {supervise_exited, ENDED},
-                [SUPERVISE_PROBE_READY] = {probe_ready, READY},
-                [SUPERVISE_PROBE_UNREADY] = {probe_unready, RUNNING},
-                [SUPERVISE_PROBE_DEAD] = {probe_dead, STOPPING},
-                [SUPERVISE_TICK] = {tick_run, READY},
-            },
-        [SUPERVISE_STOPPING] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_note, STOPPING},
-                [SUPERVISE_WANT_STOP] = {unwant_note, STOPPING},
-                [SUPERVISE_PERMIT] = {permit, STOPPING},
-                [SUPERVISE_FORBID] = {forbid, STOPPING},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, STOPPING},
-                [SUPERVISE_LEASE_LOST] = {lease_lost_alive, STOPPING},
-                [SUPERVISE_EXITED] = {supervise_exited_stopping, ENDED},
-                [SUPERVISE_TICK] = {tick_stopping, STOPPING},
-            },
-        [SUPERVISE_BACKOFF] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_other, BACKOFF | BEGIN},
-                [SUPERVISE_WANT_STOP] = {unwant_idle, STOPPED},
-                [SUPERVISE_PERMIT] = {permit, BACKOFF},
-                [SUPERVISE_FORBID] = {forbid, BACKOFF},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, BACKOFF},
-                [SUPERVISE_LEASE_LOST] = {lease_lost, BACKOFF},
-                [SUPERVISE_FOUND] = {found, SETTLED},
-                [SUPERVISE_TICK] = {tick_retry, BACKOFF | BEGIN},
-            },
-        [SUPERVISE_FAILED] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_other, FAILED | BEGIN},
-                [SUPERVISE_WANT_STOP] = {unwant_idle, STOPPED},
-                [SUPERVISE_PERMIT] = {permit, FAILED},
-                [SUPERVISE_FORBID] = {forbid, FAILED},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, FAILED},
-                [SUPERVISE_LEASE_LOST] = {lease_lost, FAILED},
-                [SUPERVISE_FOUND] = {found, SETTLED},
-                [SUPERVISE_TICK] = {tick_retry, FAILED | BEGIN},
-            },
-        [SUPERVISE_COMPLETED] =
-            {
-                [SUPERVISE_WANT_RUN] = {want_other, COMPLETED | BEGIN},
-                [SUPERVISE_WANT_STOP] = {unwant_idle, STOPPED},
-                [SUPERVISE_PERMIT] = {permit, COMPLETED},
-                [SUPERVISE_FORBID] = {forbid, COMPLETED},
-                [SUPERVISE_LEASE_GAINED] = {lease_gained, COMPLETED},
-                [SUPERVISE_LEASE_LOST] = {lease_lost, COMPLETED},
-                [SUPERVISE_FOUND] = {found, SETTLED},
-                [SUPERVISE_TICK] = {stay, COMPLETED},
-            },
+} rules[] = {
+    {SUPERVISE_WANT_RUN, STOPPED, want_fresh, BEGIN | RESTING},
+    {SUPERVISE_WANT_RUN, WAITING, want_fresh, BEGIN},
+    {SUPERVISE_WANT_RUN, STARTING | STOPPING, want_note, SAME},
+    {SUPERVISE_WANT_RUN, RUNS, want_alive, SETTLED},
+    {SUPERVISE_WANT_RUN, RESTING, want_other, SAME | BEGIN},
+
+    {SUPERVISE_WANT_STOP, STOPPED | WAITING | RESTING, unwant_idle, STOPPED},
+    {SUPERVISE_WANT_STOP, STARTING, unwant_starting, SAME},
+    {SUPERVISE_WANT_STOP, RUNS, unwant_alive, STOPPING},
+    {SUPERVISE_WANT_STOP, STOPPING, unwant_note, SAME},
+
+    {SUPERVISE_PERMIT, WAITING, permit, BEGIN},
+    {SUPERVISE_PERMIT, ANY & ~WAITING, permit, SAME},
+    {SUPERVISE_FORBID, ANY, forbid, SAME},
+    {SUPERVISE_LEASE_GAINED, WAITING, lease_gained, BEGIN},
+    {SUPERVISE_LEASE_GAINED, ANY & ~WAITING, lease_gained, SAME},
+    {SUPERVISE_LEASE_LOST, SETTLED, lease_lost_alive, SAME | STOPPING},
+    {SUPERVISE_LEASE_LOST, ANY & ~SETTLED, lease_lost, SAME},
+
+    {SUPERVISE_STARTED, STARTING, started, SETTLED},
+    {SUPERVISE_START_FAILED, STARTING, supervise_exited, ENDED},
+    {SUPERVISE_EXITED, STARTING | RUNS, supervise_exited, ENDED},
+    {SUPERVISE_EXITED, STOPPING, supervise_exited_stopping, ENDED},
+    {SUPERVISE_FOUND, STOPPED, found, RUNNING | STOPPING},
+    {SUPERVISE_FOUND, BEGIN | RESTING, found, SETTLED},
+
+    {SUPERVISE_PROBE_READY, RUNS, probe_ready, READY},
+    {SUPERVISE_PROBE_UNREADY, RUNS, probe_unready, RUNNING},
+    {SUPERVISE_PROBE_DEAD, RUNS, probe_dead, STOPPING},
+
+    {SUPERVISE_TICK, STOPPED | BEGIN | COMPLETED, stay, SAME},
+    {SUPERVISE_TICK, RUNS, tick_run, SAME},
+    {SUPERVISE_TICK, STOPPING, tick_stopping, SAME},
+    {SUPERVISE_TICK, BACKOFF | FAILED, tick_retry, SAME | BEGIN},
 };
+
+static const struct rule *find_rule(enum supervise_state state, enum supervise_event_type event)
+{
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++)
+        if (rules[i].event == event && (rules[i].states & 1u << state) != 0)
+            return &rules[i];
+    return NULL;
+}
 
 /* ---- */
 
@@ -436,19 +375,18 @@ void supervise_step(struct supervise *m, mono_t now, const struct supervise_even
                     struct rng *rng, struct supervise_out *out)
 {
     const struct step s = {.now = now, .event = event, .rng = rng, .out = out};
-    const struct cell *cell;
+    const struct rule *rule = find_rule(m->state, event->type);
     enum supervise_state next;
 
     assert((unsigned)event->type < SUPERVISE_EVENTS);
     *out = (struct supervise_out){.from = m->state, .to = m->state};
-    cell = &table[m->state][event->type];
-    if (cell->act == NULL) {
+    if (rule == NULL) {
         out->illegal = true;
         m->illegal++;
         return;
     }
-    next = cell->act(m, &s);
-    assert((cell->next & 1u << next) != 0);
+    next = rule->act(m, &s);
+    assert((rule->next & (1u << next | (next == m->state ? SAME : 0))) != 0);
     assert((m->pid != 0) == ((1u << next & (RUNNING | READY | STOPPING)) != 0));
     if (next != m->state)
         m->since = now;
