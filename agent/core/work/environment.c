@@ -123,10 +123,8 @@ static void put_secret(const struct work *work, const struct reference *r, struc
 {
     const struct desired_secret *secret = desired_secret(work->core->desired, r->name);
     const char *value = secret != NULL ? desired_map_get(&secret->data, r->key) : NULL;
-    char text[sizeof r->name + sizeof r->key + 16];
-    int len = snprintf(text, sizeof text, "${secret:%s/%s}", r->name, r->key);
 
-    text_append(&out->text, text, (size_t)len);
+    text_put(&out->text, "${secret:%s/%s}", r->name, r->key);
     out->sealed = hash64_mix(out->sealed, value != NULL ? hash64_string(value) : 1);
 }
 
@@ -149,11 +147,7 @@ static int put_reference(struct work *work, struct process *process, struct choi
         text_append(&out->text, address, strlen(address));
         break;
     case REFERENCE_FILE:
-        text_append(&out->text, folder, strlen(folder));
-        text_append(&out->text, "/", 1);
-        text_append(&out->text, process->name, strlen(process->name));
-        text_append(&out->text, "/", 1);
-        text_append(&out->text, r->key, strlen(r->key));
+        text_put(&out->text, "%s/%s/%s", folder, process->name, r->key);
         break;
     default:
         put_secret(work, r, out);
@@ -193,6 +187,16 @@ void rendering_free(struct rendering *r)
     free(r->args);
     free(r->files);
     *r = (struct rendering){.text = NULL};
+}
+
+/* Effects of this step may still point to its memory. */
+void rendering_free_later(struct work *work, struct rendering *r)
+{
+    outbox_defer_free(work->outbox, r->text);
+    outbox_defer_free(work->outbox, r->env);
+    outbox_defer_free(work->outbox, r->args);
+    outbox_defer_free(work->outbox, r->files);
+    free(r->offsets);
 }
 
 static int too_long(struct process *process, const char *what)
@@ -377,17 +381,27 @@ int environment_render(struct work *work, struct process *process, uint64_t *gen
         rc = recall(work, process, &best);
     if (rc != ERR_NONE)
         return rc;
-    /* An effect of this step may still borrow what is replaced. */
-    outbox_defer_free(work->outbox, now->text);
-    outbox_defer_free(work->outbox, now->env);
-    outbox_defer_free(work->outbox, now->args);
-    outbox_defer_free(work->outbox, now->files);
-    free(now->offsets);
+    rendering_free_later(work, now);
     best.generation = pair_tag_generation(work, process->instance->workload, best.generation);
     *now = best;
     process->rendered = work->core->desired;
     *generation = best.generation;
     return ERR_NONE;
+}
+
+struct effect_start environment_describe_start(const struct work *work, const struct process *process)
+{
+    const struct rendering *r = &process->rendering;
+
+    return (struct effect_start){.instance = process->name,
+                                 .desired = work->core->desired,
+                                 .workload = process->instance->workload,
+                                 .generation = r->generation,
+                                 .env = {r->env, r->env_count},
+                                 .args = r->args,
+                                 .files = r->files,
+                                 .file_count = r->file_count,
+                                 .lease_until = MONO_NEVER};
 }
 
 int environment_render_once(struct work *work, const struct desired_workload *workload,
@@ -397,23 +411,17 @@ int environment_render_once(struct work *work, const struct desired_workload *wo
 {
     struct instance instance = {.workload = workload};
     struct process process = {.instance = &instance};
-    struct rendering r;
+    struct effect_start effect;
     int rc;
 
     snprintf(process.name, sizeof process.name, "%s", name);
-    rc = render(work, &process, (struct choice){0}, &r);
+    rc = render(work, &process, (struct choice){0}, &process.rendering);
     if (rc != ERR_NONE)
         return err_set(err, rc, "%s: %s", name, rc == ERR_NOMEM ? err_text(rc) : process.reason);
-    start(context, &(struct effect_start){.instance = name,
-                                          .desired = work->core->desired,
-                                          .workload = workload,
-                                          .generation = r.generation,
-                                          .env = {.pairs = r.env, .count = r.env_count},
-                                          .args = r.args,
-                                          .files = r.files,
-                                          .file_count = r.file_count,
-                                          .lease_until = MONO_NEVER});
-    rendering_free(&r);
+    effect = environment_describe_start(work, &process);
+    effect.instance = name;
+    start(context, &effect);
+    rendering_free(&process.rendering);
     return ERR_NONE;
 }
 

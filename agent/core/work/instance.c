@@ -83,6 +83,20 @@ struct instance *instance_find(const struct work *work, const char *name)
     return NULL;
 }
 
+struct instance *instance_find_replica(const struct work *work, const char *workload, uint32_t replica)
+{
+    char name[INSTANCE_MAX];
+
+    snprintf(name, sizeof name, "%.100s.%u", workload, (unsigned)replica);
+    return instance_find(work, name);
+}
+
+bool instance_is_alive(const struct instance *instance)
+{
+    return supervise_alive(&instance->process->machine) ||
+           (instance->next != NULL && supervise_alive(&instance->next->machine));
+}
+
 /* ---- the published record ---- */
 
 static uint8_t map_state(const struct work *work, const struct process *process)

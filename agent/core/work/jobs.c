@@ -12,26 +12,22 @@
 
 struct job *job_find(const struct work *work, const char *name)
 {
-    for (size_t i = 0; work->jobs != NULL && i < work->jobs->count; i++)
-        if (strcmp(work->jobs->list[i].name, name) == 0)
-            return &work->jobs->list[i];
+    for (size_t i = 0; i < work->job_count; i++)
+        if (strcmp(work->jobs[i].name, name) == 0)
+            return &work->jobs[i];
     return NULL;
 }
 
 struct job *job_add(struct work *work, const char *name)
 {
-    struct jobs *jobs = work->jobs;
-    struct job *grown;
+    struct job *grown = realloc(work->jobs, (work->job_count + 1) * sizeof *grown);
 
-    if (jobs == NULL)
-        jobs = work->jobs = calloc(1, sizeof *jobs);
-    grown = jobs != NULL ? realloc(jobs->list, (jobs->count + 1) * sizeof *grown) : NULL;
     if (grown == NULL) {
         work->outbox->no_memory = true;
         return NULL;
     }
-    jobs->list = grown;
-    grown = &jobs->list[jobs->count++];
+    work->jobs = grown;
+    grown += work->job_count++;
     *grown = (struct job){.retry = MONO_NEVER};
     snprintf(grown->name, sizeof grown->name, "%s", name);
     return grown;
@@ -48,13 +44,6 @@ void jobs_create(struct work *work)
         job->own = known[i].value;
         job->former = true;
     }
-}
-
-void jobs_free(struct work *work)
-{
-    if (work->jobs != NULL)
-        free(work->jobs->list);
-    free(work->jobs);
 }
 
 /* ---- what is stored, and said ---- */
@@ -119,13 +108,13 @@ void jobs_clock(struct work *work)
 
     if (work->jobs == NULL)
         return;
-    ahead_s = work->jobs->offset_s != 0 ? work->jobs->offset_s - offset_s : 0;
-    work->jobs->offset_s = offset_s;
+    ahead_s = work->clock_offset_s != 0 ? work->clock_offset_s - offset_s : 0;
+    work->clock_offset_s = offset_s;
     if (ahead_s < CLOCK_STEP_S)
         return; /* one that was behind has missed ticks, as if the node had been down */
-    for (size_t i = 0; i < work->jobs->count; i++)
-        if (tick_clock_back(&work->jobs->list[i].own, work->core->wall, ahead_s))
-            job_store(work, &work->jobs->list[i], true);
+    for (size_t i = 0; i < work->job_count; i++)
+        if (tick_clock_back(&work->jobs[i].own, work->core->wall, ahead_s))
+            job_store(work, &work->jobs[i], true);
     work->dirty = true;
 }
 
@@ -186,18 +175,18 @@ static void promise(struct work *work, struct job *job)
 
 static void drop_job(struct work *work, size_t index)
 {
-    struct job *job = &work->jobs->list[index];
+    struct job *job = &work->jobs[index];
 
     job->own = (struct value_cron){.count = 0};
     job_store(work, job, true);
-    *job = work->jobs->list[--work->jobs->count];
+    *job = work->jobs[--work->job_count];
 }
 
 /* Of a workload that left the desired state. A later commit may bring it back while one of its
  * ticks may still be made up for, so what was promised is remembered for a while. */
 static void leave_job(struct work *work, size_t index)
 {
-    struct job *job = &work->jobs->list[index];
+    struct job *job = &work->jobs[index];
     char key[RECORD_KEY_MAX];
     int64_t newest = job->own.accepted.tick;
 
@@ -229,9 +218,9 @@ void jobs_update(struct work *work)
         promise(work, job);
         job_publish(work, job);
     }
-    for (size_t i = work->jobs != NULL ? work->jobs->count : 0; i-- > 0;) {
+    for (size_t i = work->job_count; i-- > 0;) {
         const struct desired_workload *w =
-            desired_workload(work->core->desired, work->jobs->list[i].name);
+            desired_workload(work->core->desired, work->jobs[i].name);
         if (w == NULL || !w->cron)
             leave_job(work, i);
     }
@@ -292,7 +281,7 @@ mono_t jobs_deadline(const struct work *work)
 {
     mono_t next = MONO_NEVER;
 
-    for (size_t i = 0; work->jobs != NULL && i < work->jobs->count; i++)
-        next = mono_min(next, work->jobs->list[i].retry);
+    for (size_t i = 0; i < work->job_count; i++)
+        next = mono_min(next, work->jobs[i].retry);
     return next;
 }

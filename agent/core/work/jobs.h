@@ -22,13 +22,6 @@ struct job {
     const char *refusal; /* why the last runs_request started nothing; NULL: it claimed a run */
 };
 
-struct jobs {
-    struct job *list;
-    size_t count;
-    uint32_t claims;  /* made in this life */
-    int64_t offset_s; /* from the clock that never steps to that on the wall; 0: not known yet */
-};
-
 struct job *job_find(const struct work *work, const char *name); /* NULL: none */
 struct job *job_add(struct work *work, const char *name);        /* NULL: no memory */
 

@@ -9,9 +9,7 @@
 
 static bool is_running(const struct instance *instance)
 {
-    return instance != NULL &&
-           (supervise_alive(&instance->process->machine) ||
-            (instance->next != NULL && supervise_alive(&instance->next->machine)));
+    return instance != NULL && instance_is_alive(instance);
 }
 
 uint64_t kept_shared_folder(const struct desired_workload *w)

@@ -60,11 +60,6 @@ void pairs_desired(struct work *work)
             (void)obtain_copy(work, desired->workloads[i].name);
 }
 
-void pairs_free(struct work *work)
-{
-    free(work->pairs);
-}
-
 /* ---- the view ---- */
 
 static bool may_be_standby(const struct work *work, const struct desired_workload *w,

@@ -19,7 +19,6 @@ struct pair_copy {
 };
 
 /* ---- pairs.c ---- */
-void pairs_free(struct work *work);
 void pairs_event(struct work *work, const struct node_event_pair *event);
 void pairs_message(struct work *work, node_id from, const struct msg *msg); /* @msg may be NULL */
 void pairs_desired(struct work *work); /* there is a new desired state */

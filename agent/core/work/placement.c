@@ -68,12 +68,9 @@ static bool place_here(struct work *work, const struct desired_workload *w, uint
 static void place_away(struct work *work, const struct desired_workload *w, uint32_t replica,
                        node_id owner)
 {
-    char name[INSTANCE_MAX];
-    struct instance *instance;
+    struct instance *instance = instance_find_replica(work, w->name, replica);
 
-    snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)replica);
-    instance = instance_find(work, name);
-    if (instance == NULL || kept_is_held(work, w, name))
+    if (instance == NULL || kept_is_held(work, w, instance->name))
         return;
     bind_workload(work, instance, w);
     if (instance->placement != PLACEMENT_AWAY)
@@ -87,14 +84,11 @@ static void place_away(struct work *work, const struct desired_workload *w, uint
 static void place_runs(struct work *work, const struct desired_workload *w, node_id owner)
 {
     bool here = node_id_equal(owner, work->core->config.self);
-    char name[INSTANCE_MAX];
-
+    
     for (uint32_t i = 1; i < VALUE_RUN_PROCESSES_MAX; i++) {
-        struct instance *instance;
+        struct instance *instance = here ? instance_find_replica(work, w->name, i) : NULL;
         if (!here)
             place_away(work, w, i, owner);
-        snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)i);
-        instance = here ? instance_find(work, name) : NULL;
         if (instance == NULL)
             continue;
         bind_workload(work, instance, w);
@@ -103,24 +97,32 @@ static void place_runs(struct work *work, const struct desired_workload *w, node
     }
 }
 
+struct place_node placement_describe_node(const struct work *work, const struct peer *peer)
+{
+    const struct desired_node *known = desired_node(work->core->desired, peer->head.name);
+
+    return (struct place_node){.id = peer->id,
+                               .name = peer->head.name,
+                               .labels = known != NULL ? &known->labels : NULL,
+                               .memory = (uint64_t)peer->facts.memory_mib << 20,
+                               .cpu_milli = peer->facts.cpus * 1000};
+}
+
 static size_t place_nodes(struct work *work, struct place_node *nodes)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         struct peer *peer = &work->flock->peers[i];
-        const struct desired_node *known = desired_node(work->core->desired, peer->head.name);
+        struct place_node *node = &nodes[count];
 
         if (peer->head.role == VALUE_ROLE_WITNESS)
             continue;
-        nodes[count++] = (struct place_node){.id = peer->id,
-                                             .name = peer->head.name,
-                                             .labels = known != NULL ? &known->labels : NULL,
-                                             .memory = (uint64_t)peer->facts.memory_mib << 20,
-                                             .cpu_milli = peer->facts.cpus * 1000,
-                                             .usable = flock_usable(work->flock, peer),
-                                             .settling = flock_settling(work->flock, peer)};
-        nodes[count - 1].gone = nodes[count - 1].usable && flock_is_gone(work->flock, peer);
+        *node = placement_describe_node(work, peer);
+        node->usable = flock_usable(work->flock, peer);
+        node->settling = flock_settling(work->flock, peer);
+        node->gone = node->usable && flock_is_gone(work->flock, peer);
+        count++;
     }
     return count;
 }
@@ -345,12 +347,10 @@ static void keep_from_settling(const struct work *work, const struct desired_wor
         return;
     for (uint32_t r = 0; r < w->replicas; r++) {
         const struct instance *instance;
-        char name[INSTANCE_MAX];
 
         if (pinned[r] || owner[r] < 0 || !nodes[owner[r]].settling)
             continue;
-        snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)r);
-        instance = instance_find(work, name);
+        instance = instance_find_replica(work, w->name, r);
         if (instance != NULL && placement_is_here(instance->placement))
             owner[r] = (int)self;
     }
@@ -364,23 +364,21 @@ static void place_workloads(struct work *work, struct placement *p, struct place
         for (size_t k = 0; k < p->workload_count; k++) {
             const struct desired_workload *w = &work->core->desired->workloads[k];
             int *owner = p->owner + p->first[k];
+            const bool *pinned = p->pinned + p->first[k];
             uint32_t nowhere = 0;
             if (is_placed_by_lease(w) != (singletons == 1))
                 continue;
             mark_excluded_nodes(work, w, nodes, p->node_count);
-            if (singletons == 1 && p->pinned[p->first[k]])
-                nowhere = owner[0] < 0;
-            else if (singletons == 1)
-                nowhere = !place_singleton(work, w, nodes, p->node_count, owner);
-            else
-                place_move(w, nodes, p->node_count, scratch, p->pinned + p->first[k], owner);
-            if (singletons == 0) {
+            if (singletons == 1) {
+                nowhere = pinned[0] ? owner[0] < 0 : !place_singleton(work, w, nodes, p->node_count, owner);
+            } else {
+                place_move(w, nodes, p->node_count, scratch, pinned, owner);
                 leave_gone_nodes(work, w, nodes, p->node_count, scratch, owner);
-                keep_from_settling(work, w, nodes, p->node_count, p->pinned + p->first[k], owner);
+                keep_from_settling(work, w, nodes, p->node_count, pinned, owner);
+                for (uint32_t r = 0; r < w->replicas; r++)
+                    nowhere += owner[r] < 0;
             }
-            for (uint32_t r = 0; singletons == 0 && r < w->replicas; r++)
-                nowhere += owner[r] < 0;
-            if (w->pair != NULL && p->pinned[p->first[k]]) /* its standby may take over */
+            if (w->pair != NULL && pinned[0]) /* its standby may take over */
                 continue;
             if (nowhere > 0 && w->replicas > 0 && !(w->cron && w->schedule.suspend))
                 add_pending(work, p, w, nowhere, nodes, p->node_count);

@@ -37,14 +37,9 @@ void process_forget(struct work *work, struct process *process)
     process_free_later(work, process);
 }
 
-/* Effects of this step may still point to its memory. */
 void process_free_later(struct work *work, struct process *process)
 {
-    outbox_defer_free(work->outbox, process->rendering.text);
-    outbox_defer_free(work->outbox, process->rendering.env);
-    outbox_defer_free(work->outbox, process->rendering.args);
-    outbox_defer_free(work->outbox, process->rendering.files);
-    free(process->rendering.offsets);
+    rendering_free_later(work, &process->rendering);
     outbox_defer_free(work->outbox, process);
 }
 
@@ -224,13 +219,8 @@ void process_bind_probes(struct work *work, struct process *process)
 
 void process_extend(struct work *work, struct process *process, mono_t until)
 {
-    struct effect *effect;
-
-    if (!supervise_alive(&process->machine))
-        return;
-    effect = outbox_add(work->outbox, EFFECT_EXTEND);
-    effect->stop.instance = process->name;
-    effect->stop.until = until;
+    if (supervise_alive(&process->machine))
+        outbox_add(work->outbox, EFFECT_EXTEND)->stop = (struct effect_stop){.instance = process->name, .until = until};
 }
 
 static mono_t lease_end(const struct work *work, const struct process *process)
@@ -244,27 +234,11 @@ static mono_t lease_end(const struct work *work, const struct process *process)
     return view.end;
 }
 
-static struct effect_start build_start(const struct work *work, const struct process *process)
-{
-    assert(process->rendered != NULL);
-    return (struct effect_start){.instance = process->name,
-                                 .desired = work->core->desired,
-                                 .workload = process->instance->workload,
-                                 .generation = process->machine.run_generation,
-                                 .env = {process->rendering.env, process->rendering.env_count},
-                                 .args = process->rendering.args,
-                                 .files = process->rendering.files,
-                                 .file_count = process->rendering.file_count,
-                                 .endpoints = process->endpoints,
-                                 .lease_until = lease_end(work, process)};
-}
-
 static void run_supervise_effect(struct work *work, struct process *process,
                                  const struct supervise_effect *from)
 {
     struct effect_start start;
     struct health_out health;
-    struct effect *effect;
 
     switch (from->type) {
     case SUPERVISE_DO_START:
@@ -285,15 +259,18 @@ static void run_supervise_effect(struct work *work, struct process *process,
         stranded_note_start(work, process);
         work->starts++;
         process->shared_folder = kept_shared_folder(process->instance->workload);
-        start = build_start(work, process);
+        assert(process->rendered != NULL);
+        start = environment_describe_start(work, process);
+        start.generation = process->machine.run_generation;
+        start.endpoints = process->endpoints;
+        start.lease_until = lease_end(work, process);
         start.folder = kept_starting(work, process);
         pair_fill_start(work, process, &start);
         outbox_add(work->outbox, EFFECT_START)->start = start;
         break;
     case SUPERVISE_DO_STOP:
     case SUPERVISE_DO_KILL:
-        effect = outbox_add(work->outbox, EFFECT_STOP);
-        effect->stop = (struct effect_stop){
+        outbox_add(work->outbox, EFFECT_STOP)->stop = (struct effect_stop){
             .instance = process->name, .signal = from->signal, .timeout_ms = from->timeout_ms};
         break;
     case SUPERVISE_DO_PROBE_BEGIN:

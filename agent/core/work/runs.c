@@ -18,17 +18,9 @@
 
 /* ---- processes ---- */
 
-static struct instance *find_process(const struct work *work, const char *workload, uint8_t process)
-{
-    char name[INSTANCE_MAX];
-
-    snprintf(name, sizeof name, "%.100s.%u", workload, (unsigned)process);
-    return instance_find(work, name);
-}
-
 static bool is_alive(const struct work *work, const char *workload, uint8_t process)
 {
-    const struct instance *instance = find_process(work, workload, process);
+    const struct instance *instance = instance_find_replica(work, workload, process);
 
     return instance != NULL && supervise_alive(&instance->process->machine);
 }
@@ -46,7 +38,7 @@ static bool any_alive(const struct work *work, const char *workload)
 static uint8_t free_process(const struct work *work, const char *workload)
 {
     for (uint8_t i = 0; i < VALUE_RUN_PROCESSES_MAX; i++) {
-        const struct instance *instance = find_process(work, workload, i);
+        const struct instance *instance = instance_find_replica(work, workload, i);
         if (instance == NULL || (instance->placement != PLACEMENT_ENDING &&
                                  !supervise_alive(&instance->process->machine) &&
                                  instance->process->machine.state != SUPERVISE_BACKOFF))
@@ -128,7 +120,7 @@ static void claim(struct work *work, struct job *job, const struct desired_workl
         .tick = tick,
         .attempt = attempt,
         .process = w->schedule.concurrency == DESIRED_ALLOW ? free_process(work, w->name) : 0,
-        .number = (uint64_t)work->core->config.boot << 32 | (work->jobs->claims + 1)};
+        .number = (uint64_t)work->core->config.boot << 32 | (work->job_claims + 1)};
 
     if (wanted.process == NO_PROCESS) {
         if (!job->crowded)
@@ -142,7 +134,7 @@ static void claim(struct work *work, struct job *job, const struct desired_workl
         tick_withdrawn(&job->own.runs[0], work->core->wall);
     if (!tick_begin(&job->own, view, &wanted, keep < VALUE_RUNS_MAX ? keep : VALUE_RUNS_MAX))
         return;
-    work->jobs->claims++;
+    work->job_claims++;
     job->unanswered = false;
     job_store(work, job, true);
 }
@@ -157,7 +149,7 @@ static void replace(struct work *work, struct job *job, bool beside)
             (!beside || job->own.runs[i].process == process))
             tick_ended(&job->own.runs[i], REPLACED, work->core->wall);
     for (uint8_t i = 0; !beside && i < VALUE_RUN_PROCESSES_MAX; i++) {
-        struct instance *instance = find_process(work, job->name, i);
+        struct instance *instance = instance_find_replica(work, job->name, i);
         if (i != process && instance != NULL)
             instance_end(work, instance);
     }
@@ -168,7 +160,7 @@ static struct instance *take_process(struct work *work, const struct job *job,
                                      struct instance *first)
 {
     uint8_t process = job->own.runs[0].process;
-    struct instance *instance = process > 0 ? find_process(work, job->name, process) : first;
+    struct instance *instance = process > 0 ? instance_find_replica(work, job->name, process) : first;
     char name[INSTANCE_MAX];
 
     if (instance != NULL)
@@ -312,7 +304,7 @@ void runs_settle(struct work *work, struct job *job)
 
     for (uint8_t process = 0; process < VALUE_RUN_PROCESSES_MAX; process++) {
         struct value_run *run = is_alive(work, job->name, process)
-                                    ? former_run(work, job, find_process(work, job->name, process))
+                                    ? former_run(work, job, instance_find_replica(work, job->name, process))
                                     : NULL;
         if (run == NULL)
             continue;
@@ -469,7 +461,7 @@ static const char *refuse_request(const struct work *work, const struct job *job
 void runs_request(struct work *work, const char *name)
 {
     struct job *job = job_find(work, name);
-    const struct instance *first = find_process(work, name, 0);
+    const struct instance *first = instance_find_replica(work, name, 0);
     struct job_view others = {0};
 
     if (job == NULL)
@@ -479,11 +471,11 @@ void runs_request(struct work *work, const char *name)
                        : err_text(ERR_NOMEM);
     if (job->refusal == NULL) {
         int64_t tick = tick_newest(&job->own, &others.view) + 1; /* each run has its own second */
-        uint32_t claims = work->jobs->claims;
+        uint32_t claims = work->job_claims;
 
         claim(work, job, first->workload, &others.view,
               tick > work->core->wall ? tick : work->core->wall, 1);
-        if (work->jobs->claims == claims)
+        if (work->job_claims == claims)
             job->refusal = "another node has claimed a later run. Check the clocks of the nodes";
         work->dirty = true;
     }

@@ -57,12 +57,6 @@ static bool is_handing_over(const struct work *work)
 
 /* ---- stopping ---- */
 
-static bool is_alive(const struct instance *instance)
-{
-    return supervise_alive(&instance->process->machine) ||
-           (instance->next != NULL && supervise_alive(&instance->next->machine));
-}
-
 /* Goes by the name, because a drain unbinds a replica that has no other node to go to. */
 static const struct desired_workload *find_workload(const struct desired *desired,
                                                     const struct instance *instance)
@@ -101,7 +95,7 @@ static bool stop_unneeded(struct work *work)
         return true;
     }
     for (size_t i = 0; i < work->instance_count; i++)
-        if (is_alive(work->instances[i]))
+        if (instance_is_alive(work->instances[i]))
             mark_needed(desired, find_workload(desired, work->instances[i]), needed);
     for (size_t i = 0; i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];
@@ -111,9 +105,9 @@ static bool stop_unneeded(struct work *work)
             if (instance->next != NULL)
                 process_dismiss(work, instance->next);
         }
-        if (instance->lease != 0 && instance->process->dismissed && !is_alive(instance))
+        if (instance->lease != 0 && instance->process->dismissed && !instance_is_alive(instance))
             lease_unwant(work->addresses, instance->lease); /* another node starts it now */
-        alive = alive || is_alive(instance);
+        alive = alive || instance_is_alive(instance);
     }
     free(needed);
     return alive;

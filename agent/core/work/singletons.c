@@ -90,13 +90,8 @@ void singletons_settle(struct work *work)
         bool alive = false;
         if (views[i].state != LEASE_CLOSING)
             continue;
-        for (size_t k = 0; k < work->instance_count; k++) {
-            const struct instance *instance = work->instances[k];
-            alive =
-                alive || (instance->lease == views[i].lease &&
-                          (supervise_alive(&instance->process->machine) ||
-                           (instance->next != NULL && supervise_alive(&instance->next->machine))));
-        }
+        for (size_t k = 0; k < work->instance_count; k++)
+            alive = alive || (work->instances[k]->lease == views[i].lease && instance_is_alive(work->instances[k]));
         if (!alive)
             lease_closed(work->addresses, &views[i]);
     }

@@ -39,12 +39,6 @@ struct turn {
     mono_t entered_at;
 };
 
-struct turns {
-    struct turn *list;
-    size_t count;
-    uint32_t numbers; /* the clock: the highest that was given out or answered in this life */
-};
-
 /* What a look at one workload needs. */
 struct look {
     struct work *work;
@@ -57,45 +51,25 @@ struct look {
 
 static struct turn *find_turn(const struct work *work, const char *workload)
 {
-    for (size_t i = 0; work->turns != NULL && i < work->turns->count; i++)
-        if (strcmp(work->turns->list[i].workload, workload) == 0)
-            return &work->turns->list[i];
+    for (size_t i = 0; i < work->turn_count; i++)
+        if (strcmp(work->turns[i].workload, workload) == 0)
+            return &work->turns[i];
     return NULL;
 }
 
 static struct turn *add_turn(struct work *work, const char *workload)
 {
-    struct turns *turns = work->turns;
-    struct turn *grown;
+    struct turn *grown = realloc(work->turns, (work->turn_count + 1) * sizeof *grown);
 
-    if (turns == NULL)
-        turns = work->turns = calloc(1, sizeof *turns);
-    grown = turns != NULL ? realloc(turns->list, (turns->count + 1) * sizeof *grown) : NULL;
     if (grown == NULL) {
         work->outbox->no_memory = true;
         return NULL;
     }
-    turns->list = grown;
-    grown = &turns->list[turns->count++];
+    work->turns = grown;
+    grown += work->turn_count++;
     *grown = (struct turn){.published = false};
     snprintf(grown->workload, sizeof grown->workload, "%s", workload);
     return grown;
-}
-
-void turns_free(struct work *work)
-{
-    if (work->turns != NULL)
-        free(work->turns->list);
-    free(work->turns);
-}
-
-static const struct instance *find_replica(const struct work *work, const char *workload,
-                                           uint32_t replica)
-{
-    char name[INSTANCE_MAX];
-
-    snprintf(name, sizeof name, "%.100s.%u", workload, (unsigned)replica);
-    return instance_find(work, name);
 }
 
 static bool record_of(const struct work *work, const struct peer *peer, const char *workload,
@@ -169,7 +143,7 @@ static struct value_seen own_wish(const struct look *look)
 
 static bool ready_here(const struct look *look, uint32_t replica)
 {
-    const struct instance *instance = find_replica(look->work, look->workload->name, replica);
+    const struct instance *instance = instance_find_replica(look->work, look->workload->name, replica);
 
     return instance != NULL && placement_is_here(instance->placement) &&
            instance->process->machine.state == SUPERVISE_READY && !instance->process->stranded;
@@ -253,7 +227,7 @@ static bool may_enter(const struct look *look, const bool taken[DESIRED_REPLICAS
 /* Waiting for a turn, being handed over, or replaced and not ready again. */
 static bool is_open(const struct work *work, const struct turn *turn, uint32_t replica)
 {
-    const struct instance *instance = find_replica(work, turn->workload, replica);
+    const struct instance *instance = instance_find_replica(work, turn->workload, replica);
     const struct supervise *machine;
 
     if (instance == NULL || !placement_is_here(instance->placement))
@@ -292,12 +266,12 @@ static void open_turn(struct look *look)
     for (uint32_t r = 0; r < w->replicas && value->count < w->max_unavailable &&
                          value->count < VALUE_TURN_REPLICAS_MAX;
          r++) {
-        const struct instance *instance = find_replica(work, w->name, r);
+        const struct instance *instance = instance_find_replica(work, w->name, r);
         if (instance != NULL && instance->placement == PLACEMENT_WAITING)
             value->replicas[value->count++] = (uint16_t)r;
     }
     if (value->count > 0)
-        value->number = look->series | (++work->turns->numbers & COUNT_MASK);
+        value->number = look->series | (++work->turn_clock & COUNT_MASK);
 }
 
 /* ---- what it says of others ---- */
@@ -366,10 +340,10 @@ static void show_clock(struct look *look, bool changed)
         look->turn = add_turn(work, look->workload->name);
     if (look->turn == NULL || (!changed && wishes > 0 && answered == wishes))
         return;
-    if (highest > work->turns->numbers)
-        work->turns->numbers = highest;
+    if (highest > work->turn_clock)
+        work->turn_clock = highest;
     value = &look->turn->value;
-    value->seen[0] = (struct value_seen){self, look->series | work->turns->numbers};
+    value->seen[0] = (struct value_seen){self, look->series | work->turn_clock};
     value->seen_count = wishes > 0 || value->number != 0;
 }
 
@@ -463,14 +437,14 @@ static void update_workload(struct work *work, const struct desired_workload *w)
 /* Of a workload that is gone, or that needs no turns any more. */
 static void drop_strangers(struct work *work)
 {
-    for (size_t i = 0; work->turns != NULL && i < work->turns->count; i++) {
-        struct turn *turn = &work->turns->list[i];
+    for (size_t i = 0; i < work->turn_count; i++) {
+        struct turn *turn = &work->turns[i];
         const struct desired_workload *w = desired_workload(work->core->desired, turn->workload);
         if (w != NULL && turn_needed(w))
             continue;
         turn->value = (struct value_turn){.number = 0};
         publish(work, turn);
-        *turn = work->turns->list[--work->turns->count];
+        *turn = work->turns[--work->turn_count];
         i--;
     }
 }
@@ -519,8 +493,8 @@ bool turns_restart_timeout(const struct work *work)
 {
     bool waits = false, has_turn = false;
 
-    for (size_t i = 0; work->turns != NULL && i < work->turns->count; i++) {
-        const struct turn *turn = &work->turns->list[i];
+    for (size_t i = 0; i < work->turn_count; i++) {
+        const struct turn *turn = &work->turns[i];
         const struct desired_workload *w = desired_workload(work->core->desired, turn->workload);
         if (turn->value.number == 0 || w == NULL || !commits_changed(work->commits, w))
             continue;

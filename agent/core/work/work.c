@@ -32,9 +32,9 @@ void work_free(struct work *work)
     free(work->prerequisites);
     free(work->successors);
     free(work->traffic);
-    turns_free(work);
-    jobs_free(work);
-    pairs_free(work);
+    free(work->turns);
+    free(work->jobs);
+    free(work->pairs);
     placement_free(&work->placement);
 }
 

@@ -190,8 +190,13 @@ struct work {
     struct data *data;
     struct instance **instances;
     size_t instance_count;
-    struct jobs *jobs;       /* NULL until first needed */
-    struct turns *turns;     /* rollout slots; NULL until first needed */
+    struct job *jobs; /* jobs.h; NULL until the first CronWorkload */
+    size_t job_count;
+    uint32_t job_claims;    /* made since this agent started */
+    int64_t clock_offset_s; /* from the monotonic clock to the wall clock; 0: not known yet */
+    struct turn *turns;     /* rollout slots (turns.c) */
+    size_t turn_count;
+    uint32_t turn_clock; /* the highest number of a wish that this agent gave out or answered */
     struct pair_copy *pairs; /* pairs.h */
     size_t pair_count;
     struct release *releases; /* release/release.h */
@@ -262,6 +267,8 @@ struct instance *instance_add(struct work *work, const char *name); /* NULL: lim
 void instance_remove(struct work *work, size_t index);
 void instance_free(struct instance *instance);
 struct instance *instance_find(const struct work *work, const char *name); /* NULL: none */
+struct instance *instance_find_replica(const struct work *work, const char *workload, uint32_t replica);
+bool instance_is_alive(const struct instance *instance); /* either of its processes */
 void instance_want(struct work *work, struct process *process, uint64_t generation);
 void instance_end(struct work *work, struct instance *instance); /* stops it permanently */
 void instance_update(struct work *work, struct instance *instance);
@@ -305,6 +312,8 @@ int64_t replica_notice(const struct work *work, const struct process *process);
 
 /* ---- where replicas are placed: placement.c ---- */
 void placement_update(struct work *work);
+/* @peer as a node that runs nothing yet. */
+struct place_node placement_describe_node(const struct work *work, const struct peer *peer);
 
 /* ---- secrets sealed to a node's former identity: sealed.c ---- */
 #define WORK_UNSEALED "unsealed/"       /* key prefix for secrets that the author cannot decrypt */
@@ -398,7 +407,10 @@ int environment_render_once(struct work *work, const struct desired_workload *wo
                             const char *name,
                             void (*start)(void *context, const struct effect_start *effect),
                             void *context, struct err *err); /* see node_render */
+/* What EFFECT_START takes from the rendering of @process, which has no lease. */
+struct effect_start environment_describe_start(const struct work *work, const struct process *process);
 void rendering_free(struct rendering *rendering);
+void rendering_free_later(struct work *work, struct rendering *rendering); /* after this step */
 
 /* Whether the dependsOn object "Kind/name" is ready; if not, @reason says why (depends.c). */
 bool depends_ready(const struct work *work, const char *object, char *reason, size_t size);
@@ -408,7 +420,6 @@ bool turn_needed(const struct desired_workload *w); /* false: replicas are repla
 bool turn_come(const struct work *work, const struct instance *instance);
 bool turn_awaited(const struct work *work, const struct peer *peer); /* it waits for any slot */
 void turns_update(struct work *work); /* after every update of the instances */
-void turns_free(struct work *work);
 
 /* ---- returning to a port that was in use at start: ports.c ---- */
 void ports_check(struct work *work, struct process *process); /* at port_at and after a start */
@@ -531,7 +542,6 @@ void jobs_create(struct work *work);
 void jobs_clock(struct work *work);  /* detects a wall clock that was set back */
 void jobs_update(struct work *work); /* decides whose claims are accepted */
 mono_t jobs_deadline(const struct work *work);
-void jobs_free(struct work *work);
 
 /* ---- drift: drift.c ---- */
 bool drift_leaves_extra(const struct work *work, const struct instance *instance);

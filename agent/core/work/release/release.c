@@ -103,11 +103,8 @@ static struct survey survey_peers(const struct work *work, const struct desired 
 /* The first replica of @workload, if it is this node's to run. */
 static const struct instance *find_first(const struct work *work, const char *workload)
 {
-    char name[INSTANCE_MAX];
-    const struct instance *first;
+    const struct instance *first = instance_find_replica(work, workload, 0);
 
-    snprintf(name, sizeof name, "%s.0", workload);
-    first = instance_find(work, name);
     if (first == NULL || !placement_is_here(first->placement) || first->workload->cron ||
         first->workload->pair != NULL || work->shutdown.phase != SHUTDOWN_NONE)
         return NULL;

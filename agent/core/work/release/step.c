@@ -103,7 +103,7 @@ void release_start(struct work *work, struct release *release, const struct desi
     rc = process != NULL ? environment_render(work, process, &generation) : ERR_NOMEM;
     release->since = work->core->wall;
     if (rc == ERR_NONE) {
-        const struct rendering *r = &process->rendering;
+        struct effect_start start = environment_describe_start(work, process);
 
         *step = *w;
         step->data_from = w->data_from != NULL ? w->data_from : w->name; /* its folder and user */
@@ -111,18 +111,14 @@ void release_start(struct work *work, struct release *release, const struct desi
         step->hand_over = false;
         step->pre_start = step->post_stop = (struct desired_hook){0};
         release->running = result_release_version(w);
-        outbox_add(work->outbox, EFFECT_START)->start = (struct effect_start){
-            .instance = process->name,
-            .desired = desired,
-            .workload = step,
-            .generation = release->running,
-            .env = {r->env, r->env_count},
-            .args = w->release.hook.command,
-            .files = r->files,
-            .file_count = r->file_count,
-            .lease_until = mono_add(work->core->now, (int64_t)w->release.hook.timeout_s * 1000),
-            .folder = claim != NULL && claim->state == DATA_KEPT ? claim->folder : 0,
-            .quotes_error = true};
+        start.desired = desired;
+        start.workload = step;
+        start.generation = release->running;
+        start.args = w->release.hook.command;
+        start.lease_until = mono_add(work->core->now, (int64_t)w->release.hook.timeout_s * 1000);
+        start.folder = claim != NULL && claim->state == DATA_KEPT ? claim->folder : 0;
+        start.quotes_error = true;
+        outbox_add(work->outbox, EFFECT_START)->start = start;
         outbox_app_event(work->outbox, EFFECT_INFO, w->name, "%s runs its release step", w->name);
     } else if (rc == ERR_NOMEM) {
         work->outbox->no_memory = true;

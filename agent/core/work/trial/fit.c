@@ -11,22 +11,12 @@ static uint64_t bit_of(const char *workload)
     return UINT64_C(1) << hash64_string(workload) % 64;
 }
 
-static struct place_node make_empty_node(const struct work *work, const struct peer *peer)
-{
-    const struct desired_node *known = desired_node(work->core->desired, peer->head.name);
-
-    return (struct place_node){.name = peer->head.name,
-                               .labels = known != NULL ? &known->labels : NULL,
-                               .memory = (uint64_t)peer->facts.memory_mib << 20,
-                               .cpu_milli = peer->facts.cpus * 1000};
-}
-
 /* Whether a node could run @w, if it ran nothing else: a @usable one, or one away or drained. */
 static bool fits_empty_node(const struct work *work, const struct desired_workload *w, bool usable)
 {
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         struct peer *peer = &work->flock->peers[i];
-        const struct place_node node = make_empty_node(work, peer);
+        const struct place_node node = placement_describe_node(work, peer);
 
         if (peer->head.role != VALUE_ROLE_WITNESS && flock_usable(work->flock, peer) == usable &&
             place_eligible(w, &node) && place_fits(w, &node))
@@ -122,7 +112,7 @@ static bool has_outgrown(const struct work *work, const struct desired *before,
 
         if (peer == NULL)
             continue;
-        node = make_empty_node(work, peer);
+        node = placement_describe_node(work, peer);
         if (place_fits(w, &node))
             continue;
         item->workload = w;
@@ -190,15 +180,20 @@ void fit_view(const struct work *work, struct commit_view *view)
         commits_add_evidence(work->commits, view, &item);
 }
 
-/* Places the state of @row in copies of the core and of @work, which nothing acts on. */
-static void examine_plan(const struct work *work, struct commit_row *row)
+/* Places the unchecked state in copies of the core and of @work, which nothing acts on. */
+void fit_update(const struct work *work)
 {
-    struct core core = *work->core;
-    struct work plan = *work;
+    struct commit_row *row = gates_find_unplaced(work->commits);
     struct evidence item;
+    struct core core;
+    struct work plan;
     enum fit fit;
 
+    if (row == NULL)
+        return;
+    core = *work->core;
     core.desired = row->desired;
+    plan = *work;
     plan.core = &core;
     plan.placement = (struct placement){.is_plan = true};
     if (!placement_compute(&plan))
@@ -206,12 +201,4 @@ static void examine_plan(const struct work *work, struct commit_row *row)
     fit = examine(&plan, row, &item);
     placement_free(&plan.placement);
     gates_place(work->commits, row, fit != FIT_YES ? &item : NULL, fit == FIT_NOT_YET);
-}
-
-void fit_update(const struct work *work)
-{
-    struct commit_row *row = gates_find_unplaced(work->commits);
-
-    if (row != NULL)
-        examine_plan(work, row);
 }
