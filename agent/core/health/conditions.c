@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "agent/core/health/cause.h"
-#include "agent/core/health/routes.h"
 
 /* Sets the subject and the status line of @out. Returns true, for a check function to return. */
 __attribute__((format(printf, 3, 4))) static bool
@@ -215,39 +214,15 @@ static bool check_vip_backend(const struct status *status, size_t i, struct find
 
 /* ---- data folders ---- */
 
-static bool match_data(const struct status_data *d, enum status_data_problem problem,
-                       enum status_health health, struct finding *out)
+/* Only a workload that waits for its data changes the health and the exit status. */
+static bool check_data(const struct status *status, size_t i, struct finding *out)
 {
-    if (d->problem != problem)
+    const struct status_data *d = &status->data[i];
+
+    if (d->problem != out->condition->data)
         return false;
-    out->health = health;
+    out->health = d->problem == STATUS_DATA_WAITS ? STATUS_FAILED : STATUS_OK;
     return describe_finding(out, d->claim->instance, "%s", d->text);
-}
-
-static bool check_data_waits(const struct status *status, size_t i, struct finding *out)
-{
-    return match_data(&status->data[i], STATUS_DATA_WAITS, STATUS_FAILED, out);
-}
-
-/* The next three leave the health and the exit status as they are. */
-static bool check_data_gone(const struct status *status, size_t i, struct finding *out)
-{
-    return match_data(&status->data[i], STATUS_DATA_GONE, STATUS_OK, out);
-}
-
-static bool check_data_left(const struct status *status, size_t i, struct finding *out)
-{
-    return match_data(&status->data[i], STATUS_DATA_LEFT_BEHIND, STATUS_OK, out);
-}
-
-static bool check_same_card(const struct status *status, size_t i, struct finding *out)
-{
-    return match_data(&status->data[i], STATUS_DATA_SAME_CARD, STATUS_OK, out);
-}
-
-static bool check_data_unused(const struct status *status, size_t i, struct finding *out)
-{
-    return match_data(&status->data[i], STATUS_DATA_UNUSED, STATUS_OK, out);
 }
 
 /* ---- workloads, and objects in k3s ---- */
@@ -341,6 +316,17 @@ static bool check_singleton(const struct status *status, size_t i, struct findin
 
     return a->no_failover != NULL && leave_healthy(status, i, out) &&
            describe_finding(out, a->name, "%s stops if a Pi fails: %s", a->name, a->no_failover);
+}
+
+/* status_reach.c finds what a Route lacks. */
+static bool check_route(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_app *a = &status->apps[i];
+
+    return a->blocked_route != NULL &&
+           describe_finding(out, a->blocked_route,
+                            "The Route %s refuses its requests: it needs %s, which has no replica",
+                            a->blocked_route, a->route_lacks);
 }
 
 static bool check_suspended_replicas(const struct status *status, size_t i, struct finding *out)
@@ -457,17 +443,17 @@ static const struct condition conditions[] = {
      CONDITION_VIP, check_vip_backend, .delay_s = 300, .follow_up = true},
 
     {"WorkloadWaitsForData", "instance", "Run agentctl data to list its folders and copies.",
-     CONDITION_DATA, check_data_waits, .delay_s = 120, .critical = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_WAITS, .delay_s = 120, .critical = true},
     {"DataFolderGone", "instance",
      "Put the files back, or run agentctl data restore. If they do not matter, use data: scratch.",
-     CONDITION_DATA, check_data_gone, .delay_s = 300, .is_note = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_GONE, .delay_s = 300, .is_note = true},
     {"DataLeftBehind", "instance", "Run agentctl data to list its folders. Nothing was deleted.",
-     CONDITION_DATA, check_data_left, .delay_s = 0, .is_note = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_LEFT_BEHIND, .delay_s = 0, .is_note = true},
     {"DataFolderUnused", "instance",
      "Run agentctl data to list both. Pick one with data restore, or delete one with data remove.",
-     CONDITION_DATA, check_data_unused, .delay_s = 600, .is_note = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_UNUSED, .delay_s = 600, .is_note = true},
     {"BackupOnSameCard", "instance", "The next backup goes to another Pi, if the cluster has one.",
-     CONDITION_DATA, check_same_card, .delay_s = 600, .is_note = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_SAME_CARD, .delay_s = 600, .is_note = true},
 
     {"K3sObjectDrifted", "workload", "Undo the change in k3s, or commit it to the repository.",
      CONDITION_APP, check_object_drift, .delay_s = 1800},
@@ -479,7 +465,7 @@ static const struct condition conditions[] = {
     {"SingletonNoFailover", "workload", "Run agentctl status to see why, or add a witness.",
      CONDITION_APP, check_singleton, .delay_s = 600, .is_note = true},
     {"RouteCannotServe", "route", "Push the workload that it needs, with at least one replica.",
-     CONDITION_APP, routes_check, .delay_s = 60},
+     CONDITION_APP, check_route, .delay_s = 60},
     {"K3sObjectFailing", "workload", "Run agentctl apps to see why. Push a fix or a revert.",
      CONDITION_APP, check_object_failing, .delay_s = 300, .intermittent = true, .follow_up = true},
     {"BackupOverdue", "workload", "Run agentctl data backup WORKLOAD to see why.",
@@ -581,11 +567,11 @@ void conditions_check(const struct status *status,
     for (enum condition_scope scope = 0; scope < CONDITION_SCOPES; scope++)
         for (size_t i = 0; i < counts[scope]; i++)
             for (const struct condition *c = conditions; c < conditions + CONDITION_COUNT; c++) {
+                finding.condition = c;
                 if (c->scope != scope ||
                     !(c->trouble != NULL ? match_trouble(c->trouble, &status->troubles[i], &finding)
                                          : c->check(status, i, &finding)))
                     continue;
-                finding.condition = c;
                 finding.health = c->is_cause ? STATUS_FAILED : finding.health;
                 if (c->trouble == NULL || c->check == NULL || c->check(status, i, &finding))
                     report(context, &finding);

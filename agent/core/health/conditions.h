@@ -49,6 +49,7 @@ struct condition {
     /* For CONDITION_TROUBLE: the subject of the trouble record, or a prefix that ends in '/', or ""
      * for any subject. The first matching row counts, unless it has a .check that fails. */
     const char *trouble;
+    enum status_data_problem data; /* for CONDITION_DATA: the problem that the row is about */
     int delay_s;  /* the alert fires when the condition has lasted this long */
     bool is_note; /* it is added to the first line of the status, unless that names a cause */
     bool critical;

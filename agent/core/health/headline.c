@@ -22,10 +22,19 @@ static bool is_commit_agreed(const struct status *status)
     return true;
 }
 
+struct survey {
+    struct status *status;
+    bool has_note, has_cause;
+    size_t notes; /* that are not in the headline otherwise */
+};
+
 static void keep_worst(void *context, const struct finding *finding)
 {
-    struct status *status = context;
+    struct survey *survey = context;
+    struct status *status = survey->status;
 
+    survey->has_note = survey->has_note || finding->condition->is_note;
+    survey->has_cause = survey->has_cause || finding->condition->is_cause;
     if (finding->health < status->health ||
         (finding->health == status->health && !finding->condition->is_cause))
         return;
@@ -33,54 +42,29 @@ static void keep_worst(void *context, const struct finding *finding)
     memcpy(status->headline, finding->headline, sizeof status->headline);
 }
 
-struct notes {
-    struct status *status;
-    size_t count;
-};
-
 /* Appends the first note to the headline, and counts the others. Nodes often have the same trouble,
  * such as a certificate's. */
 static void append_note(void *context, const struct finding *finding)
 {
-    struct notes *notes = context;
-    char *headline = notes->status->headline;
+    struct survey *survey = context;
+    char *headline = survey->status->headline;
     size_t used = strlen(headline);
     const char *after_node = finding->headline + strcspn(finding->headline, ": ");
     const char *what = *after_node == ':' ? after_node : finding->headline;
 
-    if (finding->condition->is_note && strstr(headline, what) == NULL && notes->count++ == 0)
+    if (finding->condition->is_note && strstr(headline, what) == NULL && survey->notes++ == 0)
         snprintf(headline + used, STATUS_HEADLINE_MAX - used, "; but %.400s", finding->headline);
 }
 
-static void find_cause(void *context, const struct finding *finding)
+static void append_notes(struct survey *survey)
 {
-    bool *found = context;
-
-    *found = *found || finding->condition->is_cause;
-}
-
-static void find_note(void *context, const struct finding *finding)
-{
-    bool *found = context;
-
-    *found = *found || finding->condition->is_note;
-}
-
-static void append_notes(struct status *status)
-{
-    struct notes notes = {.status = status};
-    bool has_cause = false;
+    char *headline = survey->status->headline;
     size_t used;
 
-    /* A cause ends in the command to type, and most notes follow from it. */
-    conditions_check(status, find_cause, &has_cause);
-    if (has_cause)
-        return;
-    conditions_check(status, append_note, &notes);
-    used = strlen(status->headline);
-    if (notes.count > 1)
-        snprintf(status->headline + used, sizeof status->headline - used, " (and %zu more)",
-                 notes.count - 1);
+    conditions_check(survey->status, append_note, survey);
+    used = strlen(headline);
+    if (survey->notes > 1)
+        snprintf(headline + used, STATUS_HEADLINE_MAX - used, " (and %zu more)", survey->notes - 1);
 }
 
 #define COUNTS_TEXT 64
@@ -140,24 +124,24 @@ static const char *find_probation(const struct status *status)
 void headline_evaluate(struct status *status)
 {
     const char *probation = find_probation(status);
-    bool noted = probation != NULL;
+    struct survey survey = {.status = status};
     char text[VALUE_REASON_MAX];
 
     status->agreed = is_commit_agreed(status);
     status->health = STATUS_OK;
-    conditions_check(status, keep_worst, status);
-    conditions_check(status, find_note, &noted);
+    conditions_check(status, keep_worst, &survey);
     if (status->health == STATUS_OK && status->node_count == 1 && status->app_count == 0)
         snprintf(status->headline, sizeof status->headline,
                  "Ready: one node and nothing to run yet. Push a repository, or add another node");
     else if (status->health == STATUS_OK)
-        describe_healthy(status, noted);
+        describe_healthy(status, survey.has_note || probation != NULL);
     if (probation != NULL) {
         snprintf(text, sizeof text, "but commit %.10s has not passed its health check yet",
                  probation);
         status_note(status, text);
     }
-    append_notes(status);
+    if (!survey.has_cause) /* it ends in the command to type, and most notes follow from it */
+        append_notes(&survey);
 }
 
 void status_note(struct status *status, const char *text)
