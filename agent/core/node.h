@@ -64,6 +64,10 @@ int node_status(const struct node *node, mono_t now, int64_t wall, struct status
  * this node, others do. */
 int64_t node_seek_ms(const struct node *node);
 
+/* Whether this node knows the voters, and all of them are alive. A node that has just joined does
+ * not know them yet. */
+bool node_voters_alive(const struct node *node);
+
 /* The head of an admitted node (address, name, key), or NULL. Valid until the next step. */
 const struct value_head *node_peer(const struct node *node, node_id id);
 
@@ -101,6 +105,11 @@ bool node_may_run(const struct node *node, const struct desired_workload *worklo
 /* Every replica of the applied desired state that is ready, *list malloc, valid until the next
  * step. ERR_NOMEM. */
 int node_replicas(const struct node *node, struct replica **list, size_t *count);
+/* The same for the replicas that present nodes report as not ready. */
+int node_unready_replicas(const struct node *node, struct replica **list, size_t *count);
+
+/* Whether a trial needs NODE_REQUESTS without delay (sync.compareRequests). */
+bool node_compares_requests(const struct node *node);
 
 /* The TCP ports of addresses that Services of k3s have, and the pods that answer behind them on
  * members that are here; but for those of POLICY local, which the holder's own kube-proxy serves.
@@ -151,6 +160,14 @@ struct backup_holder *node_backup_holders(const struct node *node, uint64_t fold
 /* The plan of @schedule for @folder. An unknown @time_zone counts as UTC. */
 struct backup_plan node_backup_plan(const struct node *node, const char *schedule,
                                     const char *time_zone, uint64_t folder);
+/* If an update waits for a copy of the folder of @instance (backup.beforeUpdate) and no node has
+ * one yet, returns the Unix time that the copy must be newer than; else 0. */
+int64_t node_wanted_copy(const struct node *node, const char *instance);
+/* The state of the first thing that @workload needs and this node lacks, which @reason then
+ * describes. It stays PREREQUISITE_UNKNOWN for a workload that may not run on this node. */
+enum prerequisite_state node_check_prerequisites(const struct node *node,
+                                                 const struct desired_workload *workload,
+                                                 char *reason, size_t size);
 /* Whether this node has the packages and results of @workload. Errors: ERR_BUSY. */
 int node_check_programs(const struct node *node, const struct desired_workload *workload,
                         struct err *err);

@@ -82,6 +82,24 @@ struct backup_plan node_backup_plan(const struct node *node, const char *schedul
     return plan;
 }
 
+int64_t node_wanted_copy(const struct node *node, const char *instance)
+{
+    const struct data_claim *claim = data_find(&node->data, instance);
+    int64_t older = claim != NULL ? update_copy_wanted(&node->work, instance) : 0;
+    int64_t newest = 0;
+
+    if (older != 0)
+        (void)data_find_copy(&node->data, claim->folder, &newest);
+    return newest > older ? 0 : older;
+}
+
+enum prerequisite_state node_check_prerequisites(const struct node *node,
+                                                 const struct desired_workload *workload,
+                                                 char *reason, size_t size)
+{
+    return prerequisites_check_node(&node->work, workload, reason, size);
+}
+
 int node_check_programs(const struct node *node, const struct desired_workload *workload,
                         struct err *err)
 {

@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/core/node_updates.h"
+#include "agent/core/node.h"
 #include "agent/k3s/install/owner.h"
 #include "agent/door/os_nat.h"
 #include "agent/door/plan/counts.h"

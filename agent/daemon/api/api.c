@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/core/node_voters.h"
+#include "agent/core/node.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"

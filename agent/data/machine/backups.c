@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/node_updates.h"
+#include "agent/core/node.h"
 #include "agent/data/machine/inside.h"
 #include "proto/base/shorten.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/node_prerequisites.h"
+#include "agent/core/node.h"
 #include "agent/data/machine/inside.h"
 #include "proto/base/unicode.h"
 

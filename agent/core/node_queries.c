@@ -1,0 +1,146 @@
+/* The queries of node.h, except those about data folders and runs. */
+#include "agent/core/node_parts.h"
+#include "agent/core/status_parts.h"
+#include "agent/core/work/trial/requests.h"
+
+bool node_needed(const struct node *node, mono_t now)
+{
+    return leases_needed(node->addresses.leases, now);
+}
+
+bool node_is_handing_over(const struct node *node)
+{
+    return node->work.shutdown.phase == SHUTDOWN_HANDING_OVER;
+}
+
+bool node_has_shut_down(const struct node *node)
+{
+    return node->work.shutdown.phase == SHUTDOWN_DONE;
+}
+
+void node_export(const struct node *node, mono_t now, struct node_saved *saved)
+{
+    addresses_export(&node->addresses, now, saved);
+}
+
+int node_status(const struct node *node, mono_t now, int64_t wall, struct status **status)
+{
+    return status_make(&node->work, now, wall, status);
+}
+
+int64_t node_seek_ms(const struct node *node)
+{
+    return flock_seek_ms(&node->flock);
+}
+
+const struct value_head *node_peer(const struct node *node, node_id id)
+{
+    const struct peer *peer = flock_find(&node->flock, id);
+
+    return peer != NULL && peer->head.name[0] != '\0' ? &peer->head : NULL;
+}
+
+size_t node_own(const struct node *node, struct value_client *list, size_t max)
+{
+    return addresses_peer_hosts(&node->addresses, list, max);
+}
+
+size_t node_clients(const struct node *node, struct value_client *clients, size_t max)
+{
+    return addresses_clients(&node->addresses, clients, max);
+}
+
+int node_may_move(const struct node *node, mono_t now, const struct addr *address, node_id to,
+                  node_id *owner, struct err *err)
+{
+    return addresses_may_move(&node->addresses, now, address, to, owner, err);
+}
+
+const struct suspension *node_suspended(const struct node *node, const char *app)
+{
+    return commits_suspended(&node->commits, app);
+}
+
+size_t node_addresses(const struct node *node, struct addr *addresses, size_t max)
+{
+    return addresses_list(&node->addresses, addresses, max);
+}
+
+const struct addr *node_vip_address(const struct node *node, const struct desired_vip *vip)
+{
+    return addresses_of(&node->addresses, vip);
+}
+
+const struct ingress_hosts *node_ingress_hosts(const struct node *node)
+{
+    return &node->addresses.ingress_hosts;
+}
+
+bool node_may_run(const struct node *node, const struct desired_workload *workload, node_id id)
+{
+    return work_may_run(&node->work, workload, id);
+}
+
+int node_replicas(const struct node *node, struct replica **list, size_t *count)
+{
+    return work_replicas(&node->work, true, list, count);
+}
+
+size_t node_locked_ports(const struct node *node, struct locked_port *ports, size_t max)
+{
+    return work_locked_ports(&node->work, ports, max);
+}
+
+size_t node_machines(const struct node *node, struct addr *addresses, size_t max)
+{
+    return addresses_machines(&node->addresses, addresses, max);
+}
+
+int node_service_ports(const struct node *node, struct service_port **list, size_t *count)
+{
+    return addresses_service_ports(&node->addresses, list, count);
+}
+
+uint64_t node_number(const struct node *node)
+{
+    return node->number + node->flock.published;
+}
+
+bool node_held(const struct node *node, const char **commit, const char **canary)
+{
+    const struct held_commit *held = &node->commits.held;
+
+    if (held->desired == NULL)
+        return false;
+    *commit = held->desired->commit;
+    *canary = held->waits_for;
+    return true;
+}
+
+const struct desired *node_desired(const struct node *node)
+{
+    return node->desired;
+}
+
+bool node_voters_alive(const struct node *node)
+{
+    const struct voter_set *set = &node->addresses.adopted;
+
+    for (int i = 0; i < set->count; i++) {
+        const struct peer *peer = flock_find(&node->flock, set->voters[i]);
+
+        if (peer == NULL || peer->state != MEMBER_ALIVE)
+            return false;
+    }
+    return set->number != 0;
+}
+
+int node_unready_replicas(const struct node *node, struct replica **list, size_t *count)
+{
+    return work_replicas(&node->work, false, list, count);
+}
+
+bool node_compares_requests(const struct node *node)
+{
+    return requests_are_urgent(&node->work);
+}
