@@ -137,13 +137,13 @@ static void take_record(struct node *node, const struct flock_news *news)
         failure_follow(&node->commits, peer);
     else if (strcmp(news->key, "failure") == 0)
         failure_seen(&node->commits, &record);
-    else if (strncmp(news->key, "suspend/", strlen("suspend/")) == 0)
+    else if (text_starts_with(news->key, "suspend/"))
         commits_suspend_seen(&node->commits, &record);
-    else if (strncmp(news->key, "standing/", strlen("standing/")) == 0)
+    else if (text_starts_with(news->key, "standing/"))
         apps_seen(&node->commits, &record);
-    else if (strncmp(news->key, "vip/", strlen("vip/")) == 0)
+    else if (text_starts_with(news->key, "vip/"))
         holder_seen(&node->addresses, peer, &record);
-    else if (strncmp(news->key, "pool/", strlen("pool/")) == 0)
+    else if (text_starts_with(news->key, "pool/"))
         assign_seen(&node->addresses, &record);
     else if (strcmp(news->key, "voters") == 0 || strcmp(news->key, "adopted") == 0 ||
              strcmp(news->key, "stage") == 0 || strcmp(news->key, "keys") == 0)
@@ -337,7 +337,7 @@ static void dispatch(struct node *node, const struct node_event *event)
         flock_load(flock, &event->load);
         break;
     case NODE_CERTIFICATES:
-        node_publish_certificates(node, &event->certificates);
+        flock_publish_value(flock, NODE_CERTIFICATES_KEY, &value_certificates_codec, &event->certificates);
         break;
     case NODE_FOLDER:
         data_folder_seen(&node->data, &event->folder);

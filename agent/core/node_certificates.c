@@ -4,8 +4,6 @@
 
 #include "agent/core/node_parts.h"
 
-#define KEY "certificates"
-
 struct certificate_member *node_certificate_members(const struct node *node, size_t *count)
 {
     const struct flock *flock = &node->flock;
@@ -23,7 +21,7 @@ struct certificate_member *node_certificate_members(const struct node *node, siz
                                               .self = peer->self,
                                               .present = flock_present(peer) && !peer->quarantined,
                                               .holder = peer->keys.holder};
-        (void)flock_read(flock, peer->id, KEY, &value_certificates_codec, &member->record);
+        (void)flock_read(flock, peer->id, NODE_CERTIFICATES_KEY, &value_certificates_codec, &member->record);
         (*count)++;
     }
     return list;
@@ -55,9 +53,4 @@ uint64_t node_addresses_digest(const struct node *node)
         digest = hash64_mix(digest, address->family != 0 ? hash64(address->ip, 4) : 0);
     }
     return digest;
-}
-
-void node_publish_certificates(struct node *node, const struct value_certificates *value)
-{
-    flock_publish_value(&node->flock, KEY, &value_certificates_codec, value);
 }

@@ -4,6 +4,8 @@
 
 #include "agent/core/node.h"
 
+#define NODE_CERTIFICATES_KEY "certificates"
+
 struct certificate_member {
     node_id id;
     const char *name;
@@ -26,8 +28,5 @@ bool node_addresses_held(const struct node *node, mono_t now);
 /* Changes whenever the address of a VirtualIP does, which needs no commit if it is from the pool.
  */
 uint64_t node_addresses_digest(const struct node *node);
-
-/* Handles NODE_CERTIFICATES. */
-void node_publish_certificates(struct node *node, const struct value_certificates *value);
 
 #endif

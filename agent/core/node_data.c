@@ -24,7 +24,7 @@ const struct desired_workload *node_workload_of(const struct node *node, const c
     char name[INSTANCE_MAX];
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(process, "."), process);
-    return node_desired(node) != NULL ? desired_workload(node_desired(node), name) : NULL;
+    return desired_workload(node->desired, name);
 }
 
 struct data_folder node_folder(const struct node *node, const char *instance)

@@ -8,6 +8,7 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/status_parts.h"
+#include "proto/base/array.h"
 
 const char *status_member_state_name(enum status_member_state state)
 {
@@ -63,14 +64,6 @@ static enum status_member_state member_state(uint8_t state)
     }
 }
 
-static int by_name(const void *a, const void *b)
-{
-    const struct status_node *x = a;
-    const struct status_node *y = b;
-
-    return strcmp(x->name, y->name);
-}
-
 static void fill_nodes(const struct work *work, mono_t now, struct status *status)
 {
     for (size_t i = 0; i < work->flock->peer_count; i++) {
@@ -106,7 +99,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
         if (view.addr.family != 0)
             out->addr = view.addr;
     }
-    qsort(status->nodes, status->node_count, sizeof *status->nodes, by_name);
+    array_sort(status->nodes, status->node_count, sizeof *status->nodes, offsetof(struct status_node, name));
 }
 
 /* Of nodes that are here, about nodes that are or should be. The nodes stand sorted by name. */
@@ -239,13 +232,6 @@ static void fill_apps(const struct work *work, struct status *status)
     }
 }
 
-static int64_t find_rollback_time(const struct work *work, mono_t now, int64_t wall)
-{
-    mono_t at = rollout_estimate_rollback(&work->commits->rollout, now);
-
-    return mono_is_never(at) ? 0 : wall + mono_diff(at, now) / 1000;
-}
-
 static void fill_commits(const struct commits *commits, struct status *status)
 {
     const struct commit_row *held = rows_find(&commits->table, commits->own.next);
@@ -264,6 +250,7 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
 {
     struct status *status = calloc(1, sizeof *status);
     const struct desired *desired = work->core->desired;
+    mono_t rollback_at = rollout_estimate_rollback(&work->commits->rollout, now);
     size_t instances = records_count(work->flock->records, NODE_NONE, "instance/");
     size_t objects = desired != NULL ? status_count_k3s(work) : 0;
 
@@ -290,7 +277,8 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
         return ERR_NOMEM;
     }
     fill_commits(work->commits, status);
-    status->rollback_at = find_rollback_time(work, now, status->now);
+    if (!mono_is_never(rollback_at))
+        status->rollback_at = wall + mono_diff(rollback_at, now) / 1000;
     fill_nodes(work, now, status);
     fill_paths(work, status, work->flock->peer_count * VALUE_PATHS_MAX);
     if (desired != NULL) {

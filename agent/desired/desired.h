@@ -525,6 +525,7 @@ int desired_admit(const struct desired *before, const struct desired *next, bool
                   struct err *err);
 
 /* NULL if there is none of that name. */
+/* @desired may be NULL. */
 const struct desired_workload *desired_workload(const struct desired *desired, const char *name);
 const struct desired_node *desired_node(const struct desired *desired, const char *name);
 

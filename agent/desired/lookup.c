@@ -7,6 +7,8 @@
 
 const struct desired_workload *desired_workload(const struct desired *desired, const char *name)
 {
+    if (desired == NULL)
+        return NULL;
     return array_find(desired->workloads, desired->workload_count, sizeof *desired->workloads,
                       offsetof(struct desired_workload, name), name);
 }

@@ -65,7 +65,7 @@ void standings_free(struct standings *all)
 bool standing_differs(const struct desired *desired, const struct desired_workload *w)
 {
     const struct desired_workload *other =
-        desired != NULL ? desired_workload(desired, w->name) : NULL;
+        desired_workload(desired, w->name);
 
     return other == NULL || other->digest != w->digest;
 }

@@ -288,23 +288,18 @@ void data_publish_copies(struct data *data, const struct value_copies *copies)
         flock_publish_value(data->flock, COPIES_KEY, &value_copies_codec, copies);
 }
 
-static bool read_copies(const struct data *data, node_id member, struct value_copies *value)
-{
-    return flock_read(data->flock, member, COPIES_KEY, &value_copies_codec, value);
-}
-
 bool data_copies_are_partial(const struct data *data, node_id member)
 {
     struct value_copies value;
 
-    return read_copies(data, member, &value) && value.count == VALUE_COPIES_MAX;
+    return flock_read(data->flock, member, COPIES_KEY, &value_copies_codec, &value) && value.count == VALUE_COPIES_MAX;
 }
 
 int64_t data_newest_copy(const struct data *data, node_id member, uint64_t folder)
 {
     struct value_copies value;
 
-    if (!read_copies(data, member, &value))
+    if (!flock_read(data->flock, member, COPIES_KEY, &value_copies_codec, &value))
         return 0;
     for (size_t i = 0; i < value.count; i++)
         if (value.copies[i].folder == folder)

@@ -14,18 +14,16 @@
 
 static void report_state(struct flock *flock, const struct peer *peer, uint8_t old_state)
 {
+    const char *name = flock_name(flock, peer->id);
     char subject[NODE_NAME_MAX + 8];
 
-    snprintf(subject, sizeof subject, "node/%s", flock_name(flock, peer->id));
+    snprintf(subject, sizeof subject, "node/%s", name);
     if (peer->state == MEMBER_DEAD)
-        outbox_event(flock->outbox, EFFECT_WARNING, subject, "%s is not responding",
-                     flock_name(flock, peer->id));
+        outbox_event(flock->outbox, EFFECT_WARNING, subject, "%s is not responding", name);
     else if (peer->state == MEMBER_LEFT)
-        outbox_event(flock->outbox, EFFECT_INFO, subject, "%s has left",
-                     flock_name(flock, peer->id));
+        outbox_event(flock->outbox, EFFECT_INFO, subject, "%s has left", name);
     else if (peer->state == MEMBER_ALIVE && old_state != MEMBER_SUSPECT)
-        outbox_event(flock->outbox, EFFECT_INFO, subject, "%s is alive",
-                     flock_name(flock, peer->id));
+        outbox_event(flock->outbox, EFFECT_INFO, subject, "%s is alive", name);
 }
 
 static void apply_member(struct flock *flock, const struct membership_change *change)

@@ -111,11 +111,6 @@ int64_t flock_seek_ms(const struct flock *flock)
     return !any ? SEEK_ALONE_MS : first ? SEEK_AMONG_MS : 0;
 }
 
-static void wake_placement(struct flock *flock, mono_t at)
-{
-    flock->settles_at = mono_min(flock->settles_at, at);
-}
-
 bool flock_settling(struct flock *flock, struct peer *peer)
 {
     mono_t at;
@@ -125,7 +120,7 @@ bool flock_settling(struct flock *flock, struct peer *peer)
     at = mono_add(peer->since, absence_settling_ms(flock, peer));
     peer->was_gone = !mono_reached(flock->core->now, at);
     if (peer->was_gone)
-        wake_placement(flock, at);
+        flock->settles_at = mono_min(flock->settles_at, at);
     return peer->was_gone;
 }
 
@@ -147,7 +142,7 @@ bool flock_usable(struct flock *flock, struct peer *peer)
         absence_note_loss(flock, peer);
         return false;
     }
-    wake_placement(flock, at);
+    flock->settles_at = mono_min(flock->settles_at, at);
     return true;
 }
 

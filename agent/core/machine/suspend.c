@@ -29,39 +29,29 @@ static bool newer(const struct value_suspend *a, const struct value_suspend *b)
     return order != 0 ? order > 0 : a->until > b->until;
 }
 
-static struct suspension *add(struct suspensions *all, const char *app, int *rc)
-{
-    struct suspension *grown;
-    size_t at = 0;
-
-    *rc = all->count >= SUSPEND_MAX ? ERR_FULL : ERR_NOMEM;
-    if (all->count >= SUSPEND_MAX)
-        return NULL;
-    grown = realloc(all->items, (all->count + 1) * sizeof *grown);
-    if (grown == NULL)
-        return NULL;
-    all->items = grown;
-    while (at < all->count && strcmp(grown[at].app, app) < 0)
-        at++;
-    memmove(&grown[at + 1], &grown[at], (all->count - at) * sizeof *grown);
-    grown[at] = (struct suspension){.active = false};
-    snprintf(grown[at].app, sizeof grown[at].app, "%s", app);
-    all->count++;
-    return &grown[at];
-}
-
 int suspend_merge(struct suspensions *all, const char *app, const struct value_suspend *value)
 {
     struct suspension *item = suspend_find(all, app);
-    int rc = ERR_NONE;
+    size_t at = 0;
 
-    if (item != NULL && !newer(value, &item->value))
-        return ERR_EXISTS;
+    if (item != NULL) {
+        if (!newer(value, &item->value))
+            return ERR_EXISTS;
+        item->value = *value;
+        return ERR_NONE;
+    }
+    if (all->count >= SUSPEND_MAX)
+        return ERR_FULL;
+    item = realloc(all->items, (all->count + 1) * sizeof *item);
     if (item == NULL)
-        item = add(all, app, &rc);
-    if (item == NULL)
-        return rc;
-    item->value = *value;
+        return ERR_NOMEM;
+    all->items = item;
+    while (at < all->count && strcmp(item[at].app, app) < 0)
+        at++;
+    memmove(&item[at + 1], &item[at], (all->count++ - at) * sizeof *item);
+    item[at] = (struct suspension){.active = false};
+    item[at].value = *value;
+    snprintf(item[at].app, sizeof item[at].app, "%s", app);
     return ERR_NONE;
 }
 

@@ -19,7 +19,7 @@ static const struct desired_workload *find_workload(const struct work *work,
     dot = strrchr(name, '.');
     if (dot != NULL)
         *dot = '\0';
-    return work->core->desired != NULL ? desired_workload(work->core->desired, name) : NULL;
+    return desired_workload(work->core->desired, name);
 }
 
 static const char *find_app(const struct work *work, const struct instance *instance)

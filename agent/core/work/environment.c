@@ -54,7 +54,7 @@ static void find_ready(const struct work *work, const char *name, const char *po
                        struct ready *found)
 {
     const struct desired_workload *w =
-        work->core->desired != NULL ? desired_workload(work->core->desired, name) : NULL;
+        desired_workload(work->core->desired, name);
     bool local_only = w != NULL && w->listen == DESIRED_LISTEN_LOCAL && port != NULL;
 
     found->count = 0;

@@ -206,7 +206,7 @@ static const struct data_claim *find_orphan(const struct work *work, const struc
             continue;
         if (lineage_is_from(claim->folder, instance))
             return claim;
-        before = old != NULL ? desired_workload(old, name) : NULL;
+        before = desired_workload(old, name);
         if ((before != NULL && before->data == DESIRED_DATA_SCRATCH) ||
             !may_be_renamed(work, claim, before, w))
             continue;

@@ -250,7 +250,7 @@ static void note_failed_start(const struct work *work, struct pair_copy *copy)
 static void step_copy(struct work *work, struct pair_copy *copy, const struct pair_event *event)
 {
     const struct desired_workload *w =
-        work->core->desired != NULL ? desired_workload(work->core->desired, copy->workload) : NULL;
+        desired_workload(work->core->desired, copy->workload);
     struct pair *m = &copy->machine;
     const struct pair before = *m;
     struct pair_view view;

@@ -90,8 +90,7 @@ static size_t count_declared(const struct desired *desired)
 
         count += w->packages != NULL;
         count += 3 * w->result_count; /* each with two lists of packages */
-        for (size_t k = 0; w->mounts != NULL && w->mounts[k] != NULL; k++)
-            count++;
+        count += text_list_count(w->mounts);
     }
     return count;
 }

@@ -378,7 +378,7 @@ void process_dismiss(struct work *work, struct process *process)
 static bool quotes_error(const struct node_event_instance *event)
 {
     return event->reason != NULL &&
-           strncmp(event->reason, EXIT_REASON_QUOTED, strlen(EXIT_REASON_QUOTED)) == 0;
+           text_starts_with(event->reason, EXIT_REASON_QUOTED);
 }
 
 static void describe_exit(struct process *process, const struct node_event_instance *event)

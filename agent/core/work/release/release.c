@@ -217,7 +217,7 @@ static uint8_t advance(struct work *work, struct release *release, const struct 
 static const struct desired_workload *find_with_step(const struct desired *desired,
                                                      const char *name)
 {
-    const struct desired_workload *w = desired != NULL ? desired_workload(desired, name) : NULL;
+    const struct desired_workload *w = desired_workload(desired, name);
 
     return w != NULL && result_release_version(w) != 0 ? w : NULL;
 }
@@ -416,7 +416,7 @@ bool releases_use_folder(const struct work *work, const char *name)
         const char *workload = work->releases[i].own.workload;
         const struct desired *desired = work->core->desired;
         const struct desired_workload *w =
-            desired != NULL ? desired_workload(desired, workload) : NULL;
+            desired_workload(desired, workload);
 
         if (work->releases[i].running == 0)
             continue;
