@@ -202,10 +202,8 @@ static bool in_tmp(const char *path)
 
 static void add_path(struct shim_sandbox *sandbox, const char *path)
 {
-    size_t n = 0;
+    size_t n = text_list_count(sandbox->paths);
 
-    while (sandbox->paths[n] != NULL)
-        n++;
     if (n < SHIM_PATHS_MAX)
         sandbox->paths[n] = path;
 }

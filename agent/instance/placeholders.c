@@ -57,12 +57,10 @@ static void *make_array(struct placeholders *p, size_t count, size_t size)
 const char *const *placeholders_fill_words(struct placeholders *p, const char *const *words)
 {
     const char **filled;
-    size_t count = 0;
+    size_t count = text_list_count(words);
 
     if (words == NULL)
         return NULL;
-    while (words[count] != NULL)
-        count++;
     filled = make_array(p, count, sizeof *filled);
     if (filled == NULL)
         return words;

@@ -283,9 +283,9 @@ void uv_instances_address(struct uv_instances *instances, const struct addr *add
 
 /* ---- start and end ---- */
 
-void uv_instances_found(struct uv_instances *instances, enum os_shim_found kind,
-                        const struct shim_record *record)
+void uv_instances_found(void *context, enum os_shim_found kind, const struct shim_record *record)
 {
+    struct uv_instances *instances = context;
     struct supervise_exit none = {.kind = SUPERVISE_EXIT_NONE};
     struct run *run = uv_instances_add(instances, record->instance);
     struct err err;
@@ -312,15 +312,10 @@ void uv_instances_found(struct uv_instances *instances, enum os_shim_found kind,
     }
 }
 
-static void found(void *context, enum os_shim_found kind, const struct shim_record *record)
-{
-    uv_instances_found(context, kind, record);
-}
-
 int uv_instances_scan(struct uv_instances *instances, struct err *err)
 {
     unsigned damaged = 0;
-    int rc = os_shim_scan(&instances->where, found, instances, &damaged, err);
+    int rc = os_shim_scan(&instances->where, uv_instances_found, instances, &damaged, err);
 
     instance_extras_begin(instances);
     return rc;

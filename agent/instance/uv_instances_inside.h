@@ -97,8 +97,7 @@ void instance_groups_close(struct uv_instances *instances);
 void instance_extras_begin(struct uv_instances *instances);
 void instance_extras_look(struct uv_instances *instances);
 /* A shim that this agent has not started, or not in this life. */
-void uv_instances_found(struct uv_instances *instances, enum os_shim_found kind,
-                        const struct shim_record *record);
+void uv_instances_found(void *instances, enum os_shim_found kind, const struct shim_record *record);
 
 /* uv_instances_probe.c: prepares @command to run beside the process @name. @enter borrows
  * @place. Errors: as os_enter. */

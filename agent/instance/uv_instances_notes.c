@@ -110,13 +110,9 @@ static void add(struct notes *notes, const char *format, ...) __attribute__((for
 static void add(struct notes *notes, const char *format, ...)
 {
     size_t room = sizeof notes->text - notes->used;
+    int n = notes->used > 0 ? snprintf(notes->text + notes->used, room, "; ") : 0;
     va_list args;
-    int n;
 
-    if (notes->used > 0)
-        n = snprintf(notes->text + notes->used, room, "; ");
-    else
-        n = 0;
     if (n < 0 || (size_t)n >= room)
         return;
     va_start(args, format);

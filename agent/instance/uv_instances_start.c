@@ -32,10 +32,8 @@ void uv_instances_placeholders(const struct run *run, const struct desired_workl
 /* A private /tmp would hide the results of an agent whose state_dir is there. They stay root's. */
 static void show_results(const struct placeholders *p, struct shim_sandbox *sandbox)
 {
-    size_t count = 0;
+    size_t count = text_list_count(sandbox->paths);
 
-    while (sandbox->paths[count] != NULL)
-        count++;
     if (count < SHIM_PATHS_MAX && strstr(p->results, "/tmp/") != NULL)
         sandbox->paths[count] = p->results;
 }

@@ -202,10 +202,6 @@ static int start_exec(struct uv_probe *probe, uv_loop_t *loop, const struct uv_p
 {
     const struct uv_job_spec job = {.args = spec->argv != NULL ? spec->argv : spec->probe->command,
                                     .env = spec->env,
-                                    .cwd = spec->cwd,
-                                    .set_ids = spec->set_ids,
-                                    .uid = spec->uid,
-                                    .gid = spec->gid,
                                     .own_group = true, /* a timeout ends all of it */
                                     .done = on_child_exit,
                                     .context = probe};

@@ -4,7 +4,6 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 #include "agent/desired/desired.h"
 #include "proto/base/id.h"
@@ -20,10 +19,6 @@ struct uv_probe_spec { /* borrowed for the call */
     int64_t timeout_ms;
     const char *const *argv; /* exec: in the place of the probe's command; NULL: that */
     const char *const *env;  /* exec; NULL-terminated */
-    const char *cwd;
-    bool set_ids; /* exec: as uid and gid */
-    uid_t uid;
-    gid_t gid;
     /* @reason of a failure, else "". */
     void (*done)(void *context, bool success, const char *reason);
     void *context; /* freed by the caller in done, if at all */
