@@ -57,27 +57,21 @@ static void read_history(struct query *q, void *element)
         entry->reason[0] = '\0';
 }
 
-/* The newest entry; of @commit unless that is NULL; applied ones only if @applied. @found tells
- * whether there is one. */
-static int newest(struct store *store, const char *commit, bool applied,
-                  struct store_history *entry, bool *found, struct err *err)
+/* The newest entry of @commit; for NULL, the newest applied one. Its number is 0 if there is none. */
+static int newest(struct store *store, const char *commit, struct store_history *entry, struct err *err)
 {
     struct query q;
 
-    *found = false;
+    *entry = (struct store_history){0};
     query_start(&q, store,
                 commit != NULL ? "SELECT " COMMIT_COLUMNS " FROM commits WHERE id = ?"
                                  " ORDER BY number DESC LIMIT 1"
-                : applied      ? "SELECT " COMMIT_COLUMNS " FROM commits WHERE state = 1"
-                                 " ORDER BY number DESC LIMIT 1"
-                               : "SELECT " COMMIT_COLUMNS " FROM commits"
+                               : "SELECT " COMMIT_COLUMNS " FROM commits WHERE state = 1"
                                  " ORDER BY number DESC LIMIT 1");
     if (commit != NULL)
         query_text(&q, commit);
-    if (query_row(&q)) {
+    if (query_row(&q))
         read_history(&q, entry);
-        *found = true;
-    }
     return query_end(&q, err, "read the history of commits");
 }
 
@@ -169,7 +163,6 @@ int store_apply_commit(struct store *store, const struct store_commit *commit,
                        const struct store_object *objects, size_t count, struct err *err)
 {
     struct store_history applied, last;
-    bool has_applied, has_last;
     int rc = check_commit(commit, err);
 
     if (rc == ERR_NONE)
@@ -178,11 +171,11 @@ int store_apply_commit(struct store *store, const struct store_commit *commit,
         rc = db_begin(store, DB_DURABLE, err);
     if (rc != ERR_NONE)
         return rc;
-    rc = newest(store, NULL, true, &applied, &has_applied, err);
+    rc = newest(store, NULL, &applied, err);
     if (rc == ERR_NONE)
-        rc = newest(store, commit->commit, false, &last, &has_last, err);
+        rc = newest(store, commit->commit, &last, err);
     /* Known as applied, and no failure of it since. */
-    if (rc == ERR_NONE && !(has_applied && has_last && applied.number == last.number))
+    if (rc == ERR_NONE && (applied.number == 0 || applied.number != last.number))
         rc = add_history(store, commit, STORE_APPLIED, "", err);
     if (rc == ERR_NONE)
         rc = replace_objects(store, objects, count, err);
@@ -212,8 +205,8 @@ static int record_failure(struct store *store, const struct store_commit *commit
         rc = db_begin(store, DB_DURABLE, err);
     if (rc != ERR_NONE)
         return rc;
-    rc = newest(store, commit->commit, false, &last, &has_last, err);
-    has_last = rc == ERR_NONE && has_last && last.state == STORE_FAILED;
+    rc = newest(store, commit->commit, &last, err);
+    has_last = rc == ERR_NONE && last.state == STORE_FAILED;
     if (rc == ERR_NONE && !(has_last && strcmp(last.reason, reason) == 0))
         rc = has_last && replace ? set_reason(store, (int64_t)last.number, reason, err)
                                  : add_history(store, commit, STORE_FAILED, reason, err);
@@ -265,12 +258,11 @@ int store_mark_ready(struct store *store, const char *commit, int64_t time, stru
 int store_applied(struct store *store, struct store_commit *commit, struct err *err)
 {
     struct store_history entry;
-    bool found;
-    int rc = newest(store, NULL, true, &entry, &found, err);
+    int rc = newest(store, NULL, &entry, err);
 
     if (rc != ERR_NONE)
         return rc;
-    if (!found)
+    if (entry.number == 0)
         return err_set(err, ERR_NOTFOUND, "no commit has been applied yet");
     *commit = entry.commit;
     return ERR_NONE;

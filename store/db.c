@@ -29,6 +29,8 @@ int db_error(struct store *store, int rc, struct err *err, const char *what)
         store->damaged = true;
         return err_set(err, ERR_CORRUPT, "cannot %s: %s is damaged (%s)", what, store->path, said);
     }
+    if ((rc & 0xff) == SQLITE_IOERR && (system == ENOSPC || system == EDQUOT))
+        rc = SQLITE_FULL;
     switch (rc & 0xff) {
     case SQLITE_FULL:
         return err_set(err, ERR_NOSPACE,
@@ -36,11 +38,6 @@ int db_error(struct store *store, int rc, struct err *err, const char *what)
                        "free some space there",
                        what, store->path);
     case SQLITE_IOERR:
-        if (system == ENOSPC || system == EDQUOT)
-            return err_set(err, ERR_NOSPACE,
-                           "cannot %s: the disk that holds %s is full; nothing was changed, "
-                           "free some space there",
-                           what, store->path);
         return err_set(err, ERR_IO, "cannot %s: %s: %s (%s)", what, store->path, said,
                        system != 0 ? strerror(system) : "no further reason known");
     case SQLITE_NOMEM:

@@ -70,8 +70,7 @@ static void read_meta(struct query *q, void *element)
 
 int store_meta_get(struct store *store, const char *key, struct store_meta *meta, struct err *err)
 {
-    struct store_meta found;
-    bool known = false;
+    struct store_meta found = {0};
     struct query q;
     int rc = check_key(key, err);
 
@@ -79,14 +78,12 @@ int store_meta_get(struct store *store, const char *key, struct store_meta *meta
         return rc;
     query_start(&q, store, "SELECT key, value FROM meta WHERE key = ?");
     query_text(&q, key);
-    if (query_row(&q)) {
+    if (query_row(&q))
         read_meta(&q, &found);
-        known = true;
-    }
     rc = query_end(&q, err, "look up a fact");
     if (rc != ERR_NONE)
         return rc;
-    if (!known)
+    if (found.key[0] == '\0')
         return err_set(err, ERR_NOTFOUND, "nothing is known of %s", key);
     *meta = found;
     return ERR_NONE;

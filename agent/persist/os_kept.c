@@ -155,11 +155,12 @@ static DIR *list_folder(const struct kept *kept)
     return folder;
 }
 
-/* Loads every file whose name begins with @prefix: @load fills an item of @size bytes. */
+/* Loads every file whose name begins with @prefix: @load fills an item of @size bytes. On success
+ * the pointer at @list is the array. */
 static int load_all(const struct kept *kept, const char *prefix, size_t size, size_t max,
                     int (*load)(const struct kept *kept, const char *name, void *item,
                                 struct err *err),
-                    void **list, size_t *count, struct err *err)
+                    void *list, size_t *count, struct err *err)
 {
     char *items = NULL;
     const struct dirent *entry;
@@ -185,20 +186,14 @@ static int load_all(const struct kept *kept, const char *prefix, size_t size, si
             used++;
     }
     closedir(folder);
-    *list = items;
+    memcpy(list, &items, sizeof items);
     *count = used;
     return ERR_NONE;
 }
 
 int kept_load_peers(struct kept *kept, struct kept_peer **list, size_t *count, struct err *err)
 {
-    void *items = NULL;
-    int rc =
-        load_all(kept, PEER_PREFIX, sizeof **list, KEPT_PEERS_MAX, load_peer, &items, count, err);
-
-    if (rc == ERR_NONE)
-        *list = items;
-    return rc;
+    return load_all(kept, PEER_PREFIX, sizeof **list, KEPT_PEERS_MAX, load_peer, list, count, err);
 }
 
 /* ---- revocations ---- */
@@ -256,13 +251,7 @@ int kept_save_revocation(struct kept *kept, const struct keys_revocation *revoca
 int kept_load_revocations(struct kept *kept, struct keys_revocation **list, size_t *count,
                           struct err *err)
 {
-    void *items = NULL;
-    int rc = load_all(kept, REVOKED_PREFIX, sizeof **list, KEPT_REVOKED_MAX, load_revocation,
-                      &items, count, err);
-
-    if (rc == ERR_NONE)
-        *list = items;
-    return rc;
+    return load_all(kept, REVOKED_PREFIX, sizeof **list, KEPT_REVOKED_MAX, load_revocation, list, count, err);
 }
 
 /* ---- voters ---- */

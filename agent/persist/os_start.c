@@ -82,22 +82,17 @@ int os_start_raise(const char *run_dir, uint32_t number, struct err *err)
     return write_number(path, number, err);
 }
 
-static bool find_mark(const char *state_dir, char path[PATH_MAX])
-{
-    return snprintf(path, PATH_MAX, "%s/restored", state_dir) < PATH_MAX;
-}
-
 bool os_start_restored(const char *state_dir)
 {
     char path[PATH_MAX];
 
-    return find_mark(state_dir, path) && access(path, F_OK) == 0;
+    return os_path_format(path, NULL, "%s/restored", state_dir) == ERR_NONE && access(path, F_OK) == 0;
 }
 
 void os_start_forget_restored(const char *state_dir)
 {
     char path[PATH_MAX];
 
-    if (find_mark(state_dir, path))
+    if (os_path_format(path, NULL, "%s/restored", state_dir) == ERR_NONE)
         unlink(path);
 }
