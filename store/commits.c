@@ -57,8 +57,10 @@ static void read_history(struct query *q, void *element)
         entry->reason[0] = '\0';
 }
 
-/* The newest entry of @commit; for NULL, the newest applied one. Its number is 0 if there is none. */
-static int newest(struct store *store, const char *commit, struct store_history *entry, struct err *err)
+/* The newest entry of @commit; for NULL, the newest applied one. Its number is 0 if there is none.
+ */
+static int newest(struct store *store, const char *commit, struct store_history *entry,
+                  struct err *err)
 {
     struct query q;
 

@@ -337,7 +337,8 @@ static void dispatch(struct node *node, const struct node_event *event)
         flock_load(flock, &event->load);
         break;
     case NODE_CERTIFICATES:
-        flock_publish_value(flock, NODE_CERTIFICATES_KEY, &value_certificates_codec, &event->certificates);
+        flock_publish_value(flock, NODE_CERTIFICATES_KEY, &value_certificates_codec,
+                            &event->certificates);
         break;
     case NODE_FOLDER:
         data_folder_seen(&node->data, &event->folder);

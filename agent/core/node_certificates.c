@@ -21,7 +21,8 @@ struct certificate_member *node_certificate_members(const struct node *node, siz
                                               .self = peer->self,
                                               .present = flock_present(peer) && !peer->quarantined,
                                               .holder = peer->keys.holder};
-        (void)flock_read(flock, peer->id, NODE_CERTIFICATES_KEY, &value_certificates_codec, &member->record);
+        (void)flock_read(flock, peer->id, NODE_CERTIFICATES_KEY, &value_certificates_codec,
+                         &member->record);
         (*count)++;
     }
     return list;

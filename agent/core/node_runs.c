@@ -13,8 +13,7 @@ int node_render(struct node *node, const struct desired_workload *workload, cons
 
 int node_cron_owner(struct node *node, const char *workload, const char **name, struct err *err)
 {
-    const struct desired_workload *w =
-        desired_workload(node->desired, workload);
+    const struct desired_workload *w = desired_workload(node->desired, workload);
     struct place_node *nodes;
     int *owner;
     int rc = ERR_NONE;

@@ -96,8 +96,10 @@ void outbox_send(struct outbox *outbox, const struct effect_send *send)
         outbox_add(outbox, EFFECT_SEND)->send = copy;
 }
 
-__attribute__((format(printf, 5, 0))) static void add_event(struct outbox *outbox, enum effect_severity severity, const char *prefix,
-                      const char *name, const char *format, va_list args)
+__attribute__((format(printf, 5, 0))) static void add_event(struct outbox *outbox,
+                                                            enum effect_severity severity,
+                                                            const char *prefix, const char *name,
+                                                            const char *format, va_list args)
 {
     size_t subject_size = strlen(prefix) + strlen(name) + 1;
     struct effect_event *event = outbox_alloc(outbox, sizeof *event + subject_size);

@@ -99,7 +99,8 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
         if (view.addr.family != 0)
             out->addr = view.addr;
     }
-    array_sort(status->nodes, status->node_count, sizeof *status->nodes, offsetof(struct status_node, name));
+    array_sort(status->nodes, status->node_count, sizeof *status->nodes,
+               offsetof(struct status_node, name));
 }
 
 /* Of nodes that are here, about nodes that are or should be. The nodes stand sorted by name. */

@@ -251,7 +251,8 @@ int kept_save_revocation(struct kept *kept, const struct keys_revocation *revoca
 int kept_load_revocations(struct kept *kept, struct keys_revocation **list, size_t *count,
                           struct err *err)
 {
-    return load_all(kept, REVOKED_PREFIX, sizeof **list, KEPT_REVOKED_MAX, load_revocation, list, count, err);
+    return load_all(kept, REVOKED_PREFIX, sizeof **list, KEPT_REVOKED_MAX, load_revocation, list,
+                    count, err);
 }
 
 /* ---- voters ---- */

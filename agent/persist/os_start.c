@@ -86,7 +86,8 @@ bool os_start_restored(const char *state_dir)
 {
     char path[PATH_MAX];
 
-    return os_path_format(path, NULL, "%s/restored", state_dir) == ERR_NONE && access(path, F_OK) == 0;
+    return os_path_format(path, NULL, "%s/restored", state_dir) == ERR_NONE &&
+           access(path, F_OK) == 0;
 }
 
 void os_start_forget_restored(const char *state_dir)

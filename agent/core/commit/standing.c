@@ -64,8 +64,7 @@ void standings_free(struct standings *all)
 
 bool standing_differs(const struct desired *desired, const struct desired_workload *w)
 {
-    const struct desired_workload *other =
-        desired_workload(desired, w->name);
+    const struct desired_workload *other = desired_workload(desired, w->name);
 
     return other == NULL || other->digest != w->digest;
 }

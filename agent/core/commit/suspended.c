@@ -74,15 +74,15 @@ static void report_suspension(struct commits *commits, const struct suspension *
 {
     if (item->active)
         outbox_app_event(commits->outbox, EFFECT_INFO, item->app,
-                     "%s is suspended by %s: %.140s. It keeps running, but new commits are not "
-                     "applied to it",
-                     item->app, item->value.by, item->value.reason);
+                         "%s is suspended by %s: %.140s. It keeps running, but new commits are not "
+                         "applied to it",
+                         item->app, item->value.by, item->value.reason);
     else if (item->value.on)
-        outbox_app_event(commits->outbox, EFFECT_INFO, item->app, "%s is resumed: its suspension expired",
-                     item->app);
+        outbox_app_event(commits->outbox, EFFECT_INFO, item->app,
+                         "%s is resumed: its suspension expired", item->app);
     else
         outbox_app_event(commits->outbox, EFFECT_INFO, item->app, "%s is resumed by %s", item->app,
-                     item->value.by);
+                         item->value.by);
 }
 
 void commits_suspend_update(struct commits *commits)

@@ -292,7 +292,8 @@ bool data_copies_are_partial(const struct data *data, node_id member)
 {
     struct value_copies value;
 
-    return flock_read(data->flock, member, COPIES_KEY, &value_copies_codec, &value) && value.count == VALUE_COPIES_MAX;
+    return flock_read(data->flock, member, COPIES_KEY, &value_copies_codec, &value) &&
+           value.count == VALUE_COPIES_MAX;
 }
 
 int64_t data_newest_copy(const struct data *data, node_id member, uint64_t folder)

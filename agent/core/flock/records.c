@@ -48,8 +48,8 @@ static void persist_peer(struct flock *flock, node_id id, const struct value_hea
     if (copy == NULL)
         return;
     *copy = *head;
-        outbox_add(flock->outbox, EFFECT_KEEP_PEER)->peer =
-            (struct effect_peer){.id = id, .head = copy};
+    outbox_add(flock->outbox, EFFECT_KEEP_PEER)->peer =
+        (struct effect_peer){.id = id, .head = copy};
 }
 
 static bool is_same_head(const struct value_head *a, const struct value_head *b)

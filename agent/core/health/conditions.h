@@ -50,7 +50,7 @@ struct condition {
      * for any subject. The first matching row counts, unless it has a .check that fails. */
     const char *trouble;
     enum status_data_problem data; /* for CONDITION_DATA: the problem that the row is about */
-    int delay_s;  /* the alert fires when the condition has lasted this long */
+    int delay_s;                   /* the alert fires when the condition has lasted this long */
     bool is_note; /* it is added to the first line of the status, unless that names a cause */
     bool critical;
     bool is_cause;     /* it is a failure that explains others, so it is named before them */

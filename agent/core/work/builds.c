@@ -110,7 +110,8 @@ static void list_results(const struct work *work, const struct desired *desired,
 
 static void send_results(struct builds *builds, struct work *work)
 {
-    struct effect_result *list = outbox_alloc(work->outbox, (work->prerequisite_count + 1) * sizeof *list);
+    struct effect_result *list =
+        outbox_alloc(work->outbox, (work->prerequisite_count + 1) * sizeof *list);
     struct effect_builds effect = {.items = list};
     uint64_t hash = 0;
 

@@ -46,8 +46,8 @@ void work_drift(struct work *work, const struct node_event_drift *event)
     if (!event->differs || event->left)
         return;
     outbox_app_event(work->outbox, EFFECT_WARNING, event->instance,
-                 "the files of %s were edited; they were restored from the repository",
-                 event->instance);
+                     "the files of %s were edited; they were restored from the repository",
+                     event->instance);
 }
 
 static enum drift_kind classify_drift(const struct work *work, const struct instance *instance)

@@ -53,8 +53,7 @@ static void add_ready(const struct work *work, const struct peer *peer,
 static void find_ready(const struct work *work, const char *name, const char *port,
                        struct ready *found)
 {
-    const struct desired_workload *w =
-        desired_workload(work->core->desired, name);
+    const struct desired_workload *w = desired_workload(work->core->desired, name);
     bool local_only = w != NULL && w->listen == DESIRED_LISTEN_LOCAL && port != NULL;
 
     found->count = 0;
@@ -389,7 +388,8 @@ int environment_render(struct work *work, struct process *process, uint64_t *gen
     return ERR_NONE;
 }
 
-struct effect_start environment_describe_start(const struct work *work, const struct process *process)
+struct effect_start environment_describe_start(const struct work *work,
+                                               const struct process *process)
 {
     const struct rendering *r = &process->rendering;
 

@@ -109,7 +109,9 @@ void handover_port_in_use(struct work *work, const struct process *process)
         return;
     instance->ignores_port = process->judge_generation;
     work->dirty = true;
-    outbox_app_event(work->outbox, EFFECT_WARNING, instance->name, "%s does not listen on $PORT, so its old version is stopped first", instance->name);
+    outbox_app_event(work->outbox, EFFECT_WARNING, instance->name,
+                     "%s does not listen on $PORT, so its old version is stopped first",
+                     instance->name);
 }
 
 /* ---- taking over ---- */
@@ -137,7 +139,8 @@ static void take_over(struct work *work, struct instance *instance)
     bool keep = !shares_sockets(instance) && process_counts(old);
 
     if (supervise_alive(&old->machine))
-        outbox_app_event(work->outbox, EFFECT_INFO, instance->name, "%s was handed over to its next version", instance->name);
+        outbox_app_event(work->outbox, EFFECT_INFO, instance->name,
+                         "%s was handed over to its next version", instance->name);
     instance->next->relapsed = false;
     if (process_counts(instance->next))
         instance->next->reason[0] = '\0';
@@ -257,7 +260,10 @@ void handover_update_spare(struct work *work, struct instance *instance)
         handover_starts_first(instance)) {
         instance->process->relapsed = true;
         swap_processes(work, instance);
-        outbox_app_event(work->outbox, EFFECT_WARNING, instance->name, "%s is served by its previous version again: the new one is no longer ready", instance->name);
+        outbox_app_event(
+            work->outbox, EFFECT_WARNING, instance->name,
+            "%s is served by its previous version again: the new one is no longer ready",
+            instance->name);
     } else if (process_counts(spare) && is_spare_needed(work, instance)) {
         (void)instance_reached(work, instance, mono_add(work->core->now, SPARE_CHECK_MS));
     } else {

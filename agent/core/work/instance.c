@@ -83,7 +83,8 @@ struct instance *instance_find(const struct work *work, const char *name)
     return NULL;
 }
 
-struct instance *instance_find_replica(const struct work *work, const char *workload, uint32_t replica)
+struct instance *instance_find_replica(const struct work *work, const char *workload,
+                                       uint32_t replica)
 {
     char name[INSTANCE_MAX];
 

@@ -176,17 +176,18 @@ static void report_role(struct work *work, const struct pair_copy *copy,
 
     if (now->role == PAIR_ROLE_SOLE && before == PAIR_ROLE_STANDBY)
         outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance,
-                     "%s: the standby has taken over from %s (term %u)", copy->workload, partner,
-                     (unsigned)now->term);
+                         "%s: the standby has taken over from %s (term %u)", copy->workload,
+                         partner, (unsigned)now->term);
     else if (now->role == PAIR_ROLE_SOLE && before == PAIR_ROLE_PRIMARY)
         outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance,
-                     "%s continues without its standby on %s", copy->workload, partner);
+                         "%s continues without its standby on %s", copy->workload, partner);
     else if (now->role == PAIR_ROLE_PRIMARY && before == PAIR_ROLE_SOLE)
-        outbox_app_event(work->outbox, EFFECT_INFO, copy->instance, "%s is paired with its standby on %s",
-                     copy->workload, partner);
+        outbox_app_event(work->outbox, EFFECT_INFO, copy->instance,
+                         "%s is paired with its standby on %s", copy->workload, partner);
     else if (now->role == PAIR_ROLE_STANDBY && before != now->role)
-        outbox_app_event(work->outbox, EFFECT_INFO, copy->instance, "%s is the standby of %s (term %u)",
-                     copy->workload, partner, (unsigned)now->term);
+        outbox_app_event(work->outbox, EFFECT_INFO, copy->instance,
+                         "%s is the standby of %s (term %u)", copy->workload, partner,
+                         (unsigned)now->term);
 }
 
 static bool values_equal(const struct value_pair *a, const struct value_pair *b)
@@ -249,8 +250,7 @@ static void note_failed_start(const struct work *work, struct pair_copy *copy)
 
 static void step_copy(struct work *work, struct pair_copy *copy, const struct pair_event *event)
 {
-    const struct desired_workload *w =
-        desired_workload(work->core->desired, copy->workload);
+    const struct desired_workload *w = desired_workload(work->core->desired, copy->workload);
     struct pair *m = &copy->machine;
     const struct pair before = *m;
     struct pair_view view;
@@ -344,7 +344,8 @@ static void note_hook(struct work *work, struct pair_copy *copy,
                                                 : "keepsUp",
                        event->text);
     if (event->code != 0 && hook != PAIR_HOOK_KEEPS_UP && strcmp(text, copy->detail) != 0)
-        outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance, "%s: %s", copy->workload, text);
+        outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance, "%s: %s", copy->workload,
+                         text);
     /* Why "pair" fails matters more than the hooks that succeed in between. */
     if (copy->machine.failures == 0 || hook == PAIR_HOOK_PAIR)
         memcpy(copy->detail, text, sizeof text);

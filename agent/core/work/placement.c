@@ -84,7 +84,7 @@ static void place_away(struct work *work, const struct desired_workload *w, uint
 static void place_runs(struct work *work, const struct desired_workload *w, node_id owner)
 {
     bool here = node_id_equal(owner, work->core->config.self);
-    
+
     for (uint32_t i = 1; i < VALUE_RUN_PROCESSES_MAX; i++) {
         struct instance *instance = here ? instance_find_replica(work, w->name, i) : NULL;
         if (!here)
@@ -186,8 +186,8 @@ static void add_pending(struct work *work, struct placement *p, const struct des
     if (p->is_plan || (before != NULL && before->replicas == replicas) || w->data_from != NULL)
         return; /* the owner of a shared folder has the warning */
     outbox_app_event(work->outbox, EFFECT_WARNING, w->name,
-                 "%u of %u replicas of %s cannot be placed: %s", (unsigned)replicas,
-                 (unsigned)w->replicas, w->name, grown->reason);
+                     "%u of %u replicas of %s cannot be placed: %s", (unsigned)replicas,
+                     (unsigned)w->replicas, w->name, grown->reason);
 }
 
 /* ---- the placement of all workloads ---- */
@@ -370,7 +370,8 @@ static void place_workloads(struct work *work, struct placement *p, struct place
                 continue;
             mark_excluded_nodes(work, w, nodes, p->node_count);
             if (singletons == 1) {
-                nowhere = pinned[0] ? owner[0] < 0 : !place_singleton(work, w, nodes, p->node_count, owner);
+                nowhere = pinned[0] ? owner[0] < 0
+                                    : !place_singleton(work, w, nodes, p->node_count, owner);
             } else {
                 place_move(w, nodes, p->node_count, scratch, pinned, owner);
                 leave_gone_nodes(work, w, nodes, p->node_count, scratch, owner);

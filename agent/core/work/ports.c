@@ -151,8 +151,9 @@ void work_port(struct work *work, const struct node_event_port *event)
         return;
     if (++process->port_free < FREE_CHECKS)
         return;
-    outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name, "%s moves back to port %u, which is free now",
-                 process->instance->name, (unsigned)event->port);
+    outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name,
+                     "%s moves back to port %u, which is free now", process->instance->name,
+                     (unsigned)event->port);
     work->dirty = true;
 }
 

@@ -177,8 +177,8 @@ static void run_health_effects(struct work *work, struct process *process,
     if (out->dead) {
         struct supervise_event event = {.type = SUPERVISE_PROBE_DEAD};
         outbox_app_event(work->outbox, EFFECT_WARNING, process->instance->name,
-                     "%s is restarted: its probe failed (%s)", process->instance->name,
-                     process->reason[0] != '\0' ? process->reason : "no answer in time");
+                         "%s is restarted: its probe failed (%s)", process->instance->name,
+                         process->reason[0] != '\0' ? process->reason : "no answer in time");
         process_step(work, process, &event);
     }
 }
@@ -220,7 +220,8 @@ void process_bind_probes(struct work *work, struct process *process)
 void process_extend(struct work *work, struct process *process, mono_t until)
 {
     if (supervise_alive(&process->machine))
-        outbox_add(work->outbox, EFFECT_EXTEND)->stop = (struct effect_stop){.instance = process->name, .until = until};
+        outbox_add(work->outbox, EFFECT_EXTEND)->stop =
+            (struct effect_stop){.instance = process->name, .until = until};
 }
 
 static mono_t lease_end(const struct work *work, const struct process *process)
@@ -288,17 +289,19 @@ static void report_step(struct work *work, struct process *process,
 {
     if (out->illegal)
         outbox_app_event(work->outbox, EFFECT_ERROR, process->instance->name,
-                     "%s: the event %s came in the state %s; ignored", process->instance->name,
-                     supervise_event_name(event->type), supervise_state_name(out->from));
+                         "%s: the event %s came in the state %s; ignored", process->instance->name,
+                         supervise_event_name(event->type), supervise_state_name(out->from));
     if (out->start_limit)
-        outbox_app_event(work->outbox, EFFECT_ERROR, process->instance->name,
-                     "%s exited %u times in a row soon after starting; next try in 5 minutes. See "
-                     "agentctl logs %s",
-                     process->instance->name, process->machine.failures, process->instance->name);
+        outbox_app_event(
+            work->outbox, EFFECT_ERROR, process->instance->name,
+            "%s exited %u times in a row soon after starting; next try in 5 minutes. See "
+            "agentctl logs %s",
+            process->instance->name, process->machine.failures, process->instance->name);
     if (out->from != out->to && out->to == SUPERVISE_READY &&
         (process == process->instance->process || process->machine.policy.probed) &&
         !(process->instance->workload != NULL && process->instance->workload->cron))
-        outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name, "%s is ready", process->instance->name);
+        outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name, "%s is ready",
+                         process->instance->name);
 }
 
 void process_step(struct work *work, struct process *process, const struct supervise_event *event)
@@ -323,7 +326,7 @@ static struct process *find_or_warn(struct work *work, enum node_event_type type
 
     if (process == NULL && !release_take_event(work, type, event))
         outbox_app_event(work->outbox, EFFECT_WARNING, name,
-                     "%s %s, but this node does not know that instance; ignored", name, what);
+                         "%s %s, but this node does not know that instance; ignored", name, what);
     return process;
 }
 
@@ -377,8 +380,7 @@ void process_dismiss(struct work *work, struct process *process)
 
 static bool quotes_error(const struct node_event_instance *event)
 {
-    return event->reason != NULL &&
-           text_starts_with(event->reason, EXIT_REASON_QUOTED);
+    return event->reason != NULL && text_starts_with(event->reason, EXIT_REASON_QUOTED);
 }
 
 static void describe_exit(struct process *process, const struct node_event_instance *event)
@@ -437,8 +439,9 @@ void work_exited(struct work *work, const struct node_event_instance *event)
     snprintf(process->before, sizeof process->before, "%s", expected ? "" : process->reason);
     process->before_generation = process->machine.run_generation;
     if (!expected || process->instance->workload == NULL || !process->instance->workload->cron)
-        outbox_app_event(work->outbox, expected ? EFFECT_INFO : EFFECT_WARNING, process->instance->name, "%s %s",
-                     process->instance->name, process->reason);
+        outbox_app_event(work->outbox, expected ? EFFECT_INFO : EFFECT_WARNING,
+                         process->instance->name, "%s %s", process->instance->name,
+                         process->reason);
     /* A start that the previous agentd began can fail while this one waits to start it. */
     if (step.type != SUPERVISE_START_FAILED || supervise_alive(&process->machine))
         process_step(work, process, &step);
@@ -456,8 +459,8 @@ void work_note(struct work *work, const struct node_event_instance *event)
     if (process == NULL || !supervise_alive(&process->machine))
         return;
     if (process->note[0] == '\0' && note[0] != '\0')
-        outbox_app_event(work->outbox, EFFECT_WARNING, process->instance->name, "%s: %s", process->instance->name,
-                     note);
+        outbox_app_event(work->outbox, EFFECT_WARNING, process->instance->name, "%s: %s",
+                         process->instance->name, note);
     snprintf(process->note, sizeof process->note, "%s", note);
     process_publish(work, process);
 }

@@ -160,7 +160,8 @@ static struct instance *take_process(struct work *work, const struct job *job,
                                      struct instance *first)
 {
     uint8_t process = job->own.runs[0].process;
-    struct instance *instance = process > 0 ? instance_find_replica(work, job->name, process) : first;
+    struct instance *instance =
+        process > 0 ? instance_find_replica(work, job->name, process) : first;
     char name[INSTANCE_MAX];
 
     if (instance != NULL)
@@ -303,9 +304,10 @@ void runs_settle(struct work *work, struct job *job)
     bool lost = false;
 
     for (uint8_t process = 0; process < VALUE_RUN_PROCESSES_MAX; process++) {
-        struct value_run *run = is_alive(work, job->name, process)
-                                    ? former_run(work, job, instance_find_replica(work, job->name, process))
-                                    : NULL;
+        struct value_run *run =
+            is_alive(work, job->name, process)
+                ? former_run(work, job, instance_find_replica(work, job->name, process))
+                : NULL;
         if (run == NULL)
             continue;
         lives[run - job->own.runs] = true;

@@ -91,7 +91,8 @@ void singletons_settle(struct work *work)
         if (views[i].state != LEASE_CLOSING)
             continue;
         for (size_t k = 0; k < work->instance_count; k++)
-            alive = alive || (work->instances[k]->lease == views[i].lease && instance_is_alive(work->instances[k]));
+            alive = alive || (work->instances[k]->lease == views[i].lease &&
+                              instance_is_alive(work->instances[k]));
         if (!alive)
             lease_closed(work->addresses, &views[i]);
     }

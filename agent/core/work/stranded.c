@@ -59,8 +59,9 @@ static void check_process(struct work *work, struct process *process)
         return;
     process->stranded = stranded;
     if (stranded && !process->dismissed && !process->spare)
-        outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name, "%s is restarted: %s has a new address",
-                     process->instance->name, (has_moved ? self : primary)->head.name);
+        outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name,
+                         "%s is restarted: %s has a new address", process->instance->name,
+                         (has_moved ? self : primary)->head.name);
     process_publish(work, process);
 }
 

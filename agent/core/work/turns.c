@@ -143,7 +143,8 @@ static struct value_seen own_wish(const struct look *look)
 
 static bool ready_here(const struct look *look, uint32_t replica)
 {
-    const struct instance *instance = instance_find_replica(look->work, look->workload->name, replica);
+    const struct instance *instance =
+        instance_find_replica(look->work, look->workload->name, replica);
 
     return instance != NULL && placement_is_here(instance->placement) &&
            instance->process->machine.state == SUPERVISE_READY && !instance->process->stranded;

@@ -181,7 +181,7 @@ void work_restart(struct work *work, const char *name)
             mark_outdated(instance->process);
         work->dirty = true;
         outbox_app_event(work->outbox, EFFECT_INFO, instance->name, "%s is restarted on request",
-                     instance->name);
+                         instance->name);
     }
 }
 

@@ -196,7 +196,7 @@ struct work {
     int64_t clock_offset_s; /* from the monotonic clock to the wall clock; 0: not known yet */
     struct turn *turns;     /* rollout slots (turns.c) */
     size_t turn_count;
-    uint32_t turn_clock; /* the highest number of a wish that this agent gave out or answered */
+    uint32_t turn_clock;     /* the highest number of a wish that this agent gave out or answered */
     struct pair_copy *pairs; /* pairs.h */
     size_t pair_count;
     struct release *releases; /* release/release.h */
@@ -267,7 +267,8 @@ struct instance *instance_add(struct work *work, const char *name); /* NULL: lim
 void instance_remove(struct work *work, size_t index);
 void instance_free(struct instance *instance);
 struct instance *instance_find(const struct work *work, const char *name); /* NULL: none */
-struct instance *instance_find_replica(const struct work *work, const char *workload, uint32_t replica);
+struct instance *instance_find_replica(const struct work *work, const char *workload,
+                                       uint32_t replica);
 bool instance_is_alive(const struct instance *instance); /* either of its processes */
 void instance_want(struct work *work, struct process *process, uint64_t generation);
 void instance_end(struct work *work, struct instance *instance); /* stops it permanently */
@@ -408,7 +409,8 @@ int environment_render_once(struct work *work, const struct desired_workload *wo
                             void (*start)(void *context, const struct effect_start *effect),
                             void *context, struct err *err); /* see node_render */
 /* What EFFECT_START takes from the rendering of @process, which has no lease. */
-struct effect_start environment_describe_start(const struct work *work, const struct process *process);
+struct effect_start environment_describe_start(const struct work *work,
+                                               const struct process *process);
 void rendering_free(struct rendering *rendering);
 void rendering_free_later(struct work *work, struct rendering *rendering); /* after this step */
 

@@ -415,8 +415,7 @@ bool releases_use_folder(const struct work *work, const char *name)
     for (size_t i = 0; i < work->release_count; i++) {
         const char *workload = work->releases[i].own.workload;
         const struct desired *desired = work->core->desired;
-        const struct desired_workload *w =
-            desired_workload(desired, workload);
+        const struct desired_workload *w = desired_workload(desired, workload);
 
         if (work->releases[i].running == 0)
             continue;

@@ -156,7 +156,8 @@ static void finish(struct work *work, struct release *release,
     work->dirty = true;
     if (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0) {
         release_set_done(work, release, version);
-        outbox_app_event(work->outbox, EFFECT_INFO, release->own.workload, "%s has finished its release step", release->own.workload);
+        outbox_app_event(work->outbox, EFFECT_INFO, release->own.workload,
+                         "%s has finished its release step", release->own.workload);
     } else if (work->shutdown.phase == SHUTDOWN_NONE) { /* else the shutdown has ended it */
         describe_exit(event, text);
         release_fail(work, release, version, text);
