@@ -175,37 +175,6 @@ void instance_publish(struct work *work, struct instance *instance)
         outdated_publish(work);
 }
 
-bool instance_read(const struct work *work, node_id node, const char *name,
-                   struct value_instance *value)
-{
-    char key[RECORD_KEY_MAX];
-
-    snprintf(key, sizeof key, "instance/%.100s", name);
-    return flock_read(work->flock, node, key, &value_instance_codec, value);
-}
-
-bool instance_read_replica(const struct work *work, node_id node, const struct desired_workload *w,
-                           uint32_t replica, struct value_instance *value)
-{
-    char name[INSTANCE_MAX];
-
-    snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)replica);
-    return instance_read(work, node, name, value);
-}
-
-const struct peer *instance_next_record(const struct work *work, struct records_walk *walk,
-                                        struct value_instance *value)
-{
-    while (records_next(walk)) {
-        const struct peer *peer = flock_find(work->flock, walk->record.author);
-
-        if (peer != NULL && flock_present(peer) &&
-            value_instance_decode(walk->record.value, walk->record.value_len, value) == ERR_NONE)
-            return peer;
-    }
-    return NULL;
-}
-
 void process_publish(struct work *work, struct process *process)
 {
     struct instance *instance = process->instance;

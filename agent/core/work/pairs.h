@@ -28,7 +28,7 @@ mono_t pairs_deadline(const struct work *work);
 
 /* This node's side of @w, if it has a mark or @w has spec.pair; else NULL. @w may be NULL. */
 struct pair_copy *pairs_find(const struct work *work, const struct desired_workload *w);
-/* What @peer, which may be this node, reports about its copy. False: it has none; all is 0. */
+/* What @peer, which may be this node, reports about its copy. False, and all zero: it has none. */
 bool pairs_read(const struct work *work, const struct peer *peer, const char *workload,
                 struct value_pair *value);
 /* Whether @peer has the primary of @w and lets clients in. */

@@ -274,16 +274,6 @@ void instance_want(struct work *work, struct process *process, uint64_t generati
 void instance_end(struct work *work, struct instance *instance); /* stops it permanently */
 void instance_update(struct work *work, struct instance *instance);
 void instance_publish(struct work *work, struct instance *instance);
-/* Reads what @node has published about the instance @name. False: nothing. */
-bool instance_read(const struct work *work, node_id node, const char *name,
-                   struct value_instance *value);
-/* The same for a replica of @w. */
-bool instance_read_replica(const struct work *work, node_id node, const struct desired_workload *w,
-                           uint32_t replica, struct value_instance *value);
-/* Advances @walk to the next record of an instance on a present node, and returns that node; NULL:
- * there are no more. */
-const struct peer *instance_next_record(const struct work *work, struct records_walk *walk,
-                                        struct value_instance *value);
 /* Whether it is @time. If not, @instance is updated again then. Only during its update. */
 bool instance_reached(const struct work *work, struct instance *instance, mono_t time);
 mono_t instance_deadline(const struct work *work, const struct instance *instance);
@@ -308,7 +298,18 @@ void process_bind_probes(struct work *work, struct process *process);
 /* Whether @process counts as serving: it is ready, or was so when it was adopted. */
 bool process_counts(const struct process *process);
 
-/* How many ms a process runs on after its stop was published (replicas.c). */
+/* ---- the instances of all nodes: replicas.c ---- */
+/* Reads what @node has published about the instance @name. False: nothing. */
+bool instance_read(const struct work *work, node_id node, const char *name,
+                   struct value_instance *value);
+/* The same for a replica of @w. */
+bool instance_read_replica(const struct work *work, node_id node, const struct desired_workload *w,
+                           uint32_t replica, struct value_instance *value);
+/* Advances @walk to the next record of an instance on a present node, and returns that node; NULL:
+ * there are no more. */
+const struct peer *instance_next_record(const struct work *work, struct records_walk *walk,
+                                        struct value_instance *value);
+/* How many ms a process runs on after its stop was published. */
 int64_t replica_notice(const struct work *work, const struct process *process);
 
 /* ---- where replicas are placed: placement.c ---- */
