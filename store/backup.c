@@ -45,11 +45,15 @@ int store_copy(struct store *store, const char *dir, struct err *err)
 
 int store_restore(const char *dir, struct err *err)
 {
+    static const char what[] = "restore the store from before the upgrade";
     static const char *const side[] = {"covey.db-wal", "covey.db-shm"};
     char path[STORE_PATH_MAX];
     char backup[STORE_PATH_MAX];
     int rc = backup_path(dir, BACKUP, backup, err);
 
+    /* The log has the newest transactions, so it stays unless there is a copy to return to. */
+    if (rc == ERR_NONE && access(backup, F_OK) != 0)
+        rc = err_errno(err, errno == ENOENT ? ERR_NOTFOUND : ERR_IO, errno, "%s", what);
     for (size_t i = 0; rc == ERR_NONE && i < 2; i++) {
         rc = backup_path(dir, side[i], path, err);
         if (rc == ERR_NONE)
@@ -58,8 +62,7 @@ int store_restore(const char *dir, struct err *err)
     if (rc == ERR_NONE)
         rc = backup_path(dir, "covey.db", path, err);
     if (rc == ERR_NONE && rename(backup, path) != 0)
-        rc = err_errno(err, errno == ENOENT ? ERR_NOTFOUND : ERR_IO, errno,
-                       "restore the store from before the upgrade");
+        rc = err_errno(err, ERR_IO, errno, "%s", what);
     return rc;
 }
 

@@ -446,6 +446,12 @@ static void a_copy_is_private_and_leads_back(void **state)
     OK(store_meta_get(store, "k", &meta, &err));
     assert_string_equal((const char *)meta.value, "old");
     store_close(store);
+
+    /* The copy is used up. Without one, the log of the present file must stay. */
+    store_dir_file(dir, "covey.db-wal", path);
+    assert_int_equal(mknod(path, S_IFREG | 0600, 0), 0);
+    FAILS(store_restore(dir->path, &err), ERR_NOTFOUND, "before the upgrade");
+    assert_int_equal(stat(path, &st), 0);
 }
 
 int main(void)
