@@ -24,8 +24,8 @@ BUGS = {
     ),
     "returning-pi-is-passed-over": (
         "agent/core/work/placement.c",
-        ".usable = flock_usable(work->flock, peer)",
-        ".usable = flock_usable(work->flock, peer) && !flock_settling(work->flock, peer)",
+        "->usable = flock_usable(work->flock, peer)",
+        "->usable = flock_usable(work->flock, peer) && !flock_settling(work->flock, peer)",
     ),
     "untried-commit-is-good": (
         "agent/core/work/trial/trial.c",
