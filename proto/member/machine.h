@@ -136,13 +136,9 @@ struct membership {
     bool ring_dirty;
     uint16_t neighbours[NEIGHBOURS_MAX];
     size_t neighbour_count;
-    uint16_t *shuffle; /* round robin: slots in random order */
-    size_t shuffle_count;
-    size_t shuffle_at;
     size_t unknown_at; /* cursors into order */
     size_t mesh_at;
 
-    mono_t robin_next;
     mono_t mesh_next;
     mono_t unknown_next;
     mono_t gone_next;
@@ -161,7 +157,6 @@ void table_set_state(struct membership *m, struct member *p, uint8_t state);
 void table_set_addr(struct membership *m, struct member *p, const struct addr *addr);
 void table_appeared(const struct membership *m, struct member *p); /* just now */
 void table_refresh_ring(struct membership *m);
-bool table_ring_mode(const struct membership *m);
 bool table_eager(const struct membership *m); /* small enough to tell every member directly */
 bool member_present(const struct member *p);
 /* Up to @max random present members without doubt, other than @except; returns how many. */

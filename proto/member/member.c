@@ -14,8 +14,7 @@
 
 static int config_check(const struct membership_config *c)
 {
-    if (node_id_none(c->self) || c->incarnation == 0 || c->member_max > MEMBERS_LIMIT ||
-        c->ring_max > MEMBERS_LIMIT)
+    if (node_id_none(c->self) || c->incarnation == 0 || c->member_max > MEMBERS_LIMIT)
         return ERR_INVALID;
     if (c->period_ms != 0 && (c->period_ms < PERIOD_MIN_MS || c->period_ms > PERIOD_MAX_MS))
         return ERR_INVALID;
@@ -37,15 +36,12 @@ int membership_create(const struct membership_config *config, mono_t now,
         m->config.period_ms = MEMBERSHIP_PERIOD_MS;
     if (m->config.member_max == 0)
         m->config.member_max = MEMBERSHIP_MEMBERS_MAX;
-    if (m->config.ring_max == 0)
-        m->config.ring_max = MEMBERSHIP_RING_MAX;
     m->doubt_max = m->config.member_max < DOUBTS_MAX ? m->config.member_max : DOUBTS_MAX;
     m->slots = calloc(m->config.member_max, sizeof *m->slots);
     m->order = calloc(m->config.member_max, sizeof *m->order);
-    m->shuffle = calloc(m->config.member_max, sizeof *m->shuffle);
     m->gone_slots = calloc(m->config.member_max, sizeof *m->gone_slots);
     m->doubts = calloc(m->doubt_max, sizeof *m->doubts);
-    if (m->slots == NULL || m->order == NULL || m->shuffle == NULL || m->gone_slots == NULL ||
+    if (m->slots == NULL || m->order == NULL || m->gone_slots == NULL ||
         m->doubts == NULL) {
         membership_destroy(m);
         return ERR_NOMEM;
@@ -53,7 +49,7 @@ int membership_create(const struct membership_config *config, mono_t now,
     rng_seed(&m->rng, config->seed);
     m->now = now;
     m->sequence = (uint16_t)rng_next(&m->rng);
-    m->robin_next = mono_add(now, rng_range(&m->rng, 0, m->config.period_ms));
+    (void)rng_range(&m->rng, 0, m->config.period_ms); /* keeps recorded seeds replayable */
     m->mesh_next = mono_add(now, rng_range(&m->rng, 0, 25 * (int64_t)m->config.period_ms));
     m->unknown_next = now;
     m->gone_next = MONO_NEVER;
@@ -70,7 +66,6 @@ void membership_destroy(struct membership *m)
         return;
     free(m->slots);
     free(m->order);
-    free(m->shuffle);
     free(m->gone_slots);
     free(m->doubts);
     free(m);

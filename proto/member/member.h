@@ -23,9 +23,6 @@
 
 #define MEMBERSHIP_PERIOD_MS 1000 /* default: every member is probed about once in this time */
 #define MEMBERSHIP_MEMBERS_MAX FLOCK_NODES_MAX /* default: members besides this node */
-#define MEMBERSHIP_RING_MAX                                                                        \
-    32000                         /* default: up to so many nodes probe in a ring, beyond in       \
-                                   * shuffled rounds */
 #define MEMBERSHIP_SENDS_MAX 32   /* messages out of one step */
 #define MEMBERSHIP_CHANGES_MAX 16 /* changes out of one step */
 
@@ -45,7 +42,6 @@ struct membership_config {
     uint64_t seed;        /* of the random numbers */
     uint32_t period_ms;   /* 0 is MEMBERSHIP_PERIOD_MS; 100 to 60000 */
     uint32_t member_max;  /* 0 is MEMBERSHIP_MEMBERS_MAX; at most 32000 */
-    uint32_t ring_max; /* 0 is MEMBERSHIP_RING_MAX; nodes, this one included, that are not gone */
     bool streams;      /* members can be reached over TCP too: sends may ask for that */
 
     /* Called when an update of this node's own is made (author is self): fills u->signature. Must

@@ -73,7 +73,6 @@ struct member *table_insert(struct membership *m, node_id id)
     memmove(&m->order[at + 1], &m->order[at], (m->count - at) * sizeof *m->order);
     m->order[at] = (uint16_t)slot;
     m->count++;
-    m->shuffle_count = 0; /* drawn anew */
     return p;
 }
 
@@ -185,13 +184,7 @@ void table_remove(struct membership *m, struct member *p)
     m->count--;
     memmove(&m->order[at], &m->order[at + 1], (m->count - at) * sizeof *m->order);
     p->id = NODE_NONE;
-    m->shuffle_count = 0;
     m->ring_dirty = true;
-}
-
-bool table_ring_mode(const struct membership *m)
-{
-    return m->present + m->unknown + 1 <= m->config.ring_max;
 }
 
 bool table_eager(const struct membership *m)
@@ -268,7 +261,7 @@ bool table_verifies(const struct membership *m, const struct member *p)
     uint64_t own = hash64_mix(p->id.v, m->config.self.v);
     size_t ahead = 0;
 
-    if (table_ring_mode(m) && m->present < EAGER_MAX)
+    if (m->present < EAGER_MAX)
         return true;
     for (size_t i = 0; i < m->slots_used && ahead < VERIFIERS; i++) {
         const struct member *other = &m->slots[i];

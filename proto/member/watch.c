@@ -1,5 +1,5 @@
-/* Whom to probe when: neighbours in a ring, or all in a shuffled round; newly admitted members;
- * members that are gone; and probes on behalf of others.
+/* Whom to probe when: neighbours in a ring; newly admitted members; members that are gone; and
+ * probes on behalf of others.
  *
  * Neighbours share their probes. Who answered a ping pings next, a period later; who pinged waits a
  * little longer, as a reserve. So a pair exchanges one ping and one acknowledgement per period, and
@@ -76,40 +76,6 @@ static void mesh_tick(struct membership *m)
     for (size_t i = 0; i < m->count; i++) {
         struct member *p = &m->slots[m->order[++m->mesh_at % m->count]];
         if (!member_present(p) || p->doubt != NO_DOUBT || watch_is_neighbour(m, p))
-            continue;
-        doubt_begin(m, p, true);
-        return;
-    }
-}
-
-static void draw_round(struct membership *m)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < m->count; i++)
-        if (member_present(&m->slots[m->order[i]]))
-            m->shuffle[n++] = m->order[i];
-    for (size_t i = n; i > 1; i--) {
-        size_t k = rng_index(&m->rng, i);
-        uint16_t swap = m->shuffle[i - 1];
-        m->shuffle[i - 1] = m->shuffle[k];
-        m->shuffle[k] = swap;
-    }
-    m->shuffle_count = n;
-    m->shuffle_at = 0;
-}
-
-static void robin_tick(struct membership *m)
-{
-    m->robin_next = mono_add(m->now, m->config.period_ms);
-    for (size_t tries = 0; tries <= m->shuffle_count; tries++) {
-        struct member *p;
-        if (m->shuffle_at >= m->shuffle_count)
-            draw_round(m);
-        if (m->shuffle_count == 0)
-            return;
-        p = &m->slots[m->shuffle[m->shuffle_at++]];
-        if (!member_present(p) || p->doubt != NO_DOUBT)
             continue;
         doubt_begin(m, p, true);
         return;
@@ -260,11 +226,8 @@ void watch_tick(struct membership *m)
     relays_tick(m);
     if (m->leaving)
         return;
-    if (table_ring_mode(m))
-        neighbours_tick(m);
-    else if (m->present > 0 && mono_reached(m->now, m->robin_next))
-        robin_tick(m);
-    if (m->present > NEIGHBOURS_MAX && table_ring_mode(m) && mono_reached(m->now, m->mesh_next))
+    neighbours_tick(m);
+    if (m->present > NEIGHBOURS_MAX && mono_reached(m->now, m->mesh_next))
         mesh_tick(m);
     if (m->unknown > 0 && mono_reached(m->now, m->unknown_next))
         unknown_tick(m);
@@ -284,15 +247,11 @@ mono_t watch_deadline(const struct membership *m)
             t = mono_min(t, m->relays[i].nacked ? m->relays[i].until : m->relays[i].nack_at);
     if (m->leaving)
         return t;
-    if (table_ring_mode(m)) {
-        for (size_t i = 0; i < m->neighbour_count; i++)
-            if (m->slots[m->neighbours[i]].doubt == NO_DOUBT)
-                t = mono_min(t, m->slots[m->neighbours[i]].due);
-        if (m->present > NEIGHBOURS_MAX)
-            t = mono_min(t, m->mesh_next);
-    } else if (m->present > 0) {
-        t = mono_min(t, m->robin_next);
-    }
+    for (size_t i = 0; i < m->neighbour_count; i++)
+        if (m->slots[m->neighbours[i]].doubt == NO_DOUBT)
+            t = mono_min(t, m->slots[m->neighbours[i]].due);
+    if (m->present > NEIGHBOURS_MAX)
+        t = mono_min(t, m->mesh_next);
     if (m->unknown > 0)
         t = mono_min(t, m->unknown_next);
     if (m->gone > 0)

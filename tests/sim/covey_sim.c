@@ -3,9 +3,7 @@
  *   covey-sim list
  *   covey-sim --scenario NAME [--nodes N] [--loss P] [--hours H] [--seed S | --seeds A-B|N]
  * [--json]
- *             [--trace] [--ring NODES]
- *
- * --ring sets up to how many nodes probe in a ring.
+ *             [--trace]
  *
  * Exit status: 0 every seed held, 1 one did not (its command is printed), 2 usage. */
 #include <errno.h>
@@ -26,7 +24,6 @@ struct request {
     const struct scenario *scenario; /* or */
     const struct figure *figure;
     size_t nodes;
-    uint32_t ring_max;
     double loss;
     double hours;
     uint64_t first, last;
@@ -45,7 +42,7 @@ static int usage(void)
 {
     fputs("usage: covey-sim list\n"
           "       covey-sim --scenario NAME [--nodes N] [--loss P] [--hours H]\n"
-          "                 [--seed S | --seeds A-B|N] [--json] [--trace] [--ring NODES]\n",
+          "                 [--seed S | --seeds A-B|N] [--json] [--trace]\n",
           stderr);
     return 2;
 }
@@ -199,7 +196,7 @@ static bool parse(int argc, char **argv, struct request *request)
         {"loss", required_argument, NULL, 'l'},     {"hours", required_argument, NULL, 'h'},
         {"seed", required_argument, NULL, 'e'},     {"seeds", required_argument, NULL, 'a'},
         {"json", no_argument, NULL, 'j'},           {"trace", no_argument, NULL, 't'},
-        {"ring", required_argument, NULL, 'r'},     {NULL, 0, NULL, 0}};
+        {NULL, 0, NULL, 0}};
     bool good = true;
     int option;
 
@@ -228,9 +225,6 @@ static bool parse(int argc, char **argv, struct request *request)
         case 't':
             request->trace = true;
             break;
-        case 'r':
-            request->ring_max = (uint32_t)strtoul(optarg, NULL, 10);
-            break;
         default:
             good = false;
             break;
@@ -250,7 +244,6 @@ static int measure(const struct request *request)
                                .hours = request->hours < 0 ? figure->hours : request->hours,
                                .first = request->first,
                                .last = request->last,
-                               .ring_max = request->ring_max,
                                .json = request->json};
 
     setvbuf(stdout, NULL, _IOLBF, 0);

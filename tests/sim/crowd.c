@@ -108,7 +108,6 @@ static void start_node(struct crowd *f, size_t node)
     struct membership_config members = {.self = n->id,
                                         .addr = n->addr,
                                         .incarnation = (uint64_t)n->boot << 32,
-                                        .ring_max = f->options.ring_max,
                                         .member_max = (uint32_t)f->count,
                                         .streams = f->options.streams,
                                         .seed = rng_next(simnet_rng(f->net))};

@@ -19,7 +19,6 @@
 struct crowd_options {
     size_t nodes;
     uint64_t seed;
-    uint32_t ring_max;    /* 0: as membership has it */
     bool strangers;       /* nodes know only node 0 at first, and it nobody */
     bool acquainted;      /* nodes have heard of each other before: they start alive */
     bool streams;         /* there is TCP between them */

@@ -80,8 +80,7 @@ static struct world begin(const struct figure_request *r, uint64_t seed, enum we
                                     .seed = seed,
                                     .bare = r->nodes >= BARE_FROM,
                                     .streams = weather == DATAGRAMS,
-                                    .handshake_ms = weather == HANDSHAKES ? HANDSHAKE_MS : 0,
-                                    .ring_max = r->ring_max};
+                                    .handshake_ms = weather == HANDSHAKES ? HANDSHAKE_MS : 0};
     struct world w = world_create(&options);
 
     world_run(&w, WARM_MS);

@@ -13,7 +13,6 @@ struct figure_request {
     double loss;
     double hours; /* of all nodes together, where the figure wants them; negative: its default */
     uint64_t first, last;
-    uint32_t ring_max; /* 0: as membership has it */
     bool json;
 };
 

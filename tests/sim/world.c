@@ -8,7 +8,6 @@ struct world world_create(const struct world_options *options)
 {
     struct crowd_options crowd = {.nodes = options->nodes,
                                   .seed = options->seed,
-                                  .ring_max = options->ring_max,
                                   .bare = options->bare,
                                   .streams = options->streams,
                                   .handshake_ms = options->handshake_ms,

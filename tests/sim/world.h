@@ -17,7 +17,6 @@ struct world_options {
     int64_t handshake_ms; /* as in crowd_options */
     bool bare;            /* membership without records */
     bool strangers;       /* as in crowd_options; else all know each other */
-    uint32_t ring_max;
 };
 
 struct world_counts {

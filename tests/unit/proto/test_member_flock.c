@@ -119,28 +119,6 @@ static void neighbours_are_probed_in_every_period_others_now_and_then(void **sta
     assert_in_range(flock.pings[index_of((node_id){FOURTH})], 1, 4);
 }
 
-static void beyond_the_ring_everybody_is_probed_in_rounds(void **state)
-{
-    struct fixture *f = *state;
-    struct membership_config c = {.self = {SELF},
-                                  .addr = addr_of(SELF),
-                                  .incarnation = BOOT,
-                                  .member_max = OTHERS,
-                                  .ring_max = OTHERS};
-    struct flock flock;
-
-    membership_destroy(f->m);
-    assert_int_equal(membership_create(&c, f->now, &f->m), ERR_NONE);
-    flock = gather(f, OTHERS);
-    live(&flock, 10000);
-    count_from_now(&flock);
-    live(&flock, 100000);
-    for (size_t i = 0; i < OTHERS; i++) {
-        assert_in_range(flock.pings[i], 24, 26);
-        assert_true(flock.longest[i] <= 2 * OTHERS * 1000);
-    }
-}
-
 /* How long PEER is silent until it is called dead; others say that they miss it too, or do not. */
 static int64_t time_to_death(struct flock *flock, bool confirmed)
 {
@@ -242,7 +220,6 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(neighbours_are_probed_in_every_period_others_now_and_then),
-        TEST(beyond_the_ring_everybody_is_probed_in_rounds),
         TEST(a_suspicion_that_others_confirm_is_shorter),
         TEST(a_path_that_loses_much_needs_more_evidence),
         TEST(the_living_are_reminded_of_the_dead),
