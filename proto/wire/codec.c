@@ -115,83 +115,45 @@ static void unpack_updates(struct unpack *u, struct msg_probe *probe)
         unpack_update(u, &probe->updates[i]);
 }
 
-/* One pair of functions per message. The unpacking ones find the type consumed and get the number
+/* One pair of functions per struct. The unpacking ones find the type consumed and get the number
  * of all elements. */
 
-static int pack_ping(struct pack *p, const struct msg_probe *probe)
-{
-    pack_array(p, 4);
-    pack_uint(p, MSG_PING);
-    pack_uint(p, probe->sequence);
-    pack_uint(p, probe->root);
-    return pack_updates(p, probe);
-}
+/* [GOSSIP, updates]
+ * [PING, sequence, root, updates]
+ * [ACK or NACK, sequence, target, root, updates]
+ * [PING_REQ, sequence, target, address, root, updates] */
+static const uint8_t probe_fields[] = {
+    [MSG_GOSSIP] = 2, [MSG_PING] = 4, [MSG_ACK] = 5, [MSG_NACK] = 5, [MSG_PING_REQ] = 6};
 
-static void unpack_ping(struct unpack *u, size_t fields, struct msg_probe *probe)
+static int pack_probe(struct pack *p, uint8_t type, const struct msg_probe *probe)
 {
-    if (fields != 4)
-        unpack_fail(u, WIRE_BODY_FIELDS);
-    probe->sequence = (uint32_t)unpack_uint(u, 0, UINT32_MAX);
-    probe->root = unpack_uint(u, 0, UINT64_MAX);
-    unpack_updates(u, probe);
-}
-
-/* ACK and NACK */
-static int pack_answer(struct pack *p, uint8_t type, const struct msg_probe *probe)
-{
-    pack_array(p, 5);
-    pack_uint(p, type);
-    pack_uint(p, probe->sequence);
-    pack_uint(p, probe->target.v);
-    pack_uint(p, probe->root);
-    return pack_updates(p, probe);
-}
-
-static void unpack_answer(struct unpack *u, size_t fields, struct msg_probe *probe)
-{
-    if (fields != 5)
-        unpack_fail(u, WIRE_BODY_FIELDS);
-    probe->sequence = (uint32_t)unpack_uint(u, 0, UINT32_MAX);
-    probe->target.v = unpack_uint(u, 0, UINT64_MAX);
-    probe->root = unpack_uint(u, 0, UINT64_MAX);
-    unpack_updates(u, probe);
-}
-
-static int pack_ping_req(struct pack *p, const struct msg_probe *probe)
-{
-    if (node_id_none(probe->target) || !addr_valid(&probe->address))
+    if (type == MSG_PING_REQ && (node_id_none(probe->target) || !addr_valid(&probe->address)))
         return ERR_INVALID;
-    pack_array(p, 6);
-    pack_uint(p, MSG_PING_REQ);
-    pack_uint(p, probe->sequence);
-    pack_uint(p, probe->target.v);
-    pack_addr(p, &probe->address);
-    pack_uint(p, probe->root);
+    pack_array(p, probe_fields[type]);
+    pack_uint(p, type);
+    if (type != MSG_GOSSIP) {
+        pack_uint(p, probe->sequence);
+        if (type != MSG_PING)
+            pack_uint(p, probe->target.v);
+        if (type == MSG_PING_REQ)
+            pack_addr(p, &probe->address);
+        pack_uint(p, probe->root);
+    }
     return pack_updates(p, probe);
 }
 
-static void unpack_ping_req(struct unpack *u, size_t fields, struct msg_probe *probe)
+static void unpack_probe(struct unpack *u, uint8_t type, size_t fields, struct msg_probe *probe)
 {
-    if (fields != 6)
+    if (fields != probe_fields[type])
         unpack_fail(u, WIRE_BODY_FIELDS);
-    probe->sequence = (uint32_t)unpack_uint(u, 0, UINT32_MAX);
-    probe->target.v = unpack_uint(u, 1, UINT64_MAX);
-    unpack_addr(u, &probe->address);
-    probe->root = unpack_uint(u, 0, UINT64_MAX);
-    unpack_updates(u, probe);
-}
-
-static int pack_gossip(struct pack *p, const struct msg_probe *probe)
-{
-    pack_array(p, 2);
-    pack_uint(p, MSG_GOSSIP);
-    return pack_updates(p, probe);
-}
-
-static void unpack_gossip(struct unpack *u, size_t fields, struct msg_probe *probe)
-{
-    if (fields != 2)
-        unpack_fail(u, WIRE_BODY_FIELDS);
+    if (type != MSG_GOSSIP) {
+        probe->sequence = (uint32_t)unpack_uint(u, 0, UINT32_MAX);
+        if (type != MSG_PING)
+            probe->target.v = unpack_uint(u, type == MSG_PING_REQ ? 1 : 0, UINT64_MAX);
+        if (type == MSG_PING_REQ)
+            unpack_addr(u, &probe->address);
+        probe->root = unpack_uint(u, 0, UINT64_MAX);
+    }
     unpack_updates(u, probe);
 }
 
@@ -406,14 +368,11 @@ static int pack_message(struct pack *p, const struct msg *m)
 {
     switch (m->type) {
     case MSG_PING:
-        return pack_ping(p, &m->probe);
     case MSG_ACK:
     case MSG_NACK:
-        return pack_answer(p, m->type, &m->probe);
     case MSG_PING_REQ:
-        return pack_ping_req(p, &m->probe);
     case MSG_GOSSIP:
-        return pack_gossip(p, &m->probe);
+        return pack_probe(p, m->type, &m->probe);
     case MSG_DIGEST:
         return pack_digest(p, &m->digest);
     case MSG_DELTA:
@@ -458,17 +417,11 @@ enum wire_reason codec_decode(const uint8_t *body, size_t len, struct msg *m)
         return u.reason;
     switch (m->type) {
     case MSG_PING:
-        unpack_ping(&u, fields, &m->probe);
-        break;
     case MSG_ACK:
     case MSG_NACK:
-        unpack_answer(&u, fields, &m->probe);
-        break;
     case MSG_PING_REQ:
-        unpack_ping_req(&u, fields, &m->probe);
-        break;
     case MSG_GOSSIP:
-        unpack_gossip(&u, fields, &m->probe);
+        unpack_probe(&u, m->type, fields, &m->probe);
         break;
     case MSG_DIGEST:
         unpack_digest(&u, fields, &m->digest);
