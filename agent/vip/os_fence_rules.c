@@ -1,12 +1,11 @@
 #include "agent/vip/os_fence_rules.h"
 
 #include <net/if.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "proto/base/text.h"
+
 #define NFT_TIMEOUT_MS 5000
-#define SCRIPT_MAX 32768
 
 /* "add" of a table, set or base chain that is there already changes nothing, so the elements stay;
  * the chains are emptied and filled anew in the same transaction. Priorities: before connection
@@ -46,40 +45,19 @@ static const char removal[] = "add table inet covey\n"
                               "add table arp covey\n"
                               "delete table arp covey\n";
 
-struct script {
-    char text[SCRIPT_MAX];
-    size_t len;
-    bool overflow;
-};
-
-__attribute__((format(printf, 2, 3))) static void put(struct script *s, const char *format, ...)
-{
-    size_t room = sizeof s->text - s->len;
-    va_list args;
-    int n;
-
-    va_start(args, format);
-    n = vsnprintf(s->text + s->len, room, format, args);
-    va_end(args);
-    if (n < 0 || (size_t)n >= room)
-        s->overflow = true;
-    else
-        s->len += (size_t)n;
-}
-
-static void put_vips(struct script *s, const char *family, const struct addr *vips, size_t count)
+static void put_vips(struct text *s, const char *family, const struct addr *vips, size_t count)
 {
     char text[ADDR_TEXT];
     size_t i;
 
     if (count == 0)
         return;
-    put(s, "add element %s covey vips { ", family);
+    text_put(s, "add element %s covey vips { ", family);
     for (i = 0; i < count; i++) {
         addr_format_ip(&vips[i], text);
-        put(s, "%s%s", i > 0 ? ", " : "", text);
+        text_put(s, "%s%s", i > 0 ? ", " : "", text);
     }
-    put(s, " }\n");
+    text_put(s, " }\n");
 }
 
 /* The name stands between quotes in the script, so nothing in it may end them. */
@@ -103,38 +81,45 @@ static int run_nft(const char *script, struct err *err)
     return rc;
 }
 
+static int put_rules(struct text *s, const char *interface, const struct addr *vips, size_t count,
+                     struct err *err)
+{
+    if (!name_is_safe(interface))
+        return err_set(err, ERR_INVALID, "\"%s\" is not the name of an interface", interface);
+    for (size_t i = 0; i < count; i++)
+        if (vips[i].family != 4)
+            return err_set(err, ERR_INVALID, "a virtual IP must be an IPv4 address");
+    text_put(s, "%s", tables);
+    text_put(s, rules, interface, interface, interface);
+    put_vips(s, "inet", vips, count);
+    put_vips(s, "arp", vips, count);
+    return s->failed ? err_set(err, ERR_NOMEM, "out of memory") : ERR_NONE;
+}
+
 int os_fence_rules_apply(const char *interface, const struct addr *vips, size_t count, bool replace,
                          struct err *err)
 {
-    struct script s = {.len = 0};
-    size_t i;
+    struct text s = {0};
+    int rc;
 
-    if (!name_is_safe(interface))
-        return err_set(err, ERR_INVALID, "\"%s\" is not the name of an interface", interface);
-    for (i = 0; i < count; i++) {
-        if (vips[i].family != 4)
-            return err_set(err, ERR_INVALID, "a virtual IP must be an IPv4 address");
-    }
     if (replace)
-        put(&s, "%s", removal);
-    put(&s, "%s", tables);
-    put(&s, rules, interface, interface, interface);
-    put_vips(&s, "inet", vips, count);
-    put_vips(&s, "arp", vips, count);
-    if (s.overflow)
-        return err_set(err, ERR_LIMIT, "%zu addresses make more rules than fit", count);
-    return run_nft(s.text, err);
+        text_put(&s, "%s", removal);
+    rc = put_rules(&s, interface, vips, count, err);
+    if (rc == ERR_NONE)
+        rc = run_nft(s.data, err);
+    text_free(&s);
+    return rc;
 }
 
 int os_fence_rules_begin(const char *interface, struct child_call *nft, struct err *err)
 {
-    struct script s = {.len = 0};
+    struct text s = {0};
+    int rc = put_rules(&s, interface, NULL, 0, err);
 
-    if (!name_is_safe(interface))
-        return err_set(err, ERR_INVALID, "\"%s\" is not the name of an interface", interface);
-    put(&s, "%s", tables);
-    put(&s, rules, interface, interface, interface);
-    return child_begin(nft_argv, s.text, nft, err);
+    if (rc == ERR_NONE)
+        rc = child_begin(nft_argv, s.data, nft, err);
+    text_free(&s);
+    return rc;
 }
 
 int os_fence_rules_end(struct child_call *nft, struct err *err)

@@ -22,7 +22,7 @@ struct vip_address *vip_find(const struct uv_vip *vip, struct ipv4 ip)
     return NULL;
 }
 
-static struct vip_address *find_addr(const struct uv_vip *vip, const struct addr *address)
+struct vip_address *vip_find_addr(const struct uv_vip *vip, const struct addr *address)
 {
     struct ipv4 ip;
 
@@ -267,7 +267,7 @@ void uv_vip_open(struct uv_vip *vip, const struct effect_fence *effect)
 
 void uv_vip_shut(struct uv_vip *vip, const struct effect_fence *effect)
 {
-    struct vip_address *a = find_addr(vip, &effect->address);
+    struct vip_address *a = vip_find_addr(vip, &effect->address);
     struct err err = {.code = ERR_NONE};
     int rc = vip_shut_both(vip, &effect->address, &err);
 
@@ -279,7 +279,7 @@ void uv_vip_shut(struct uv_vip *vip, const struct effect_fence *effect)
 
 void uv_vip_announce(struct uv_vip *vip, const struct effect_fence *effect)
 {
-    struct vip_address *a = find_addr(vip, &effect->address);
+    struct vip_address *a = vip_find_addr(vip, &effect->address);
 
     if (a != NULL && a->held)
         vip_announce(vip, a);
@@ -362,7 +362,7 @@ static int take_over_addresses(struct uv_vip *vip, struct err *err)
         rc = os_address_list(vip->netlink, vip->link.index, found, EARLIER_ADDRESSES_MAX, &count,
                              err);
     for (size_t i = 0; rc == ERR_NONE && i < count; i++) {
-        struct vip_address *a = find_addr(vip, &found[i].ip);
+        struct vip_address *a = vip_find_addr(vip, &found[i].ip);
         if (a != NULL && a->held)
             a->present = true; /* set_at is long ago: the next renewal sets the lifetime */
         else if (found[i].ours)

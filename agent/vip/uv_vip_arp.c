@@ -405,8 +405,7 @@ int vip_arp_open(struct uv_vip *vip, struct err *err)
 
 void uv_vip_check(struct uv_vip *vip, const struct addr *address)
 {
-    struct ipv4 ip;
-    struct vip_address *a = ipv4_from_addr(address, &ip) ? vip_find(vip, ip) : NULL;
+    struct vip_address *a = vip_find_addr(vip, address);
 
     if (a == NULL || !a->watched)
         return; /* uv_vip_watch will ask */

@@ -258,10 +258,8 @@ static void write_now(struct uv_vip *vip, struct vip_address *a)
 /* NULL: it is not watched here. */
 static struct vip_address *address_of(struct uv_vip *vip, const struct effect_gateway *effect)
 {
-    struct vip_address *a;
-    struct ipv4 ip;
+    struct vip_address *a = vip_find_addr(vip, &effect->address);
 
-    a = ipv4_from_addr(&effect->address, &ip) ? vip_find(vip, ip) : NULL;
     if (a != NULL)
         a->lease = effect->lease;
     return a;

@@ -136,6 +136,7 @@ struct uv_vip {
 
 /* uv_vip.c */
 struct vip_address *vip_find(const struct uv_vip *vip, struct ipv4 ip);
+struct vip_address *vip_find_addr(const struct uv_vip *vip, const struct addr *address);
 void vip_stay_promiscuous(struct uv_vip *vip); /* if that is asked for */
 int vip_set(struct uv_vip *vip, struct vip_address *a, mono_t until, struct err *err);
 int vip_guard(struct uv_vip *vip, struct vip_address *a, struct err *err);

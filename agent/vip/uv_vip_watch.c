@@ -134,8 +134,7 @@ static void move_behind_host_address(struct uv_vip *vip, mono_t now)
     while (host < count && !vip_is_host_address(&list[host]))
         host++;
     for (size_t i = 0; host < count && i < host; i++) {
-        struct ipv4 ip;
-        struct vip_address *a = ipv4_from_addr(&list[i].ip, &ip) ? vip_find(vip, ip) : NULL;
+        struct vip_address *a = vip_find_addr(vip, &list[i].ip);
 
         if (a == NULL || !a->held || mono_diff(a->until, now) < OS_FENCE_LEASE_MIN_MS)
             continue;
