@@ -24,8 +24,6 @@ static void report_disk(struct disk_watch *watch)
     const char *dir = watch->self->config->state_dir;
     bool wrong = watch->failure != NULL || watch->full;
     char what[VALUE_REASON_MAX];
-    struct node_event event = {.type = NODE_TROUBLE,
-                               .trouble = {.subject = "disk", .what = wrong ? what : NULL}};
 
     if (watch->self->node == NULL || watch->self->stopping || (!wrong && !watch->reported))
         return;
@@ -40,7 +38,7 @@ static void report_disk(struct disk_watch *watch)
                  "some space",
                  dir);
     watch->reported = wrong;
-    queue_submit(watch->queue, &event);
+    queue_trouble(watch->queue, "disk", wrong ? what : NULL);
 }
 
 static void run_probe(void *value, struct store *store)

@@ -28,12 +28,6 @@ static void run_check(void *value, struct store *store)
         os_kernel_log_read(card, &job->faults);
 }
 
-static void report(struct hardware_watch *watch, const char *subject, const char *what)
-{
-    queue_submit(watch->queue,
-                 &(struct node_event){.type = NODE_TROUBLE, .trouble = {subject, what}});
-}
-
 static void on_checked(void *value)
 {
     const struct check_job *job = value;
@@ -44,9 +38,9 @@ static void on_checked(void *value)
     if (watch->self->node == NULL || watch->self->stopping)
         return;
     if (watch->faults.undervoltage)
-        report(watch, "power", "it has had undervoltage since its boot, which can corrupt data");
+        queue_trouble(watch->queue, "power", "it has had undervoltage since its boot, which can corrupt data");
     if (watch->faults.card_errors)
-        report(watch, "card",
+        queue_trouble(watch->queue, "card",
                "its SD card or system disk has had I/O errors since its boot, and may be failing. "
                "See dmesg, and copy its data off now");
 }

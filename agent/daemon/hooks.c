@@ -42,11 +42,6 @@ static bool is_program(const char *path, char *why, size_t size)
     return false;
 }
 
-static int by_name(const struct dirent **a, const struct dirent **b)
-{
-    return strcmp((*a)->d_name, (*b)->d_name);
-}
-
 static int visible(const struct dirent *entry)
 {
     return entry->d_name[0] != '.';
@@ -80,7 +75,7 @@ static void run_hooks(void *value, struct store *store)
 {
     struct change *h = value;
     struct dirent **entries;
-    int count = scandir(h->folder, &entries, visible, by_name);
+    int count = scandir(h->folder, &entries, visible, alphasort);
 
     (void)store;
     for (int i = 0; i < count; i++) {

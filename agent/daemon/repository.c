@@ -120,7 +120,6 @@ static void request_bundle(void *context, node_id from, const char *have, const 
 static void remote_answered(void *context, const char *reason)
 {
     struct repository *repository = context;
-    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = "remote"};
     int64_t grace_ms = GRACE_POLLS * 1000LL * repository->self->config->repository.poll_s;
     char what[VALUE_REASON_MAX];
 
@@ -132,8 +131,7 @@ static void remote_answered(void *context, const char *reason)
              reason != NULL ? reason : "");
     if (reason == NULL || mono_diff(os_clock_now(), repository->remote_silent_at) >= grace_ms) {
         shorten_format(what, sizeof what, "no remote answers: %s", repository->remote_reason);
-        event.trouble.what = reason != NULL ? what : NULL;
-        queue_submit(repository->queue, &event);
+        queue_trouble(repository->queue, "remote", reason != NULL ? what : NULL);
     }
     if (reason != NULL && !repository->remote_silent)
         journal_report(repository->journal, EFFECT_WARNING, "remote",

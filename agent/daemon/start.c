@@ -49,11 +49,8 @@ static void report_problems(struct agent *agent)
     _Static_assert(sizeof list / sizeof list[0] == sizeof agent->problem_reported, "one for each");
     for (size_t i = 0; i < sizeof list / sizeof list[0]; i++) {
         bool failing = list[i].what[0] != '\0';
-        struct node_event event = {
-            .type = NODE_TROUBLE,
-            .trouble = {.subject = list[i].subject, .what = failing ? list[i].what : NULL}};
         if (agent->self.node != NULL && (failing || agent->problem_reported[i]))
-            queue_submit(&agent->queue, &event);
+            queue_trouble(&agent->queue, list[i].subject, list[i].what);
         else if (failing && !agent->problem_reported[i])
             journal_report(&agent->journal, EFFECT_WARNING, list[i].subject, "%s", list[i].what);
         agent->problem_reported[i] = failing;

@@ -7,14 +7,9 @@
 
 #define COMMIT_DIGITS 10 /* of a commit in a sentence */
 
-static bool begins_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 bool earlier_is_outdated(const char *reason)
 {
-    return begins_with(reason, EARLIER_NEXT_VERSION);
+    return text_starts_with(reason, EARLIER_NEXT_VERSION);
 }
 
 bool earlier_has_refused(const char *reason, const char *commit)
@@ -29,7 +24,7 @@ bool earlier_misses_canary(const char *reason)
 
 bool earlier_is_building(const char *reason)
 {
-    return begins_with(earlier_find_progress(reason), "building");
+    return text_starts_with(earlier_find_progress(reason), "building");
 }
 
 const char *earlier_find_progress(const char *reason)
@@ -51,7 +46,7 @@ bool earlier_has_failed_to_start(const char *cause)
 
 int64_t earlier_read_ready_time(const char *reason)
 {
-    return begins_with(reason, EARLIER_READY_AT)
+    return text_starts_with(reason, EARLIER_READY_AT)
                ? strtoll(reason + strlen(EARLIER_READY_AT), NULL, 10)
                : 0;
 }
