@@ -14,10 +14,9 @@
 
 /* The borrowed strings of each event type; any may be NULL. A string that is added to struct
  * node_event must be added here too. */
-static const size_t texts[][TEXTS_MAX] = {
+static const size_t texts[NODE_LEAVE + 1][TEXTS_MAX] = {
     [NODE_DESIRED] = {TEXT(desired.subject), TEXT(desired.canary), TEXT(desired.parent)},
     [NODE_COMMIT] = {TEXT(commit.reason)},
-    [NODE_DOOR] = {0},
     [NODE_CRON] = {TEXT(cron.workload)},
     [NODE_FENCE] = {TEXT(fence.reason)},
     [NODE_FOUND] = {TEXT(instance.instance), TEXT(instance.reason)},
@@ -28,14 +27,10 @@ static const size_t texts[][TEXTS_MAX] = {
     [NODE_PORT] = {TEXT(port.instance)},
     [NODE_DRIFT] = {TEXT(drift.instance)},
     [NODE_TROUBLE] = {TEXT(trouble.subject), TEXT(trouble.what)},
-    [NODE_K3S] = {0},
-    [NODE_OBJECT] = {0},
-    [NODE_SERVICE] = {0},
-    [NODE_SERVICES] = {0},
     [NODE_HOSTS] = {TEXT(hosts.list)},
     [NODE_SUSPEND] = {TEXT(suspend.app), TEXT(suspend.reason)},
+    [NODE_RESTART] = {TEXT(restart)},
     [NODE_RUN] = {TEXT(cron.workload)},
-    [NODE_LEAVE] = {0},
 };
 
 struct queued_event {
