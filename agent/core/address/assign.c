@@ -13,13 +13,10 @@
 
 static void publish_entry(struct addresses *addresses, const struct pool_entry *entry)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     snprintf(key, sizeof key, KEY "%s", entry->name);
-    if (value_pool_encode(&entry->value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, key, bytes, len);
+    flock_publish_value(addresses->flock, key, &value_pool_codec, &entry->value);
 }
 
 void assign_create(struct addresses *addresses)

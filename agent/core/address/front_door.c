@@ -6,22 +6,18 @@
 void front_door_publish(struct addresses *addresses, const struct node_event_door *event)
 {
     struct value_door door = {.open = event->open};
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     if (!event->needed)
         flock_unpublish(addresses->flock, "door");
-    else if (value_door_encode(&door, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, "door", bytes, len);
+    else
+        flock_publish_value(addresses->flock, "door", &value_door_codec, &door);
     addresses_rank(addresses);
 }
 
 bool front_door_state(const struct flock *flock, const struct peer *peer, bool *open)
 {
-    struct record_view record;
     struct value_door door = {.open = false};
-    bool published = records_get(flock->records, peer->id, "door", &record) == ERR_NONE &&
-                     value_door_decode(record.value, record.value_len, &door) == ERR_NONE;
+    bool published = flock_read(flock, peer->id, "door", &value_door_codec, &door);
 
     *open = published && door.open;
     return published;

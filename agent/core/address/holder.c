@@ -13,13 +13,10 @@
 
 static void publish_vip(struct addresses *addresses, struct held_vip *vip)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     vip_key(vip, key);
-    if (value_vip_encode(&vip->value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, key, bytes, len);
+    flock_publish_value(addresses->flock, key, &value_vip_codec, &vip->value);
 }
 
 /* Records the holder. Each node emits EFFECT_OWNER once per change, for programs that watch
@@ -164,11 +161,7 @@ void holder_tick(struct addresses *addresses)
 
 void holder_publish_clients(struct addresses *addresses, const struct value_clients *clients)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
-    if (value_clients_encode(clients, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, "clients", bytes, len);
+    flock_publish_value(addresses->flock, "clients", &value_clients_codec, clients);
 }
 
 size_t addresses_clients(const struct addresses *addresses, struct value_client *clients,
@@ -178,10 +171,8 @@ size_t addresses_clients(const struct addresses *addresses, struct value_client 
 
     for (size_t i = 0; i < addresses->flock->peer_count; i++) {
         struct value_clients theirs;
-        struct record_view view;
-        if (records_get(addresses->flock->records, addresses->flock->peers[i].id, "clients",
-                        &view) != ERR_NONE ||
-            value_clients_decode(view.value, view.value_len, &theirs) != ERR_NONE)
+        if (!flock_read(addresses->flock, addresses->flock->peers[i].id, "clients",
+                        &value_clients_codec, &theirs))
             continue;
         for (size_t k = 0; k < theirs.count && count < max; k++) {
             size_t at = 0;
@@ -213,12 +204,10 @@ static node_id find_holder(const struct addresses *addresses, const struct held_
     vip_key(vip, key);
     for (size_t i = 0; node_id_none(vip->owner) && i < addresses->flock->peer_count; i++) {
         const struct peer *peer = &addresses->flock->peers[i];
-        struct record_view view;
         struct value_vip value;
 
         if (!peer->self && flock_present(peer) &&
-            records_get(addresses->flock->records, peer->id, key, &view) == ERR_NONE &&
-            value_vip_decode(view.value, view.value_len, &value) == ERR_NONE && value.holding)
+            flock_read(addresses->flock, peer->id, key, &value_vip_codec, &value) && value.holding)
             return peer->id;
     }
     return vip->owner;

@@ -9,15 +9,11 @@
 
 void host_addresses_publish(struct addresses *addresses, const struct node_event_own *own)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
-
     register_gateway(addresses, own->gateway);
     network_set(addresses, &own->subnets);
     if (router_note(addresses, own->router))
         register_seen(addresses);
-    if (value_clients_encode(&own->addresses, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, KEY, bytes, len);
+    flock_publish_value(addresses->flock, KEY, &value_clients_codec, &own->addresses);
     host_addresses_seen(addresses);
 }
 
@@ -30,10 +26,7 @@ void host_addresses_seen(struct addresses *addresses)
 static bool read_host_addresses(const struct addresses *addresses, node_id peer,
                                 struct value_clients *own)
 {
-    struct record_view view;
-
-    return records_get(addresses->flock->records, peer, KEY, &view) == ERR_NONE &&
-           value_clients_decode(view.value, view.value_len, own) == ERR_NONE;
+    return flock_read(addresses->flock, peer, KEY, &value_clients_codec, own);
 }
 
 static bool has_host_address(const struct addresses *addresses, const struct peer *peer,

@@ -32,7 +32,6 @@ static bool is_one_of_two(const struct addresses *addresses)
 static enum gateway_register read_peer_result(const struct addresses *addresses, node_id peer)
 {
     struct value_register value;
-    struct record_view view;
     const struct peer *author = flock_find(addresses->flock, peer);
     enum router_match match = router_compare(addresses, peer);
 
@@ -41,8 +40,7 @@ static enum gateway_register read_peer_result(const struct addresses *addresses,
         (addresses->router_is_new &&
          (match != ROUTER_SAME || author == NULL || !flock_present(author))))
         return REGISTER_UNTESTED;
-    if (records_get(addresses->flock->records, peer, "register", &view) != ERR_NONE ||
-        value_register_decode(view.value, view.value_len, &value) != ERR_NONE)
+    if (!flock_read(addresses->flock, peer, "register", &value_register_codec, &value))
         return REGISTER_UNTESTED;
     return value.kept ? REGISTER_KEPT : REGISTER_LOST;
 }
@@ -127,8 +125,6 @@ void register_seen(struct addresses *addresses)
 void register_tested(struct addresses *addresses, bool kept)
 {
     struct value_register value = {.kept = kept};
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     /* Lost frames also fail a test, so a gateway that passed before, or is new, is tested twice
      * more. An outage that lasts until the last test is longer than any lease, and the count begins
@@ -143,8 +139,7 @@ void register_tested(struct addresses *addresses, bool kept)
     addresses->register_failures = 0;
     addresses->register_tested = kept ? REGISTER_KEPT : REGISTER_LOST;
     addresses->register_at = mono_add(addresses->core->now, kept ? TEST_KEPT_MS : TEST_LOST_MS);
-    if (value_register_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, "register", bytes, len);
+    flock_publish_value(addresses->flock, "register", &value_register_codec, &value);
     register_seen(addresses);
 }
 

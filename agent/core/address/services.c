@@ -23,27 +23,22 @@ static size_t count_own_services(const struct addresses *addresses)
 static void publish_complete(struct addresses *addresses)
 {
     struct value_services *own = &addresses->services_published;
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     if (own->since == 0)
         return;
     own->services = (uint8_t)count_own_services(addresses);
-    if (value_services_encode(own, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, KEY, bytes, len);
+    flock_publish_value(addresses->flock, KEY, &value_services_codec, own);
 }
 
 void services_publish(struct addresses *addresses, const struct node_event_service *event)
 {
-    uint8_t bytes[RECORD_VALUE_MAX];
     char key[RECORD_KEY_MAX];
-    size_t len;
 
     snprintf(key, sizeof key, KEY "/%s", event->name);
     if (event->gone)
         flock_unpublish(addresses->flock, key);
-    else if (value_service_encode(&event->value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, key, bytes, len);
+    else
+        flock_publish_value(addresses->flock, key, &value_service_codec, &event->value);
     publish_complete(addresses);
     services_refresh(addresses);
 }
@@ -82,10 +77,8 @@ static const struct peer *find_author(const struct addresses *addresses,
     const struct peer *best = NULL;
 
     for (size_t i = 0; i < flock->peer_count; i++) {
-        struct record_view record;
         struct value_services value;
-        if (records_get(flock->records, flock->peers[i].id, KEY, &record) != ERR_NONE ||
-            value_services_decode(record.value, record.value_len, &value) != ERR_NONE ||
+        if (!flock_read(flock, flock->peers[i].id, KEY, &value_services_codec, &value) ||
             !is_better_source(&flock->peers[i], &value, best, summary))
             continue;
         best = &flock->peers[i];

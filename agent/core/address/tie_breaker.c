@@ -60,12 +60,10 @@ static bool is_disputed(const struct addresses *addresses, const struct held_vip
 
     snprintf(key, sizeof key, "pool/%.100s", vip->name);
     for (int i = 0; i < addresses->adopted.count && i < 2; i++) {
-        struct record_view view;
         struct value_pool value;
 
-        if (records_get(addresses->flock->records, addresses->adopted.voters[i], key, &view) ==
-                ERR_NONE &&
-            value_pool_decode(view.value, view.value_len, &value) == ERR_NONE &&
+        if (flock_read(addresses->flock, addresses->adopted.voters[i], key, &value_pool_codec,
+                       &value) &&
             memcmp(value.ip, vip->address.ip, sizeof value.ip) != 0)
             return true;
     }

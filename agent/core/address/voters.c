@@ -41,36 +41,29 @@ static bool chooses_voters(const struct addresses *addresses)
 static void publish_number(struct addresses *addresses)
 {
     struct value_adopted value = {.number = addresses->adopted.number};
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
-    if (value_adopted_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, "adopted", bytes, len);
+    flock_publish_value(addresses->flock, "adopted", &value_adopted_codec, &value);
 }
 
 static void publish_stage(struct addresses *addresses)
 {
     struct value_stage value = {.number = addresses->adopted.number,
                                 .joint = voters_joint(&addresses->voters.state)};
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     if (!addresses->follows_stage || addresses->adopted.count != 3)
         flock_unpublish(addresses->flock, "stage");
-    else if (value_stage_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, "stage", bytes, len);
+    else
+        flock_publish_value(addresses->flock, "stage", &value_stage_codec, &value);
 }
 
 static struct voters_node describe_voter(const struct addresses *addresses, const struct peer *peer)
 {
     struct voters_node node = {.id = peer->id, .silent = !flock_present(peer)};
-    struct record_view view;
     struct value_adopted value;
 
     if (peer->self)
         node.adopted = addresses->adopted.number;
-    else if (records_get(addresses->flock->records, peer->id, "adopted", &view) == ERR_NONE &&
-             value_adopted_decode(view.value, view.value_len, &value) == ERR_NONE)
+    else if (flock_read(addresses->flock, peer->id, "adopted", &value_adopted_codec, &value))
         node.adopted = value.number;
     else
         node.silent = true;
@@ -102,8 +95,6 @@ static void publish_set(struct addresses *addresses)
 {
     const struct voter_set *set = &addresses->adopted;
     struct value_voters value = {.number = set->number, .count = set->count};
-    uint8_t bytes[RECORD_VALUE_MAX];
-    size_t len;
 
     if (set->number == 0)
         return;
@@ -111,8 +102,8 @@ static void publish_set(struct addresses *addresses)
     if (!chooses_voters(addresses) && !voter_set_has(set, addresses->core->config.self) &&
         !is_lost_by_voters(addresses))
         flock_unpublish(addresses->flock, "voters");
-    else if (value_voters_encode(&value, bytes, sizeof bytes, &len) == ERR_NONE)
-        flock_publish(addresses->flock, "voters", bytes, len);
+    else
+        flock_publish_value(addresses->flock, "voters", &value_voters_codec, &value);
 }
 
 static void store_voters(struct addresses *addresses, const struct voters_state *state)
@@ -156,10 +147,7 @@ static node_id find_late_voter(const struct addresses *addresses)
 /* False: @node has published no stage for the adopted set. */
 static bool read_stage(const struct addresses *addresses, node_id node, struct value_stage *stage)
 {
-    struct record_view view;
-
-    return records_get(addresses->flock->records, node, "stage", &view) == ERR_NONE &&
-           value_stage_decode(view.value, view.value_len, stage) == ERR_NONE &&
+    return flock_read(addresses->flock, node, "stage", &value_stage_codec, stage) &&
            stage->number == addresses->adopted.number;
 }
 
@@ -181,10 +169,9 @@ bool voting_answers(const struct addresses *addresses, node_id candidate)
 static bool has_set_of_two(const struct addresses *addresses, node_id node)
 {
     struct value_voters value;
-    struct record_view view;
 
-    return records_get(addresses->flock->records, node, "voters", &view) == ERR_NONE &&
-           value_voters_decode(view.value, view.value_len, &value) == ERR_NONE && value.count == 2;
+    return flock_read(addresses->flock, node, "voters", &value_voters_codec, &value) &&
+           value.count == 2;
 }
 
 /* Whether an older release has adopted the set on this node, and the joint stage still lasts. */
