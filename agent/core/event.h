@@ -23,6 +23,7 @@
 #include "proto/lease/voters.h"
 #include "proto/record/proxied.h"
 #include "proto/record/value.h"
+#include "proto/record/value_k3s.h"
 #include "proto/record/value_release.h"
 #include "proto/record/value_certificates.h"
 #include "proto/wire/msg.h"

@@ -10,6 +10,7 @@
 
 #include "agent/desired/desired.h"
 #include "proto/base/id.h"
+#include "proto/record/value_k3s.h"
 #include "proto/record/value.h"
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"

@@ -38,11 +38,13 @@ static void on_checked(void *value)
     if (watch->self->node == NULL || watch->self->stopping)
         return;
     if (watch->faults.undervoltage)
-        queue_trouble(watch->queue, "power", "it has had undervoltage since its boot, which can corrupt data");
+        queue_trouble(watch->queue, "power",
+                      "it has had undervoltage since its boot, which can corrupt data");
     if (watch->faults.card_errors)
-        queue_trouble(watch->queue, "card",
-               "its SD card or system disk has had I/O errors since its boot, and may be failing. "
-               "See dmesg, and copy its data off now");
+        queue_trouble(
+            watch->queue, "card",
+            "its SD card or system disk has had I/O errors since its boot, and may be failing. "
+            "See dmesg, and copy its data off now");
 }
 
 void hardware_watch_check(struct hardware_watch *watch, struct worker *worker)

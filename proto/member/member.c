@@ -41,8 +41,7 @@ int membership_create(const struct membership_config *config, mono_t now,
     m->order = calloc(m->config.member_max, sizeof *m->order);
     m->gone_slots = calloc(m->config.member_max, sizeof *m->gone_slots);
     m->doubts = calloc(m->doubt_max, sizeof *m->doubts);
-    if (m->slots == NULL || m->order == NULL || m->gone_slots == NULL ||
-        m->doubts == NULL) {
+    if (m->slots == NULL || m->order == NULL || m->gone_slots == NULL || m->doubts == NULL) {
         membership_destroy(m);
         return ERR_NOMEM;
     }

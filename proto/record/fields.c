@@ -5,6 +5,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/record/record.h"
+#include "proto/wire/codec_io.h"
 
 /* ---- tables ---- */
 

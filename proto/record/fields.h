@@ -1,10 +1,17 @@
-/* One encoder and one decoder for the values of records. A table lists the members of a struct in
- * the order in which they are sent, as one msgpack array. Both directions check the same table, so
- * the encoder refuses what the decoder would. Errors are as in value_codec.h. */
+/* One encoder and one decoder for the values of records. The table TYPE_fields below a struct lists
+ * its members in the order in which they are sent, as one msgpack array. Both directions check the
+ * same table, so the encoder refuses what the decoder would. Errors are as in value_codec.h. */
 #ifndef COVEY_RECORD_FIELDS_H
 #define COVEY_RECORD_FIELDS_H
 
-#include "proto/wire/codec_io.h"
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/base/id.h"
+
+struct pack; /* wire/codec_io.h */
+struct unpack;
 
 enum field_kind {
     FIELD_BOOL,
@@ -80,16 +87,18 @@ struct value_codec { /* the arguments of fields_encode and fields_decode for one
 };
 
 /* Defines TYPE_codec, and the two typed functions that a header declares for struct @type. */
-#define FIELDS_CODEC(type, table, rule, encode, decode)                                            \
+#define FIELDS_CODEC(type, rule, encode, decode)                                                   \
     const struct value_codec type##_codec = {                                                      \
-        {(table), (table) + sizeof(table) / sizeof *(table)}, (rule), sizeof(struct type)};        \
+        {type##_fields, type##_fields + sizeof type##_fields / sizeof(struct field)},              \
+        (rule),                                                                                    \
+        sizeof(struct type)};                                                                      \
     int encode(const struct type *v, uint8_t *out, size_t cap, size_t *len)                        \
     {                                                                                              \
-        return fields_encode(FIELDS(table), rule, v, out, cap, len);                               \
+        return fields_encode(FIELDS(type##_fields), rule, v, out, cap, len);                       \
     }                                                                                              \
     int decode(const uint8_t *data, size_t len, struct type *v)                                    \
     {                                                                                              \
-        return fields_decode(FIELDS(table), rule, data, len, v, sizeof *v);                        \
+        return fields_decode(FIELDS(type##_fields), rule, data, len, v, sizeof *v);                \
     }                                                                                              \
     _Static_assert(sizeof(struct type) <= UINT16_MAX, "offsets have 16 bits")
 

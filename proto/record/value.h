@@ -28,7 +28,7 @@
  *   "load"            how busy the node's machine is (struct value_load)
  *   "trouble/SUBJECT" what is wrong with the node itself, as a full disk (struct value_trouble)
  *   "k3s"             how what the commit asks of k3s is doing, by the node that applies it (struct
- *                     value_k3s)
+ *                     value_k3s; this and the next three are in value_k3s.h)
  *   "k3s/KIND/NAMESPACE/NAME" an object of it that runs something, or is ill (struct value_object)
  *   "lb"              that the author has told all Services of k3s that are to have an address of
  *                     their own, and where k3s runs (struct value_services)
@@ -47,6 +47,7 @@
 #include <stdint.h>
 
 #include "proto/base/id.h"
+#include "proto/record/fields.h"
 #include "proto/wire/msg.h"
 
 #define VALUE_LABELS_MAX 16
@@ -57,6 +58,8 @@
 #define VALUE_VERSION_MAX 24
 #define VALUE_MAC 6
 #define VALUE_CLIENTS_MAX 64
+
+enum value_role { VALUE_ROLE_AGENT = 1, VALUE_ROLE_WITNESS = 2 };
 
 /* An admission: the cluster key's signature on a node's key and name (wire/keys.h makes and checks
  * it). Carried in the head, so that whoever receives the head can admit the node. */
@@ -70,7 +73,15 @@ struct value_head {
     char version[VALUE_VERSION_MAX];  /* agentd's */
 };
 
-enum value_role { VALUE_ROLE_AGENT = 1, VALUE_ROLE_WITNESS = 2 };
+static const struct field value_head_fields[] = {
+    {FIELD(value_head, public_key)},
+    {FIELD(value_head, name), .form = TEXT_NAME},
+    {FIELD(value_head, role), .min = VALUE_ROLE_AGENT, .max = VALUE_ROLE_WITNESS},
+    {FIELD(value_head, serial)},
+    {FIELD(value_head, admission)},
+    {FIELD(value_head, addr)},
+    {FIELD(value_head, version)},
+};
 
 struct value_label {
     char key[VALUE_LABEL_MAX];
@@ -89,6 +100,17 @@ struct value_node {
     struct value_facts facts;
     uint8_t label_count;
     struct value_label labels[VALUE_LABELS_MAX];
+};
+
+static const struct field value_node_fields[] = {
+    {FIELD(value_node, facts.started), .min = INT64_MIN},
+    {FIELD(value_node, facts.cpus)},
+    {FIELD(value_node, facts.memory_mib)},
+    {FIELD(value_node, facts.draining)},
+    {FIELD(value_node, facts.gateway)},
+    {FIELD_ARRAY(value_node, labels, label_count), .kind = FIELD_LIST},
+    {FIELD(value_node, labels[0].key), .form = TEXT_EXACT},
+    {FIELD(value_node, labels[0].value), .form = TEXT_EXACT},
 };
 
 enum value_commit_state {
@@ -120,6 +142,17 @@ struct value_commit {
     char reason[VALUE_REASON_MAX];
 };
 
+static const struct field value_commit_fields[] = {
+    {FIELD(value_commit, commit), .form = TEXT_COMMIT},
+    {FIELD(value_commit, state), .max = VALUE_COMMIT_DIVERGED},
+    {FIELD(value_commit, health), .max = VALUE_HEALTH_HELD},
+    {FIELD(value_commit, bad), .form = TEXT_COMMIT},
+    {FIELD(value_commit, next), .form = TEXT_COMMIT},
+    {FIELD(value_commit, applied), .min = INT64_MIN},
+    {FIELD(value_commit, subject)},
+    {FIELD(value_commit, reason)},
+};
+
 /* States as people see them; agent/core/machine/supervise.h has the finer machine. */
 enum value_instance_state {
     VALUE_WAITING = 1, /* for a dependency, a lease or a free port */
@@ -149,6 +182,19 @@ struct value_instance {
     char reason[VALUE_REASON_MAX];
 };
 
+static const struct field value_instance_fields[] = {
+    {FIELD(value_instance, state), .min = VALUE_WAITING, .max = VALUE_COMPLETED},
+    {FIELD(value_instance, generation)},
+    {FIELD(value_instance, pid)},
+    {FIELD(value_instance, restarts)},
+    {FIELD(value_instance, since), .min = INT64_MIN},
+    {FIELD(value_instance, exit_code), .min = INT32_MIN},
+    {FIELD_ARRAY(value_instance, ports, port_count), .kind = FIELD_LIST},
+    {FIELD(value_instance, ports[0].name), .form = TEXT_EXACT},
+    {FIELD(value_instance, ports[0].port)},
+    {FIELD(value_instance, reason)},
+};
+
 struct value_vip {
     bool holding;
     uint64_t epoch;
@@ -157,6 +203,18 @@ struct value_vip {
     node_id before; /* who held it before this change, as far as is known; NODE_NONE: nobody */
     bool foreign;   /* a host that is no member answers for it: nobody claims it */
     uint8_t foreign_mac[VALUE_MAC]; /* zero unless foreign */
+};
+
+static const struct field value_vip_fields[] = {
+    {FIELD(value_vip, holding)},
+    {FIELD(value_vip, epoch)},
+    {FIELD(value_vip, since), .min = INT64_MIN},
+    {FIELD(value_vip, reason)},
+    {FIELD(value_vip, before.v)},
+    /* A list of one MAC address or none. */
+    {FIELD_AT(value_vip, foreign_mac), .kind = FIELD_PACKED, .max = 1,
+     .count_offset = offsetof(struct value_vip, foreign)},
+    {FIELD(value_vip, foreign_mac)},
 };
 
 struct value_client {
@@ -171,14 +229,30 @@ struct value_clients {
     struct value_client clients[VALUE_CLIENTS_MAX];
 };
 
+static const struct field value_clients_fields[] = {
+    {FIELD_ARRAY(value_clients, clients, count), .kind = FIELD_PACKED},
+    {FIELD(value_clients, clients[0].ip)},
+    {FIELD(value_clients, clients[0].mac)},
+};
+
 struct value_voters {
     uint32_t number;
     uint8_t count;
     node_id voters[MSG_VOTERS_MAX];
 };
 
+static const struct field value_voters_fields[] = {
+    {FIELD(value_voters, number)},
+    {FIELD_ARRAY(value_voters, voters, count), .kind = FIELD_LIST},
+    {FIELD(value_voters, voters[0].v), .min = 1},
+};
+
 struct value_adopted {
     uint32_t number;
+};
+
+static const struct field value_adopted_fields[] = {
+    {FIELD(value_adopted, number)},
 };
 
 struct value_stage {
@@ -186,17 +260,35 @@ struct value_stage {
     bool joint;      /* false: the joint stage is over, or the set needs none */
 };
 
+static const struct field value_stage_fields[] = {
+    {FIELD(value_stage, number)},
+    {FIELD(value_stage, joint)},
+};
+
 struct value_register {
     bool kept;
+};
+
+static const struct field value_register_fields[] = {
+    {FIELD(value_register, kept)},
 };
 
 struct value_door {
     bool open;
 };
 
+static const struct field value_door_fields[] = {
+    {FIELD(value_door, open)},
+};
+
 struct value_keys {
     uint32_t epoch;
     bool holder; /* of the cluster key */
+};
+
+static const struct field value_keys_fields[] = {
+    {FIELD(value_keys, epoch)},
+    {FIELD(value_keys, holder)},
 };
 
 /* Every node publishes the newest that it knows of an app. */
@@ -209,6 +301,15 @@ struct value_suspend {
     char reason[VALUE_REASON_MAX];
 };
 
+static const struct field value_suspend_fields[] = {
+    {FIELD(value_suspend, on)},
+    {FIELD(value_suspend, stamp)},
+    {FIELD(value_suspend, until)},
+    {FIELD(value_suspend, commit), .form = TEXT_COMMIT},
+    {FIELD(value_suspend, by), .form = TEXT_NAME},
+    {FIELD(value_suspend, reason)},
+};
+
 /* Every node publishes what it knows of each name, of those that left the desired state too: a name
  * that comes back gets its address again. */
 struct value_pool {
@@ -217,15 +318,32 @@ struct value_pool {
     int64_t stamp;   /* Unix seconds; of two with one number the earlier counts */
 };
 
+static const struct field value_pool_fields[] = {
+    {FIELD(value_pool, ip)},
+    {FIELD(value_pool, number), .min = 1, .max = INT64_MAX},
+    {FIELD(value_pool, stamp)},
+};
+
 struct value_drift {
     int64_t since;               /* Unix seconds */
     char app[NODE_NAME_MAX + 1]; /* whose drift mode says that it is left; "": of none */
     char what[VALUE_REASON_MAX];
 };
 
+static const struct field value_drift_fields[] = {
+    {FIELD(value_drift, since)},
+    {FIELD(value_drift, app)},
+    {FIELD(value_drift, what), .min = 1},
+};
+
 struct value_trouble {
     int64_t since; /* Unix seconds */
     char what[VALUE_REASON_MAX];
+};
+
+static const struct field value_trouble_fields[] = {
+    {FIELD(value_trouble, since)},
+    {FIELD(value_trouble, what), .min = 1},
 };
 
 #define VALUE_LOAD_NONE 255
@@ -238,65 +356,11 @@ struct value_load {
     uint8_t temperature; /* degrees Celsius, of the processor */
 };
 
-enum value_k3s_state {
-    VALUE_K3S_AWAY = 1, /* it is not reached: why */
-    VALUE_K3S_STARTING = 2,
-    VALUE_K3S_READY = 3, /* all that the commit changed is */
-    VALUE_K3S_FAILED = 4,
-};
-
-struct value_k3s {
-    char commit[COMMIT_TEXT];
-    uint8_t state;           /* enum value_k3s_state */
-    uint32_t ready, objects; /* so many of all */
-    char why[VALUE_REASON_MAX];
-};
-
-struct value_object {
-    uint8_t state;          /* enum value_instance_state */
-    uint32_t ready, wanted; /* pods; of what has none: itself */
-    int64_t since;          /* Unix seconds: since when in this state */
-    char app[NODE_NAME_MAX + 1];
-    char why[VALUE_REASON_MAX];
-};
-
-#define VALUE_SERVICE_PORTS_MAX 16
-#define VALUE_PODS_MAX 48 /* of all ports together: a record is short */
-#define VALUE_POD_NODES_MAX 16
-#define VALUE_POD_STRANGE 255 /* on no member of the flock */
-
-struct value_service_port { /* a port of a Service */
-    bool udp;
-    uint16_t port;
-};
-
-struct value_pod { /* one that is ready, behind one port */
-    uint8_t ip[4];
-    uint16_t port;
-    uint8_t port_index; /* into ports */
-    uint8_t node;       /* index into nodes, or VALUE_POD_STRANGE */
-};
-
-/* A Service of type LoadBalancer. */
-struct value_service {
-    uint8_t wanted[4]; /* the address that it asks for; 0.0.0.0: any */
-    bool outside;      /* that is not in the network of the flock: it gets none */
-    bool local;        /* externalTrafficPolicy: Local */
-    uint8_t port_count;
-    struct value_service_port ports[VALUE_SERVICE_PORTS_MAX];
-    uint8_t node_count;
-    node_id nodes[VALUE_POD_NODES_MAX]; /* that have pods of it */
-    uint8_t pod_count;
-    struct value_pod pods[VALUE_PODS_MAX];
-};
-
-#define VALUE_K3S_NODES_MAX 64
-
-struct value_services {
-    int64_t since;    /* Unix seconds: of two that are gone the later one knows better */
-    uint8_t services; /* so many records: as long as there are others, not all have come */
-    uint8_t count;    /* 0: it does not know */
-    node_id nodes[VALUE_K3S_NODES_MAX];
+static const struct field value_load_fields[] = {
+    {FIELD(value_load, cpu_pct)},
+    {FIELD(value_load, memory_pct)},
+    {FIELD(value_load, disk_pct)},
+    {FIELD(value_load, temperature)},
 };
 
 #define VALUE_PATHS_MAX 32
@@ -321,6 +385,14 @@ struct value_paths {
     struct value_path paths[VALUE_PATHS_MAX]; /* ascending by node */
 };
 
+static const struct field value_paths_fields[] = {
+    {FIELD_ARRAY(value_paths, paths, count), .kind = FIELD_LIST, .bare = true},
+    {FIELD(value_paths, paths[0].from.v), .min = 1},
+    {FIELD(value_paths, paths[0].hears)},
+    {FIELD(value_paths, paths[0].rtt_ms)},
+    {FIELD(value_paths, paths[0].loss_pct), .max = 100},
+};
+
 #define VALUE_TURN_REPLICAS_MAX 8
 #define VALUE_TURN_SEEN_MAX 16
 
@@ -338,6 +410,16 @@ struct value_turn {
     uint16_t replicas[VALUE_TURN_REPLICAS_MAX]; /* ascending */
     uint8_t seen_count;
     struct value_seen seen[VALUE_TURN_SEEN_MAX]; /* wishes of others it knows; ascending by node */
+};
+
+static const struct field value_turn_fields[] = {
+    {FIELD(value_turn, number)},
+    {FIELD(value_turn, inside)},
+    {FIELD_ARRAY(value_turn, replicas, count), .kind = FIELD_LIST},
+    {FIELD(value_turn, replicas[0])},
+    {FIELD_ARRAY(value_turn, seen, seen_count), .kind = FIELD_LIST},
+    {FIELD(value_turn, seen[0].node.v), .min = 1},
+    {FIELD(value_turn, seen[0].number), .min = 1},
 };
 
 #define VALUE_RUNS_MAX 20
@@ -375,6 +457,22 @@ struct value_cron {
     struct value_claim accepted;
     uint8_t count;
     struct value_run runs[VALUE_RUNS_MAX]; /* newest first */
+};
+
+static const struct field value_cron_fields[] = {
+    {FIELD(value_cron, accepted.tick)},
+    {FIELD(value_cron, accepted.node.v)},
+    {FIELD(value_cron, accepted.number)},
+    {FIELD(value_cron, accepted.attempt)},
+    {FIELD_ARRAY(value_cron, runs, count), .kind = FIELD_LIST},
+    {FIELD(value_cron, runs[0].tick), .min = 1},
+    {FIELD(value_cron, runs[0].number), .min = 1},
+    {FIELD(value_cron, runs[0].state), .min = VALUE_RUN_CLAIMED, .max = VALUE_RUN_UNKNOWN},
+    {FIELD(value_cron, runs[0].attempt), .min = 1},
+    {FIELD(value_cron, runs[0].exit_code), .min = -1, .max = 255},
+    {FIELD(value_cron, runs[0].started)},
+    {FIELD(value_cron, runs[0].ended)},
+    {FIELD(value_cron, runs[0].process), .max = VALUE_RUN_PROCESSES_MAX - 1, .optional = true},
 };
 
 #endif

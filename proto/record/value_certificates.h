@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/record/fields.h"
+
 /* These numbers are sent. */
 enum value_clock {
     VALUE_CLOCK_WRONG,        /* it is in the past, or its time service has not set it yet */
@@ -22,6 +24,16 @@ struct value_certificates {
     bool opens;      /* it can open the DNS provider's secret, if there is one */
     bool answers;    /* its reverse proxy answers HTTP-01 challenges, if there are any */
     bool ordering;   /* it is running the ACME client */
+};
+
+static const struct field value_certificates_fields[] = {
+    {FIELD(value_certificates, held)},
+    {FIELD(value_certificates, wanted)},
+    {FIELD(value_certificates, hour)},
+    {FIELD(value_certificates, clock), .max = VALUE_CLOCK_SYNCHRONIZED},
+    {FIELD(value_certificates, opens)},
+    {FIELD(value_certificates, answers)},
+    {FIELD(value_certificates, ordering)},
 };
 
 int value_certificates_encode(const struct value_certificates *v, uint8_t *out, size_t cap,

@@ -1,5 +1,5 @@
 /* The values of records to and from bytes: msgpack arrays, one form per value, as in wire/codec.h.
- * The tables in value_codec.c list the fields of each.
+ * The table below each struct lists its fields.
  *
  * Strict: a value with a field more or fewer is not taken. Extension is by new keys, which older
  * agents keep and pass on without reading them.
@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "proto/record/value.h"
+#include "proto/record/value_k3s.h"
 #include "proto/wire/keys.h"
 
 /* For code that handles any value: value_NAME_codec belongs to struct value_NAME (fields.h). */

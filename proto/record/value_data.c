@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/record/fields.h"
+#include "proto/wire/codec_io.h"
 
 #define REPLICA_DIGITS_MAX 3
 
@@ -34,18 +34,6 @@ bool data_instance_valid(const char *instance)
     return data_instance_parse(instance, workload, &replica);
 }
 
-static const struct field claim_fields[] = {
-    {FIELD(data_claim, instance), .form = TEXT_EXACT},
-    {FIELD(data_claim, node.v), .min = 1},
-    {FIELD(data_claim, node_name), .form = TEXT_NAME},
-    {FIELD(data_claim, folder), .min = 1},
-    {FIELD(data_claim, epoch)},
-    {FIELD(data_claim, state), .max = DATA_KEPT},
-    {FIELD(data_claim, since)},
-    {FIELD(data_claim, app)},
-    {FIELD(data_claim, command)},
-};
-
 int value_claims_encode(const struct data_claim *claims, size_t count, uint8_t *out, size_t cap,
                         size_t *len, size_t *taken)
 {
@@ -56,7 +44,7 @@ int value_claims_encode(const struct data_claim *claims, size_t count, uint8_t *
         pack_begin(&p, out, cap);
         pack_array(&p, *taken);
         for (size_t i = 0; i < *taken; i++)
-            if (!fields_pack(&p, FIELDS(claim_fields), &claims[i]) ||
+            if (!fields_pack(&p, FIELDS(data_claim_fields), &claims[i]) ||
                 !data_instance_valid(claims[i].instance))
                 return ERR_INVALID;
         if (!p.full)
@@ -73,27 +61,12 @@ int value_claims_decode(const uint8_t *data, size_t len, struct data_claim claim
     unpack_begin(&u, data, len);
     *count = unpack_array(&u, VALUE_CLAIMS_MAX);
     for (size_t i = 0; i < *count; i++) {
-        fields_unpack(&u, FIELDS(claim_fields), &claims[i], sizeof claims[i]);
+        fields_unpack(&u, FIELDS(data_claim_fields), &claims[i], sizeof claims[i]);
         if (!data_instance_valid(claims[i].instance))
             return ERR_INVALID;
     }
     return unpack_end(&u) == WIRE_OK && *count > 0 ? ERR_NONE : ERR_INVALID;
 }
 
-static const struct field data_fields[] = {
-    {FIELD(value_data, known)},
-    {FIELD(value_data, stored)},
-    {FIELD(value_data, members)},
-    {FIELD(value_data, synced)},
-    {FIELD_ARRAY(value_data, flags, count), .kind = FIELD_LIST},
-    {FIELD(value_data, flags[0].instance)},
-    {FIELD(value_data, flags[0].flag), .min = DATA_FLAG_UNUSED, .max = DATA_FLAG_HELD},
-};
-FIELDS_CODEC(value_data, data_fields, NULL, value_data_encode, value_data_decode);
-
-static const struct field copies_fields[] = {
-    {FIELD_ARRAY(value_copies, copies, count), .kind = FIELD_LIST, .bare = true},
-    {FIELD(value_copies, copies[0].folder)},
-    {FIELD(value_copies, copies[0].time), .max = UINT32_MAX},
-};
-FIELDS_CODEC(value_copies, copies_fields, NULL, value_copies_encode, value_copies_decode);
+FIELDS_CODEC(value_data, NULL, value_data_encode, value_data_decode);
+FIELDS_CODEC(value_copies, NULL, value_copies_encode, value_copies_decode);

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "proto/base/id.h"
+#include "proto/record/fields.h"
 
 #define DATA_INSTANCE_MAX (NODE_NAME_MAX + 5) /* bytes of "WORKLOAD.255" with its zero */
 #define DATA_FOLDER_TEXT NODE_ID_TEXT
@@ -38,6 +39,18 @@ struct data_claim {
     uint8_t state;         /* enum data_claim_state */
 };
 
+static const struct field data_claim_fields[] = {
+    {FIELD(data_claim, instance), .form = TEXT_EXACT},
+    {FIELD(data_claim, node.v), .min = 1},
+    {FIELD(data_claim, node_name), .form = TEXT_NAME},
+    {FIELD(data_claim, folder), .min = 1},
+    {FIELD(data_claim, epoch)},
+    {FIELD(data_claim, state), .max = DATA_KEPT},
+    {FIELD(data_claim, since)},
+    {FIELD(data_claim, app)},
+    {FIELD(data_claim, command)},
+};
+
 /* What a node reports about its own folder of a claimed instance. */
 enum data_flag {
     DATA_FLAG_NONE,
@@ -59,6 +72,16 @@ struct value_data {
     } flags[VALUE_DATA_FLAGS_MAX];
 };
 
+static const struct field value_data_fields[] = {
+    {FIELD(value_data, known)},
+    {FIELD(value_data, stored)},
+    {FIELD(value_data, members)},
+    {FIELD(value_data, synced)},
+    {FIELD_ARRAY(value_data, flags, count), .kind = FIELD_LIST},
+    {FIELD(value_data, flags[0].instance)},
+    {FIELD(value_data, flags[0].flag), .min = DATA_FLAG_UNUSED, .max = DATA_FLAG_HELD},
+};
+
 /* The newest undamaged copy of each folder that the author has. */
 struct value_copies {
     uint8_t count;
@@ -66,6 +89,12 @@ struct value_copies {
         uint64_t folder;
         int64_t time; /* Unix seconds */
     } copies[VALUE_COPIES_MAX];
+};
+
+static const struct field value_copies_fields[] = {
+    {FIELD_ARRAY(value_copies, copies, count), .kind = FIELD_LIST, .bare = true},
+    {FIELD(value_copies, copies[0].folder)},
+    {FIELD(value_copies, copies[0].time), .max = UINT32_MAX},
 };
 
 /* Splits "WORKLOAD.N". False: @instance has another form, and must not be used in a path. */

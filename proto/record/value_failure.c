@@ -2,19 +2,7 @@
 
 #include <string.h>
 
-#include "proto/record/fields.h"
-
-static const struct field failure_fields[] = {
-    {FIELD(value_failure, number), .min = 1, .max = INT64_MAX - 1},
-    {FIELD(value_failure, since)},
-    {FIELD(value_failure, until)},
-    {FIELD(value_failure, waited)},
-    {FIELD(value_failure, commit), .form = TEXT_COMMIT, .min = 1},
-    {FIELD(value_failure, node)},
-    {FIELD(value_failure, log)},
-    {FIELD(value_failure, cause), .min = 1},
-};
-FIELDS_CODEC(value_failure, failure_fields, NULL, value_failure_encode, value_failure_decode);
+FIELDS_CODEC(value_failure, NULL, value_failure_encode, value_failure_decode);
 
 bool value_failure_outranks(const struct value_failure *a, const struct value_failure *b)
 {

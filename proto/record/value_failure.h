@@ -15,6 +15,17 @@ struct value_failure {
     char cause[VALUE_REASON_MAX];
 };
 
+static const struct field value_failure_fields[] = {
+    {FIELD(value_failure, number), .min = 1, .max = INT64_MAX - 1},
+    {FIELD(value_failure, since)},
+    {FIELD(value_failure, until)},
+    {FIELD(value_failure, waited)},
+    {FIELD(value_failure, commit), .form = TEXT_COMMIT, .min = 1},
+    {FIELD(value_failure, node)},
+    {FIELD(value_failure, log)},
+    {FIELD(value_failure, cause), .min = 1},
+};
+
 /* Errors: ERR_INVALID, and ERR_LIMIT if @cap is too small. */
 int value_failure_encode(const struct value_failure *v, uint8_t *out, size_t cap, size_t *len);
 int value_failure_decode(const uint8_t *data, size_t len, struct value_failure *v);

@@ -34,6 +34,17 @@ struct value_pair {
     char detail[VALUE_REASON_MAX]; /* a hook's last line: progress, or why it failed */
 };
 
+static const struct field value_pair_fields[] = {
+    {FIELD(value_pair, origin)},
+    {FIELD(value_pair, term)},
+    {FIELD(value_pair, role), .max = PAIR_ROLE_SOLE},
+    {FIELD(value_pair, state), .max = PAIR_STATES - 1},
+    {FIELD(value_pair, serves)},
+    {FIELD(value_pair, filled)},
+    {FIELD(value_pair, partner.v)},
+    {FIELD(value_pair, detail)},
+};
+
 int value_pair_encode(const struct value_pair *v, uint8_t *out, size_t cap, size_t *len);
 int value_pair_decode(const uint8_t *data, size_t len, struct value_pair *v);
 

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/record/fields.h"
+
 #define VALUE_RELEASE_DONE_MAX 32 /* versions of one workload whose step is remembered */
 
 enum value_release_role {
@@ -19,6 +21,13 @@ struct value_release {
     uint64_t version; /* that the author needs next, and has the builds for */
     uint8_t count;
     uint64_t done[VALUE_RELEASE_DONE_MAX]; /* versions whose step has succeeded, newest first */
+};
+
+static const struct field value_release_fields[] = {
+    {FIELD(value_release, role), .max = VALUE_RELEASE_RUNS},
+    {FIELD(value_release, version)},
+    {FIELD_ARRAY(value_release, done, count), .kind = FIELD_PACKED},
+    {FIELD(value_release, done[0])},
 };
 
 /* Errors: ERR_INVALID, and ERR_LIMIT if @cap is too small. */

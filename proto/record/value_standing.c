@@ -2,34 +2,7 @@
 
 #include <string.h>
 
-#include "proto/record/fields.h"
-
-_Static_assert(VALUE_FAILED_MAX == 4, "the table lists each entry of .failed");
-
-static const struct field standing_fields[] = {
-    {FIELD(value_standing, number), .min = 1, .max = INT64_MAX - 1},
-    {FIELD(value_standing, failed[0].culprit)},
-    {FIELD(value_standing, failed[0].inputs)},
-    {FIELD(value_standing, failed[0].place)},
-    {FIELD(value_standing, failed[1].culprit)},
-    {FIELD(value_standing, failed[1].inputs)},
-    {FIELD(value_standing, failed[1].place)},
-    {FIELD(value_standing, failed[2].culprit)},
-    {FIELD(value_standing, failed[2].inputs)},
-    {FIELD(value_standing, failed[2].place)},
-    {FIELD(value_standing, failed[3].culprit)},
-    {FIELD(value_standing, failed[3].inputs)},
-    {FIELD(value_standing, failed[3].place)},
-    {FIELD(value_standing, failed_at)},
-    {FIELD(value_standing, ended_at)},
-    {FIELD(value_standing, cause)},
-    {FIELD(value_standing, untried)},
-    {FIELD(value_standing, held_at), .form = TEXT_COMMIT},
-    {FIELD(value_standing, held_place)},
-    {FIELD(value_standing, former_at), .form = TEXT_COMMIT},
-    {FIELD(value_standing, former_until)},
-};
-FIELDS_CODEC(value_standing, standing_fields, NULL, value_standing_encode, value_standing_decode);
+FIELDS_CODEC(value_standing, NULL, value_standing_encode, value_standing_decode);
 
 /* Of two changes that were made at once, the one that knows of more trouble counts. */
 static unsigned weigh(const struct value_standing *v)

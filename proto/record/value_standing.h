@@ -27,6 +27,31 @@ struct value_standing {
     int64_t former_until;        /* .ended_at of that hold; 0: there was none */
 };
 
+static const struct field value_standing_fields[] = {
+    {FIELD(value_standing, number), .min = 1, .max = INT64_MAX - 1},
+    {FIELD(value_standing, failed[0].culprit)},
+    {FIELD(value_standing, failed[0].inputs)},
+    {FIELD(value_standing, failed[0].place)},
+    {FIELD(value_standing, failed[1].culprit)},
+    {FIELD(value_standing, failed[1].inputs)},
+    {FIELD(value_standing, failed[1].place)},
+    {FIELD(value_standing, failed[2].culprit)},
+    {FIELD(value_standing, failed[2].inputs)},
+    {FIELD(value_standing, failed[2].place)},
+    {FIELD(value_standing, failed[3].culprit)},
+    {FIELD(value_standing, failed[3].inputs)},
+    {FIELD(value_standing, failed[3].place)},
+    {FIELD(value_standing, failed_at)},
+    {FIELD(value_standing, ended_at)},
+    {FIELD(value_standing, cause)},
+    {FIELD(value_standing, untried)},
+    {FIELD(value_standing, held_at), .form = TEXT_COMMIT},
+    {FIELD(value_standing, held_place)},
+    {FIELD(value_standing, former_at), .form = TEXT_COMMIT},
+    {FIELD(value_standing, former_until)},
+};
+_Static_assert(VALUE_FAILED_MAX == 4, "the table lists each entry of .failed");
+
 /* Errors: ERR_INVALID, and ERR_LIMIT if @cap is too small. */
 int value_standing_encode(const struct value_standing *v, uint8_t *out, size_t cap, size_t *len);
 int value_standing_decode(const uint8_t *data, size_t len, struct value_standing *v);

@@ -19,6 +19,12 @@ struct value_holdup { /* why its author does not run a commit */
     char progress[VALUE_REASON_MAX]; /* for people; "" for a refusal or a canary */
 };
 
+static const struct field value_holdup_fields[] = {
+    {FIELD(value_holdup, why), .min = VALUE_HOLDUP_REFUSED, .max = VALUE_HOLDUP_CANARY_AWAY},
+    {FIELD(value_holdup, commit), .form = TEXT_COMMIT},
+    {FIELD(value_holdup, progress)},
+};
+
 enum value_culprit_stage {
     VALUE_CULPRIT_HEALTH, /* any fault but the following */
     VALUE_CULPRIT_FIT,    /* it fits no node */
@@ -32,6 +38,12 @@ struct value_culprit { /* of the latest failure that its author has found */
     uint8_t stage;                    /* enum value_culprit_stage */
     bool applied;                     /* the author had applied the commit */
     char before[COMMIT_TEXT];         /* the previous failure, if of the same workload; or "" */
+};
+
+static const struct field value_culprit_fields[] = {
+    {FIELD(value_culprit, commit), .form = TEXT_COMMIT, .min = 1}, {FIELD(value_culprit, workload)},
+    {FIELD(value_culprit, stage), .max = VALUE_CULPRIT_START},     {FIELD(value_culprit, applied)},
+    {FIELD(value_culprit, before), .form = TEXT_COMMIT},
 };
 
 /* Errors: ERR_INVALID, and ERR_LIMIT if @cap is too small. */

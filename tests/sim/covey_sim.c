@@ -191,12 +191,15 @@ static bool find_scenario(const char *name, struct request *request)
 /* Negative and zero values of @request mean "as the scenario has it". */
 static bool parse(int argc, char **argv, struct request *request)
 {
-    static const struct option options[] = {
-        {"scenario", required_argument, NULL, 's'}, {"nodes", required_argument, NULL, 'n'},
-        {"loss", required_argument, NULL, 'l'},     {"hours", required_argument, NULL, 'h'},
-        {"seed", required_argument, NULL, 'e'},     {"seeds", required_argument, NULL, 'a'},
-        {"json", no_argument, NULL, 'j'},           {"trace", no_argument, NULL, 't'},
-        {NULL, 0, NULL, 0}};
+    static const struct option options[] = {{"scenario", required_argument, NULL, 's'},
+                                            {"nodes", required_argument, NULL, 'n'},
+                                            {"loss", required_argument, NULL, 'l'},
+                                            {"hours", required_argument, NULL, 'h'},
+                                            {"seed", required_argument, NULL, 'e'},
+                                            {"seeds", required_argument, NULL, 'a'},
+                                            {"json", no_argument, NULL, 'j'},
+                                            {"trace", no_argument, NULL, 't'},
+                                            {NULL, 0, NULL, 0}};
     bool good = true;
     int option;
 

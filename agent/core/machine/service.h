@@ -6,6 +6,7 @@
 #include "agent/core/machine/pool.h"
 #include "agent/core/machine/replica.h"
 #include "proto/record/value.h"
+#include "proto/record/value_k3s.h"
 
 #define SERVICES_MAX DESIRED_SERVICES_MAX
 
