@@ -304,7 +304,7 @@ static void on_connect(uv_connect_t *connect, int status)
         link_end(c, ERR_IO, "the connection could not be used");
 }
 
-/* A start that failed is reported from the loop, not from within uv_link_ask. */
+/* A start that failed is reported from the loop, not from within uv_link_connect. */
 static void on_failed(uv_timer_t *timer)
 {
     link_end(timer->data, ERR_UNREACHABLE, "no connection could be made");

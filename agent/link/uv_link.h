@@ -58,22 +58,17 @@ int uv_link_listen(struct uv_link *link, int fd, struct err *err);
 void uv_link_set_epoch(struct uv_link *link, uint32_t epoch);
 
 /* @code ERR_NONE: @data (malloc, owned by the link from then on) is the answer; else @reason is
- * sent to the peer, whose uv_link_ask ends with that code. The peer may be gone: then nothing
+ * sent to the peer, whose uv_link_connect ends with that code. The peer may be gone: then nothing
  * happens. */
 void uv_link_answer(struct link_request *ticket, int code, uint8_t *data, size_t size,
                     const char *reason);
 
 /* Asks @peer at @at. @done is called exactly once, also at uv_link_close (at once if there are too
- * many connections, the request is too long, or the link is being closed); @data is its. */
-void uv_link_ask(struct uv_link *link, node_id peer, const struct addr *at, const void *request,
-                 size_t len,
-                 void (*done)(void *context, int code, uint8_t *data, size_t size,
-                              const char *reason),
-                 void *context);
-
-/* As uv_link_ask, for a request that the peer answers with uv_link_detach. Before @done is called
- * with ERR_NONE, *@fd is set to the connection, which is the caller's from then on. The caller must
- * be the first to write to it. */
+ * many connections, the request is too long, or the link is being closed); @data is its.
+ *
+ * @fd is NULL unless the peer answers with uv_link_detach. Then, before @done is called with
+ * ERR_NONE, *@fd is set to the connection, which is the caller's from then on. The caller must be
+ * the first to write to it. */
 void uv_link_connect(struct uv_link *link, node_id peer, const struct addr *at, const void *request,
                      size_t len, int *fd,
                      void (*done)(void *context, int code, uint8_t *data, size_t size,

@@ -188,12 +188,3 @@ void uv_link_connect(struct uv_link *link, node_id peer, const struct addr *at, 
     c->done = done;
     c->context = context;
 }
-
-void uv_link_ask(struct uv_link *link, node_id peer, const struct addr *at, const void *request,
-                 size_t len,
-                 void (*done)(void *context, int code, uint8_t *data, size_t size,
-                              const char *reason),
-                 void *context)
-{
-    uv_link_connect(link, peer, at, request, len, NULL, done, context);
-}

@@ -194,7 +194,7 @@ void link_ask(struct world *w, size_t len)
 
     for (size_t i = 0; i < len; i++)
         request[i] = link_pattern(i);
-    uv_link_ask(w->a.link, w->b.identity.id, &w->b.at, request, len, link_note_done, w);
+    uv_link_connect(w->a.link, w->b.identity.id, &w->b.at, request, len, NULL, link_note_done, w);
 }
 
 void link_ask_and_wait(struct world *w, size_t len)

@@ -129,7 +129,7 @@ static void an_ended_request_makes_room_for_the_next(void **state)
 
     link_stop(w, &w->b);
     for (int i = 0; i < LINK_CONNECTIONS_MAX; i++)
-        uv_link_ask(w->a.link, w->b.identity.id, &w->b.at, "", 0, ask_next, w);
+        uv_link_connect(w->a.link, w->b.identity.id, &w->b.at, "", 0, NULL, ask_next, w);
     link_run_until(w, &w->done, LINK_CONNECTIONS_MAX);
     assert_int_equal(w->code, ERR_UNREACHABLE);
 }
@@ -173,7 +173,7 @@ static void another_node_in_its_place_is_refused(void **state)
 
     /* A expects another identity than the one that answers. */
     keys_generate(&other.identity);
-    uv_link_ask(w->a.link, other.identity.id, &w->b.at, "x", 1, link_note_done, w);
+    uv_link_connect(w->a.link, other.identity.id, &w->b.at, "x", 1, NULL, link_note_done, w);
     link_run_until(w, &w->done, 1);
     assert_int_equal(w->code, ERR_AUTH);
     assert_int_equal(w->b.served, 0);
@@ -261,7 +261,7 @@ static void a_host_that_takes_and_says_nothing_is_given_up(void **state)
     assert_int_equal(listen(fd, 1), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&bound, &len), 0);
     at.port = ntohs(bound.sin_port);
-    uv_link_ask(w->a.link, w->b.identity.id, &at, "x", 1, link_note_done, w);
+    uv_link_connect(w->a.link, w->b.identity.id, &at, "x", 1, NULL, link_note_done, w);
     link_run_until(w, &w->done, 1);
     assert_int_equal(w->code, ERR_TIMEOUT);
     close(fd);
@@ -279,7 +279,7 @@ static void strangers_do_not_take_every_place(void **state)
     /* B can still ask, and A, too, once a place is free. */
     w->a.answer_size = 5;
     before = w->done;
-    uv_link_ask(w->b.link, w->a.identity.id, &w->a.at, "", 0, link_note_done, w);
+    uv_link_connect(w->b.link, w->a.identity.id, &w->a.at, "", 0, NULL, link_note_done, w);
     link_run_until(w, &w->done, before + 1);
     assert_int_equal(w->code, ERR_NONE);
     link_ask_and_wait(w, 10);
@@ -344,7 +344,7 @@ static void ask_again(void *context, int code, uint8_t *data, size_t size, const
 
     link_note_done(context, code, data, size, reason);
     if (w->done == 1)
-        uv_link_ask(w->a.link, w->b.identity.id, &w->b.at, "x", 1, ask_again, w);
+        uv_link_connect(w->a.link, w->b.identity.id, &w->b.at, "x", 1, NULL, ask_again, w);
 }
 
 static void nothing_is_asked_of_a_link_that_ends(void **state)
@@ -353,7 +353,7 @@ static void nothing_is_asked_of_a_link_that_ends(void **state)
     struct uv_link *link = w->a.link;
 
     w->b.hold = true;
-    uv_link_ask(link, w->b.identity.id, &w->b.at, "", 0, ask_again, w);
+    uv_link_connect(link, w->b.identity.id, &w->b.at, "", 0, NULL, ask_again, w);
     link_run_until(w, &w->b.served, 1);
     uv_link_close(link, link_note_closed, w);
     link_run_until(w, &w->closed, 1);
