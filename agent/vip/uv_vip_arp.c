@@ -121,7 +121,7 @@ bool vip_is_member(const struct uv_vip *vip, struct ipv4 ip)
 static void say(struct uv_vip *vip, const struct arp_frame *frame)
 {
     if (vip->arp != NULL)
-        os_arp_send(vip->arp->arp, frame, NULL);
+        os_arp_send(vip->arp->source.arp, frame, NULL);
 }
 
 /* With a cable in the same network the kernel has answered by it too, and the others would believe
@@ -374,7 +374,7 @@ static void readable(uv_poll_t *poll, int status, int events)
 
     (void)events;
     for (int round = 0; round < ROUNDS_MAX; round++) {
-        size_t count = os_arp_receive(socket->arp, frames, FRAMES_MAX);
+        size_t count = os_arp_receive(socket->source.arp, frames, FRAMES_MAX);
         for (size_t i = 0; i < count && vip->arp == socket; i++)
             take_frame(vip, &frames[i]);
         if (count < FRAMES_MAX)

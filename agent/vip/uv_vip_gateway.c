@@ -44,7 +44,7 @@ static bool write_entry(struct uv_vip *vip, struct ipv4 ip, struct mac mac)
 
     arp_notify_request(&frame, vip->link.mac, ip, vip->gateway.mac, vip->gateway.ip);
     frame.sender_mac = mac;
-    return vip->arp != NULL && os_arp_send(vip->arp->arp, &frame, NULL) == ERR_NONE;
+    return vip->arp != NULL && os_arp_send(vip->arp->source.arp, &frame, NULL) == ERR_NONE;
 }
 
 static void readable(uv_poll_t *poll, int status, int events);
@@ -75,7 +75,7 @@ static void ask_echo(struct uv_vip *vip, struct ipv4 ip, struct echo_data *data)
 
     data->nonce = vip->echo_nonce;
     memcpy(frame.data, data, sizeof frame.data);
-    os_echo_send(vip->echo->echo, &frame, NULL);
+    os_echo_send(vip->echo->source.echo, &frame, NULL);
 }
 
 void vip_note_write(struct vip_address *a)
@@ -196,7 +196,7 @@ static void readable(uv_poll_t *poll, int status, int events)
 
     (void)events;
     for (int round = 0; round < ROUNDS_MAX; round++) {
-        size_t count = os_echo_receive(socket->echo, frames, REPLIES_MAX);
+        size_t count = os_echo_receive(socket->source.echo, frames, REPLIES_MAX);
         for (size_t i = 0; i < count && vip->echo == socket; i++)
             take_reply(vip, &frames[i]);
         if (count < REPLIES_MAX)

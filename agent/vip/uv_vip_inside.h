@@ -77,9 +77,7 @@ struct vip_source { /* one of them */
 struct vip_socket {
     uv_poll_t poll;
     struct uv_vip *vip;
-    struct os_packet *arp; /* one of these three, the others are NULL */
-    struct os_packet *echo;
-    struct os_watch *watch;
+    struct vip_source source;
 };
 
 struct uv_vip {

@@ -47,7 +47,7 @@ static void close_source(const struct vip_source *source)
 
 static void free_socket(struct vip_socket *s)
 {
-    close_source(&(struct vip_source){s->arp, s->echo, s->watch});
+    close_source(&s->source);
     free(s);
 }
 
@@ -78,9 +78,7 @@ int vip_socket_open(struct uv_vip *vip, const struct vip_source *source, uv_poll
         return err_set(err, ERR_NOMEM, "watch the network");
     }
     s->vip = vip;
-    s->arp = source->arp;
-    s->echo = source->echo;
-    s->watch = source->watch;
+    s->source = *source;
     s->poll.data = s;
     rc = uv_poll_init(vip->loop, &s->poll, file_of(source));
     if (rc != 0) {
@@ -108,9 +106,9 @@ size_t uv_vip_raw_sockets(const struct uv_vip *vip, int fds[UV_VIP_RAW_MAX])
     size_t count = 0;
 
     if (vip != NULL && vip->arp != NULL)
-        fds[count++] = vip->arp->arp->fd;
+        fds[count++] = vip->arp->source.arp->fd;
     if (vip != NULL && vip->echo != NULL)
-        fds[count++] = vip->echo->echo->fd;
+        fds[count++] = vip->echo->source.echo->fd;
     return count;
 }
 

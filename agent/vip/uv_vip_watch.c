@@ -201,7 +201,7 @@ static void readable(uv_poll_t *poll, int status, int events)
 
     (void)events;
     /* libuv stops when a socket reports an error, here that it overflowed. Reading clears it. */
-    if (os_watch_read(socket->watch, note, vip, NULL) != ERR_NONE ||
+    if (os_watch_read(socket->source.watch, note, vip, NULL) != ERR_NONE ||
         (status != 0 && uv_poll_start(poll, UV_READABLE, readable) != 0))
         replace(vip);
     restore(vip);
