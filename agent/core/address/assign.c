@@ -64,10 +64,8 @@ static bool may_assign(const struct addresses *addresses)
 
 static uint64_t count_pool(const struct pool_requests *requests)
 {
-    uint32_t difference = 0;
+    uint32_t difference = addr_ipv4_number(&requests->last) - addr_ipv4_number(&requests->first);
 
-    for (int i = 0; i < 4; i++)
-        difference = (difference << 8) + requests->last.ip[i] - requests->first.ip[i];
     return requests->first.family == 4 ? (uint64_t)difference + 1 : 0;
 }
 

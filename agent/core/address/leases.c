@@ -184,39 +184,32 @@ void lease_run(struct addresses *addresses, const struct leases_event *event)
 
 /* ---- events ---- */
 
-void lease_heard(struct addresses *addresses, const struct node_event_message *event)
+/* @msg NULL: only that the sender was heard counts. */
+static void receive(struct addresses *addresses, const struct node_event_message *event,
+                    const struct msg *msg)
 {
     struct leases_event step = {.type = LEASES_RESTARTED, .from = event->from};
 
     if (event->restarted)
         lease_run(addresses, &step);
-    step.type = LEASES_HEARD;
+    step.type = msg != NULL ? LEASES_MESSAGE : LEASES_HEARD;
+    step.msg = msg;
     lease_run(addresses, &step);
+}
+
+void lease_heard(struct addresses *addresses, const struct node_event_message *event)
+{
+    receive(addresses, event, NULL);
 }
 
 void lease_message(struct addresses *addresses, const struct node_event_message *event)
 {
-    struct leases_event step = {.type = LEASES_RESTARTED, .from = event->from};
+    uint8_t type = event->msg->type;
+    bool counts = type == MSG_LEASE_REPLY || type == MSG_LEASE_RELEASE ||
+                  type == MSG_LEASE_TRANSFER ||
+                  (type == MSG_LEASE_REQUEST && voting_answers(addresses, event->from));
 
-    switch (event->msg->type) {
-    case MSG_LEASE_REQUEST:
-        if (voting_answers(addresses, event->from))
-            break;
-        lease_heard(addresses, event);
-        return;
-    case MSG_LEASE_REPLY:
-    case MSG_LEASE_RELEASE:
-    case MSG_LEASE_TRANSFER:
-        break;
-    default:
-        lease_heard(addresses, event);
-        return;
-    }
-    if (event->restarted)
-        lease_run(addresses, &step);
-    step.type = LEASES_MESSAGE;
-    step.msg = event->msg;
-    lease_run(addresses, &step);
+    receive(addresses, event, counts ? event->msg : NULL);
 }
 
 /* Only a node that is no voter waits for news of a holder. */
