@@ -39,6 +39,7 @@ class Cost:
     wire_bytes: int = 0
     agentd_mib: float = 0  # the larger agent's peak
     helpers_mib: float = 0  # the peak of agent-data and rsync on both Pis together
+    rsync_mib: float = 0  # rsync's share at that peak
     failovers: int = 0
 
 
@@ -50,9 +51,9 @@ def descendants(pid: int) -> list[int]:
     return [found for child in children for found in (child, *descendants(child))]
 
 
-def helper_kib(pid: int) -> int:
+def helper_kib(pid: int, program: str) -> int:
     try:
-        if Path(f"/proc/{pid}/comm").read_text().strip() in ("agent-data", "rsync"):
+        if Path(f"/proc/{pid}/comm").read_text().strip() == program:
             return memory_kib(pid, "RssAnon")
     except (OSError, AttributeError):  # it has just ended
         pass
@@ -154,8 +155,13 @@ class Bench:
 
         def watch() -> None:
             while not done.wait(0.1):
-                helpers = sum(helper_kib(pid) for agent in agents for pid in descendants(agent))
-                cost.helpers_mib = max(cost.helpers_mib, helpers / 1024)
+                helpers = [pid for agent in agents for pid in descendants(agent)]
+                ours, rsync = (
+                    sum(helper_kib(pid, program) for pid in helpers) / 1024
+                    for program in ("agent-data", "rsync")
+                )
+                if ours + rsync > cost.helpers_mib:
+                    cost.helpers_mib, cost.rsync_mib = ours + rsync, rsync
                 cost.agentd_mib = max(cost.agentd_mib, *(memory_kib(pid) / 1024 for pid in agents))
 
         epoch, sent, began = self.epoch(), self.wire_bytes(), time.monotonic()
@@ -218,6 +224,7 @@ def measure_files(bench: Bench, report: Report, quick: bool) -> None:
     report.add("first copy of 100,000 files", many.seconds, "s")
     report.add("  time against 10,000", many.seconds / first.seconds, "times", goal=10)
     report.add("  memory of agent-data and rsync for 100,000 files", many.helpers_mib, "MiB")
+    report.add("    of that, rsync", many.rsync_mib, "MiB")
 
 
 def main() -> int:

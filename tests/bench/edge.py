@@ -259,18 +259,30 @@ def reactions(flock: lab.Flock, pi: lab.Pi, report: Report) -> None:
                goal=50, samples=samples)
 
 
+def retransmissions(flock: lab.Flock) -> int:
+    """How often the client's TCP has sent something again because its timer expired."""
+    shown = flock.inside("client", "nstat", "-asjz", "TcpExtTCPTimeouts").stdout
+    return int(json.loads(shown)["kernel"]["TcpExtTCPTimeouts"])
+
+
 def waits(flock: lab.Flock, address: str, report: Report) -> None:
     """Of somebody who loads pages while the holder's power is cut, time and again."""
     flock.apply({"apps/web/page.yaml": edge_page.workload()})
     reader = edge_page.Reader(flock, f"http://{address}:{edge_page.PORT}/")
-    samples = []
+    samples, moves, repeats = [], [], []
     try:
         for _ in range(CUTS):
             reader.await_pages()
             holder = flock.owner()
-            cut = time.monotonic()
+            others = [pi for pi in flock.pis if pi is not holder]
+            before, cut = retransmissions(flock), time.monotonic()
             cut_power(flock, holder)
+            silent = time.monotonic()
+            lab.eventually(lambda pis=others: any(address in pi.addresses() for pi in pis),
+                           "the address does not move", pause=0.02)
+            moves.append(time.monotonic() - silent)
             reader.await_pages()
+            repeats.append(retransmissions(flock) - before)
             samples.append(reader.longest_wait(cut))
             holder.process.wait()
             shutil.rmtree(holder.run)
@@ -282,6 +294,8 @@ def waits(flock: lab.Flock, address: str, report: Report) -> None:
         reader.close()
     report.add("power cut of the holder: Chromium waits for a page", median(samples), "s",
                samples=samples)
+    report.add("  of that, until another Pi has the address", median(moves), "s", samples=moves)
+    report.add("  TCP timeouts of the client meanwhile", median(repeats), "", samples=repeats)
     report.add("  of that, what any page takes",
                median([b - a for a, b in itertools.pairwise(reader.loaded)]), "s")
 
