@@ -2,11 +2,13 @@
 #include "tests/sim/cluster_internal.h"
 #include "tests/sim/member_name.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define HELD_MAX 256 /* all of a /24 */
 #define LOOK_MS 250 /* between looks at a flock that settles */
 /* Longer than a node's silence after a power cut, in which the other's lease may run out: it lives
  * on the votes from before. */
@@ -394,47 +396,66 @@ static bool check_address(struct cluster *c, size_t i, struct addr *address, con
     return true;
 }
 
+struct held { /* the virtual IPs that have a holder */
+    struct {
+        struct addr address;
+        node_id owner;
+    } items[HELD_MAX];
+    size_t count;
+};
+
 /* @only: the node that may hold it; SIZE_MAX: any. */
 static bool check_vip(struct cluster *c, bool strict, const struct addr *address, size_t only,
-                      const struct why *why)
+                      struct held *held, const struct why *why)
 {
     size_t index = machine_vip(address);
     int owner = cluster_vip_owner(c, index);
     unsigned alive = 0;
     char ip[ADDR_TEXT];
-    char key[RECORD_KEY_MAX];
 
     for (size_t i = 0; i < c->options.nodes; i++)
         alive += takes_part(&c->machines[i]) && !c->machines[i].drained &&
                  (only == SIZE_MAX || only == i);
     addr_format_ip(address, ip);
-    snprintf(key, sizeof key, "vip/%s", ip);
     if (alive == 0 || (!majority_lives(c) && (strict || c->options.nodes > 2)))
         return owner < 0 || no(why, "%s is held without a majority", ip);
     if (owner < 0)
         return no(why, "nobody holds %s", ip);
     if (only != SIZE_MAX && only != (size_t)owner)
         return no(why, "pi%d holds %s, and has no pod of it", owner + 1, ip);
-    for (size_t i = 0; i < c->options.nodes; i++) {
-        const struct machine *m = &c->machines[i];
-        struct status *status;
-        node_id seen = NODE_NONE;
-        if (!takes_part(m))
-            continue;
-        if (node_status(m->node, world_local(m), world_wall(c), &status) != ERR_NONE)
-            return no(why, "no memory");
-        for (size_t k = 0; k < status->vip_count; k++)
-            if (addr_equal(&status->vips[k].address, address))
-                seen = status->vips[k].owner;
-        status_free(status);
-        if (!node_id_equal(seen, c->machines[owner].id))
-            return no(why, "pi%zu shows a wrong owner of %s", i + 1, ip);
-    }
+    assert(held->count < HELD_MAX);
+    held->items[held->count].address = *address;
+    held->items[held->count++].owner = c->machines[owner].id;
     return true;
 }
 
+/* Computing a status takes most of the simulator's time, so one serves for all addresses. */
+static bool check_shown_owners(const struct machine *m, const struct held *held,
+                               const struct why *why)
+{
+    struct status *status;
+    bool is_right = true;
+
+    if (node_status(m->node, world_local(m), world_wall(m->cluster), &status) != ERR_NONE)
+        return no(why, "no memory");
+    for (size_t i = 0; is_right && i < held->count; i++) {
+        node_id seen = NODE_NONE;
+        char ip[ADDR_TEXT];
+
+        for (size_t k = 0; k < status->vip_count; k++)
+            if (addr_equal(&status->vips[k].address, &held->items[i].address))
+                seen = status->vips[k].owner;
+        if (!node_id_equal(seen, held->items[i].owner)) {
+            addr_format_ip(&held->items[i].address, ip);
+            is_right = no(why, "pi%zu shows a wrong owner of %s", m->index + 1, ip);
+        }
+    }
+    status_free(status);
+    return is_right;
+}
+
 /* Services of k3s, as its server tells of them. */
-static bool check_services(struct cluster *c, const struct why *why)
+static bool check_services(struct cluster *c, struct held *held, const struct why *why)
 {
     const struct machine *server = &c->machines[c->k3s.server];
     const struct services *there = NULL;
@@ -461,7 +482,7 @@ static bool check_services(struct cluster *c, const struct why *why)
     for (size_t k = 0; there != NULL && k < there->count; k++) {
         const struct service *service = &there->list[k];
         bool near = service->value.local && takes_part(&c->machines[last]);
-        if (!check_vip(c, false, &service->address, near ? last : SIZE_MAX, why))
+        if (!check_vip(c, false, &service->address, near ? last : SIZE_MAX, held, why))
             return false;
     }
     return true;
@@ -470,6 +491,7 @@ static bool check_services(struct cluster *c, const struct why *why)
 bool cluster_converged(struct cluster *c, char *text, size_t size)
 {
     const struct why why = {text, size};
+    struct held held = {0};
 
     if (!check_agreement(c, &why))
         return false;
@@ -478,11 +500,14 @@ bool cluster_converged(struct cluster *c, char *text, size_t size)
         if (!check_address(c, i, &address, &why))
             return false;
         if (address.family != 0 &&
-            !check_vip(c, c->desired->vips[i].strict, &address, SIZE_MAX, &why))
+            !check_vip(c, c->desired->vips[i].strict, &address, SIZE_MAX, &held, &why))
             return false;
     }
-    if (c->desired != NULL && !check_services(c, &why))
+    if (c->desired != NULL && !check_services(c, &held, &why))
         return false;
+    for (size_t i = 0; held.count > 0 && i < c->options.nodes; i++)
+        if (takes_part(&c->machines[i]) && !check_shown_owners(&c->machines[i], &held, &why))
+            return false;
     for (size_t i = 0; c->desired != NULL && i < c->desired->workload_count; i++)
         if (!c->desired->workloads[i].cron && !check_workload(c, &c->desired->workloads[i], &why))
             return false;

@@ -158,6 +158,15 @@ static void publish(struct world *w)
     }
 }
 
+/* entries_merge would hash both to find that out. */
+static bool is_same(const struct entry *a, const struct entry *b)
+{
+    return a->version == b->version && a->source == b->source && a->issued == b->issued &&
+           a->expires == b->expires && a->failures == b->failures && a->retry == b->retry &&
+           memcmp(a->started, b->started, sizeof a->started) == 0 &&
+           strcmp(a->names, b->names) == 0 && strcmp(a->body, b->body) == 0;
+}
+
 static void share_entries(struct world *w)
 {
     for (size_t from = 0; from < w->count; from++)
@@ -171,7 +180,7 @@ static void share_entries(struct world *w)
                 const struct entry *own =
                     entries_find(&w->pis[to].entries, entry->kind, entry->key);
 
-                if (own == NULL || own->version <= entry->version)
+                if (own == NULL || (own->version <= entry->version && !is_same(own, entry)))
                     (void)entries_merge(&w->pis[to].entries, entry);
             }
         }
