@@ -1,16 +1,19 @@
 """What the tests of off-site backups share: the manual, a disk, and new cards."""
 
+import contextlib
+import fcntl
 import json
 import os
 import shlex
 import shutil
 import signal
 import subprocess
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import data_lab
 import flock
+import restic_key
 from flock import ROOT, eventually, run
 
 MANUAL = (ROOT / "docs/offsite-backups.md").read_text()
@@ -130,6 +133,20 @@ class OffsiteTest(data_lab.DataTest):
         """Waits until pi1 has reported so many complete backups."""
         eventually(lambda: len(self.pi1.has_event("off-site backup is complete")) >= times,
                    self.pi1.headline, 120)
+
+    @contextlib.contextmanager
+    def no_retry(self) -> Iterator[None]:
+        """A failed backup may be retried at any time, but it waits for this lock."""
+        lock = os.open(self.pi1.state / "data/offsite", os.O_RDONLY)
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            yield
+        finally:
+            os.close(lock)
+
+    def cheapen_key(self, repository: Path) -> None:
+        with self.no_retry():
+            restic_key.cheapen(repository, PASSWORD)
 
     def burn(self) -> None:
         """Destroys both cards, and boots two new ones."""

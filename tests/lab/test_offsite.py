@@ -30,16 +30,6 @@ class Offsite(offsite_lab.OffsiteTest):
         cls.mount_disk()
         cls.flock.apply({"cluster.yaml": CLUSTER, **APPS})
 
-    @contextlib.contextmanager
-    def no_retry(self):
-        """A failed backup may be retried at any time, but it waits for this lock."""
-        lock = os.open(self.pi1.state / "data/offsite", os.O_RDONLY)
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            yield
-        finally:
-            os.close(lock)
-
     def test_1_bad_settings_are_refused(self):
         good = self.settings(CLUSTER)
         for old, new, words in (
@@ -69,6 +59,7 @@ class Offsite(offsite_lab.OffsiteTest):
         self.assertEqual(list(self.disk.iterdir()), [])
         self.plug_in()
         self.backed_up()
+        self.cheapen_key(self.disk / "covey")
         self.says("All good")
 
     def test_3_only_root_on_the_key_holder(self):

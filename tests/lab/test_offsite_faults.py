@@ -33,6 +33,7 @@ class Faults(offsite_lab.OffsiteTest):
         (home / "letter").write_text("Dear Ann")
         self.flock.push(self.settings(CLUSTER))
         self.backed_up()
+        self.cheapen_key(self.repository)
         (self.repository / "data/00" / ("0" * 64 + "-tmp-1")).write_bytes(bytes(15 * MIB))
         (home / "video").write_bytes(os.urandom(60 * MIB))
         self.refused("no space left", "offsite", "backup")

@@ -114,6 +114,7 @@ class Servers(offsite_lab.OffsiteTest):
         self.flock.push(self.settings(CLUSTER, "--from-file", f"ssh-key={folder}/key",
                                       repository=f"sftp://root@{ADDRESS['client']}:2222/{repository}"))
         self.backed_up(made + 1)
+        self.cheapen_key(repository)
 
         def damage() -> None:
             flip_largest_pack(repository)
