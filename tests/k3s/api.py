@@ -13,6 +13,7 @@ A test in Python uses the class:
 """
 
 import argparse
+import os
 import signal
 import subprocess
 import sys
@@ -21,7 +22,7 @@ from typing import Any, Self
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
-from kubernetes import ControlPlane, Processes, Settings, die_with_parent, programs
+from kubernetes import THRIFTY, ControlPlane, Processes, Settings, die_with_parent, programs
 from ports import free_port
 
 
@@ -53,7 +54,8 @@ class Api(ControlPlane):
     def kubectl(self, *arguments: str | Path, **options: Any) -> str:
         """What kubectl prints; an error with what it says when it fails."""
         command = [self.programs / "kubectl", "--kubeconfig", self.kubeconfig, *arguments]
-        done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
+        done = subprocess.run(command, capture_output=True, text=True, check=False,
+                              env={**os.environ, **THRIFTY}, **options)
         if done.returncode != 0:
             raise AssertionError(f"kubectl {' '.join(map(str, arguments))}: {done.stderr}")
         return done.stdout

@@ -21,6 +21,8 @@ from polling import eventually  # noqa: E402
 HERE = Path(__file__).resolve().parent
 START_S = 120  # what a busy machine may need; a healthy one takes 5 s
 PR_SET_PDEATHSIG = 1
+# Go's programs then spend less processor time on collecting garbage and on idle threads.
+THRIFTY = {"GOGC": "400", "GOMEMLIMIT": "1GiB", "GOMAXPROCS": "1"}
 
 
 def programs() -> Path:
@@ -51,7 +53,7 @@ class Processes:
             self.running[program] = subprocess.Popen(
                 [own if own.exists() else program, *arguments],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent,
-                env={**os.environ, "PATH": path}, cwd=cwd)
+                env={**os.environ, **THRIFTY, "PATH": path}, cwd=cwd)
 
     def check(self) -> None:
         """Fails with the end of its log if one has ended."""
@@ -130,14 +132,13 @@ class ControlPlane:
             old.unlink()
         # Sockets in its folder, not ports; this etcd takes only names that look like a port's.
         name, clients, peers = "default", "unix://client:1", "unix://peer:1"
-        at, pace = "127.0.0.1", 10
+        at = "127.0.0.1"
         if self.settings.member:  # the others reach it
-            name, at, pace = self.settings.member, self.settings.advertised, 100
+            name, at = self.settings.member, self.settings.advertised
             clients, peers = f"{clients},http://{at}:2379", f"http://{at}:2380"
         members = self.settings.members or f"{name}=http://{at}:2380"
         self.processes.start("etcd", *flags({
             "name": name, "data-dir": f"{folder}/etcd", "log-level": "warn",
-            "heartbeat-interval": pace, "election-timeout": 10 * pace,
             "listen-client-urls": clients, "advertise-client-urls": f"http://{at}:2379",
             "listen-peer-urls": peers, "initial-advertise-peer-urls": f"http://{at}:2380",
             "initial-cluster": members, "quota-backend-bytes": self.settings.quota,

@@ -7,7 +7,6 @@ systemd."""
 
 import contextlib
 import ctypes
-import json
 import os
 import selectors
 import shlex
@@ -175,7 +174,8 @@ class Systemd:
                 with contextlib.suppress(ConnectionError), client, client.makefile("rw") as talk:
                     asked = talk.readline()
                     if asked:
-                        json.dump(self.answer(json.loads(asked)), talk)
+                        status, text = self.answer(asked.removesuffix("\n").split("\0"))
+                        talk.write(f"{status} {text}")
             for unit in self.units.values():
                 unit.look()
 

@@ -104,8 +104,13 @@ class Faults(FluxCases, unittest.TestCase):
 
     def text(self, name: str, space: str = "default") -> str:
         """What a ConfigMap says; "" for none."""
-        return self.api.kubectl("get", "configmap", name, "-n", space, "--ignore-not-found", "-o",
-                                "jsonpath={.data.text}")
+        try:
+            found = self.api.request(f"/api/v1/namespaces/{space}/configmaps/{name}")
+        except urllib.error.HTTPError as error:
+            if error.code != 404:
+                raise
+            return ""
+        return str(found.get("data", {}).get("text", ""))
 
     def test_0_what_k3s_would_get(self) -> None:
         """As agentctl validate asks it, without a cluster: nothing in the folder changes."""
