@@ -143,7 +143,7 @@ class Way:
             asked.wfile.write(text)
             return
         there = http.client.HTTPSConnection("127.0.0.1", self.api.settings.port,
-                                            context=self.api.context())
+                                            context=self.api.context)
         headers = {k: v for k, v in asked.headers.items() if k.lower() not in HOP}
         there.request(asked.command, asked.path, body or None, headers)
         answer = there.getresponse()

@@ -1,6 +1,7 @@
 """Certificates and kubeconfigs, made with openssl."""
 
 import base64
+import os
 import subprocess
 import time
 from collections.abc import Iterable
@@ -52,7 +53,9 @@ def is_address(host: str) -> bool:
 
 
 def openssl(*arguments: str | Path) -> None:
-    done = subprocess.run(["openssl", *arguments], capture_output=True, text=True, check=False)
+    # Reading the system's authorities would be most of its time.
+    done = subprocess.run(["openssl", *arguments], capture_output=True, text=True, check=False,
+                          env={**os.environ, "SSL_CERT_FILE": "/dev/null"})
     if done.returncode != 0:
         raise RuntimeError(f"openssl {arguments[0]}: {done.stderr}")
 

@@ -9,6 +9,7 @@ import json
 import subprocess
 import tarfile
 import threading
+import urllib.error
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -20,6 +21,12 @@ from kubernetes import eventually
 
 FLUX = "kustomize.toolkit.fluxcd.io/"
 WAIT_S = 120
+PATHS = {"configmap": "/api/v1/namespaces/{space}/configmaps/{name}",
+         "service": "/api/v1/namespaces/{space}/services/{name}",
+         "ns": "/api/v1/namespaces/{name}",
+         "deployment": "/apis/apps/v1/namespaces/{space}/deployments/{name}",
+         "job": "/apis/batch/v1/namespaces/{space}/jobs/{name}",
+         "helmchart": "/apis/helm.cattle.io/v1/namespaces/{space}/helmcharts/{name}"}
 TEMPLATE = """\
 apiVersion: v1
 kind: ConfigMap
@@ -113,14 +120,24 @@ class ChartRig:
     api: Api
     folder: Path
     applier: Callable[[str, Path], Applier]
-    text: Callable[..., str]
 
     def expect(self, agent: Applier, condition: Callable[[], Any]) -> None:
         eventually(condition, lambda: "\n".join(agent.said[-30:]), WAIT_S)
 
     def get(self, kind: str, name: str, space: str = "default") -> dict[str, Any]:
-        return json.loads(self.api.kubectl("get", kind, name, "-n", space, "--ignore-not-found",
-                                           "-o", "json") or "{}")
+        """{} if there is none. Tests poll this, and a request costs a tenth of kubectl."""
+        try:
+            found = dict(self.api.request(PATHS[kind].format(space=space, name=name)))
+        except urllib.error.HTTPError as error:
+            if error.code != 404:
+                raise
+            return {}
+        found["metadata"].pop("managedFields", None)
+        return found
+
+    def text(self, name: str, space: str = "default") -> str:
+        """What a ConfigMap says; "" for none."""
+        return str(self.get("configmap", name, space).get("data", {}).get("text", ""))
 
     def settle(self, agent: Applier, files: dict[str, str | None]) -> None:
         """Pushes @files and waits until that commit has also been pruned."""
@@ -148,7 +165,8 @@ class ChartRig:
                 yield agent
                 agent.push({**dict.fromkeys(agent.git("ls-files").split()),
                             "apps/last/last.yaml": texts("last")})
-                self.expect(agent, lambda: not self.api.kubectl("get", "helmcharts", "-A"))
+                self.expect(agent, lambda: not self.api.request(
+                    "/apis/helm.cattle.io/v1/helmcharts")["items"])
         finally:
             stop.set()
             thread.join()

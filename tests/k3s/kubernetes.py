@@ -1,6 +1,7 @@
 """Kubernetes' control plane for tests: certificates, etcd, the API server and its controllers."""
 
 import ctypes
+import functools
 import json
 import os
 import signal
@@ -194,6 +195,7 @@ class ControlPlane:
         self.processes.start("kube-scheduler",
                              *flags({**common, "secure-port": self.settings.port + 2}))
 
+    @functools.cached_property
     def context(self) -> ssl.SSLContext:
         made = ssl.create_default_context(cafile=self.server_ca.certificate)
         made.load_cert_chain(f"{self.admin}.crt", f"{self.admin}.key")
@@ -204,7 +206,7 @@ class ControlPlane:
         """An answer of the API: what its JSON says, or its text."""
         data = None if body is None else json.dumps(body, ensure_ascii=False).encode()
         call = urllib.request.Request(self.url + path, data, {"Content-Type": kind}, method=method)
-        with urllib.request.urlopen(call, context=self.context(), timeout=30) as answer:
+        with urllib.request.urlopen(call, context=self.context, timeout=30) as answer:
             text = answer.read().decode()
             return json.loads(text) if text.startswith("{") else text
 

@@ -54,9 +54,6 @@ class Appliers(ChartRig, unittest.TestCase):
         return Applier(self.program, self.folder / name, kubeconfig,
                        renderer=self.api.programs / "kubectl")
 
-    def text(self, name: str, space: str = "default") -> str:
-        return str(self.get("configmap", name, space).get("data", {}).get("text", ""))
-
     def states(self, agent: Applier, commit: str) -> list[str]:
         return [line.split("\t")[2] for line in agent.has_said(f"commit\t{commit}")]
 

@@ -102,16 +102,6 @@ class Faults(FluxCases, unittest.TestCase):
         (cls.folder / name).mkdir()
         return Applier(cls.program, cls.folder / name, kubeconfig)
 
-    def text(self, name: str, space: str = "default") -> str:
-        """What a ConfigMap says; "" for none."""
-        try:
-            found = self.api.request(f"/api/v1/namespaces/{space}/configmaps/{name}")
-        except urllib.error.HTTPError as error:
-            if error.code != 404:
-                raise
-            return ""
-        return str(found.get("data", {}).get("text", ""))
-
     def test_0_what_k3s_would_get(self) -> None:
         """As agentctl validate asks it, without a cluster: nothing in the folder changes."""
         folder = self.folder / "checked"
