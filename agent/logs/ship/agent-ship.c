@@ -277,6 +277,7 @@ int main(int argc, char **argv)
     struct ship ship = {.pause_ms = PAUSE_MIN_MS};
     struct pollfd agent = {.fd = STDIN_FILENO, .events = POLLIN};
     struct err err;
+    int ready;
 
     if (argc != 7) {
         fprintf(stderr, "usage: agent-ship SOCKET LOGS POSITIONS COPY NODE SERVER\n");
@@ -301,8 +302,9 @@ int main(int argc, char **argv)
         return 1;
     }
     sources_open(&ship.sources);
-    while (poll(&agent, 1, ship_next_batch(&ship)) == 0 || errno == EINTR)
-        continue;
+    do
+        ready = poll(&agent, 1, ship_next_batch(&ship));
+    while (ready == 0 || (ready < 0 && errno == EINTR));
     if (sources_save(&ship.sources, true, &err) != ERR_NONE)
         fprintf(stderr, "agent-ship: %s\n", err.text);
     sources_close(&ship.sources);
