@@ -163,7 +163,7 @@ static void check_ready(const json_t *apps, const char *name, const char *node, 
 int data_wait_ready(const struct context *context, const char *name, const char *node,
                     struct err *err)
 {
-    long wait_s = context->timeout_s != AGENTCTL_TIMEOUT_S ? context->timeout_s : READY_S;
+    long wait_s = context->timeout_given ? context->timeout_s : READY_S;
     int64_t end_ms = os_clock_now().ms + (int64_t)wait_s * 1000;
 
     do {

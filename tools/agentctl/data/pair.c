@@ -62,7 +62,7 @@ static json_t *fetch_pair(const struct context *context, const char *name, struc
 static int await_primary(const struct context *context, const json_t *before, const char *node,
                          struct err *err)
 {
-    long wait_s = context->timeout_s != AGENTCTL_TIMEOUT_S ? context->timeout_s : CHANGE_S;
+    long wait_s = context->timeout_given ? context->timeout_s : CHANGE_S;
     int64_t end_ms = os_clock_now().ms + (int64_t)wait_s * 1000;
     const char *name = member_string(before, "name");
     bool done = false;

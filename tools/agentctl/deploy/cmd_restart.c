@@ -127,7 +127,7 @@ static int report_timeout(const struct restart *r, const json_t *now)
 
 static int wait_for_restarts(const struct restart *r)
 {
-    long wait_s = r->context->timeout_s != AGENTCTL_TIMEOUT_S ? r->context->timeout_s : WAIT_S;
+    long wait_s = r->context->timeout_given ? r->context->timeout_s : WAIT_S;
     time_t end = time(NULL) + wait_s;
     bool scheduled;
     struct err err;
