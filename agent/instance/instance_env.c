@@ -42,23 +42,22 @@ static void set(struct instance_env *env, const char *name, const char *format, 
     if (n < 0 || asprintf(&entry, "%s=%s", name, value) < 0) {
         env->failed = true;
         if (n >= 0)
-            free(value);
+            instance_secret_free(value);
         return;
     }
-    explicit_bzero(value, strlen(value)); /* it may be a secret */
-    free(value);
+    instance_secret_free(value); /* it may be a secret */
     for (i = 0; i < env->count; i++)
         if (strncmp(env->entries[i], name, len) == 0 && env->entries[i][len] == '=')
             break;
     if (i == env->count && env->count == env->room) {
         env->failed = true;
-        free(entry);
+        instance_secret_free(entry);
         return;
     }
     if (i == env->count)
         env->count++;
     else
-        free(env->entries[i]);
+        instance_secret_free(env->entries[i]);
     env->entries[i] = entry;
 }
 
@@ -168,10 +167,8 @@ void instance_env_free(struct instance_env *env)
 {
     if (env == NULL)
         return;
-    for (size_t i = 0; env->entries != NULL && i < env->count; i++) {
-        explicit_bzero(env->entries[i], strlen(env->entries[i]));
-        free(env->entries[i]);
-    }
+    for (size_t i = 0; env->entries != NULL && i < env->count; i++)
+        instance_secret_free(env->entries[i]);
     free(env->entries);
     free(env);
 }
