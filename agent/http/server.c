@@ -354,6 +354,7 @@ static void *open_exchange(struct http_server *server, struct MHD_Connection *co
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
     exchange->deadline = set_deadline(server, config->request_ms);
     exchange->retry_at = HTTP_NEVER;
+    exchange->request.local = config->unix_socket;
     exchange->request.uid = (uid_t)-1;
     if (config->unix_socket &&
         getsockopt(exchange->fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_size) == 0)

@@ -27,7 +27,8 @@ struct http_request {
     size_t size;
     size_t body_max; /* a longer body is read to its end and discarded, which sets @cut */
     bool cut;
-    uid_t uid; /* of the process that sent it to a Unix socket; else (uid_t)-1 */
+    bool local; /* arrived on the Unix socket, from a process of user @uid */
+    uid_t uid;
 };
 
 struct http_server_config {
