@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/shorten.h"
+
 struct published {
     char name[NAMES_TEXT];
     char address[ADDR_TEXT];
@@ -22,8 +24,8 @@ static void report_changes(struct names *names)
     memcpy(before, notice, sizeof before);
     notice[0] = '\0';
     if (names->missing[0] != '\0')
-        snprintf(notice, sizeof before, "%.40s publishes no names: %.98s", names->self->name,
-                 names->missing);
+        shorten_format(notice, sizeof before, "%.40s publishes no names: %s", names->self->name,
+                       names->missing);
     if (strcmp(before, notice) != 0 && notice[0] != '\0')
         journal_report(names->journal, EFFECT_WARNING, "names", "%s", notice);
     for (size_t i = 0; i < names->count && refused == NULL; i++)
