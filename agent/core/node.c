@@ -419,6 +419,7 @@ static void run_work(struct node *node, const struct node_event *event)
     if (event->type == NODE_TIMER) {
         data_tick(&node->data);
         work_tick(&node->work);
+        node->rest.wall = node->core.wall;
     }
     effects = node->outbox.count;
     was_idle = !node_has_pending_work(node);
@@ -443,8 +444,12 @@ int node_step(struct node *node, mono_t now, const struct node_event *event, str
         hand_on(node);
         addresses_tick(&node->addresses);
     }
-    if (!node_stays_at_rest(node, event))
+    if (node_stays_at_rest(node, event)) {
+        flock_settle(&node->flock);
+        hand_on(node);
+    } else {
         run_work(node, event);
+    }
     out->effects = node->outbox.effects;
     out->count = node->outbox.count;
     return node->outbox.no_memory ? ERR_NOMEM : ERR_NONE;

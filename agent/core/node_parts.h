@@ -22,8 +22,8 @@ struct node {
     bool stepped;
     struct {
         bool is_valid;   /* the last settling found nothing to do */
-        int64_t wall;    /* at this second, */
-        uint64_t number; /* and at this node_number */
+        int64_t wall;    /* a timer has ticked the work in this second */
+        uint64_t number; /* node_number at that settling */
         mono_t deadline; /* node_work_deadline */
     } rest;
 };

@@ -54,7 +54,6 @@ void node_begin_rest(struct node *node, bool was_idle)
 {
     node->rest.is_valid =
         was_idle && node_number(node) == node->rest.number && !needs_each_step(node);
-    node->rest.wall = node->core.wall;
     node->rest.number = node_number(node);
     node->rest.deadline = find_work_deadline(node);
 }

@@ -95,6 +95,15 @@ static void each_second_ends_the_rest(void **state)
     assert_true(renew());
 }
 
+/* Only a timer's step checks the times that have no deadline. */
+static void another_event_does_not_replace_that_step(void **state)
+{
+    (void)state;
+    wall++;
+    (void)step(node->core.now, (struct node_event){.type = NODE_HOST});
+    assert_false(renew());
+}
+
 static void another_event_ends_it(void **state)
 {
     (void)state;
@@ -118,6 +127,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(each_second_ends_the_rest),
+        TEST(another_event_does_not_replace_that_step),
         TEST(another_event_ends_it),
         TEST(a_deadline_ends_it),
     };
