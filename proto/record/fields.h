@@ -86,12 +86,16 @@ struct value_codec { /* the arguments of fields_encode and fields_decode for one
     size_t size;
 };
 
+/* Initializes the codec of struct @type, whose table is TYPE_fields. @rule may be NULL. */
+#define CODEC_OF(type, rule)                                                                       \
+    {                                                                                              \
+        {type##_fields, type##_fields + sizeof type##_fields / sizeof(struct field)}, (rule),      \
+            sizeof(struct type)                                                                    \
+    }
+
 /* Defines TYPE_codec, and the two typed functions that a header declares for struct @type. */
 #define FIELDS_CODEC(type, rule, encode, decode)                                                   \
-    const struct value_codec type##_codec = {                                                      \
-        {type##_fields, type##_fields + sizeof type##_fields / sizeof(struct field)},              \
-        (rule),                                                                                    \
-        sizeof(struct type)};                                                                      \
+    const struct value_codec type##_codec = CODEC_OF(type, rule);                                  \
     int encode(const struct type *v, uint8_t *out, size_t cap, size_t *len)                        \
     {                                                                                              \
         return fields_encode(FIELDS(type##_fields), rule, v, out, cap, len);                       \

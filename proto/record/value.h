@@ -2,6 +2,7 @@
  *
  *   ""                the head: who the author is, where it listens (struct value_head)
  *   "node"            facts about the machine and its labels (struct value_node)
+ *   "architecture"    Debian's name for it, as text
  *   "commit"          the commit that the node applies (struct value_commit)
  *   "failure"         why the latest commit that failed did so: value_failure.h
  *   "instance/NAME"   one workload instance that the node runs or wants to (struct value_instance)
@@ -19,8 +20,7 @@
  *   "keys"            the newest key epoch that the node has (struct value_keys)
  *   "paths"           which nodes it hears, and how well (struct value_paths)
  *   "turn/WORKLOAD"   which replicas it replaces or wants to, and whom it lets (struct value_turn)
- *   "cron/WORKLOAD"   ticks that it has claimed, and whose claim it has accepted (struct
- * value_cron)
+ *   "cron/WORKLOAD"   ticks that it has claimed, and whose claim it accepts (struct value_cron)
  *   "suspend/APP"     what was said last of whether commits reach the app (struct value_suspend)
  *   "pool/NAME"       the address that a VirtualIP was given (struct value_pool)
  *   "drift/SUBJECT"   what is not as the repository says on the node, and is left so (struct
@@ -39,6 +39,7 @@
  *   "installing"      the node is installing packages, or will as soon as it can (no value)
  *   "data", "claims/N", "copies"  where the data folders are: value_data.h
  *
+ * value_pair.h, value_release.h, value_standing.h and value_trial.h describe further keys.
  * An agent keeps and passes on keys that it does not know. Codec: value_codec.h. */
 #ifndef COVEY_RECORD_VALUE_H
 #define COVEY_RECORD_VALUE_H
