@@ -22,27 +22,35 @@ static void note_form(json_t *forms, const char *name, const uint8_t *bytes, siz
                           json_sprintf("%s %s", name, sodium_bin2hex(hex, sizeof hex, bytes, len)));
 }
 
-/* Encodes @v, checks that every shorter form and one byte more are refused, and leaves in the
+/* Encodes @value, checks that every shorter form and one byte more are refused, and leaves in the
  * structure @back what decoding gives. Both start as zeros, so that they can be compared whole. */
-#define ROUND_TRIP(NAME, v, back)                                                                  \
-    do {                                                                                           \
-        uint8_t form[RECORD_VALUE_MAX + 1];                                                        \
-        size_t form_len;                                                                           \
-        assert_int_equal(value_##NAME##_encode(&(v), form, RECORD_VALUE_MAX, &form_len),           \
-                         ERR_NONE);                                                                \
-        note_form(*state, #NAME, form, form_len);                                                  \
-        for (size_t cut = 0; cut < form_len; cut++) {                                              \
-            size_t none;                                                                           \
-            uint8_t small[RECORD_VALUE_MAX];                                                       \
-            assert_int_equal(value_##NAME##_decode(form, cut, &(back)), ERR_INVALID);              \
-            assert_int_equal(value_##NAME##_encode(&(v), small, cut, &none), ERR_LIMIT);           \
-            assert_int_equal(none, 0);                                                             \
-        }                                                                                          \
-        form[form_len] = 0;                                                                        \
-        assert_int_equal(value_##NAME##_decode(form, form_len + 1, &(back)), ERR_INVALID);         \
-        memset(&(back), 0, sizeof(back));                                                          \
-        assert_int_equal(value_##NAME##_decode(form, form_len, &(back)), ERR_NONE);                \
-    } while (0)
+static void round_trip(void *forms, const char *name, const struct value_codec *codec,
+                       const void *value, void *back)
+{
+    const struct fields fields = codec->fields;
+    uint8_t form[RECORD_VALUE_MAX + 1];
+    size_t len;
+
+    assert_int_equal(fields_encode(fields, codec->rule, value, form, RECORD_VALUE_MAX, &len),
+                     ERR_NONE);
+    note_form(forms, name, form, len);
+    for (size_t cut = 0; cut < len; cut++) {
+        size_t none;
+        uint8_t small[RECORD_VALUE_MAX];
+
+        assert_int_equal(fields_decode(fields, codec->rule, form, cut, back, codec->size),
+                         ERR_INVALID);
+        assert_int_equal(fields_encode(fields, codec->rule, value, small, cut, &none), ERR_LIMIT);
+        assert_int_equal(none, 0);
+    }
+    form[len] = 0;
+    assert_int_equal(fields_decode(fields, codec->rule, form, len + 1, back, codec->size),
+                     ERR_INVALID);
+    memset(back, 0, codec->size);
+    assert_int_equal(fields_decode(fields, codec->rule, form, len, back, codec->size), ERR_NONE);
+}
+
+#define ROUND_TRIP(NAME, v, back) round_trip(*state, #NAME, &value_##NAME##_codec, &(v), &(back))
 
 static void test_head(void **state)
 {
