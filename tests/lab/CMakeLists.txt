@@ -57,6 +57,21 @@ set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
 set_tests_properties(lab.previous_release PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
 
+# covey_short_form(SUBJECT CASE...): these cases of a journey are also the test lab.SUBJECT.short, so
+# that the default run tries the wiring of that subject.
+function(covey_short_form subject)
+  add_test(NAME lab.${subject}.short COMMAND ${SYSTEM_PYTHON} -B
+           ${CMAKE_CURRENT_SOURCE_DIR}/test_${subject}.py $<TARGET_FILE_DIR:agentd> ${ARGN})
+  set_tests_properties(lab.${subject}.short PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
+  covey_schedule(SLOTS 1 TESTS lab.${subject}.short=30)
+endfunction()
+
+covey_short_form(agent_build Builds.test_a_result_is_built_once_and_belongs_to_root
+  Downloads.test_only_a_wrong_url_is_the_commits_fault)
+covey_short_form(good_push GoodPush.test_a_drained_pi_keeps_its_address_for_an_open_request)
+covey_short_form(data_verify Verify.test_1_the_first_copy_is_verified_and_damage_is_reported
+  Verify.test_2_a_hook_checks_a_scratch_folder_when_idle_and_on_its_schedule)
+
 # agentd of the next two releases as far as versions of the protocol go: its own objects, but for the
 # one that knows them.
 foreach(release IN ITEMS "next;1;2" "later;2;3")
