@@ -22,15 +22,16 @@ def seal(plain: bytes, key: bytes) -> bytes:
     nonce = os.urandom(16)
     sealed = openssl(plain, "enc", "-aes-256-ctr", "-K", key[:32].hex(), "-iv", nonce.hex())
     pad = openssl(nonce, "enc", "-aes-128-ecb", "-nopad", "-K", key[32:48].hex())
-    tag = openssl(sealed, "mac", "-binary", "-macopt", f"hexkey:{(key[48:] + pad).hex()}", "POLY1305")
+    mac_key = key[48:] + pad
+    tag = openssl(sealed, "mac", "-binary", "-macopt", f"hexkey:{mac_key.hex()}", "POLY1305")
     return nonce + sealed + tag
 
 
 def cheapen(repository: Path, password: str) -> None:
     """Replaces its only key file. No other restic may run meanwhile."""
     (old,) = repository.glob("keys/*")
-    master = subprocess.run(["restic", "--no-cache", "--no-lock", "--quiet", "-r", repository, "cat",
-                             "masterkey"], env={**os.environ, "RESTIC_PASSWORD": password},
+    master = subprocess.run(["restic", "--no-cache", "--no-lock", "--quiet", "-r", repository,
+                             "cat", "masterkey"], env={**os.environ, "RESTIC_PASSWORD": password},
                             capture_output=True, check=True).stdout
     salt = os.urandom(64)
     key = hashlib.scrypt(password.encode(), salt=salt, n=SCRYPT["N"], r=SCRYPT["r"], p=SCRYPT["p"])

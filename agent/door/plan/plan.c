@@ -1,5 +1,6 @@
 #include "agent/door/plan/plan.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -316,6 +317,7 @@ struct addr door_endpoint_of(const struct door_service *service, const struct re
 {
     struct addr address = replica->address;
 
+    assert(service->workload != NULL); /* no other service has replicas */
     if (service->workload->listen == DESIRED_LISTEN_LOCAL) {
         if (!replica->here)
             return address;

@@ -7,6 +7,7 @@
  * 3. A version whose step has succeeded on any present node is done, so a rollback runs none. */
 #include "agent/core/work/release/release.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -77,6 +78,7 @@ static struct survey survey_peers(const struct work *work, const struct desired 
 {
     struct survey survey = {0};
 
+    assert(desired != NULL); /* @w is one of its workloads */
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
         struct value_release value = read_peer(work, peer, w->name);
