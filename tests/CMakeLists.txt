@@ -2,7 +2,7 @@ pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
 # covey_schedule(SLOTS n TESTS test=seconds...): how ctest runs these tests beside others.
 #
-# tests/run.sh gives ctest five slots per core, or three with --all. A test that mostly waits takes
+# tests/run.sh gives ctest five slots per core. A test that mostly waits takes
 # one slot, and a test that keeps a core busy takes four. The seconds are its usual duration; long
 # tests start first. From 40 slot-seconds on, a test is a journey, which only --all runs.
 function(covey_schedule)

@@ -215,8 +215,6 @@ mkdir -p "$results"
 trap stop_jobs EXIT
 
 if $all; then
-    # Fewer at once: the Kubernetes tests and the background jobs keep the cores busy anyway.
-    slots=$((slots * 3 / 5))
     step "All tests. On two cores this takes over an hour the first time."
 elif (($# == 0)); then
     step "On two cores this takes about 5 minutes after the build. --all runs more tests."
