@@ -254,7 +254,7 @@ void play_join_cut(struct scenario_run *run)
     cluster_admit(c, 2);
     cluster_run(c, rng_range(rng, 1000, 20000));
     if (rng_below(rng, 2) == 0) /* the joint stage must survive this */
-        cluster_power_cut(c, 2 * rng_below(rng, 2), rng_range(rng, 100, 5000));
+        cluster_power_cut(c, 2 * (size_t)rng_below(rng, 2), rng_range(rng, 100, 5000));
     cluster_run(c, 60000);
     if (cluster_stats(c)->solo_overlaps > 0)
         cluster_break(c, "two Pis held the address while the set grew");
@@ -273,7 +273,7 @@ void play_join_cut(struct scenario_run *run)
 void play_last(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
-    size_t dead = rng_below(cluster_rng(c), 2);
+    size_t dead = (size_t)rng_below(cluster_rng(c), 2);
     int64_t stall = rng_range(cluster_rng(c), 50, rng_below(cluster_rng(c), 2) == 0 ? 500 : 4000);
     int64_t out;
 

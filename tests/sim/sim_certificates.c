@@ -315,7 +315,7 @@ static void begin(struct world *w, uint64_t seed)
     *w = (struct world){
         .seed = seed,
         .now = START,
-        .count = 1 + seed / 2 % NODES_MAX,
+        .count = (size_t)(1 + seed / 2 % NODES_MAX),
         .lists = {{names[0], names[1]}, {names[3]}, {names[4], names[1]}},
         .acme = {.email = "ann@example.com"},
         .settings = {.generation = 1, .lifetime_s = DESIRED_LIFETIME_S, .acme = &w->acme},
