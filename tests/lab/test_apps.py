@@ -1,6 +1,7 @@
 """From a cluster without a commit to apps that are pushed from their own repositories.
 lab.readme does the same over a real ssh."""
 
+import contextlib
 import os
 import re
 import shlex
@@ -39,6 +40,15 @@ worker: test -e serve && test -e ~/mode && exec sleep 1d
 
 def server(version: str) -> dict[str, str]:
     return {"serve": SERVER.format(version=version)}
+
+
+def find_sleepers(seconds: str) -> list[int]:
+    found = []
+    for path in Path("/proc").glob("[0-9]*/cmdline"):
+        with contextlib.suppress(OSError):
+            if path.read_bytes() == f"sleep\0{seconds}\0".encode():
+                found.append(int(path.parent.name))
+    return found
 
 
 class Apps(flock.FlockTest):
@@ -182,8 +192,19 @@ class Apps(flock.FlockTest):
         with ThreadPoolExecutor() as pool:
             first = pool.submit(self.flock.git, "push", "covey@pi1:slow.git", "main", folder=folder,
                                 check=False)
-            eventually(lambda: self.pi1.commit().get("next"), "it is not accepted")
-            self.push("slow", {"Makefile": "a: a.c\n\tfalse\n"}, "HEAD:master", succeeds=False)
+            overtaken = eventually(lambda: self.pi1.commit().get("next"), "it is not accepted")
+            # If the second failed while a Pi still built the first, both would go on with that.
+            seconds = f"86400.{os.getpid()}"
+            second = pool.submit(self.push, "slow", {"Makefile": f"a: a.c\n\tsleep {seconds}\n"},
+                                 "HEAD:master", succeeds=False)
+
+            def prepared() -> set[str]:
+                return {(pi.member(other.name) or {}).get("commit", {}).get("next") or overtaken
+                        for pi in self.flock.pis for other in self.flock.pis}
+
+            eventually(lambda: overtaken not in prepared(), prepared)
+            flock.kill_all(eventually(lambda: find_sleepers(seconds), "no Pi builds the second"))
+            second.result()
         self.assertRegex(first.result().stderr, "(?s)a later push.*failed to build")
         self.assertNotEqual(first.result().returncode, 0)
 
