@@ -30,12 +30,12 @@ int git_run(const struct git_repo *repo, const struct git_call *call, struct chi
 /* The error of a run whose exit code is not what it should be; ERR_NOSPACE where git says so. */
 int git_failed(const struct child_result *result, int code, struct err *err, const char *what);
 
-/* git_run for commands that shall exit with 0. After an error there is nothing to free. It is
+/* git_run for commands that must exit with 0. After an error there is nothing to free. It is
  * ERR_NOTFOUND if git has failed because one of call->commits is missing. */
 int git_read(const struct git_repo *repo, const struct git_call *call, struct child_result *result,
              struct err *err, const char *what);
 
-/* git_run for commands that shall exit with 0 and whose output nobody needs. */
+/* git_run for commands that must exit with 0 and whose output nobody needs. */
 int git_do(const struct git_repo *repo, const struct git_call *call, int code, struct err *err,
            const char *what);
 
