@@ -1,4 +1,5 @@
 /* What needs all documents: unique names, what they name of each other, cycles. */
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,26 @@ struct graph {
     struct build *build;
     struct vertex *vertices; /* sorted by kind and name */
     size_t count;
+    bool own_first; /* the second pass of graph_finish */
 };
+
+/* Reports an error, or in the second pass a fault. */
+__attribute__((format(printf, 4, 5))) static int refuse(const struct graph *g, const char *file,
+                                                        int line, const char *format, ...)
+{
+    char message[REPORT_LINE];
+    va_list args;
+
+    va_start(args, format);
+    if (vsnprintf(message, sizeof message, format, args) < 0)
+        message[0] = '\0';
+    va_end(args);
+    if (g->own_first)
+        note_fault(g->build, file, line, message);
+    else
+        report_add(&g->build->report, ERR_INVALID, file, line, "%s", message);
+    return ERR_INVALID;
+}
 
 /* Workload and CronWorkload share their names. */
 static const char *space_of(const char *kind)
@@ -42,6 +62,16 @@ static int by_name(const void *left, const void *right)
 
     order = order != 0 ? order : strcmp(a->file, b->file);
     return order != 0 ? order : (a->line > b->line) - (a->line < b->line);
+}
+
+/* Likewise, but Covey's own come before the documents for k3s. */
+static int by_name_own_first(const void *left, const void *right)
+{
+    const struct vertex *a = left, *b = right;
+
+    if (a->foreign != b->foreign && compare(a->kind, a->name, b->kind, b->name) == 0)
+        return a->foreign ? 1 : -1;
+    return by_name(left, right);
 }
 
 static struct vertex *find(const struct graph *g, const char *kind, const char *name)
@@ -80,12 +110,11 @@ static int unknown_object(const struct graph *g, const struct vertex *from, cons
     const char *kind = strcmp(need->kind, "Workload") == 0 ? "workload" : need->kind;
 
     if (close != NULL)
-        return report_add(&g->build->report, ERR_INVALID, from->file, need->name_line,
-                          "%s: there is no %s \"%s\"; did you mean \"%s\"?", need->name_path, kind,
-                          need->name, close);
-    return report_add(&g->build->report, ERR_INVALID, from->file, need->name_line,
-                      "%s: there is no %s \"%s\" in this repository", need->name_path, kind,
-                      need->name);
+        return refuse(g, from->file, need->name_line,
+                      "%s: there is no %s \"%s\"; did you mean \"%s\"?", need->name_path, kind,
+                      need->name, close);
+    return refuse(g, from->file, need->name_line, "%s: there is no %s \"%s\" in this repository",
+                  need->name_path, kind, need->name);
 }
 
 static int check_port(const struct graph *g, const struct vertex *from, const struct need *need,
@@ -105,12 +134,12 @@ static int check_port(const struct graph *g, const struct vertex *from, const st
     }
     workload_port_names(to, "no ports", names, sizeof names);
     if (need->part[0] == '\0')
-        return report_add(&g->build->report, ERR_INVALID, from->file, need->line,
-                          "%s: specify a port of the workload %s; it has %s (%s:%d)", need->path,
-                          to->name, names, to->file, to->line);
-    return report_add(&g->build->report, ERR_INVALID, from->file, need->line,
-                      "%s: the workload %s has no port \"%s\"; it has %s (%s:%d)", need->path,
-                      to->name, need->part, names, to->file, to->line);
+        return refuse(g, from->file, need->line,
+                      "%s: specify a port of the workload %s; it has %s (%s:%d)", need->path,
+                      to->name, names, to->file, to->line);
+    return refuse(g, from->file, need->line,
+                  "%s: the workload %s has no port \"%s\"; it has %s (%s:%d)", need->path, to->name,
+                  need->part, names, to->file, to->line);
 }
 
 static int check_key(const struct graph *g, const struct vertex *from, const struct need *need,
@@ -118,21 +147,28 @@ static int check_key(const struct graph *g, const struct vertex *from, const str
 {
     if (desired_map_get(&to->data, need->part) != NULL)
         return 0;
-    return report_add(&g->build->report, ERR_INVALID, from->file, need->line,
-                      "%s: the SealedSecret %s has no value \"%s\" (%s:%d)", need->path, to->name,
-                      need->part, to->file, to->line);
+    return refuse(g, from->file, need->line, "%s: the SealedSecret %s has no value \"%s\" (%s:%d)",
+                  need->path, to->name, need->part, to->file, to->line);
 }
 
 static int check_need(const struct graph *g, const struct vertex *from, const struct need *need)
 {
+    static const char *const own[] = {"Workload", "SealedSecret", "VirtualIP", "Route", NULL};
     const struct vertex *to = find(g, need->kind, need->name);
 
     if (to == NULL)
         return unknown_object(g, from, need);
+    if (g->own_first && from->foreign) /* it may name either */
+        return 0;
+    if (g->own_first && to->foreign && text_list_has(own, space_of(need->kind)))
+        return refuse(g, from->file, need->name_line,
+                      "%s: the %s \"%s\" (%s:%d) is a document for k3s; expected one with "
+                      "apiVersion: " KIND_API_VERSION,
+                      need->name_path, to->kind, to->name, to->file, to->line);
     if (to->workload != NULL && to->workload->cron && need->part == NULL)
-        return report_add(&g->build->report, ERR_INVALID, from->file, need->line,
-                          "%s: %s is a CronWorkload, which is never ready: depend on a Workload",
-                          need->path, need->name);
+        return refuse(g, from->file, need->line,
+                      "%s: %s is a CronWorkload, which is never ready: depend on a Workload",
+                      need->path, need->name);
     if (need->part != NULL && to->workload != NULL)
         return check_port(g, from, need, to->workload);
     if (need->part != NULL && to->secret != NULL)
@@ -147,11 +183,10 @@ static void check_names_and_needs(const struct graph *g)
         const struct vertex *before = i > 0 ? v - 1 : NULL;
         if (before != NULL && !v->foreign && !before->foreign &&
             compare(before->kind, before->name, v->kind, v->name) == 0)
-            report_add(&g->build->report, ERR_INVALID, v->file, v->line,
-                       "metadata.name: the %s \"%s\" already exists (%s:%d): names are unique "
-                       "in the whole repository; rename one of them",
-                       v->workload != NULL ? "workload" : v->kind, v->name, before->file,
-                       before->line);
+            refuse(g, v->file, v->line,
+                   "metadata.name: the %s \"%s\" already exists (%s:%d): names are unique "
+                   "in the whole repository; rename one of them",
+                   v->workload != NULL ? "workload" : v->kind, v->name, before->file, before->line);
         for (const struct need *need = v->needs; need != NULL; need = need->next)
             check_need(g, v, need);
     }
@@ -182,12 +217,12 @@ static int cycle_error(const struct graph *g, const struct step *path, size_t de
         snprintf(text + used, sizeof text - used, "... -> ");
         used = strlen(text);
     }
-    return report_add(&g->build->report, ERR_INVALID, end->vertex->file, end->last->line,
-                      "%s: dependency cycle, so none of these could start: %.*s%s; remove one of "
-                      "the dependencies",
-                      strncmp(end->last->path, "spec.dependsOn", 14) == 0 ? "spec.dependsOn"
-                                                                          : end->last->path,
-                      (int)used, text, closing->name);
+    return refuse(g, end->vertex->file, end->last->line,
+                  "%s: dependency cycle, so none of these could start: %.*s%s; remove one of "
+                  "the dependencies",
+                  strncmp(end->last->path, "spec.dependsOn", 14) == 0 ? "spec.dependsOn"
+                                                                      : end->last->path,
+                  (int)used, text, closing->name);
 }
 
 enum { VISIT_NEW, VISIT_OPEN, VISIT_DONE };
@@ -229,6 +264,8 @@ static int check_cycles(const struct graph *g)
 
     if (path == NULL)
         return report_no_memory(&g->build->report);
+    for (size_t i = 0; i < g->count; i++)
+        g->vertices[i].visit = VISIT_NEW;
     for (size_t i = 0; i < g->count; i++)
         if (g->vertices[i].visit == VISIT_NEW && find_cycle(g, &g->vertices[i], path) != 0)
             return ERR_INVALID;
@@ -279,6 +316,16 @@ static void add_objects(struct graph *g)
                                                   .foreign = true};
 }
 
+static int check_graph(const struct graph *g)
+{
+    qsort(g->vertices, g->count, sizeof *g->vertices, g->own_first ? by_name_own_first : by_name);
+    check_names_and_needs(g);
+    return report_failed(&g->build->report, 0) ? ERR_INVALID : check_cycles(g);
+}
+
+/* In the first pass a document for k3s can stand in for one of Covey's with the same kind and name,
+ * as in release 0.3, whose commits must still parse. What the second pass finds without that is
+ * only refused in a push that introduces it. */
 int graph_finish(struct build *build)
 {
     struct graph g = {.build = build};
@@ -287,7 +334,8 @@ int graph_finish(struct build *build)
     if (g.vertices == NULL)
         return report_no_memory(&build->report);
     add_objects(&g);
-    qsort(g.vertices, g.count, sizeof *g.vertices, by_name);
-    check_names_and_needs(&g);
-    return report_failed(&build->report, 0) ? ERR_INVALID : check_cycles(&g);
+    g.own_first = check_graph(&g) == 0;
+    if (g.own_first && build->foreign_items != NULL)
+        check_graph(&g);
+    return report_failed(&build->report, 0) ? ERR_INVALID : 0;
 }

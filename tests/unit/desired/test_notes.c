@@ -92,6 +92,52 @@ static void previously_accepted_document_only_warns(void **state)
                     "apps/web/a.yaml:1: ");
 }
 
+#define OWN(kind, spec) OF("covey.dev/v1", kind) "spec: {" spec "}\n---\n"
+#define OTHER(kind) OF("example.org/v1", kind) "---\n"
+#define PROGRAM(spec) OWN("Workload", "command: [x], ports: [{name: http}], " spec)
+#define ROUTE(spec) OWN("Route", "hosts: [x.local], service: {name: x}, " spec)
+#define SECRET OWN("SealedSecret", "recipients: [{node: pi1, key: QUJD}], encryptedData: {a: QUJD}")
+#define ENV(value) WEB "  env: [{name: A, value: '" value "'}]\n"
+
+/* Release 0.3 accepted all of these, so a cluster that has one must keep its commit. */
+static void no_document_for_k3s_stands_in_for_one_of_covey(void **state)
+{
+    static const char *const cases[][2] = {
+        {OTHER("SealedSecret") ENV("${secret:x/a}"),
+         "apps/x/a.yaml:10: spec.env[0].value: the SealedSecret \"x\" (apps/x/a.yaml:1) is a "
+         "document for k3s; expected one with apiVersion: covey.dev/v1"},
+        {OTHER("SealedSecret") WEB "  envFrom: [{secretRef: {name: x}}]\n", "for k3s"},
+        {OTHER("SealedSecret") PROGRAM("") ROUTE("auth: {secret: x}"), "for k3s"},
+        {OTHER("SealedSecret") PROGRAM("") ROUTE("tls: {secret: x}"), "for k3s"},
+        {OTHER("VirtualIP") PROGRAM("") ROUTE("virtualIP: x"), "for k3s"},
+        {OTHER("Route") PROGRAM("dependsOn: [Route/x]"), "for k3s"},
+        {OTHER("Workload") ENV("${service:x/http}"), "for k3s"},
+        {OTHER("Workload") ROUTE(""), "for k3s"},
+        {OTHER("Workload") OWN("VirtualIP", "ports: [{port: 1, workload: x}]"), "for k3s"},
+        {OTHER("CronWorkload") WEB "  dependsOn: [x]\n", "for k3s"},
+        /* Covey's document exists too, and comes later. */
+        {OTHER("SealedSecret") SECRET ENV("${secret:x/b}"), "has no value \"b\""},
+        {OTHER("Workload") PROGRAM("") ENV("${service:x/ftp}"), "has no port \"ftp\""},
+        {OTHER("Workload") PROGRAM("dependsOn: [web]") WEB "  dependsOn: [x]\n", "cycle"},
+        {SECRET OTHER("SealedSecret") SECRET, "already exists"},
+    };
+    (void)state;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct desired_file *files =
+            FILES(FILE_OF("cluster.yaml", CLUSTER), FILE_OF("apps/x/a.yaml", cases[i][0]));
+
+        assert_rejected(NULL, files, cases[i][1]);
+        assert_admitted(files, files);
+    }
+    assert_admitted(
+        NULL, FILES(FILE_OF("apps/x/a.yaml", OTHER("SealedSecret") SECRET ENV("${secret:x/a}"))));
+    assert_admitted(NULL, FILES(FILE_OF("apps/x/a.yaml", OTHER("SealedSecret")),
+                                FILE_OF("apps/x/b.yaml",
+                                        "{apiVersion: v1, kind: Pod, metadata: {name: p, "
+                                        "annotations: {covey.dev/depends-on: SealedSecret/x}}}")));
+}
+
 static void removing_everything_needs_allow_empty(void **state)
 {
     const struct desired_file *one = FILES(FILE_OF("apps/web/a.yaml", WEB));
@@ -398,6 +444,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(wrong_api_version_suggests_the_right_one),
         cmocka_unit_test(previously_accepted_document_only_warns),
+        cmocka_unit_test(no_document_for_k3s_stands_in_for_one_of_covey),
         cmocka_unit_test(removing_everything_needs_allow_empty),
         cmocka_unit_test(a_pool_of_another_network_is_refused),
         cmocka_unit_test(flux_repository_only_needs_a_cluster_name),
