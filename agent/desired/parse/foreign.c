@@ -83,7 +83,20 @@ static bool is_next(struct foreign_item *const *items, size_t count,
     return true;
 }
 
-/* By rank; what depends on others after them. There are no cycles. */
+/* graph_finish follows a name only to its first document, but an object waits for all that have the
+ * name, in any namespace. */
+static int report_cycle(struct build *build, struct foreign_item *const *items)
+{
+    while ((*items)->placed)
+        items++;
+    return report_add(&build->report, ERR_INVALID, (*items)->foreign.file,
+                      (*items)->needs.first->line,
+                      "%s: this leads to a dependency cycle, because a name stands for the objects "
+                      "of all namespaces; rename one of them, or remove the dependency",
+                      (*items)->needs.first->path);
+}
+
+/* By rank; what depends on others after them. */
 int foreign_finish(struct build *build)
 {
     size_t count = build->foreign_count, placed = 0, n = 0;
@@ -97,12 +110,16 @@ int foreign_finish(struct build *build)
         items[n++] = item;
     qsort(items, count, sizeof(struct foreign_item *), by_rank);
     while (placed < count) {
+        size_t before = placed;
+
         for (size_t i = 0; i < count; i++) {
             if (items[i]->placed || !is_next(items, count, items[i]))
                 continue;
             items[i]->placed = true;
             foreign[placed++] = items[i]->foreign;
         }
+        if (placed == before)
+            return report_cycle(build, items);
     }
     build->desired->foreign = foreign;
     build->desired->foreign_count = count;

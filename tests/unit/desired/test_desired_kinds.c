@@ -377,6 +377,12 @@ static void cycles_across_kinds_are_refused(void **state)
         "apps/web/a.yaml:7: spec.dependsOn: dependency cycle, so none of these could start: a -> b "
         "-> web -> a; remove one of the dependencies",
         NULL);
+    refused(FILES(FILE_OF("apps/web/a.yaml", CONFIG_MAP("a", "") "  namespace: one\n"),
+                  FILE_OF("apps/web/b.yaml", CONFIG_MAP("a", "ConfigMap/a") "  namespace: two\n")),
+            "apps/web/b.yaml:5: metadata.annotations.covey.dev/depends-on: this leads to a "
+            "dependency cycle, because a name stands for the objects of all namespaces; rename one "
+            "of them, or remove the dependency",
+            NULL);
     refused(FILES(FILE_OF("apps/web/a.yaml", WEB "  dependsOn: [VirtualIP/front]\n")),
             "apps/web/a.yaml:7: spec.dependsOn[0]: there is no VirtualIP \"front\" in this "
             "repository",
