@@ -131,6 +131,19 @@ void adopt_release(const json_t *release, struct adopt_release *out)
     snprintf(out->to, sizeof out->to, "%s", object_text_or(release, "spec.targetNamespace", ns));
 }
 
+const struct object *adopt_find_chart(const struct objects *objects,
+                                      const struct adopt_release *release)
+{
+    for (size_t i = 0; i < objects->count; i++) {
+        const struct object *chart = &objects->list[i];
+
+        if (object_is_chart(chart) && strcmp(chart->name, release->name) == 0 &&
+            strcmp(chart->chart.target, release->to) == 0)
+            return chart;
+    }
+    return NULL;
+}
+
 static void add_reference(json_t *list, const char *kind, const char *ns, const char *name)
 {
     if (name[0] != '\0')

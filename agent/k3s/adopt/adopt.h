@@ -43,6 +43,10 @@ struct adopt_release {
 
 void adopt_release(const json_t *release, struct adopt_release *out);
 
+/* Returns the HelmChart among @objects that takes @release over, or NULL. */
+const struct object *adopt_find_chart(const struct objects *objects,
+                                      const struct adopt_release *release);
+
 /* Returns a new array of the ConfigMaps and Secrets that the Flux object @document refers to in its
  * own namespace. Each has only apiVersion, kind and metadata. */
 json_t *adopt_references(const json_t *document);

@@ -103,8 +103,8 @@ static void preview_entry(struct adoption *adoption, const json_t *entry, struct
 
 /* k3s upgrades a chart as soon as its HelmChart exists. That is harmless only if the version stays
  * the same. */
-static void preview_version(const json_t *release, const char *name, const struct object *chart,
-                            struct findings *found)
+static void preview_version(const json_t *release, const struct adopt_release *names,
+                            const struct object *chart, struct findings *found)
 {
     const json_t *last = json_array_get(object_at(release, "status.history"), 0);
     const char *installed = object_text(last, "chartVersion"), *wanted;
@@ -112,28 +112,25 @@ static void preview_version(const json_t *release, const char *name, const struc
 
     wanted = object_text(body, "spec.version");
     if (installed[0] != '\0' && strcmp(installed, wanted) != 0)
-        print_finding(found->versions++,
-                      "the chart %s is %s, but the commit uses %s: the change restarts its pods",
-                      name, installed, wanted[0] != '\0' ? wanted : "the newest");
+        print_finding(
+            found->versions++,
+            "the chart %s in %s is %s, but the commit uses %s: the change restarts its pods",
+            names->name, names->to, installed, wanted[0] != '\0' ? wanted : "the newest");
     json_decref(body);
 }
 
 static void preview_release(struct adoption *adoption, const json_t *release,
                             struct findings *found)
 {
-    const struct objects *objects = &adoption->kube.plan.objects;
-    const struct object *chart = NULL;
+    const struct object *chart;
     struct adopt_release names;
 
     if (flux_part(release) != FLUX_RELEASE)
         return;
     adopt_release(release, &names);
-    for (size_t i = 0; i < objects->count; i++)
-        if (strcmp(objects->list[i].kind, "HelmChart") == 0 &&
-            strcmp(objects->list[i].name, names.name) == 0)
-            chart = &objects->list[i];
+    chart = adopt_find_chart(&adoption->kube.plan.objects, &names);
     if (chart != NULL)
-        preview_version(release, names.name, chart, found);
+        preview_version(release, &names, chart, found);
     else
         print_finding(found->unmanaged++,
                       "the chart %s in %s stays as it is, unmanaged: the commit does not have it",

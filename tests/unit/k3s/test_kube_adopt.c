@@ -217,6 +217,31 @@ static void test_releases_and_references(void **state)
     json_decref(release);
 }
 
+static void test_chart_is_found_by_name_and_namespace(void **state)
+{
+    static const char *const charts[] = {
+        "metadata: {name: db, namespace: kube-system}\nspec: {targetNamespace: shop}",
+        "metadata: {name: db, namespace: blog}"};
+    const struct adopt_release shop = {"db", "flux-system", "shop"}, blog = {"db", "blog", "blog"},
+                               absent = {"db", "kube-system", "kube-system"};
+    struct objects objects = {0};
+    struct err err;
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        json_t *chart = parse_document(charts[i]);
+
+        json_object_set_new(chart, "apiVersion", json_string("helm.cattle.io/v1"));
+        json_object_set_new(chart, "kind", json_string("HelmChart"));
+        assert_int_equal(objects_add(&objects, chart, "db", "apps/db", 0, &err), ERR_NONE);
+        json_decref(chart);
+    }
+    assert_ptr_equal(adopt_find_chart(&objects, &shop), &objects.list[0]);
+    assert_ptr_equal(adopt_find_chart(&objects, &blog), &objects.list[1]);
+    assert_null(adopt_find_chart(&objects, &absent));
+    objects_free(&objects);
+}
+
 static void test_outdated_releases(void **state)
 {
     static const struct {
@@ -255,6 +280,7 @@ int main(void)
         cmocka_unit_test(test_outcomes),
         cmocka_unit_test(test_differences),
         cmocka_unit_test(test_releases_and_references),
+        cmocka_unit_test(test_chart_is_found_by_name_and_namespace),
         cmocka_unit_test(test_outdated_releases),
     };
 
