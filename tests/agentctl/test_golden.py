@@ -194,6 +194,21 @@ class Golden(unittest.TestCase):
         self.assertEqual((said.returncode, said.stdout), (6, ""))
         self.assertIn("3333333333 has failed here (web is not ready), so nothing was changed", said.stderr)
 
+    def test_upgrade_says_what_it_has_not_checked(self):
+        """It goes on to its next request, which this agent does not answer."""
+        broken = {"files": {"apps/x/a.yaml": "a: b\n"}}
+        package = ("--all", "covey_0.1.0_arm64.deb")
+        self.addCleanup(documents.clear)
+        for path, document, arguments, warning, next_path in (
+                ("/v1/files?rev=branch", broken, package, "the branch's last commit", "/v1/status"),
+                ("/v1/files", broken, package, "the applied commit", "/v1/status"),
+                ("/v1/files", broken, (program,), "the commit", "/v1/upgrade")):
+            documents.clear()
+            documents[path] = document
+            said = self.run_program("upgrade", *arguments).stderr
+            self.assertRegex(said, f"^warning: .* without its check of {warning}, "
+                                   f".*apps/x/a.yaml:1: not a manifest.*\n.*no {next_path}\n$")
+
     def test_apps(self):
         table = self.run_program("apps")
         self.assertEqual(table.returncode, 0, table.stderr)

@@ -89,12 +89,23 @@ static int follow(const struct context *context, const json_t *before)
                      "the agent did not report the result of the upgrade; see agentctl events");
 }
 
+/* A check that cannot be made does not stop the upgrade, which may be the cure. */
+static void warn_unchecked(const char *what, const struct err *why)
+{
+    fprintf(stderr,
+            "warning: the upgrade goes on without its check of %s, so look at agentctl status "
+            "afterwards: %s\n",
+            what, why->text);
+}
+
 static int check_claims(const struct context *context, const char *version, struct err *err)
 {
     struct listing list = {0};
-    int rc = ERR_NONE;
+    int rc = client_get_data(context, "/v1/data", &list, err);
 
-    (void)client_get_data(context, "/v1/data", &list, NULL); /* 0.1 lacks it */
+    if (rc != ERR_NONE && rc != ERR_NOTFOUND) /* 0.1 lacks it */
+        warn_unchecked("the data folders", err);
+    rc = ERR_NONE;
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *item = &list.items[i];
 
@@ -111,6 +122,7 @@ static int check_packages(const struct context *context, int argc, char **argv, 
 {
     static const char prefix[] = "covey_";
     static const char *const paths[] = {"/v1/files?rev=branch", "/v1/files"};
+    static const char *const names[] = {"the branch's last commit", "the applied commit"};
     char version[VERSIONS_TEXT_MAX] = "";
     int rc = ERR_NONE;
 
@@ -135,6 +147,8 @@ static int check_packages(const struct context *context, int argc, char **argv, 
             rc = ERR_NONE;
         else if (rc == ERR_NONE && parse_commit_files(files, &desired, err) == ERR_NONE)
             rc = versions_check_downgrade(desired, version, err);
+        else if (rc == ERR_NONE)
+            warn_unchecked(names[i], err);
         desired_free(desired);
         json_decref(files);
     }
@@ -180,6 +194,8 @@ static int upgrade_node(const struct context *context, const char *program)
     json_decref(steps);
     if (program == NULL && (rc == ERR_INVALID || rc == ERR_LIMIT))
         return fail(&err);
+    if (rc != ERR_NONE && rc != ERR_UNREACHABLE && rc != ERR_DENIED) /* those end it below */
+        warn_unchecked("the commit", &err);
     upgrade_pass_verdicts(context);
     before = take_snapshot(context);
     rc = client_post(context, "/v1/upgrade", json_pack("{s:s*}", "program", program), NULL, &err);
