@@ -7,4 +7,6 @@ set_tests_properties(unit.schemas PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TI
 covey_schedule(SLOTS 2 TESTS unit.schemas=40)
 add_test(NAME unit.schema_versions
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_versions.py $<TARGET_FILE:covey-schema>)
-set_tests_properties(unit.schema_versions PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.schema_types COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_types.py)
+set_tests_properties(unit.schema_versions unit.schema_types
+  PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
