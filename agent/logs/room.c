@@ -1,6 +1,15 @@
 #include "agent/logs/room.h"
 
 #include <stdlib.h>
+#include <string.h>
+
+/* The 3 of "log.3". A higher number holds older lines. */
+static unsigned long find_rotation(const struct log_file *file)
+{
+    const char *dot = strchr(file->name, '.');
+
+    return dot != NULL ? strtoul(dot + 1, NULL, 10) : 0;
+}
 
 static int by_age(const void *a, const void *b)
 {
@@ -11,7 +20,9 @@ static int by_age(const void *a, const void *b)
         return x->present ? 1 : -1;
     if (x->at_s != y->at_s)
         return x->at_s < y->at_s ? -1 : 1;
-    return x->folder < y->folder ? -1 : x->folder > y->folder;
+    if (x->folder != y->folder)
+        return x->folder < y->folder ? -1 : 1;
+    return find_rotation(x) > find_rotation(y) ? -1 : find_rotation(x) < find_rotation(y);
 }
 
 uint64_t log_room_plan(struct log_file *files, size_t count, const struct log_room *room,

@@ -206,9 +206,23 @@ static void the_plan_holds_whatever_there_is(void **state)
     }
 }
 
+/* A program that logs fast fills several files in one second. */
+static void files_of_one_second_go_in_the_order_of_their_lines(void **state)
+{
+    struct log_file files[] = {{.name = "log.2", .bytes = KIB},
+                               {.name = "log.9", .bytes = KIB},
+                               {.name = "log.10", .bytes = KIB}};
+
+    (void)state;
+    assert_int_equal(log_room_plan(files, 3, &(struct log_room){.max_bytes = KIB}, NOW_S), KIB);
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(files[i].remove, strcmp(files[i].name, "log.2") != 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(files_of_one_second_go_in_the_order_of_their_lines),
         cmocka_unit_test_setup_teardown(the_oldest_go_first_whichever_they_are, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_is_written_to_stays, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_is_gone_is_kept_for_a_while, set_up, tear_down),
