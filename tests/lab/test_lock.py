@@ -10,6 +10,7 @@ import time
 
 import flock
 from flock import eventually, run, workload
+from front import await_reload
 from test_secret import Flock
 
 SECRET = {
@@ -334,6 +335,7 @@ class Lock(flock.FlockTest):
             {"apps/web/users.yaml": self.seal("users", htpasswd=f"{MD5}ann:{SECRET['bob']}\n")}
         )
         self.expect(401, "shop.local", "-u", "bob:secret")
+        await_reload(self.flock.owner())  # each HAProxy counts the attempts by itself
         self.expect(200, "shop.local", "-u", "ann:secret")
         eventually(
             lambda: "old is neither bcrypt nor SHA-512" in self.pi1.headline(), self.pi1.headline

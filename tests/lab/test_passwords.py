@@ -11,6 +11,7 @@ from front import (
     MIRROR,
     TUNNEL,
     FrontTest,
+    await_reload,
     basic,
     exchange,
     joined,
@@ -83,6 +84,13 @@ class Passwords(FrontTest):
         for at in (None, TUNNEL):
             self.expect(200, "shop.lan", "/", ANN, at=at)
             self.expect(200, "blog.lan", at=at)
+        await_reload(self.pi1)
+
+    def set_proxies(self, setting, unknown):
+        """Waits until an unknown host gets the answer @unknown, which shows the client's trust."""
+        self.flock.apply({"cluster.yaml": flock.CLUSTER + setting})
+        eventually(lambda: unknown in self.ask("none.lan").text, lambda: self.ask("none.lan"))
+        await_reload(self.pi1)
 
     def set_users(self, lines):
         self.addCleanup(self.flock.apply, {"apps/web/users.yaml": self.users()})
@@ -137,13 +145,7 @@ class Passwords(FrontTest):
             self.assertEqual(exchange(other, "blog.lan", "/").status, 200)
             self.set_users(f"ann:{HASH}\nanna:{HASH}\n" + user("fresh"))
             self.expect(200, "too.lan", "/", basic("ann:fresh"))
-            old = min(self.pi1.run.glob("door/*/*.sock"), key=lambda path: int(path.stem))
-
-            def has_stopped():
-                with socket.socket(socket.AF_UNIX) as probe:
-                    return probe.connect_ex(str(old)) != 0
-
-            eventually(has_stopped, "the replaced HAProxy still accepts connections")
+            await_reload(self.pi1)
             self.assertFalse(is_answered_over_h2(h2, 3, "shop.lan", "ann:secret"))
             self.assertNotEqual(exchange(h1, "shop.lan", "/", ANN).status, 200)
             self.assertEqual(exchange(other, "blog.lan", "/").status, 200)
@@ -184,11 +186,9 @@ class Passwords(FrontTest):
 
     def test_a_trusted_proxy_names_the_client(self):
         sent = ("X-Forwarded-For: 203.0.113.9", "X-Forwarded-Proto: https", "X-User: eve")
-        self.addCleanup(self.flock.apply, {"cluster.yaml": flock.CLUSTER})
-        self.flock.apply(
-            {"cluster.yaml": flock.CLUSTER + f"  trustedProxies: [{flock.ADDRESS['client']}]\n"}
-        )
-        self.expect(403, "near.lan", "/", *sent)
+        self.addCleanup(self.set_proxies, "", "shop.lan")
+        self.set_proxies(f"  trustedProxies: [{flock.ADDRESS['client']}]\n", "Not found.\n")
+        self.assertEqual(self.ask("near.lan", "/", *sent).status, 403)
         for at in (None, (self.vip, 5001)):
             answer = self.ask("blog.lan", "/", *sent, at=at)
             self.assertEqual(
