@@ -35,6 +35,8 @@ class Faults(flock.FlockTest):
         self.flock.apply({"apps/x/bad.yaml": None})
         eventually(lambda: self.pi1.processes() == self.good, self.pi1.processes)
         self.assertEqual(self.pi2.processes(), [])
+        # Until the agent has heard of the exit, the next bad.0 would inherit the count of restarts.
+        eventually(lambda: not (self.pi1.run / "shim/bad.0").exists(), self.pi1.events)
 
     def push(self, document):
         self.flock.push({"apps/x/bad.yaml": document})
