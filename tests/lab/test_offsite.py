@@ -187,7 +187,8 @@ class Offsite(offsite_lab.OffsiteTest):
         self.must("offsite", "backup")
 
     def test_6_an_empty_disk_is_reported(self):
-        shutil.move(self.disk / "covey", self.disk / "damaged")
+        with self.no_retry():  # a running restic would create the folder again
+            shutil.move(self.disk / "covey", self.disk / "damaged")
         self.refused("the repository is gone", "offsite", "backup")
         self.assertFalse((self.disk / "covey").exists())
         self.must("offsite", "backup", "--new")
