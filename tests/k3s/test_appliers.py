@@ -217,6 +217,7 @@ class Appliers(ChartRig, unittest.TestCase):
                 text = agent.has_said("trouble\t")[-1].removeprefix("trouble\t")
                 return words in text and bool(words) == bool(text)
 
+            agent.wait("trouble\t")  # the earlier lines were cleared
             self.expect(agent, holds)
 
         def names_the_missing_commit() -> None:
