@@ -423,6 +423,7 @@ class Faults(FluxCases, unittest.TestCase):
         commit = self.agent.push({"apps/f/f.yaml": config("changes", "b") + config("comes")})
         self.agent.wait("object\tConfigMap\tdefault\tcomes", "the datastore of k3s is full")
         self.assertEqual([self.text(name) for name in names], ["a", "a", ""])
+        self.agent.wait(f"commit\t{commit}")  # it follows the lines of the objects
         self.assertIn("\tstarting\t", self.agent.has_said(f"commit\t{commit}")[-1])
         gone = self.etcdctl("del", "--prefix", "/registry/configmaps/kube-public/", "-w", "json")
         self.etcdctl("compact", "--physical", str(json.loads(gone)["header"]["revision"]))

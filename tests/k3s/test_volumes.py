@@ -100,7 +100,8 @@ class Volumes(FlockTest):
         self.assertTrue((self.newest_copy() / "running").exists())
         self.assertEqual(self.doctor()["result"], "ok")
         eventually(lambda: self.item().get("lastVerified"), self.item)
-        self.assertGreater(int((self.pi2.state / "data/k3s/backed-up").read_text()), 0)
+        backed_up = self.pi2.state / "data/k3s/backed-up"  # written after pi1 has the copy
+        eventually(lambda: backed_up.exists() and int(backed_up.read_text()) > 0, self.pi2.events)
 
     def test_3_a_database_is_copied_with_its_pod_stopped(self) -> None:
         self.annotate("covey.dev/backup=stop")
