@@ -44,9 +44,13 @@ class Monitoring(unittest.TestCase):
             with opener.open(f"{prometheus}/api/v1/targets?state=active", timeout=FILL_S) as answer:
                 return json.load(answer)["data"]["activeTargets"]
 
-        eventually(lambda: all(t["health"] == "up" for t in targets()), targets, FILL_S)
-        self.assertIn(("smartbiz", "smartbiz-api.0"),
-                      [(t["labels"].get("app"), t["labels"]["instance"]) for t in targets()])
+        def all_answer() -> bool:
+            """Prometheus discovers an instance some seconds after it is ready."""
+            known = targets()
+            return all(t["health"] == "up" for t in known) and ("smartbiz", "smartbiz-api.0") in [
+                (t["labels"].get("app"), t["labels"]["instance"]) for t in known]
+
+        eventually(all_answer, targets, FILL_S)
 
     def orders_survive_a_power_cut(self) -> None:
         def read_until(pattern: str) -> re.Match[str]:
