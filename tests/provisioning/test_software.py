@@ -28,6 +28,10 @@ class Handler(http.server.SimpleHTTPRequestHandler):
     def log_message(self, *words: object) -> None:
         """Says nothing."""
 
+    def do_GET(self) -> None:
+        del self.headers["If-Modified-Since"]  # the archive may change twice in one second
+        super().do_GET()
+
 
 def software(*words: str, check: bool = True, own_key: bool = True,
              **options: object) -> subprocess.CompletedProcess:
