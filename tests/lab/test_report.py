@@ -52,6 +52,7 @@ class Report(flock.FlockTest):
     def test_2_a_power_cut_with_a_stopwatch(self) -> None:
         # An address that was moved by hand is not rebalanced before the report looks at it.
         owner = self.flock.hand_to(self.flock.other(self.flock.owner()))
+        self.assertIs(self.flock.owner(), owner)  # the report asks the other Pi, and only once
         began = time.monotonic()
         with self.report(self.flock.other(owner), "--power-cut") as process:
             for line in process.stderr:
