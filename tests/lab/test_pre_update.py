@@ -74,6 +74,7 @@ class PreUpdateTest(FlockTest):
             host.kill()
             host.start()
             eventually(lambda: "running the release step of web" in host.headline(), host.headline)
+            eventually(lambda: self.pids().keys() >= pids.keys(), self.pids)  # those of pi2 too
             self.assertEqual(self.pids(), pids)
             (home / "gate").unlink()
             self.all_show("commit", commit, health="good")
