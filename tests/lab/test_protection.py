@@ -45,6 +45,7 @@ class Protection(FrontTest):
             lambda: self.pi1.has_event("stay in force after its rollback"), self.pi1.events, 120
         )
         self.assertIsNone(self.pi1.app("other"))
+        self.expect(401, "web.lan")  # pi2 can roll the commit back before pi1's proxy has loaded it
         self.expect_protected()
         self.pi1.kill()
         self.pi1.start()
