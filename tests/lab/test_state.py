@@ -8,7 +8,7 @@ READER = """apiVersion: covey.dev/v1
 kind: Workload
 metadata: {name: reader}
 spec:
-  command: [sh, -c, 'trap "cat $CONFIG_DIR/upstream" HUP; while :; do sleep 0.1; done']
+  command: [sh, -c, 'trap "cat $CONFIG_DIR/upstream" HUP; echo traps; while :; do sleep 0.1; done']
   nodeSelector: {covey.dev/node: pi2}
   variables: {NAME: upstream}
   files:
@@ -122,6 +122,8 @@ class State(flock.FlockTest):
         type(self).commit = self.flock.apply({"cluster.yaml": cluster, "apps/web/large.yaml": None})
 
     def test_a_file_follows_the_endpoint_by_a_signal(self):
+        eventually(lambda: "traps" in self.pi2.ctl("logs", "reader").stdout,
+                   "the reader does not catch SIGHUP")
         before = self.pi2.instances("reader")["reader.0"]
         eventually(lambda: self.file("upstream"), "the file is not there")
         self.assertRegex(self.file("upstream"), r"^upstream [\d.]+:\d+ end\n$")
