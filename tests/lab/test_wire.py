@@ -51,7 +51,12 @@ class Wire(flock.FlockTest):
         self.unimpressed()
 
     def unimpressed(self):
-        member = self.pi1.member(NAME)
+        def unsuspected():
+            """pi2 is a suspect for as long as it is late with its answers."""
+            member = self.pi1.member(NAME)
+            return member["state"] != "suspect" and member
+
+        member = eventually(unsuspected, self.pi1.headline)
         self.assertEqual(member["address"], f"{ADDRESS['pi2']}:{PORT}")
         self.assertEqual(member["state"], "alive")
         self.assertEqual([m["name"] for m in self.pi1.items("members")], ["pi1", NAME])
