@@ -69,6 +69,7 @@ class Upgrade(flock.FlockTest):
         type(self).lines = len(lines)
 
     def test_to_another_program_and_on(self):
+        self.flock.hand_to(self.pi1)  # an upgrade also reports a virtual IP that is rebalanced
         before = self.pi1.processes()
         for number in range(2):
             result = self.upgrade(self.program("agentd", f"agentd-{number}"))
