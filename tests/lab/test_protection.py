@@ -2,7 +2,7 @@
 
 import flock
 from flock import eventually, workload
-from front import AUTH, FrontTest, basic, mirror, route
+from front import AUTH, FrontTest, await_reload, basic, mirror, route
 from test_secret import Flock
 
 ROUTE = "apps/web/route.yaml"
@@ -46,6 +46,7 @@ class Protection(FrontTest):
         )
         self.assertIsNone(self.pi1.app("other"))
         self.expect(401, "web.lan")  # pi2 can roll the commit back before pi1's proxy has loaded it
+        await_reload(self.pi1)
         self.expect_protected()
         self.pi1.kill()
         self.pi1.start()
