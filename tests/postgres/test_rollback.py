@@ -1,13 +1,10 @@
 """A single PostgreSQL that becomes a pair with trouble on the way: another major version on the
 other Pi, an automatic rollback, and a mistake that needs the dump."""
 
+import re
 from pathlib import Path
 
 from postgres_lab import CLUSTER, DOCUMENT, PSQL, SETTLE_S, Cluster, eventually, flock, run
-
-
-def with_timeout(text: str, seconds: int) -> str:
-    return text.replace("spec:\n", f"spec:\n  sync: {{healthTimeoutSeconds: {seconds}}}\n")
 
 
 class Troubles(flock.FlockTest):
@@ -32,6 +29,10 @@ class Troubles(flock.FlockTest):
         self.pi2.kill()
         self.pi2.start()
 
+    def cluster_with_timeout(self, seconds: int) -> str:
+        text = re.sub(r"  sync: .*\n", "", (self.flock.desired / "cluster.yaml").read_text())
+        return text.replace("spec:\n", f"spec:\n  sync: {{healthTimeoutSeconds: {seconds}}}\n")
+
     def await_message(self, words: str) -> None:
         eventually(
             lambda: words in self.flock.pair().get("message", ""), self.flock.describe, SETTLE_S
@@ -46,9 +47,7 @@ class Troubles(flock.FlockTest):
         # The commit stays on probation, because one of its workloads never gets ready.
         self.flock.push(
             {
-                "cluster.yaml": with_timeout(
-                    (self.flock.desired / "cluster.yaml").read_text(), 3600
-                ),
+                "cluster.yaml": self.cluster_with_timeout(3600),
                 "apps/broken/broken.yaml": flock.workload(
                     "broken",
                     ["sleep", "infinity"],
@@ -68,9 +67,8 @@ class Troubles(flock.FlockTest):
     def test_2_an_automatic_rollback_keeps_the_current_primary(self) -> None:
         self.flock.make_primary(self.pi2)
         self.flock.sql("UPDATE t SET a = 3")
-        text = (self.flock.desired / "cluster.yaml").read_text()
         # A Pi that has not fetched this commit when it fails rightly stays on the previous one.
-        self.flock.push({"cluster.yaml": text.replace("Seconds: 3600", "Seconds: 20")})
+        self.flock.push({"cluster.yaml": self.cluster_with_timeout(20)})
         eventually(
             lambda: (
                 not any(map(self.flock.pair, self.flock.pis))
@@ -82,10 +80,9 @@ class Troubles(flock.FlockTest):
         self.assertEqual(self.flock.sql("UPDATE t SET a = a RETURNING a", self.pi2.address), ["3"])
 
     def test_3_the_dump_undoes_a_mistake_on_both_copies(self) -> None:
-        text = (self.flock.desired / "cluster.yaml").read_text()
         self.flock.push(
             {
-                "cluster.yaml": text.replace("TimeoutSeconds: 1}", "TimeoutSeconds: 3600}"),
+                "cluster.yaml": self.cluster_with_timeout(3600),
                 "apps/broken/broken.yaml": None,
                 DOCUMENT: (self.flock.desired / DOCUMENT)
                 .read_text()
@@ -108,10 +105,9 @@ class Troubles(flock.FlockTest):
 
     def test_4_a_wrong_setting_is_rolled_back_with_its_reason(self) -> None:
         self.flock.must(self.pi1, "--timeout", str(SETTLE_S), "wait", "healthy")
-        text = (self.flock.desired / "cluster.yaml").read_text()
         self.flock.push(
             {
-                "cluster.yaml": text.replace("TimeoutSeconds: 3600}", "TimeoutSeconds: 20}"),
+                "cluster.yaml": self.cluster_with_timeout(20),
                 "apps/postgres/files/settings.conf": "max_conections = 5\n",
             }
         )
