@@ -27,6 +27,9 @@ WAIT_S = 120
 CLONE_NEWNET = 0x40000000
 VERSIONS = Path("/usr/lib/postgresql")
 NEWEST = max(VERSIONS.glob("*/bin"))  # its psql starts faster than Debian's wrapper
+# A port also names a socket in /tmp, which other tests share. A reservation only counts in its
+# network namespace, so these are made before the test enters its own.
+PORTS = [free_port() for _ in range(16)]
 
 
 class Server:
@@ -37,7 +40,7 @@ class Server:
         self.home.mkdir()
         shutil.chown(self.home, "postgres")
         self.log = folder / f"{name}.log"
-        self.port = free_port()
+        self.port = PORTS.pop()
         self.process: subprocess.Popen | None = None
         self.env = {
             "PATH": f"{NEWEST}:/usr/bin:/bin",
