@@ -68,9 +68,10 @@ class Service:
 
     def wait_logged(self, message, seconds=30, **members):
         def found():
+            code = self.process.poll()  # first, because it may log the line and then end
             lines = self.logged(message, **members)
-            if not lines and self.process.poll() is not None:
-                raise AssertionError(f"{self.name} ended with {self.process.poll()}")
+            if not lines and code is not None:
+                raise AssertionError(f"{self.name} ended with {code}")
             return lines
 
         return eventually(found, f'{self.name} to log "{message}"', seconds)
