@@ -1,5 +1,6 @@
 """Rows of a benchmark: a table for people, JSON for machines, and whether goals are met."""
 
+import contextlib
 import datetime
 import json
 import os
@@ -26,7 +27,10 @@ def cpu_seconds(pid):
     """On the processor, of all threads, to the nanosecond."""
     total = 0
     for task in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{task}/schedstat", encoding="ascii") as file:
+        with (
+            contextlib.suppress(FileNotFoundError, ProcessLookupError),  # the thread has ended
+            open(f"/proc/{pid}/task/{task}/schedstat", encoding="ascii") as file,
+        ):
             total += int(file.read().split()[0])
     return total / 1e9
 
