@@ -15,17 +15,17 @@ import writes
 from flock import Failed, await_true, memory_kib, written_bytes
 from report import SMOKE, Report, median, parse_options, quantile
 
-TIMEOUT_S = 5  # healthTimeoutSeconds
+TIMEOUT_S = 5  # healthTimeoutSeconds of the commit that fails
 STABLE_S = 0 if SMOKE else 31  # a process that ends sooner is held back before its next start
 MANY = 1000  # workloads of a large commit
 NODES = tuple(f"pi{n}" for n in range(1, 11))
-CLUSTER = f"""apiVersion: covey.dev/v1
+CLUSTER = """apiVersion: covey.dev/v1
 kind: Cluster
-metadata: {{name: bench}}
+metadata: {name: bench}
 spec:
   pool: 10.77.0.210-10.77.0.230
-  sync: {{healthTimeoutSeconds: {TIMEOUT_S}}}
 """
+SHORT_TIMEOUT = f"  sync: {{healthTimeoutSeconds: {TIMEOUT_S}}}\n"
 # A process that leaves the moment of its start behind.
 PROBE = """apiVersion: covey.dev/v1
 kind: Workload
@@ -167,6 +167,7 @@ class Bench:
         self.good()
         last = self.round
         self.probe(then="exit 1")
+        self.flock.write("cluster.yaml", CLUSTER + SHORT_TIMEOUT)
         self.forget(last)
         _, accepted = self.push("a commit that fails")
         await_true(TIMEOUT_S + 30, "the last good process", lambda: self.started(last), pause=0.01)
@@ -177,6 +178,7 @@ class Bench:
         text = "".join(LARGE.format(n=n, seconds=n, port=1024 + n) for n in range(MANY))
         self.flock.write("apps/bench/large.yaml", text)
         self.probe()  # the one that fails is gone
+        self.flock.write("cluster.yaml", CLUSTER)
         commit, accepted = self.push("a large commit")
         await_true(30, "the large commit", lambda: self.pi1.get("/v1/history?limit=1")["items"][0][
             "commit"] == commit, pause=0.01)
