@@ -99,8 +99,8 @@ class Bench:
         return done.stdout
 
     @staticmethod
-    def until(what: str, condition: Callable[[], Any]) -> None:
-        eventually(condition, what, START_S, POLL_S)
+    def until(what: str, condition: Callable[[], Any]) -> Any:
+        return eventually(condition, what, START_S, POLL_S)
 
     def good(self, commit: str) -> None:
         """So that the next thing that is measured is not disturbed by this one."""
@@ -182,7 +182,7 @@ class Bench:
     # ---- nothing changes ----
 
     def agent(self) -> int:
-        """The process agent-kube."""
+        """The process agent-kube, or 0. It only runs while its Pi holds the lease."""
         children = Path(f"/proc/{self.pi.process.pid}/task/{self.pi.process.pid}/children")
         for child in children.read_text().split():
             try:
@@ -193,7 +193,7 @@ class Bench:
         return 0
 
     def memory(self, field: str) -> float:
-        text = Path(f"/proc/{self.agent()}/status").read_text()
+        text = Path(f"/proc/{self.until('agent-kube', self.agent)}/status").read_text()
         return int(re.search(rf"{field}:\s+(\d+) kB", text)[1]) / 1024
 
     def requests(self) -> Counter[tuple[str, str]]:
@@ -208,7 +208,7 @@ class Bench:
 
     def resync(self) -> Counter[tuple[str, str]]:
         """What a new agent-kube asks of a cluster that is as the commit says."""
-        before, old = None, self.agent()
+        before, old = None, self.until("agent-kube", self.agent)
         while before != (now := self.requests()):  # the controllers still write of what is new
             before = now
             time.sleep(2)
@@ -296,6 +296,8 @@ def main() -> int:
     options = parse_options(parser)
     report = Report("kube", ROOT)
     k3s.flock.programs = k3s.flock.for_every_user(Path(options.build, "bin").resolve())
+    if SMOKE:
+        k3s.flock.leases = k3s.flock.LONG_LEASES
     flock = k3s.K3sFlock()
     try:
         measure(begin(flock), report, options.quick)

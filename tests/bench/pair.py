@@ -308,6 +308,8 @@ def main() -> int:
     parser.add_argument("--build", required=True)
     options = parse_options(parser)
     flock.programs = flock.for_every_user(Path(options.build, "bin").resolve())
+    if SMOKE:
+        flock.leases = flock.LONG_LEASES
     idle_s, load_s = (1, 1) if SMOKE else (6, 2) if options.quick else (30, 5)
     report = Report("pair", str(ROOT))
     with contextlib.ExitStack() as stack:
