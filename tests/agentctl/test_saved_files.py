@@ -6,12 +6,18 @@ test_saved_files.py AGENTCTL
 import base64
 import ctypes
 import ctypes.util
+import fcntl
 import json
+import os
 import subprocess
 import sys
 import tempfile
+import termios
 import unittest
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from polling import eventually
 
 PROGRAM = sys.argv.pop(1)
 BOM = b"\xef\xbb\xbf"
@@ -136,6 +142,23 @@ class Seal(unittest.TestCase):
             self.assertEqual(value, b"")
             self.assertIn("standard input was empty", errors)
         self.assertEqual(self.seal(b"x\n", "v"), (b"x", ""))
+
+    def test_the_terminal_is_ready_before_the_prompt_appears(self):
+        """A full pipe holds the prompt back. Typing earlier would be shown, and then discarded."""
+        keyboard, terminal = os.openpty()
+        screen, errors = os.pipe()
+        for opened in keyboard, terminal, screen, errors:
+            self.addCleanup(os.close, opened)
+        filled = os.write(errors, bytes(fcntl.fcntl(errors, fcntl.F_GETPIPE_SZ)))
+        process = self.enterContext(subprocess.Popen(
+            [PROGRAM, "-o", "json", "secret", "seal", "s", "--keys", self.keys, "v"],
+            stdin=terminal, stdout=subprocess.PIPE, stderr=errors,
+            env={"COVEY_SOCKET": "/nonexistent"}))
+        self.addCleanup(process.kill)
+        eventually(lambda: not termios.tcgetattr(terminal)[3] & termios.ECHO, "the echo is on")
+        os.read(screen, filled)
+        os.write(keyboard, b"sesame\n\x04")
+        self.assertEqual(self.unseal(json.loads(process.communicate()[0])["spec"]), b"sesame")
 
     def env_file(self, text):
         return self.seal(text.encode(), "--from-env-file", "-")

@@ -91,8 +91,8 @@ int secret_prompt(const char *name, char **text, size_t *len, struct err *err)
     hidden = shown;
     hidden.c_lflag &= ~(tcflag_t)ECHO;
     hidden.c_lflag |= ICANON | ECHONL;
-    fprintf(stderr, "%s, then Enter and Ctrl-D: ", name);
     (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+    fprintf(stderr, "%s, then Enter and Ctrl-D: ", name);
     rc = read_all(STDIN_FILENO, name, SEAL_VALUE_MAX + 1, text, len, err);
     (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown);
     return rc;
