@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (messages == NULL || messages_classify(messages, size % 2 == 0) == ERR_NONE)
         abort();
     (void)messages_find_damaged(messages, packs, others, &err);
-    (void)messages_find_unrestored(messages, others, &err);
+    (void)messages_find_unrestored(messages, others, others, &err);
     messages_find_ids(messages, "blob ", RESTIC_ID_LEN, packs);
     json_object_foreach(packs, id, value)
     {

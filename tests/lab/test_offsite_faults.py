@@ -1,6 +1,7 @@
 """What happens to an off-site disk in a year: it fills up, it rots, and its password changes."""
 
 import os
+import re
 import shutil
 import subprocess
 
@@ -91,13 +92,14 @@ class Faults(offsite_lab.OffsiteTest):
         (self.home("cloud") / "letter").unlink()
         said = self.refused("without the damaged files", "offsite", "restore", "cloud",
                             "--snapshot", snapshot)
-        self.assertIn("Damaged in cloud.0: a: [photo]\n", said)
+        self.assertCountEqual(re.findall("Damaged in cloud.0: (.*)", said), ["a: [photo]", "link"])
         self.assertRegex(said, "snapshot before it .* --snapshot [0-9a-f]{8}")
-        self.assertEqual(os.listdir(self.home("cloud")), ["letter"])
+        self.assertCountEqual(os.listdir(self.home("cloud")), ["a", "letter"])
 
     def test_5_what_no_pi_has_is_listed_and_left_to_the_owner(self):
         photo = self.home("cloud") / "a: [photo]"
         photo.write_bytes(os.urandom(3 * MIB))
+        (self.home("cloud") / "a").write_text("intact")
         os.link(photo, self.home("cloud") / "link")
         self.must("offsite", "backup")
         snapshot = self.snapshots()[0]["id"]

@@ -103,16 +103,33 @@ static void only_damage_leaves_a_file_out_of_a_restore(void **state)
         messages_find_unrestored("ignoring error for /a: b\nc: ciphertext verification failed\n"
                                  "ignoring error for /d: UtimesNano: no such file or directory\n"
                                  "Fatal: There were 2 errors\n",
-                                 paths, &err),
+                                 NULL, paths, &err),
         ERR_NONE);
     assert_non_null(json_object_get(paths, "/a: b\nc"));
     assert_true(json_is_true(json_object_get(paths, "/d")));
     assert_int_equal(
-        messages_find_unrestored("ignoring error for /e: connection refused\n", paths, &err),
+        messages_find_unrestored("ignoring error for /e: connection refused\n", NULL, paths, &err),
         ERR_IO);
     assert_int_equal(messages_classify("Fatal: write /x: no space left on device", false),
                      ERR_NOSPACE);
     json_decref(paths);
+}
+
+static void a_damaged_file_is_not_taken_for_one_with_a_shorter_name(void **state)
+{
+    json_t *known = json_pack("{s:b, s:b}", "/a: b", true, "/a: b: c", true);
+    json_t *paths = json_object();
+    struct err err;
+
+    (void)state;
+    assert_int_equal(
+        messages_find_unrestored("ignoring error for /a: b: c: UtimesNano: no such file\n", known,
+                                 paths, &err),
+        ERR_NONE);
+    assert_int_equal(json_object_size(paths), 1);
+    assert_true(json_is_true(json_object_get(paths, "/a: b: c")));
+    json_decref(paths);
+    json_decref(known);
 }
 
 int main(void)
@@ -121,7 +138,8 @@ int main(void)
         cmocka_unit_test(other_workloads_push_out_no_history),
         cmocka_unit_test(a_wrong_clock_pushes_out_no_history),
         cmocka_unit_test(a_check_names_the_damaged_files),
-        cmocka_unit_test(only_damage_leaves_a_file_out_of_a_restore)};
+        cmocka_unit_test(only_damage_leaves_a_file_out_of_a_restore),
+        cmocka_unit_test(a_damaged_file_is_not_taken_for_one_with_a_shorter_name)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

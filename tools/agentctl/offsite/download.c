@@ -84,6 +84,33 @@ static int exclude_lacking(struct reading *reading, struct err *err)
     return rc;
 }
 
+static void add_matches(void *paths, const json_t *found)
+{
+    const json_t *match;
+    size_t i;
+
+    json_array_foreach(json_object_get(found, "matches"), i, match)
+    {
+        json_object_set_new(paths, member_string(match, "path"), json_true());
+    }
+}
+
+/* If the search fails, the damaged files are still found on disk. Only the list is less exact. */
+static int note_unrestored(struct reading *reading, const char *messages, struct err *err)
+{
+    const char *id = member_string(reading->download->snapshot, "id");
+    const char *pattern = "*" MESSAGE_SEPARATOR "*";
+    const char *const find[] = {"find", "--no-lock", "--json", "--snapshot", id, pattern, NULL};
+    json_t *known = json_object();
+    struct err ignored;
+    int rc;
+
+    (void)restic_read_objects(reading->download->offsite, find, add_matches, known, &ignored);
+    rc = messages_find_unrestored(messages, known, reading->unrestored, err);
+    json_decref(known);
+    return rc;
+}
+
 /* Errors: ERR_TRUNCATED (the index lacks a blob), and those of restic_run. */
 static int run_restore(struct reading *reading, const char *folder, struct err *err)
 {
@@ -100,7 +127,7 @@ static int run_restore(struct reading *reading, const char *folder, struct err *
     /* This is its last line, so it has tried every file and no message was cut off. */
     else if ((rc == ERR_CORRUPT || rc == ERR_IO) && messages.data != NULL &&
              strstr(messages.data, "Fatal: There were ") != NULL)
-        rc = messages_find_unrestored(messages.data, reading->unrestored, err);
+        rc = note_unrestored(reading, messages.data, err);
     text_free(&messages);
     free((void *)args);
     return rc;

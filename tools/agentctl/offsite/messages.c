@@ -103,18 +103,37 @@ int messages_find_damaged(const char *messages, json_t *packs, json_t *snapshots
     return ERR_NONE;
 }
 
-int messages_find_unrestored(const char *messages, json_t *paths, struct err *err)
+/* The path ends at one of the separators from @first to @last. Returns NULL if none fits. */
+static const char *find_known_end(const char *path, const char *first, const char *last,
+                                  const json_t *known)
+{
+    const char *found = NULL;
+
+    for (const char *end = first; end != NULL && end < last;
+         end = strstr(end + 1, MESSAGE_SEPARATOR))
+        if (json_object_getn(known, path, (size_t)(end - path)) != NULL)
+            found = end;
+    return found;
+}
+
+int messages_find_unrestored(const char *messages, const json_t *known, json_t *paths,
+                             struct err *err)
 {
     for (const char *at = strstr(messages, UNRESTORED), *next; at != NULL; at = next) {
-        const char *path = at + strlen(UNRESTORED), *end = strstr(path, ": "), *last;
-        bool is_shortest = true;
+        const char *path = at + strlen(UNRESTORED), *first = strstr(path, MESSAGE_SEPARATOR), *last,
+                   *end;
 
         next = strstr(path, UNRESTORED);
         last = next != NULL ? next : path + strlen(path);
-        if (end == NULL || end > last || !is_damage(end, (size_t)(last - end)))
+        if (first == NULL || first > last || !is_damage(first, (size_t)(last - first)))
             return err_set(err, ERR_IO, "restic: %.*s", (int)strcspn(path, "\n"), path);
-        for (; end != NULL && end < last; end = strstr(end + 1, ": "), is_shortest = false)
-            add_key(paths, path, (size_t)(end - path), is_shortest);
+        end = find_known_end(path, first, last, known);
+        if (end != NULL) {
+            add_key(paths, path, (size_t)(end - path), true);
+            continue;
+        }
+        for (end = first; end != NULL && end < last; end = strstr(end + 1, MESSAGE_SEPARATOR))
+            add_key(paths, path, (size_t)(end - path), end == first);
     }
     return ERR_NONE;
 }

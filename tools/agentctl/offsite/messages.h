@@ -9,7 +9,8 @@
 #include "proto/base/err.h"
 
 #define MESSAGE_RETRYING "returned error, retrying after "
-#define RESTIC_ID_LEN 64 /* hexadecimal digits of a SHA-256 */
+#define MESSAGE_SEPARATOR ": " /* after a path, and between the parts of an error */
+#define RESTIC_ID_LEN 64       /* hexadecimal digits of a SHA-256 */
 
 /* ERR_NOSPACE, ERR_BUSY (a lock), ERR_CORRUPT, or else ERR_IO. With @is_one_read, restic was to
  * read one blob, so a file that is missing or too short is damage too. */
@@ -23,9 +24,11 @@ void messages_find_ids(const char *messages, const char *prefix, size_t length, 
  * reason, such as the network). */
 int messages_find_damaged(const char *messages, json_t *packs, json_t *snapshots, struct err *err);
 
-/* Adds the paths that "restic restore" could not read to the set @paths. A path may itself contain
- * ": ", so each possible end is added: the shortest as true, the others as false. Errors: ERR_IO (a
- * file has failed for another reason than damage). */
-int messages_find_unrestored(const char *messages, json_t *paths, struct err *err);
+/* Adds the paths that "restic restore" could not read to the set @paths, as true. A path may itself
+ * contain the separator: @known is the set of the snapshot's paths that do. That set lacks names
+ * that are not UTF-8, so if none of it fits, each longer reading is added too, as false. Errors:
+ * ERR_IO (a file has failed for another reason than damage). */
+int messages_find_unrestored(const char *messages, const json_t *known, json_t *paths,
+                             struct err *err);
 
 #endif
