@@ -36,7 +36,8 @@ class Faults(offsite_lab.OffsiteTest):
         self.backed_up()
         self.cheapen_key(self.repository)
         (self.repository / "data/00" / ("0" * 64 + "-tmp-1")).write_bytes(bytes(15 * MIB))
-        (home / "video").write_bytes(os.urandom(60 * MIB))
+        # restic would hang for RESTIC_STALL_S if the disk filled up near the end of the file.
+        (home / "video").write_bytes(os.urandom(120 * MIB))
         self.refused("no space left", "offsite", "backup")
         self.says("no space left")
         shorter = self.pi1.state / "shorter"
@@ -76,13 +77,14 @@ class Faults(offsite_lab.OffsiteTest):
 
     def test_4_the_weekly_check_repairs_snapshots_directories_and_the_index(self):
         before = {one["id"] for one in self.snapshots()}
-        cached = next(self.pi1.state.glob("data/offsite/cache/*/data")).glob("*/*")
-        for file in (*(self.repository / "data" / pack.parent.name / pack.name for pack in cached),
-                     next(self.repository.glob("snapshots/*")),
-                     next(self.repository.glob("index/*"))):
-            if file.exists():
-                flip_file(file)
-        (self.pi1.state / "data/offsite/checked").unlink()  # a week
+        with self.no_retry():
+            cached = next(self.pi1.state.glob("data/offsite/cache/*/data")).glob("*/*")
+            for file in (*(self.repository / "data" / at.parent.name / at.name for at in cached),
+                         next(self.repository.glob("snapshots/*")),
+                         next(self.repository.glob("index/*"))):
+                if file.exists():
+                    flip_file(file)
+            (self.pi1.state / "data/offsite/checked").unlink()  # a week
         self.must("offsite", "backup")
         self.restic("check", "--read-data")
         self.assertLess(before, {one["id"] for one in self.snapshots()})

@@ -12,16 +12,14 @@
 #include <unistd.h>
 
 #include "agent/data/os_offsite.h"
-#include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/offsite/messages.h"
 #include "tools/agentctl/offsite/offsite.h"
+#include "tools/agentctl/offsite/wait.h"
 
 #define EXIT_INCOMPLETE 3 /* the snapshot lacks files that could not be read */
 #define MESSAGES_MAX (16 << 20)
-#define RETRIES_MAX 3
-#define POLL_MS 20
 #define PACKS_IN_FLIGHT (64 << 20) /* bytes that restic may be writing to a disk at once */
 
 /* restic shares the terminal, for ssh's questions and for Ctrl-C. It removes its lock on SIGINT. */
@@ -35,37 +33,6 @@ static void exec_restic(const char *const *argv, const char *cwd, int output, in
         (cwd == NULL || chdir(cwd) == 0))
         execv(OFFSITE_RESTIC, (char *const *)argv);
     _exit(127);
-}
-
-/* restic 0.18 retries for 15 minutes even if the bucket is missing or the credentials are wrong. */
-static bool keeps_retrying(int errors)
-{
-    char messages[PATH_MAX] = "";
-    unsigned count = 0;
-
-    if (pread(errors, messages, sizeof messages - 1, 0) <= 0)
-        return false;
-    for (const char *at = messages; (at = strstr(at, MESSAGE_RETRYING)) != NULL; at++)
-        count++;
-    return count >= RETRIES_MAX;
-}
-
-/* A call with a timeout only reads, so it can be killed. */
-static int wait_for(pid_t pid, int errors, int timeout_s, int *status, struct err *err)
-{
-    int64_t end_ms = os_clock_now().ms + (int64_t)timeout_s * 1000;
-    pid_t ended;
-
-    while ((ended = waitpid(pid, status, timeout_s > 0 ? WNOHANG : 0)) == 0 &&
-           os_clock_now().ms < end_ms && !keeps_retrying(errors))
-        os_clock_sleep(POLL_MS);
-    if (ended != 0)
-        return ended > 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "wait for restic");
-    kill(pid, SIGKILL);
-    (void)waitpid(pid, status, 0);
-    if (keeps_retrying(errors))
-        return ERR_NONE;
-    return err_set(err, ERR_TIMEOUT, "the repository has not answered for %d s", timeout_s);
 }
 
 static int spawn_restic(const struct offsite *offsite, const struct restic_call *call, int errors,
@@ -100,7 +67,8 @@ static int spawn_restic(const struct offsite *offsite, const struct restic_call 
     if (output >= 0)
         close(output);
     free((void *)argv);
-    return pid > 0 ? wait_for(pid, errors, call->timeout_s, status, err) : err->code;
+    return pid > 0 ? restic_wait(pid, errors, call->timeout_s, RESTIC_STALL_S, status, err)
+                   : err->code;
 }
 
 /* The first line that is about something else than a file that has vanished, or NULL. ssh's own
@@ -117,13 +85,12 @@ static const char *find_complaint(char *messages, bool may_vanish)
     return NULL;
 }
 
-/* restic 0.14 may crash while it handles a failed write, and then does not print the cause. */
-static bool has_crashed_on_full_disk(const struct offsite *offsite, const char *messages)
+/* restic may crash or hang while it handles a failed write, and then does not print the cause. */
+static bool is_disk_full(const struct offsite *offsite)
 {
     struct statvfs disk;
 
-    return strstr(messages, "panic: ") != NULL && offsite->repository[0] == '/' &&
-           statvfs(offsite->repository, &disk) == 0 &&
+    return offsite->repository[0] == '/' && statvfs(offsite->repository, &disk) == 0 &&
            (uint64_t)disk.f_bavail * disk.f_frsize < PACKS_IN_FLIGHT;
 }
 
@@ -148,7 +115,7 @@ static int explain_status(const struct offsite *offsite, const struct restic_cal
         return err_set(err, ERR_NOTFOUND, "there is no restic repository at %s%s",
                        offsite->repository,
                        offsite->repository[0] == '/' ? ". Is its disk mounted on this Pi?" : "");
-    if (has_crashed_on_full_disk(offsite, messages))
+    if (strstr(messages, "panic: ") != NULL && is_disk_full(offsite))
         return err_set(err, ERR_NOSPACE, "restic has crashed, with no space left in %s",
                        offsite->repository);
     line = find_complaint(messages, is_incomplete);
@@ -175,6 +142,9 @@ static int run_once(const struct offsite *offsite, const struct restic_call *cal
     int rc = errors >= 0 && messages != NULL ? spawn_restic(offsite, call, errors, &status, err)
                                              : err_errno(err, ERR_IO, errno, "run restic");
 
+    if (rc == ERR_TIMEOUT && call->timeout_s == 0 && is_disk_full(offsite))
+        rc =
+            err_set(err, ERR_NOSPACE, "restic hung, with no space left in %s", offsite->repository);
     if (rc == ERR_NONE && status != 0 && messages != NULL) {
         if (pread(errors, messages, MESSAGES_MAX - 1, 0) < 0)
             messages[0] = '\0';
