@@ -18,7 +18,8 @@ def notes(name: str, **spec) -> dict[str, str]:
 class Back(data_lab.DataTest):
     def names(self, name: str) -> list[str]:
         path = Path(self.kept(name).state, f"instances/{name}.0/names")
-        eventually(lambda: path.read_text().split()[-1] == name, f"{name} has not written")
+        eventually(lambda: path.exists() and path.read_text().split()[-1:] == [name],
+                   f"{name} has not written")
         return list(dict.fromkeys(path.read_text().split()))
 
     def test_1_a_rename_is_undone_with_the_current_data(self):
