@@ -69,9 +69,12 @@ class Commands(data_lab.DataTest):
         self.refused("Nothing has changed", "data", "restore", "notes")
         self.assertEqual((self.pi1.processes(), self.file().read_text()), (before, "second"))
         self.assertRegex(self.must("data", "list", "notes").stdout, f"{copy['id']} .* damaged")
-        # A new backup replaces the damaged one, and locks the folder of the copies meanwhile.
-        eventually(lambda: any(c["id"] > copy["id"] for c in self.item("notes")["copies"]),
-                   lambda: self.item("notes"))
+        # A new backup replaces the damaged one. It locks the folder of the copies until it has
+        # ended, which is after its copy is listed.
+        newer = eventually(
+            lambda: [c for c in self.item("notes")["copies"] if c["id"] > copy["id"]],
+            lambda: self.item("notes"))
+        eventually(lambda: self.pi1.has_event("is backed up", newer[0]["id"]), self.pi1.events)
         self.refused("--yes", "data", "remove", "notes", copy["id"])
         self.must("data", "remove", "notes", copy["id"], "--yes")
         self.assertNotIn(copy["id"], [c["id"] for c in self.item("notes")["copies"]])
