@@ -1,5 +1,6 @@
 """spec.build and spec.downloads, from git push to the answer of the program."""
 
+import contextlib
 import functools
 import hashlib
 import http.server
@@ -36,7 +37,10 @@ int main(void)
 }
 """
 # With a file "gate" among the sources, the build waits until the test adds a file "open".
-MAKEFILE = "hello: hello.c\n\twhile [ -e gate -a ! -e open ]; do sleep 0.1; done\n\tcc -o $@ $<\n"
+MAKEFILE = """hello: hello.c
+\twhile [ -e gate -a ! -e open ]; do : >waiting; sleep 0.1; done
+\tcc -o $@ $<
+"""
 SOURCE = "apps/hello/src/hello.c"
 GATE = "apps/hello/src/gate"
 
@@ -79,7 +83,8 @@ class BuildsTest(FlockTest):
     def answers(self):
         found = []
         for instance in self.pi1.instances("hello").values():
-            with self.flock.socket("client") as client:
+            # A replica that is being stopped resets the connections that it has not accepted.
+            with self.flock.socket("client") as client, contextlib.suppress(ConnectionResetError):
                 client.settimeout(5)
                 if instance["ports"] and client.connect_ex(
                         (flock.ADDRESS[instance["node"]], instance["ports"]["http"])) == 0:
@@ -247,9 +252,10 @@ class BuildsTest(FlockTest):
         self.power_off(self.pi2)
         (folders[0] / "open").touch()
         self.serves("four")
+        (folders[1] / "waiting").unlink(missing_ok=True)
         self.power_on(self.pi2)
-        eventually(lambda: (folders[1] / "gate").exists() and not (folders[1] / "half").exists(),
-                   self.pi2.headline, PATIENCE_S)
+        eventually((folders[1] / "waiting").exists, self.pi2.headline, PATIENCE_S)
+        self.assertFalse((folders[1] / "half").exists())
         (folders[1] / "open").touch()
         self.is_good(commit)
 
