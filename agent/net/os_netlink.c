@@ -50,6 +50,11 @@ void os_netlink_close(struct os_netlink *netlink)
     free(netlink);
 }
 
+uint32_t os_netlink_port(const struct os_netlink *netlink)
+{
+    return mnl_socket_get_portid(netlink->mnl.socket);
+}
+
 /* Begins a message of @type with room for a family header of @size bytes, all zero. */
 static struct nlmsghdr *begin(struct request *r, uint16_t type, uint16_t flags, size_t size,
                               void **head)

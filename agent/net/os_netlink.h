@@ -22,6 +22,9 @@ int os_netlink_open(struct os_netlink **netlink, struct err *err);
 /* NULL is allowed. */
 void os_netlink_close(struct os_netlink *netlink);
 
+/* The number by which the kernel tells this socket's requests from those of others; never 0. */
+uint32_t os_netlink_port(const struct os_netlink *netlink);
+
 struct os_link {
     unsigned int index;
     char name[OS_LINK_NAME];

@@ -57,6 +57,7 @@ int os_watch_fd(const struct os_watch *watch)
 
 static bool translate(const struct nlmsghdr *message, struct os_watch_event *event)
 {
+    event->requester = message->nlmsg_pid;
     switch (message->nlmsg_type) {
     case RTM_NEWLINK:
         event->kind = OS_WATCH_LINK;

@@ -16,6 +16,7 @@ enum os_watch_kind {
 
 struct os_watch_event {
     enum os_watch_kind kind;
+    uint32_t requester; /* the os_netlink_port whose request has changed an address; 0: none has */
     union {
         struct os_link link;
         struct os_address address;

@@ -35,6 +35,7 @@ struct vip_address {
     bool present;       /* on the interface, as far as the kernel has told */
     bool leave;         /* it stays away if somebody removes it, */
     bool removed;       /* and somebody has */
+    bool deleted;       /* by somebody in the events being read, and nobody else has set it since */
     enum vip_news news; /* that the node is to be told */
     mono_t until;       /* held: end of the lease */
     mono_t set_at;      /* when its lifetime was set last, */

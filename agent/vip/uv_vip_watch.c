@@ -90,6 +90,17 @@ static void look_up(struct uv_vip *vip)
         note_address(vip, &found[i], true);
 }
 
+/* A renewal may set an address again before its removal is read. It is then present at the end of
+ * the events, and only their requesters show what has happened. */
+static void note_request(struct uv_vip *vip, const struct os_watch_event *event)
+{
+    struct vip_address *a = vip_find_addr(vip, &event->address.ip);
+
+    if (a != NULL && event->address.index == vip->link.index && event->requester != 0 &&
+        event->requester != os_netlink_port(vip->netlink))
+        a->deleted = a->held && event->kind == OS_WATCH_ADDRESS_GONE;
+}
+
 static void note(const struct os_watch_event *event, void *context)
 {
     struct uv_vip *vip = context;
@@ -104,10 +115,9 @@ static void note(const struct os_watch_event *event, void *context)
         vip->twin_changed = true;
         break;
     case OS_WATCH_ADDRESS:
-        note_address(vip, &event->address, true);
-        break;
     case OS_WATCH_ADDRESS_GONE:
-        note_address(vip, &event->address, false);
+        note_address(vip, &event->address, event->kind == OS_WATCH_ADDRESS);
+        note_request(vip, event);
         break;
     case OS_WATCH_MISSED:
         look_up(vip);
@@ -166,6 +176,12 @@ static void restore(struct uv_vip *vip)
     vip->twin_changed = false;
     for (size_t i = 0; i < vip->address_count; i++) {
         struct vip_address *a = vip->addresses[i];
+        if (a->deleted && a->present && a->held && !came_back) {
+            if (a->leave)
+                os_address_delete(vip->netlink, vip->link.index, &a->address, NULL);
+            a->present = false;
+        }
+        a->deleted = false;
         if (a->removed && (a->present || came_back)) {
             a->removed = false;
             a->news = VIP_BACK;

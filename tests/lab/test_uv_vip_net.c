@@ -42,6 +42,37 @@ static void a_wiped_address_comes_back(void **state)
     prober_close(&p);
 }
 
+static bool has_drifted(struct world *w)
+{
+    return w->heard[HOLDER].drifts + w->heard[HOLDER].left_removed > 0;
+}
+
+/* A renewal sets the address again before the loop has read that somebody removed it. */
+static void remove_before_renewal(struct world *w, bool leave)
+{
+    struct effect_fence renewal;
+
+    world_hold(w, HOLDER, LEASE_MS);
+    world_run(w, "ip address del 10.77.0.210/32 dev wlan0");
+    renewal = world_effect(w, LEASE_MS / 2); /* so that its lifetime no longer suits */
+    renewal.leave = leave;
+    uv_vip_open(w->vip[HOLDER], &renewal);
+    assert_true(world_has_vip(w));
+    assert_true(world_becomes(w, has_drifted));
+    assert_int_equal(w->heard[HOLDER].left_removed, leave);
+    assert_int_equal(world_has_vip(w), !leave);
+}
+
+static void a_renewal_does_not_hide_a_removal(void **state)
+{
+    remove_before_renewal(*state, false);
+}
+
+static void a_renewal_does_not_undo_a_removal_that_is_to_stay(void **state)
+{
+    remove_before_renewal(*state, true);
+}
+
 static void flushed_rules_are_set_up_again(void **state)
 {
     struct world *w = *state;
@@ -426,6 +457,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WORLD_TEST(a_wiped_address_comes_back),
+        WORLD_TEST(a_renewal_does_not_hide_a_removal),
+        WORLD_TEST(a_renewal_does_not_undo_a_removal_that_is_to_stay),
         WORLD_TEST(flushed_rules_are_set_up_again),
         WORLD_TEST(a_link_that_comes_back_is_told_anew),
         WORLD_TEST(an_interface_that_returns_with_another_index_is_used),

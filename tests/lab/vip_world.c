@@ -34,6 +34,8 @@ void world_hear(void *context, const struct node_event *event)
     } else if (event->type == NODE_CLIENTS) {
         h->clients++;
         h->last_clients = event->clients;
+    } else if (event->type == NODE_DRIFT && event->drift.left) {
+        h->left_removed++;
     } else if (event->type == NODE_DRIFT) {
         assert_true(event->drift.instance == NULL && !event->drift.left);
         h->drifts++;

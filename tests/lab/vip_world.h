@@ -15,6 +15,7 @@
 
 struct heard {
     unsigned opened, closed, failed, gateway, conflicts, clients, wrote, written, reads, drifts;
+    unsigned left_removed;         /* drift that is not corrected; .drifts counts the rest */
     struct node_event_fence fence; /* the last */
     char reason[ERR_TEXT_MAX];
     mono_t gateway_sent;
