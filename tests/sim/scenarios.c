@@ -468,6 +468,8 @@ static void play_divergence(struct scenario_run *run)
         return;
     cluster_partition(c, 1, (unsigned)rng_below(cluster_rng(c), 4));
     cluster_run(c, rng_range(cluster_rng(c), 0, 20000));
+    /* With a build, a node may hear of the other head before it has applied its own. */
+    spec.sources = (unsigned)rng_below(cluster_rng(c), 2);
     spec.revision = 2;
     cluster_push_own(c, 0, &spec);
     spec.revision = 3;

@@ -156,6 +156,20 @@ static struct desired *find_guard(const struct commit_choice *choice)
     return choice->failed->pushed != NULL ? choice->failed->pushed : choice->failed->desired;
 }
 
+/* The commit that runs now may have merged the one of another history, or may have been at a gate
+ * when that was refused. Only Git can tell, so it is asked again. */
+static void end_refusal(struct commits *commits)
+{
+    struct commit_row *row = rows_find(&commits->table, commits->refusal.commit);
+
+    if (commits->refusal.state == VALUE_COMMIT_DIVERGED && row != NULL &&
+        row->state == ROW_REFUSED) {
+        rows_set(&commits->table, row, ROW_WANTED);
+        row->retry = commits->core->now;
+    }
+    commits->refusal.state = 0;
+}
+
 static struct desired *switch_to(struct commits *commits, struct commit_row *row)
 {
     struct desired *guard = find_guard(&commits->choice), *state;
@@ -180,7 +194,7 @@ static struct desired *switch_to(struct commits *commits, struct commit_row *row
         commits_reopen(commits);
     }
     commits_keep(&commits->base, row->desired);
-    commits->refusal.state = 0;
+    end_refusal(commits);
     apps_show_holds(commits, row);
     return state;
 }
