@@ -1,10 +1,12 @@
 """Test restores, overdue backups, older copies, and dumps on demand."""
 
 import contextlib
+import fcntl
 import os
 import shutil
 import sqlite3
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import flock
@@ -144,6 +146,27 @@ class Verify(CopyTest, DataTest):
             pi.kill()
             pi.start()
         self.reports("the backup of db is overdue: the newest is 9 hours old", "BackupOverdue")
+
+    def test_6_a_verification_waits_for_the_copy_that_is_arriving(self):
+        def is_receiving() -> bool:
+            pids = flock.run("ip", "netns", "pids", f"{self.flock.prefix}-pi2").stdout.split()
+            return "agent-data\0accept" in flock.run(
+                "cat", *(f"/proc/{pid}/cmdline" for pid in pids), check=False).stdout
+
+        self.deploy("late", schedule="@yearly")
+        eventually(lambda: self.item("late").get("lastVerified"), lambda: self.item("late"))
+        [first] = self.copies("late")
+        lock = os.open(first.parent, os.O_RDONLY)
+        self.addCleanup(os.close, lock)
+        fcntl.flock(lock, fcntl.LOCK_EX)  # the next copy waits for it
+        self.deploy("late", schedule="@every 1s")
+        eventually(is_receiving, self.pi1.events)
+        with ThreadPoolExecutor() as pool:
+            verify = pool.submit(self.must, "data", "verify", "late")
+            eventually(lambda: verify.done() or "operation" in self.item("late"), "no operation")
+            fcntl.flock(lock, fcntl.LOCK_UN)
+        self.assertIn("restores", verify.result().stdout)
+        self.assertNotIn(first.name, verify.result().stdout)
 
 
 if __name__ == "__main__":

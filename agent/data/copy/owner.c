@@ -27,6 +27,8 @@ struct copy_job {
     struct uv_job *process;    /* NULL: agent-data is not running */
     uv_timer_t end;            /* closing it calls the watcher from the loop, never from a start */
     char input[COPY_LINE_MAX]; /* agent-data's first line */
+    /* The name of which a peer sends this node a copy; "": the job does something else. */
+    char receives[INSTANCE_MAX];
 };
 
 /* ---- the end of a job ---- */
@@ -285,10 +287,21 @@ void copier_serve(void *context, node_id peer, const char *line, struct link_req
         uv_link_answer(ticket, err.code, NULL, 0, err.text);
         return;
     }
+    if (!order.send)
+        memcpy(job->receives, order.request.name, sizeof job->receives);
     job->connection = uv_link_detach(ticket);
     if (job->connection < 0)
         fail_job(job, "", ERR_UNREACHABLE, "the connection was lost");
     start_process(job, "accept");
+}
+
+/* The sender reports its backup as done before the receiver here has exited. */
+bool copier_expects_copy(const struct copier *copier, const char *name)
+{
+    for (const struct copy_job *job = copier->jobs; job != NULL; job = job->next)
+        if (strcmp(job->receives, name) == 0)
+            return true;
+    return copier->listings > 0;
 }
 
 /* ---- the daemon ---- */

@@ -29,6 +29,7 @@ struct copier {
     struct verifier *verifier;
     struct restore *restores;
     mono_t publish_at; /* when the copies are listed again */
+    unsigned listings; /* that have not ended yet */
 };
 
 /* Starts copying from node @from to node @to. One of them, or both, must be this node. @job may be
@@ -50,7 +51,7 @@ int copier_restore(struct copier *copier, const char *instance, const struct cop
                    struct err *err);
 
 /* Verifies the newest copy of @name on this node now. Only watcher->done is called. Errors:
- * ERR_NOTFOUND, ERR_BUSY (another verification is running). */
+ * ERR_NOTFOUND, ERR_BUSY (another verification is running, or a newer copy is arriving). */
 int copier_verify_now(struct copier *copier, const char *name, const struct copy_watcher *watcher,
                       struct err *err);
 

@@ -9,6 +9,9 @@
 int copier_run(struct copier *copier, const char *verb, const char *argument,
                const struct copy_watcher *watcher, struct err *err);
 
+/* Whether this node may have a copy of @name, now or soon, that verifier_update has not seen. */
+bool copier_expects_copy(const struct copier *copier, const char *name);
+
 /* The applied workload that @instance belongs to, or NULL. Valid until the node's next step. */
 const struct desired_workload *copier_workload(const struct copier *copier, const char *instance);
 

@@ -62,6 +62,7 @@ static void on_listed(void *value)
     const struct listing *listing = value;
     struct copier *copier = listing->copier;
 
+    copier->listings--;
     if (copier->jobs == NULL) /* a verification that has waited takes the new copy */
         job_queue_end(&copier->background->queue, &copier->transfers);
     if (listing->rc == ERR_NONE)
@@ -77,5 +78,7 @@ void copier_publish(struct copier *copier)
     struct listing listing = {.copier = copier};
     struct err err;
 
-    (void)task_start(copier->wire->git, list_copies, on_listed, &listing, sizeof listing, &err);
+    if (task_start(copier->wire->git, list_copies, on_listed, &listing, sizeof listing, &err) ==
+        ERR_NONE)
+        copier->listings++;
 }

@@ -442,6 +442,8 @@ int copier_verify_now(struct copier *copier, const char *name, const struct copy
 {
     struct verifier *v = copier->verifier;
 
+    if (copier_expects_copy(copier, name))
+        return err_set(err, ERR_BUSY, "a newer copy of %s may be arriving", name);
     for (size_t i = 0; v != NULL && i < v->count; i++) {
         if (strcmp(v->subjects[i].copy.info.name, name) != 0 || !is_current(v, &v->subjects[i]))
             continue;
