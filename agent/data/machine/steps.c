@@ -398,10 +398,10 @@ int data_job_cancel(struct data_job *job, struct err *err)
     if (job->operation.step == OPERATION_OFFER)
         finish_step(job, ERR_NONE, NULL);
     else if (!operation_cancel(&job->operation))
-        return err_set(
-            err, ERR_CONFLICT,
-            "the operation on %s cannot be cancelled any more and will run to completion",
-            job->name);
+        return err_set(err, ERR_CONFLICT,
+                       "it is too late to cancel the operation on %s. It will finish or fail by "
+                       "itself, which agentctl data list shows",
+                       job->name);
     else if (job->transfer != NULL)
         job->machine->io->cancel(job->transfer);
     return ERR_NONE;
