@@ -90,7 +90,9 @@ class Alerts(flock.FlockTest):
         hook = json.loads(People.heard["/hook"][0])
         self.assertEqual(hook["alerts"][0]["labels"]["alertname"], "Test")
         People.status = 500
-        self.assertIn("ntfy: the server answered with status 500", self.alerts("test"))
+        said = self.alerts("test")
+        self.assertIn("ntfy: the server answered with status 500", said)
+        self.assertIn("run agentctl alerts test again", said)
         eventually(lambda: "alert-sender has 0 of 1" in self.pi2.headline(), self.pi2.headline, 60)
         People.status = 200
         self.alerts("test")

@@ -144,6 +144,10 @@ static int test_sender(struct context *server, struct err *err)
                    problem[0] != '\0' ? problem : "a test message was sent");
     }
     json_decref(answer);
+    if (status != 0)
+        fputs("alert-sender is not ready until it has sent a message. Fix the cause, and run "
+              "agentctl alerts test again.\n",
+              stderr);
     return status;
 }
 
