@@ -76,6 +76,16 @@ int os_offsite_write_proven(const char *state_dir, const char *digest, struct er
     return write_fact(state_dir, "proven", digest, err);
 }
 
+bool os_offsite_read_problem(const char *state_dir, char *problem, size_t size)
+{
+    return read_fact(state_dir, "problem", problem, size)[0] != '\0';
+}
+
+int os_offsite_write_problem(const char *state_dir, const char *problem, struct err *err)
+{
+    return write_fact(state_dir, "problem", problem, err);
+}
+
 enum offsite_damage os_offsite_read_damage(const char *state_dir)
 {
     char line[FACT_MAX];

@@ -22,6 +22,10 @@ int os_offsite_write_last(const char *state_dir, const char *repository, int64_t
 uint64_t os_offsite_read_proven(const char *state_dir);
 int os_offsite_write_proven(const char *state_dir, const char *digest, struct err *err);
 
+/* Why the last attempt has failed. False, and "" to write: it has succeeded. */
+bool os_offsite_read_problem(const char *state_dir, char *problem, size_t size);
+int os_offsite_write_problem(const char *state_dir, const char *problem, struct err *err);
+
 enum offsite_damage {
     OFFSITE_WHOLE,
     OFFSITE_MENDING, /* a repair has begun */

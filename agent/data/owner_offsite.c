@@ -95,35 +95,6 @@ static void read_results(struct offsite_runner *runner, const struct desired_off
     runner->schedule.proven = os_offsite_read_proven(state_dir);
 }
 
-static void cancel_job(struct offsite_runner *runner)
-{
-    runner->has_reported = true; /* its end is no failure */
-    job_queue_end(&runner->jobs->queue, &runner->job);
-}
-
-static void follow_settings(struct offsite_runner *runner, const struct desired *desired)
-{
-    const struct desired_offsite *offsite = desired->offsite;
-    uint64_t digest = digest_settings(desired);
-    char rule[OS_ZONE_TEXT];
-
-    if (digest == runner->schedule.settings)
-        return;
-    if (runner->schedule.backup.running) {
-        cancel_job(runner);
-        return;
-    }
-    runner->schedule =
-        (struct offsite_schedule){.settings = digest, .plan.since = os_clock_wall_ms() / 1000};
-    read_results(runner, offsite);
-    (void)cron_parse(offsite->schedule, &runner->schedule.plan.schedule,
-                     NULL); /* it was validated */
-    if (offsite->time_zone != NULL && os_zone_rule(offsite->time_zone, rule, NULL) == ERR_NONE)
-        (void)cron_zone_parse(rule, &runner->schedule.plan.zone, NULL); /* else UTC */
-}
-
-/* ---- one attempt ---- */
-
 static void set_problem(struct offsite_runner *runner, const char *problem)
 {
     char *text = runner->problem;
@@ -136,6 +107,40 @@ static void set_problem(struct offsite_runner *runner, const char *problem)
     runner->schedule.proven = 0;
     publish_trouble(runner, TROUBLE_BACKUP, text);
 }
+
+static void cancel_job(struct offsite_runner *runner)
+{
+    runner->has_reported = true; /* its end is no failure */
+    job_queue_end(&runner->jobs->queue, &runner->job);
+}
+
+static void follow_settings(struct offsite_runner *runner, const struct desired *desired)
+{
+    const struct desired_offsite *offsite = desired->offsite;
+    uint64_t digest = digest_settings(desired);
+    bool is_first = runner->schedule.settings == 0;
+    char rule[OS_ZONE_TEXT], problem[ERR_TEXT_MAX + 2];
+
+    if (digest == runner->schedule.settings)
+        return;
+    if (runner->schedule.backup.running) {
+        cancel_job(runner);
+        return;
+    }
+    runner->schedule =
+        (struct offsite_schedule){.settings = digest, .plan.since = os_clock_wall_ms() / 1000};
+    read_results(runner, offsite);
+    /* Otherwise the status would be "All good" from a restart until the next attempt fails. */
+    if (is_first &&
+        os_offsite_read_problem(runner->self->config->state_dir, problem, sizeof problem))
+        set_problem(runner, problem);
+    (void)cron_parse(offsite->schedule, &runner->schedule.plan.schedule,
+                     NULL); /* it was validated */
+    if (offsite->time_zone != NULL && os_zone_rule(offsite->time_zone, rule, NULL) == ERR_NONE)
+        (void)cron_zone_parse(rule, &runner->schedule.plan.zone, NULL); /* else UTC */
+}
+
+/* ---- one attempt ---- */
 
 void offsite_runner_report(struct offsite_runner *runner, const char *problem)
 {

@@ -57,8 +57,10 @@ class Faults(offsite_lab.OffsiteTest):
         run("mount", "-o", "remount,ro", self.stick)
         self.refused("Read-only file system", "offsite", "backup")
         self.assertEqual(self.fetch("cloud", "letter"), "Dear Ann")
-        self.pi1.kill()
-        self.pi1.start()
+        with self.no_retry():
+            self.pi1.kill()
+            self.pi1.start()
+            eventually(lambda: "Read-only file system" in self.pi1.headline(), self.pi1.headline)
         self.says("Read-only file system")
         run("mount", "-o", "remount,rw", self.stick)
         self.says("All good")

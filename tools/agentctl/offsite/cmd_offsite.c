@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/data/os_offsite.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/offsite/offsite.h"
@@ -56,11 +57,14 @@ static int list_snapshots(struct offsite *offsite, struct err *err)
 
 /* The agent shows the result in the status. A message may quote any file name, or end within a
  * character, and JSON needs UTF-8. */
-static void report_result(const struct context *context, int rc, const struct err *err)
+static void report_result(const struct offsite *offsite, const struct context *context, int rc,
+                          const struct err *err)
 {
     char problem[ERR_TEXT_MAX];
 
     snprintf(problem, sizeof problem, "%s", rc == ERR_NONE ? "" : err->text);
+    if (member_true(offsite->settings, "makesBackups"))
+        (void)os_offsite_write_problem(offsite->state_dir, problem, NULL);
     (void)client_post(context, "/v1/offsite", json_pack("{s:s}", "problem", utf8_repair(problem)),
                       NULL, NULL);
 }
@@ -73,7 +77,7 @@ static int run_backup(struct offsite *offsite, const struct context *context, bo
     if (rc == ERR_NONE)
         rc = offsite_backup(offsite, repairs, err);
     if (member_true(offsite->settings, "makesBackups") || option_given(context, "--scheduled"))
-        report_result(context, rc, err);
+        report_result(offsite, context, rc, err);
     if (rc == ERR_NONE && context->json)
         print_member(context, "OffsiteBackup", "repository", offsite->repository);
     else if (rc == ERR_NONE && !context->quiet)
