@@ -153,14 +153,13 @@ static int check_key(const struct graph *g, const struct vertex *from, const str
 
 static int check_need(const struct graph *g, const struct vertex *from, const struct need *need)
 {
-    static const char *const own[] = {"Workload", "SealedSecret", "VirtualIP", "Route", NULL};
     const struct vertex *to = find(g, need->kind, need->name);
 
     if (to == NULL)
         return unknown_object(g, from, need);
     if (g->own_first && from->foreign) /* it may name either */
         return 0;
-    if (g->own_first && to->foreign && text_list_has(own, space_of(need->kind)))
+    if (g->own_first && to->foreign)
         return refuse(g, from->file, need->name_line,
                       "%s: the %s \"%s\" (%s:%d) is a document for k3s; expected one with "
                       "apiVersion: " KIND_API_VERSION,

@@ -111,6 +111,7 @@ static void no_document_for_k3s_stands_in_for_one_of_covey(void **state)
         {OTHER("SealedSecret") PROGRAM("") ROUTE("tls: {secret: x}"), "for k3s"},
         {OTHER("VirtualIP") PROGRAM("") ROUTE("virtualIP: x"), "for k3s"},
         {OTHER("Route") PROGRAM("dependsOn: [Route/x]"), "for k3s"},
+        {OTHER("Deployment") PROGRAM("dependsOn: [Deployment/x]"), "for k3s"},
         {OTHER("Workload") ENV("${service:x/http}"), "for k3s"},
         {OTHER("Workload") ROUTE(""), "for k3s"},
         {OTHER("Workload") OWN("VirtualIP", "ports: [{port: 1, workload: x}]"), "for k3s"},
