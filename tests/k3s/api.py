@@ -41,7 +41,8 @@ class Api(ControlPlane):
         try:
             self.start()
             if self.controllers:
-                self.start_controllers()
+                # No kubelet reports, so a test's Node would turn Unknown after 50 s.
+                self.start_controllers("--node-monitor-grace-period=24h")
                 self.wait(self.has_accounts)
         except BaseException:
             self.processes.stop()

@@ -178,7 +178,7 @@ class ControlPlane:
             options["token-auth-file"] = tokens
         self.processes.start("kube-apiserver", *flags(options))
 
-    def start_controllers(self) -> None:
+    def start_controllers(self, *more: str) -> None:
         # As administrator: an account for each controller takes 5 s longer.
         cred = {name: self.kubeconfig for name in ("kubeconfig", "authentication-kubeconfig",
                                                    "authorization-kubeconfig")}
@@ -191,7 +191,7 @@ class ControlPlane:
             "service-account-private-key-file": self.tls / "service.key",
             "root-ca-file": self.server_ca.certificate,
             "cluster-signing-cert-file": self.client_ca.certificate,
-            "cluster-signing-key-file": self.client_ca.key}))
+            "cluster-signing-key-file": self.client_ca.key}), *more)
         self.processes.start("kube-scheduler",
                              *flags({**common, "secure-port": self.settings.port + 2}))
 

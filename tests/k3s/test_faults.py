@@ -340,6 +340,7 @@ class Faults(FluxCases, unittest.TestCase):
         chart = self.api.kubectl("get", "helmchart", name, "-n", "kube-system", "-o", "json")
         self.assertNotIn("hush", chart)
         secret = json.loads(chart)["spec"]["valuesSecrets"][0]["name"]
+        eventually(lambda: secret in self.api.kubectl("get", "secrets", "-A"), f"no {secret}")
         return secret, json.loads(Charts(self.api.request, self.api.kubeconfig, self.api.programs)
                                   .values(json.loads(chart), {})[-1])
 

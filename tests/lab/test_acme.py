@@ -93,6 +93,8 @@ class Acme(HttpsTest):
         eventually(lambda: self.count_events(failed), self.pi1.events, 90)
         log = next(self.flock.run_folder.glob("*/acme/lego.log")).read_text(encoding="utf-8")
         self.assertIn("the token *********** is wrong", log)
+        for pi in self.flock.pis:  # the event comes before the failure is stored
+            self.expect_headline(pi, "error presenting token")
         for pi in self.flock.pis:
             pi.kill()
             pi.start()
