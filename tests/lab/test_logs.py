@@ -172,6 +172,8 @@ class Logs(flock.FlockTest):
         self.assertEqual(lines, [str(n) for n in range(1, MANY + 1)])
         last = self.pi2.ctl("logs", "burst", "--tail=10000", "--raw").stdout.split()
         self.assertEqual(last, [str(n) for n in range(MANY - 9999, MANY + 1)])
+        since = self.pi2.ctl("logs", "burst", "--since", "1d", "--raw").stdout
+        self.assertEqual(since.count("\n"), MANY)
 
     def test_an_old_error_in_a_long_log_is_found(self):
         """An agent searches only the newest 8 MiB for the last lines."""

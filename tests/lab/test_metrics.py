@@ -25,6 +25,9 @@ class Metrics(flock.FlockTest):
                          "apps/x/slow.yaml": flock.workload(
                              "slow", ["python3", "-c", SILENT], listen="all",
                              ports=[{"name": "metrics", "port": 5001}]),
+                         "apps/x/slower.yaml": flock.workload(
+                             "slower", ["python3", "-c", SILENT.replace("5001", "5002")],
+                             listen="all", ports=[{"name": "prometheus", "port": 5002}]),
                          "apps/x/rest-api.yaml": http_workload("rest-api", replicas=2)})
 
     def scrape(self, accept):
@@ -62,7 +65,7 @@ class Metrics(flock.FlockTest):
             said = self.flock.inside("pi1", "curl", "-s", "http://127.0.0.1:8800/v1/targets").stdout
             return {target["labels"]["job"] for target in json.loads(said)}
 
-        eventually(lambda: jobs() & {"slow", "node"} == {"slow"}, jobs)
+        eventually(lambda: jobs() & {"slow", "slower", "node"} == {"slow", "slower"}, jobs)
 
 
 if __name__ == "__main__":

@@ -73,10 +73,11 @@ static void the_root_is_read_only_and_tmp_its_own(void **state)
     snprintf(script, sizeof script,
              "b=%s f=%s r=; touch /var/lib/covey-x 2>/dev/null || r=$r-root; "
              "touch $b/x && r=$r+own; touch $f && r=$r+tmp; touch /dev/shm/x && r=$r+shm; "
+             "touch /var/tmp/x && test \"$(ls -A /var/tmp)\" = x && r=$r+var; "
              "test \"$(ls -d /tmp/*)\" = \"$b\n$f\" && r=$r+private; "
              "echo x >/dev/null && r=$r+dev; echo $r >$FIFO; sleep 1000",
              rig->base, file);
-    expect(rig, &sandbox, script, "-root+own+tmp+shm+private+dev");
+    expect(rig, &sandbox, script, "-root+own+tmp+shm+var+private+dev");
     assert_int_not_equal(access(file, F_OK), 0);
 }
 
