@@ -69,6 +69,7 @@ endfunction()
 covey_short_form(agent_build Builds.test_a_result_is_built_once_and_belongs_to_root
   Downloads.test_only_a_wrong_url_is_the_commits_fault)
 covey_short_form(good_push GoodPush.test_a_drained_pi_keeps_its_address_for_an_open_request)
+covey_short_form(lock Lock.test_3_networks_and_how_often)
 covey_short_form(data_verify Verify.test_1_the_first_copy_is_verified_and_damage_is_reported
   Verify.test_2_a_hook_checks_a_scratch_folder_when_idle_and_on_its_schedule)
 
