@@ -1,5 +1,6 @@
 /* Writes the persistent state. Each write is a job for the store's thread with a copy of its
- * value. */
+ * value. While the disk stalls, batches of events and API requests fill that thread's queue. A
+ * write is still taken then, and replaces a waiting write of the same subject. */
 #include <assert.h>
 #include <stdalign.h>
 #include <stdlib.h>
@@ -41,9 +42,10 @@ static void on_written(void *value)
     persist_written(write->persist, write->rc);
 }
 
-/* Queues the write @how with a copy of @size bytes of @value. */
-static void submit_write(struct persist *persist, const struct write *how, const void *value,
-                         size_t size)
+/* Queues the write @how with a copy of @size bytes of @value. It must leave nothing of an earlier
+ * write with the same @subject. */
+static void submit_write(struct persist *persist, const struct write *how, uint64_t subject,
+                         const void *value, size_t size)
 {
     struct write *write = malloc(sizeof *write + size);
     struct err err = {.text = "out of memory"};
@@ -55,7 +57,8 @@ static void submit_write(struct persist *persist, const struct write *how, const
         write->size = size;
         if (size > 0)
             memcpy(write->value, value, size);
-        rc = task_start(persist->store, run_write, on_written, write, sizeof *write + size, &err);
+        rc = task_start_durable(persist->store, subject | 1U, run_write, on_written, write,
+                                sizeof *write + size, &err);
         keys_wipe(write, sizeof *write + size);
         free(write);
     }
@@ -64,6 +67,11 @@ static void submit_write(struct persist *persist, const struct write *how, const
     journal_report(persist->journal, EFFECT_ERROR, "store", "not stored: %s", err.text);
     if (how->answer != NULL)
         how->answer(persist, value, true);
+}
+
+static uint64_t hash_subject(const char *kind, uint64_t which)
+{
+    return hash64_mix(hash64_string(kind), which);
 }
 
 /* ---- facts ---- */
@@ -83,14 +91,26 @@ static void answer_cron(struct persist *persist, const void *value, bool failed)
         &(struct node_event){.type = NODE_CRON, .cron = {cron->workload, cron->number, failed}});
 }
 
+/* The facts of workloads are written one by one, and all others as a whole. */
+static uint64_t hash_fact(enum fact fact, const void *values)
+{
+    const char *workload = fact == FACT_CRON      ? ((const struct effect_cron *)values)->workload
+                           : fact == FACT_RELEASE ? ((const struct node_release *)values)->workload
+                                                  : "";
+
+    return hash_subject("fact", hash64_mix(hash64_string(workload), fact));
+}
+
 void persist_fact(struct persist *persist, enum fact fact, const void *values, size_t count)
 {
     const struct write write = {
         .write = write_fact, .fact = fact, .answer = fact == FACT_CRON ? answer_cron : NULL};
 
+    assert(fact != FACT_VERSION); /* it is written with its peer */
+    assert(count == 1 || (fact != FACT_CRON && fact != FACT_RELEASE));
     if (fact == FACT_DRAIN)
         persist->known.drain = *(const bool *)values;
-    submit_write(persist, &write, values, count * fact_size(fact));
+    submit_write(persist, &write, hash_fact(fact, values), values, count * fact_size(fact));
 }
 
 /* Records in the commit history why a commit was rolled back. */
@@ -121,11 +141,14 @@ void persist_marks(struct persist *persist, const struct effect_marks *marks)
     if (marks->marks.failure.number > 0)
         persist_fact(persist, FACT_FAILURE, &marks->marks.failure, 1);
     if (marks->reason[0] != '\0')
-        submit_write(persist, &(struct write){.write = write_bad_commit}, marks, sizeof *marks);
+        submit_write(persist, &(struct write){.write = write_bad_commit},
+                     hash_subject("bad", hash64_string(marks->marks.bad[0])), marks, sizeof *marks);
     if (marks->unready[0] != '\0')
-        submit_write(persist, &(struct write){.write = write_unready_commit}, marks, sizeof *marks);
+        submit_write(persist, &(struct write){.write = write_unready_commit},
+                     hash_subject("unready", hash64_string(marks->unready)), marks, sizeof *marks);
     if (marks->ready[0] != '\0')
-        submit_write(persist, &(struct write){.write = write_ready_commit}, marks, sizeof *marks);
+        submit_write(persist, &(struct write){.write = write_ready_commit},
+                     hash_subject("ready", hash64_string(marks->ready)), marks, sizeof *marks);
 }
 
 /* ---- peers ---- */
@@ -163,7 +186,8 @@ void persist_peer(struct persist *persist, const struct effect_peer *effect)
 
     value_head_admission(effect->head, &peer.kept.admission);
     memcpy(peer.version, effect->head->version, sizeof peer.version);
-    submit_write(persist, &(struct write){.write = write_peer}, &peer, sizeof peer);
+    submit_write(persist, &(struct write){.write = write_peer}, hash_subject("peer", effect->id.v),
+                 &peer, sizeof peer);
 }
 
 struct revoked {
@@ -191,7 +215,9 @@ void persist_revocation(struct persist *persist, const struct keys_revocation *r
     admission->serial = head != NULL ? head->serial : 0;
     memcpy(admission->public_key, revocation->public_key, KEYS_PUBLIC);
     memcpy(admission->name, revocation->name, sizeof admission->name);
-    submit_write(persist, &(struct write){.write = write_revoked}, &revoked, sizeof revoked);
+    submit_write(persist, &(struct write){.write = write_revoked},
+                 hash_subject("revoked", keys_node_id(revocation->public_key).v), &revoked,
+                 sizeof revoked);
 }
 
 /* ---- voters, boot numbers, epochs ---- */
@@ -214,8 +240,8 @@ static void answer_voters(struct persist *persist, const void *value, bool faile
 
 void persist_voters(struct persist *persist, const struct voters_state *voters)
 {
-    submit_write(persist, &(struct write){.write = write_voters, .answer = answer_voters}, voters,
-                 sizeof *voters);
+    submit_write(persist, &(struct write){.write = write_voters, .answer = answer_voters},
+                 hash_subject("voters", 0), voters, sizeof *voters);
 }
 
 static int write_boot(struct write *write, const void *value, struct store *store)
@@ -229,7 +255,8 @@ void persist_boot(struct persist *persist, uint32_t at_least)
 
     if (os_start_raise(persist->self->config->run_dir, at_least, &err) != ERR_NONE)
         journal_report(persist->journal, EFFECT_WARNING, "node", "%s", err.text);
-    submit_write(persist, &(struct write){.write = write_boot}, &at_least, sizeof at_least);
+    submit_write(persist, &(struct write){.write = write_boot}, hash_subject("boot", at_least),
+                 &at_least, sizeof at_least);
 }
 
 static int write_epochs(struct write *write, const void *value, struct store *store)
@@ -244,7 +271,8 @@ void persist_epochs(struct persist *persist, const struct keys_epoch *epochs, si
 
     assert(count <= KEYSTORE_EPOCHS);
     memcpy(kept.epochs, epochs, count * sizeof *epochs);
-    submit_write(persist, &(struct write){.write = write_epochs}, &kept, sizeof kept);
+    submit_write(persist, &(struct write){.write = write_epochs}, hash_subject("epochs", 0), &kept,
+                 sizeof kept);
     keys_wipe(&kept, sizeof kept);
 }
 

@@ -10,4 +10,11 @@
 int task_start(struct worker *worker, void (*run)(void *value, struct store *store),
                void (*done)(void *value), const void *value, size_t size, struct err *err);
 
+/* The same for a write that must not be lost: a full queue takes it too. It then replaces a waiting
+ * task with the same @subject (not 0), whose functions are never called. So the queue exceeds its
+ * limit by no more than the number of subjects. */
+int task_start_durable(struct worker *worker, uint64_t subject,
+                       void (*run)(void *value, struct store *store), void (*done)(void *value),
+                       const void *value, size_t size, struct err *err);
+
 #endif

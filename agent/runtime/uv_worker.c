@@ -5,6 +5,8 @@
 
 #include <uv.h>
 
+#include "agent/runtime/uv_worker_inside.h"
+
 #define STACK_SIZE (512 * 1024)
 
 struct queue {
@@ -161,19 +163,50 @@ err_after_alloc:
     return err_set(err, rc == UV_ENOMEM ? ERR_NOMEM : ERR_IO, "%s: %s", what, uv_strerror(rc));
 }
 
-int worker_submit(struct worker *worker, struct worker_job *job, struct err *err)
+static int add_job(struct worker *worker, struct worker_job *job, struct err *err)
 {
     if (worker->stopping)
         return err_set(err, ERR_BUSY, "the worker takes no more jobs: agentd is stopping");
-    if (worker->pending >= WORKER_QUEUE_MAX)
-        return err_set(err, ERR_BUSY, "%d jobs wait for the disk already; try again later",
-                       WORKER_QUEUE_MAX);
     worker->pending++;
     uv_mutex_lock(&worker->lock);
     push(&worker->todo, job);
     uv_cond_signal(&worker->work);
     uv_mutex_unlock(&worker->lock);
     return ERR_NONE;
+}
+
+int worker_submit(struct worker *worker, struct worker_job *job, struct err *err)
+{
+    if (!worker->stopping && worker->pending >= WORKER_QUEUE_MAX)
+        return err_set(err, ERR_BUSY, "%d jobs wait for the disk already; try again later",
+                       WORKER_QUEUE_MAX);
+    return add_job(worker, job, err);
+}
+
+int worker_submit_durable(struct worker *worker, struct worker_job *job,
+                          bool (*supersedes)(const struct worker_job *job,
+                                             const struct worker_job *waiting),
+                          struct worker_job **replaced, struct err *err)
+{
+    struct queue kept = {NULL, NULL};
+    struct worker_job *waiting;
+
+    *replaced = NULL;
+    if (worker->stopping || worker->pending < WORKER_QUEUE_MAX)
+        return add_job(worker, job, err);
+    uv_mutex_lock(&worker->lock);
+    while ((waiting = pop(&worker->todo)) != NULL) {
+        if (*replaced == NULL && supersedes(job, waiting))
+            *replaced = waiting;
+        else
+            push(&kept, waiting);
+    }
+    worker->todo = kept;
+    uv_mutex_unlock(&worker->lock);
+    if (*replaced != NULL)
+        worker->pending--;
+    /* It goes last, because it may rest on a job that came after the replaced one. */
+    return add_job(worker, job, err);
 }
 
 size_t worker_pending(const struct worker *worker)
