@@ -129,10 +129,11 @@ static void request_row(struct commits *commits, struct commit_row *row)
     bool is_fallback = head != NULL && head->state == ROW_FAILED && row->supported;
     bool in_use = row == choice->run || row == choice->prepare || row == choice->good;
     bool is_local = in_use && head != NULL;
+    const struct commit_row *newest = choice->prepare != NULL ? choice->prepare : choice->run;
     struct effect *effect;
 
     if (row->state == ROW_REPLACED && is_fallback &&
-        (row->place == 0 || rows_is_newer(&commits->table, row, choice->run))) {
+        (row->place == 0 || rows_is_newer(&commits->table, row, newest))) {
         rows_set(&commits->table, row, ROW_WANTED);
         row->retry = commits->core->now;
     }

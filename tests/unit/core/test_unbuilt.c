@@ -306,6 +306,27 @@ static void a_commit_that_replaces_a_failed_one_waits_for_its_build(void **state
     assert_true(runs(2) && commits_is_back(&node->commits));
 }
 
+static void a_commit_that_a_newer_build_replaces_is_not_loaded_again(void **state)
+{
+    struct peer *peer = add_peer();
+
+    (void)state;
+    push(4, 4, WEB(""));
+    report(seen.key, PREREQUISITE_FAILED);
+    memcpy(peer->commit.commit, id_of(2), COMMIT_TEXT);
+    memcpy(peer->commit.next, id_of(3), COMMIT_TEXT);
+    peer->commit.health = VALUE_HEALTH_TRYING;
+    wait_s(1);
+    seen.load[0] = '\0';
+    load(3, 3, WEB(""), true);
+    load(2, 2, WEB(""), true);
+    wait_s(1);
+    assert_string_equal(seen.load, "");
+    report(seen.key, PREREQUISITE_FAILED);
+    assert_true(is_bad(3));
+    assert_string_equal(seen.load, id_of(2));
+}
+
 static void a_commit_that_is_good_elsewhere_is_not_failed(void **state)
 {
     struct peer *peer = add_peer();
@@ -383,6 +404,7 @@ int main(void)
         TEST(a_failed_build_does_not_undo_the_push_before_it),
         TEST(a_peers_failed_build_does_not_end_the_probation_before_it),
         TEST(a_commit_that_replaces_a_failed_one_waits_for_its_build),
+        TEST(a_commit_that_a_newer_build_replaces_is_not_loaded_again),
         TEST(a_commit_that_is_good_elsewhere_is_not_failed),
         TEST(a_new_commit_tries_a_failed_build_again),
         TEST(a_present_peer_is_awaited_while_it_builds),
