@@ -15,6 +15,7 @@ struct job {
                           durable */
     uint32_t stored;
     mono_t retry;        /* the store failed; MONO_NEVER: it has not */
+    int64_t unstartable; /* the last tick whose run could not be started; it is not retried */
     bool former;         /* its runs are of an earlier life of the agent */
     bool unanswered;     /* people were told that its claim waits */
     bool crowded;        /* people were told that as many run as may */

@@ -7,6 +7,8 @@
 #include "agent/core/data/lineage.h"
 #include "agent/core/work/release/release.h"
 
+#define RENAME_CHECK_MS 1000 /* between checks whether the nodes run the same commit again */
+
 static bool is_running(const struct instance *instance)
 {
     return instance != NULL && instance_is_alive(instance);
@@ -278,13 +280,32 @@ void kept_find_renames(struct work *work, const struct desired *old)
 
 /* ---- starts ---- */
 
+/* Whether the rename to @instance was released while a peer runs another commit. That commit may
+ * have both names, so the peer would release each new offer at once. */
+static bool is_rename_disputed(const struct work *work, const struct instance *instance)
+{
+    bool differs = false;
+    uint32_t replica;
+
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        differs =
+            differs || (!peer->self && flock_present(peer) && peer->commit.commit[0] != '\0' &&
+                        strcmp(peer->commit.commit, work->commits->own.commit) != 0);
+    }
+    return differs && claims_find(&work->data->claims, instance->name) != NULL &&
+           data_workload(work->data, instance->name, &replica) != NULL &&
+           find_orphan(work, NULL, instance->workload, replica) != NULL;
+}
+
 /* Rule 2: the identity of a new folder is on the disk before the proposal leaves. */
 void kept_propose(struct work *work)
 {
     struct data *data = work->data;
 
     for (size_t i = 0; data->caught_up && i < work->instance_count; i++) {
-        const struct instance *instance = work->instances[i];
+        struct instance *instance = work->instances[i];
         const struct desired_workload *w = instance->workload;
         struct data_folder folder;
 
@@ -292,6 +313,10 @@ void kept_propose(struct work *work)
             data_find(data, instance->name) != NULL ||
             (w->singleton && !instance->process->machine.leased))
             continue;
+        if (is_rename_disputed(work, instance)) {
+            (void)instance_reached(work, instance, mono_add(work->core->now, RENAME_CHECK_MS));
+            continue;
+        }
         /* This node may not have seen the commit that removed the old name. */
         if (kept_offer_rename(work, instance->name) ||
             unsaved_blocks_start(work, w, instance->name, NULL, 0))

@@ -192,6 +192,7 @@ static void start(struct work *work, struct job *job, struct instance *first)
         tell(work, job, EFFECT_WARNING,
              instance != NULL ? instance->process->reason
                               : "no other instance can run on this node");
+        job->unstartable = run->tick;
         withdraw(work, job);
         return;
     }
@@ -255,6 +256,8 @@ static void go_on(struct work *work, struct job *job, struct instance *instance,
             snprintf(instance->process->reason, sizeof instance->process->reason,
                      "waits until another node acknowledges its claim of this run");
         }
+        if (job->own.runs[0].attempt > 1) /* a lost run is late anyway, so it has no deadline */
+            break;
         if (work->core->wall > patience(job, instance)) {
             tell(work, job, EFFECT_WARNING,
                  "a scheduled run was skipped: no other node acknowledged it in time");
@@ -387,7 +390,8 @@ static void update_ticks(struct work *work, struct instance *instance, struct jo
     if (due.action == CRON_START || due.action == CRON_STOP_AND_START)
         claim(work, job, w, view, due.tick_s, 1);
     else if (w->schedule.retry_lost && !w->schedule.suspend && !busy &&
-             tick_lost(&job->own, view, &tick, &attempt))
+             (!lacks_majority(view) || may_dump_alone(work, w, view)) &&
+             tick_lost(&job->own, view, &tick, &attempt) && tick != job->unstartable)
         claim(work, job, w, view, tick, attempt);
     go_on(work, job, instance, view);
 }
