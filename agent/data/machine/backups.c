@@ -458,6 +458,15 @@ int backups_start(struct data_machine *machine, const char *instance,
                             : request_dump(machine, w, watcher, err);
 }
 
+/* Whether a dump that is made now is newer than @older. It gets this node's time, or the second
+ * after its last dump. While that clock is behind, each dump would be followed by another. */
+static bool would_dump_count(const struct data_machine *machine, const char *instance,
+                             int64_t older)
+{
+    return data_wall(machine) > older ||
+           node_newest_copy(machine->node, machine->id, find_folder(machine, instance)) >= older;
+}
+
 /* Starts the backup that an update of @instance waits for, if this node makes its backups. With no
  * other node in reach, a copy on the same card still protects the data from the new version.
  * A program whose folder is empty may save as it stops, so it is stopped for the copy. */
@@ -471,7 +480,7 @@ static void back_up_for_update(struct data_machine *machine, const struct desire
     const char *node;
     node_id target;
 
-    if (older == 0)
+    if (older == 0 || (!w->backup.folder && !would_dump_count(machine, instance, older)))
         return;
     snprintf(source, sizeof source, "%.100s" DUMP_SUFFIX, w->name);
     snprintf(job, sizeof job, "%.100s-backup", w->name);
