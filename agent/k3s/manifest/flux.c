@@ -225,8 +225,7 @@ int flux_roots(const json_t *found, const char *name, json_t **roots, struct err
 
 /* ---- charts ---- */
 
-/* An object from Flux's namespace may already have been moved to FLUX_NEW_NAMESPACE. */
-static bool is_same_namespace(const char *actual, const char *ns)
+bool flux_is_same_namespace(const char *actual, const char *ns)
 {
     return actual[0] == '\0' || strcmp(actual, ns) == 0 ||
            (strcmp(actual, FLUX_NEW_NAMESPACE) == 0 && strcmp(ns, FLUX_NAMESPACE) == 0);
@@ -235,7 +234,7 @@ static bool is_same_namespace(const char *actual, const char *ns)
 bool flux_is_document(const json_t *document, const char *kind, const char *ns, const char *name)
 {
     return object_is(document, "kind", kind) && strcmp(object_name(document), name) == 0 &&
-           is_same_namespace(object_namespace(document), ns);
+           flux_is_same_namespace(object_namespace(document), ns);
 }
 
 json_t *flux_find_document(const json_t *known, const char *kind, const char *ns, const char *name)

@@ -26,6 +26,10 @@ enum flux_part {
 
 enum flux_part flux_part(const json_t *document);
 
+/* Whether a reference to @ns can mean an object in @actual, which is "" if it has none. An object
+ * from Flux's namespace may already have been moved to FLUX_NEW_NAMESPACE. */
+bool flux_is_same_namespace(const char *actual, const char *ns);
+
 bool flux_is_document(const json_t *document, const char *kind, const char *ns, const char *name);
 
 /* Finds a document in the array @known. Returns a borrowed reference or NULL. */

@@ -54,6 +54,7 @@ struct object_chart { /* used only for a HelmChart */
     uint64_t old_job; /* the install Job that existed before the apply, which is ignored */
     int64_t old_until_ms;
     uint64_t release;      /* hash of the name of its HelmRelease, or 0 */
+    char release_ns[64];   /* that HelmRelease's own namespace, or "" */
     bool unblocked;        /* the Kustomizations that its own depends on are ready */
     bool unpinned;         /* its version is empty or a range */
     char version[64];      /* if unpinned: the version that Helm has installed, or "" */

@@ -122,8 +122,11 @@ static int add_chart(struct plan *plan, const struct render *render, const json_
     if (json_is_true(object_at(chart, "spec.createNamespace")))
         add_namespace(plan, render, set, object_text(chart, "spec.targetNamespace"), source);
     object = plan_add_object(plan, render, set, chart, source);
-    if (object != NULL)
+    if (object != NULL) {
         object->chart.release = hash64_string(object_name(release));
+        snprintf(object->chart.release_ns, sizeof object->chart.release_ns, "%.63s",
+                 object_namespace(release));
+    }
     if (rc == ERR_NOTFOUND && object != NULL) {
         object->incomplete = true;
         object->state = OBJECT_WAITING;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/k3s/manifest/flux.h"
 #include "proto/base/id.h"
 
 #define STAGES 3
@@ -72,8 +73,8 @@ static bool waits_for_objects(const struct plan *plan, const struct object *obje
     return false;
 }
 
-/* Whether the entry @check of healthChecks names @object. */
-static bool is_checked(const json_t *check, const struct object *object)
+/* Whether the entry @check of healthChecks has the kind and the name of @object. */
+static bool has_checked_name(const json_t *check, const struct object *object)
 {
     const char *kind = object_text(check, "kind"), *name = object_text(check, "name");
 
@@ -82,22 +83,35 @@ static bool is_checked(const json_t *check, const struct object *object)
     return strcmp(kind, object->kind) == 0 && strcmp(name, object->name) == 0;
 }
 
+/* Flux has no default for an entry's namespace: without one, it finds only cluster-scoped objects.
+ * Here such an entry matches every namespace. */
+static bool has_checked_namespace(const json_t *check, const struct object *object)
+{
+    const char *ns = object_text(check, "namespace");
+    bool is_release = object_is(check, "kind", "HelmRelease");
+
+    return ns[0] == '\0' ||
+           flux_is_same_namespace(is_release ? object->chart.release_ns : object->ns, ns);
+}
+
 /* Returns an unready object that @check of the Kustomization @set waits for, or NULL. If the plan
- * lacks the named object, a chart probably creates it, so the set's charts must be ready. */
+ * lacks the named object, a chart probably creates it, or the entry's namespace is wrong. So the
+ * set's charts must be ready, and its objects of that name. */
 static const struct object *find_unhealthy(const struct objects *objects, unsigned set,
                                            const json_t *check)
 {
-    const struct object *own = NULL, *other = NULL, *chart = NULL;
+    const struct object *own = NULL, *other = NULL, *guess = NULL;
 
     for (size_t i = 0; i < objects->count; i++) {
         const struct object *item = &objects->list[i];
         const struct object **match = item->set == set ? &own : &other;
-        if (is_checked(check, item) && (*match == NULL || item->state != OBJECT_READY))
+        bool named = has_checked_name(check, item), ready = item->state == OBJECT_READY;
+        if (named && has_checked_namespace(check, item) && (*match == NULL || !ready))
             *match = item;
-        if (item->set == set && object_is_chart(item) && item->state != OBJECT_READY)
-            chart = item;
+        if (item->set == set && (named || object_is_chart(item)) && !ready)
+            guess = item;
     }
-    own = own != NULL ? own : other != NULL ? other : chart;
+    own = own != NULL ? own : other != NULL ? other : guess;
     return own != NULL && own->state != OBJECT_READY ? own : NULL;
 }
 

@@ -423,6 +423,75 @@ static void test_only_wait_and_health_checks_wait_for_charts(void **state)
     assert_true(waits_for_set("spec: {healthChecks: [{kind: Deployment, name: of-chart}]}"));
 }
 
+static bool waits_for_check(const char *kind, const char *ns)
+{
+    char spec[128];
+
+    snprintf(spec, sizeof spec, "spec: {healthChecks: [{kind: %s, name: s, namespace: '%s'}]}",
+             kind, ns);
+    return waits_for_set(spec);
+}
+
+static void add_secret(const char *ns, unsigned set, enum object_state state)
+{
+    struct object *secret;
+    char yaml[128];
+
+    snprintf(yaml, sizeof yaml,
+             "{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: %s}}", ns);
+    secret = add_object(&plan.objects, yaml);
+    secret->set = set;
+    secret->state = state;
+}
+
+static void test_health_checks_respect_namespaces(void **state)
+{
+    struct object *chart =
+        add_object(&plan.objects, "{apiVersion: helm.cattle.io/v1, kind: HelmChart, metadata: "
+                                  "{name: db, annotations: {covey.dev/depends-on: ConfigMap/a}}}");
+
+    (void)state;
+    chart->state = OBJECT_WAITING;
+    add_object(&plan.objects, CONFIG)->set = 1;
+    add_secret("own", 0, OBJECT_READY);
+    add_secret("kube-system", 0, OBJECT_READY);
+    add_secret("other", 1, OBJECT_WAITING);
+    assert_false(waits_for_check("Secret", "own"));
+    assert_false(waits_for_check("Secret", "flux-system"));
+    assert_false(waits_for_check("Secret", ""));
+    assert_true(waits_for_check("Secret", "other"));
+    assert_true(waits_for_check("Secret", "of-chart"));
+
+    add_secret("slow", 0, OBJECT_PROGRESS);
+    assert_false(waits_for_check("Secret", "own"));
+    assert_true(waits_for_check("Secret", "slow"));
+    assert_true(waits_for_check("Secret", ""));
+
+    for (size_t i = 0; i < 2; i++) {
+        chart = add_object(&plan.objects, "{apiVersion: helm.cattle.io/v1, kind: HelmChart, "
+                                          "metadata: {name: s, namespace: kube-system}}");
+        chart->state = i == 0 ? OBJECT_READY : OBJECT_PROGRESS;
+        chart->chart.release = hash64_string("s");
+        strcpy(chart->chart.release_ns, i == 0 ? "own" : "slow");
+    }
+    assert_false(waits_for_check("HelmRelease", "own"));
+    assert_true(waits_for_check("HelmRelease", "slow"));
+    assert_true(waits_for_check("HelmRelease", ""));
+}
+
+static void test_a_health_check_with_a_wrong_namespace_still_waits(void **state)
+{
+    (void)state;
+    add_object(&plan.objects, "{apiVersion: v1, kind: Secret, metadata: {name: a, annotations: "
+                              "{covey.dev/depends-on: ConfigMap/a}}}")
+        ->state = OBJECT_READY;
+    add_object(&plan.objects, CONFIG)->set = 1;
+    add_secret("other", 1, OBJECT_WAITING);
+    assert_false(waits_for_check("Secret", "wrong")); /* or the dependent would wait for itself */
+    add_secret("slow", 0, OBJECT_PROGRESS);
+    assert_true(waits_for_check("Secret", "wrong"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -442,6 +511,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_excluded_objects_are_left_alone, reset, reset),
         cmocka_unit_test_setup_teardown(test_jobs_with_a_ttl, reset, reset),
         cmocka_unit_test_setup_teardown(test_pruning_waits_for_charts, reset, reset),
+        cmocka_unit_test_setup_teardown(test_health_checks_respect_namespaces, reset, reset),
+        cmocka_unit_test_setup_teardown(test_a_health_check_with_a_wrong_namespace_still_waits,
+                                        reset, reset),
         cmocka_unit_test_setup_teardown(test_only_wait_and_health_checks_wait_for_charts, reset,
                                         reset),
     };
