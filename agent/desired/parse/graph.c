@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
+#include "proto/base/shorten.h"
 
 struct vertex { /* an object */
     const char *kind, *name, *file;
@@ -31,8 +32,7 @@ __attribute__((format(printf, 4, 5))) static int refuse(const struct graph *g, c
     va_list args;
 
     va_start(args, format);
-    if (vsnprintf(message, sizeof message, format, args) < 0)
-        message[0] = '\0';
+    shorten_vformat(message, sizeof message, format, args);
     va_end(args);
     if (g->own_first)
         note_fault(g->build, file, line, message);

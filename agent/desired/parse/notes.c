@@ -9,6 +9,7 @@
 #include "agent/desired/parse/build.h"
 #include "agent/desired/protection.h"
 #include "proto/base/id.h"
+#include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
 #define NODE_LABEL "covey.dev/node"
@@ -36,8 +37,7 @@ int note_add(struct build *build, bool fault, const char *file, const struct tre
     va_list args;
 
     va_start(args, format);
-    if (vsnprintf(message, sizeof message, format, args) < 0)
-        message[0] = '\0';
+    shorten_vformat(message, sizeof message, format, args);
     va_end(args);
     return append_note(build, fault, file, tree_line(root, path), tree_hash(root), message);
 }
@@ -48,8 +48,7 @@ int note_line(struct build *build, const char *file, int line, const char *forma
     va_list args;
 
     va_start(args, format);
-    if (vsnprintf(message, sizeof message, format, args) < 0)
-        message[0] = '\0';
+    shorten_vformat(message, sizeof message, format, args);
     va_end(args);
     return append_note(build, false, file, line, 0, message);
 }
