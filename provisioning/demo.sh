@@ -186,7 +186,7 @@ remove_all() {
         left=$(. "$record" && echo "$dir")
         rm -f "$record"
         [[ $left != */covey-"$name".* ]] || { end_forwards "$left" && remove_groups "$left"; }
-        [[ $left != */covey-"$name".* ]] || umount -lq "$left"/pi*/run 2>/dev/null || :
+        [[ $left != */covey-"$name".* ]] || umount -lq "$left"/pi*/{run,usb} 2>/dev/null || :
     fi
     if [[ $left == */covey-"$name".* && -d $left ]] && ! $keep; then
         rm -rf "$left"
@@ -231,7 +231,7 @@ make_folders() {
     prepare_recipes
     for pi in "${LAB_PIS[@]}"; do
         mkdir "$dir/$pi"
-        [[ $pi != pi1 ]] || mkdir "$dir/$pi/usb"
+        [[ $pi != pi1 ]] || make_disk "$dir/$pi/usb"
         cat >"$dir/$pi/agent.yaml" <<YAML
 node: $pi
 interface: wlan0
@@ -507,6 +507,12 @@ ctl)
     if $k3s && [[ ${2:-} == @(k3s|doctor) && -e /run/netns/$prefix-$1 ]]; then # they read k3s' files
         k3s_place "$1"
         exec "${place[@]}" "${agentctl[@]}"
+    fi
+    # Other commands keep this machine's /media, where the user's files may be.
+    if [[ " $* " == *@(" offsite "|/media/usb)* ]]; then
+        # shellcheck disable=SC2016 # expanded inside
+        agentctl=(unshare --mount --propagation slave -- sh -c "$MOUNT_DISK"'
+            shift && exec "$@"' sh "$dir/$1" "${agentctl[@]}")
     fi
     # In the Pi's own network, where doctor finds its interface; elsewhere while it has no power.
     [[ ! -e /run/netns/$prefix-$1 ]] || lab_in "$prefix" "$1" "${agentctl[@]}"

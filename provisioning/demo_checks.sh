@@ -146,6 +146,11 @@ check_all() {
         echo "not checked: a changed line of C, because gcc is not installed"
     fi
     check "a workload that is removed from Git stops" check_removed
+    if command -v restic >/dev/null; then
+        check "an off-site backup reaches the disk of pi1, and agentctl lists it" check_offsite
+    else
+        echo "not checked: an off-site backup, because restic is not installed"
+    fi
     check "batch-job ran by its schedule" check_cron
     echo
     if ((failures > 0)); then
@@ -491,6 +496,19 @@ check_removed() {
     is_gone() { ! kill -0 "$pid" 2>/dev/null && ! processes pi1 | grep metrics-app; }
     await 15 "metrics-app to stop" is_gone || fail_with "process $pid on $node lives" || return
     [[ $(processes pi1) == *rest-api* ]] || fail_with "rest-api stopped as well"
+}
+
+check_offsite() {
+    local output
+    mkdir "$dir/desired/apps/offsite"
+    ctl pi1 secret seal offsite password <<<sesame >"$dir/desired/apps/offsite/secret.yaml"
+    echo "  offsite: {repository: /media/usb/covey, secret: offsite}" >>"$dir/desired/cluster.yaml"
+    output=$(push_again 2>&1) || fail_with "the push was refused: $output" || return
+    # restic writes a snapshot under a longer name first.
+    await 60 "the first snapshot" compgen -G "$dir/pi1/usb/covey/snapshots/$(printf '?%.0s' {1..64})" ||
+        fail_with "$(value pi1 .headline status)" || return
+    output=$("$self" --name "$name" ctl pi1 -o json offsite 2>&1) || :
+    jq -e '.items[0]' <<<"$output" >/dev/null || fail_with "agentctl offsite: $output"
 }
 
 check_cron() {

@@ -1,8 +1,13 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # demo.sh sets dir, bin and build, and uses MOUNT_DISK
 # What the demo's Pis need for provisioning/recipes: a way to install packages and to build, and a disk.
 
-# Runs in an agent's own mount namespace, with the Pi's folder as $1. The tmpfs provides the mount
-# point, so that none is made on this machine.
+# make_disk FOLDER: a file system of its own, because off-site backups refuse the one of the SD card.
+make_disk() {
+    mkdir "$1" && mount -t tmpfs -o nodev,nosuid,mode=755 tmpfs "$1"
+}
+
+# Runs in the mount namespace of an agent or of agentctl, with the Pi's folder as $1. The tmpfs provides
+# the mount point, so that none is made on this machine.
 # shellcheck disable=SC2016 # expanded there
 MOUNT_DISK='if [ -d "$1/usb" ] && ! mountpoint -q /media/usb && mount -t tmpfs -o mode=755 tmpfs /media; then
     mkdir /media/usb && mount --bind "$1/usb" /media/usb
