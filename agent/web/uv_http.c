@@ -112,12 +112,27 @@ static bool host_allowed(const struct uv_http *http, const char *host)
     return false;
 }
 
+static void refuse_body(struct http_request *request)
+{
+    uv_http_text(request, 413, "the body is larger than %d bytes\n", HTTP_BODY_MAX);
+}
+
+/* A body that will not be read to its end can be answered only now. */
+static void begin(void *context, struct http_request *request)
+{
+    const char *length = http_header(request, "Content-Length");
+
+    (void)context;
+    if (length != NULL && strtoull(length, NULL, 10) > HTTP_BODY_MAX + HTTP_DRAIN_MAX)
+        refuse_body(request);
+}
+
 static void handle(void *context, struct http_request *request)
 {
     struct uv_http *http = context;
 
     if (request->cut)
-        uv_http_text(request, 413, "the body is larger than %d bytes\n", HTTP_BODY_MAX);
+        refuse_body(request);
     else if (!http->config.unix_socket && !host_allowed(http, http_header(request, "Host")))
         uv_http_text(request, 421,
                      "this agent does not serve that host name: use its address, or add the name "
@@ -207,6 +222,7 @@ int uv_http_create(struct uv_loop_s *loop, const struct uv_http_config *config,
         .streams = HTTP_STREAMS_MAX,
         .streams_per_address = HTTP_STREAMS_PER_ADDRESS,
         .headers = headers,
+        .begin = begin,
         .handle = handle,
         .refuse = refuse,
         .wake = wake,

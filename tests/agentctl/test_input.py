@@ -42,6 +42,15 @@ class Agent(socketserver.StreamRequestHandler):
         self.wfile.write(b"HTTP/1.1 %d -\r\nContent-Type: application/json\r\n\r\n%s" % answer)
 
 
+class HastyAgent(socketserver.BaseRequestHandler):
+    """Leaves the request unread, so the connection is reset after the answer."""
+
+    def handle(self):
+        self.request.recv(1)
+        self.request.sendall(self.server.answer)
+        self.request.close()
+
+
 class Input(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -90,6 +99,19 @@ class Input(unittest.TestCase):
             subprocess.run([PROGRAM, "status"], env=self.environment, stdout=writer, check=True)
             self.assertEqual(screen.readline().decode(), f"\x1b[32m{SHOWN}\x1b[0m\r\n")
         os.close(writer)
+
+    def test_an_answer_before_a_reset_counts_if_it_is_whole(self):
+        path = str(self.folder / "hasty.sock")
+        server = self.enterContext(socketserver.UnixStreamServer(path, HastyAgent))
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        for header, shown in (
+            (b"Content-Length: 7", "not now"),
+            (b"Content-Length: 8", "cut off"),
+            (b"Connection: close", "reset"),
+        ):
+            server.answer = b"HTTP/1.1 409 -\r\n%s\r\n\r\nnot now" % header
+            self.assertIn(shown, self.agentctl("--socket", path, "members")[1])
 
     def test_many_values_are_refused(self):
         data = "a," * 99000

@@ -135,6 +135,13 @@ class Secret(flock.FlockTest):
         eventually(lambda: log.read_text().count(digest(self.password)) == 2, log.read_text)
         self.nothing_is_found()
 
+    def test_2b_a_request_that_the_agent_does_not_read_gets_its_answer(self):
+        value, file = self.flock.folder / "value", self.flock.folder / "large.yaml"
+        value.write_text("x" * 32000)
+        options = [word for n in range(40) for word in ("--from-file", f"v{n}={value}")]
+        file.write_text(self.flock.must(self.pi1, "secret", "seal", "large", *options).stdout)
+        self.assertIn("the body is larger than", self.pi1.ctl("secret", "rotate", file).stderr)
+
     def test_3_sealed_without_an_agent_to_one_node(self):
         sealed = run(flock.programs / "agentctl", "--socket", "/nowhere", "secret", "seal", "one",
                      "key", "--keys", self.keys, "--node", "pi2", input=self.password).stdout

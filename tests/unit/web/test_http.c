@@ -212,6 +212,18 @@ static void body_has_a_limit(void **state)
     bench_expect(*state, "GET /", 200, "hello");
 }
 
+static void a_huge_body_is_refused_before_it_is_sent(void **state)
+{
+    struct reply reply;
+    int fd = bench_connect(*state, 1);
+
+    bench_ask(fd, "POST /echo HTTP/1.1\r\nHost: pi1\r\nContent-Length: 2000000\r\n\r\n");
+    bench_reply(fd, false, &reply);
+    assert_int_equal(reply.status, 413);
+    free(reply.body);
+    close(fd);
+}
+
 static void chunks_have_the_same_limit(void **state)
 {
     char chunk[6 + 4096 + 2 + 1];
@@ -357,6 +369,7 @@ int main(void)
         ON_BENCH(host_is_not_ours),
         cmocka_unit_test(unix_socket_needs_no_host),
         ON_BENCH(body_has_a_limit),
+        ON_BENCH(a_huge_body_is_refused_before_it_is_sent),
         ON_BENCH(chunks_have_the_same_limit),
         ON_BENCH(headers_have_a_limit),
         ON_BENCH(aborted_uploads),

@@ -15,6 +15,8 @@
 
 #define ANSWER_MAX (32 * 1024 * 1024)
 #define HEADER_MAX 24576
+#define READ_SIZE 16384
+#define CONTENT_LENGTH "\r\ncontent-length:"
 
 /* "10.0.0.11:9093" is another server of the flock, asked as the agent is. */
 static bool is_address(const char *socket)
@@ -71,19 +73,26 @@ static int connect_agent(const struct context *context, int fd, struct err *err)
                    context->socket, strerror(errno));
 }
 
-/* Everything until the agent closes; a zero behind it. */
+/* Everything until the agent closes; a zero behind it. A server that has not read the whole request
+ * resets the connection after its answer, whose length then tells whether it is whole. */
 static int receive_all(int fd, char **data, size_t *size, struct err *err)
 {
     struct text answer = {0};
-    int rc = os_fd_read(fd, "the agent's answer", ANSWER_MAX, &answer, NULL);
-    int error = errno;
+    char chunk[READ_SIZE];
+    ssize_t n;
+    int error;
 
+    do { /* os_fd_read would drop the bytes that came just before an error */
+        n = recv(fd, chunk, sizeof chunk, 0);
+        error = n < 0 ? errno : 0;
+    } while (error == EINTR ||
+             (n > 0 && text_append(&answer, chunk, (size_t)n) && answer.size <= ANSWER_MAX));
     *size = answer.size;
     *data = text_take(&answer);
-    if (rc == ERR_NONE && *data != NULL)
-        return ERR_NONE;
-    if (rc != ERR_IO)
+    if (n > 0 || *data == NULL)
         return err_set(err, ERR_LIMIT, "the agent's answer is too large");
+    if (n == 0 || (error == ECONNRESET && strcasestr(*data, CONTENT_LENGTH) != NULL))
+        return ERR_NONE;
     if (error == EAGAIN)
         return err_set(err, ERR_TIMEOUT,
                        "the agent did not answer in time. Raise --timeout, or see "
@@ -94,7 +103,7 @@ static int receive_all(int fd, char **data, size_t *size, struct err *err)
 /* Whether as many bytes came as the head said (RFC 9112, section 6.3). */
 static bool is_whole(const char *head, size_t size)
 {
-    const char *length = strcasestr(head, "\r\ncontent-length:");
+    const char *length = strcasestr(head, CONTENT_LENGTH);
 
     return length == NULL || strtoull(strchr(length, ':') + 1, NULL, 10) == size;
 }
@@ -186,8 +195,10 @@ static int request(const struct context *context, const char *method, const char
     rc = open_socket(context, server ? AF_INET : AF_UNIX, &fd, err);
     if (rc == ERR_NONE)
         rc = server ? connect_server(context, fd, err) : connect_agent(context, fd, err);
+    /* A server may answer and close before it has read the request (RFC 9112, section 9.5). */
     if (rc == ERR_NONE &&
-        (!os_send_all(fd, header, (size_t)n) || !os_send_all(fd, payload, payload_size)))
+        (!os_send_all(fd, header, (size_t)n) || !os_send_all(fd, payload, payload_size)) &&
+        errno != EPIPE && errno != ECONNRESET)
         rc = err_errno(err, ERR_UNREACHABLE, errno, "talk to the agent");
     if (rc == ERR_NONE)
         rc = receive_all(fd, &data, &size, err);
