@@ -10,6 +10,7 @@ now, so that an age is the same each time.
 """
 import datetime
 import difflib
+import http.client
 import json
 import os
 import pathlib
@@ -74,8 +75,8 @@ class Agent(socketserver.ThreadingUnixStreamServer):
 class Request(socketserver.StreamRequestHandler):
     def handle(self):
         path = self.rfile.readline().decode().split()[1]
-        while self.rfile.readline().strip():
-            pass
+        # Closing with the body unread would reset the connection before the client has the answer.
+        self.rfile.read(int(http.client.parse_headers(self.rfile).get("Content-Length", 0)))
         document = answer(path)
         text = json.dumps(document) if document is not None else f"there is no {path}\n"
         if self.server.move:
