@@ -23,6 +23,7 @@
  *   "cron/WORKLOAD"   ticks that it has claimed, and whose claim it accepts (struct value_cron)
  *   "suspend/APP"     what was said last of whether commits reach the app (struct value_suspend)
  *   "pool/NAME"       the address that a VirtualIP was given (struct value_pool)
+ *   "pair-address/WORKLOAD" the address whose lease the node's copy of a pair uses (4 bytes)
  *   "drift/SUBJECT"   what is not as the repository says on the node, and is left so (struct
  *                     value_drift); the subject as in events: "app/rest-api.0", "vip/ADDRESS"
  *   "load"            how busy the node's machine is (struct value_load)

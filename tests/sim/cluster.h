@@ -297,6 +297,7 @@ struct cluster_stats {
     uint64_t solo_overlaps; /* of those that docs/design/leases.md allows */
     uint64_t late_writes;   /* of a fence, undone by the second look at the clock */
     uint64_t agent_starts;
+    uint64_t pool_writes;
     uint64_t backups, installs; /* copies stored; folders put in place by a move or a restore */
     uint64_t events[3]; /* by severity */
 };

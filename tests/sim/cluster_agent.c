@@ -371,6 +371,7 @@ static void carry_out(struct machine *m, const struct effect *effect)
         break;
     case EFFECT_POOL:
         m->pool = *effect->pool;
+        m->cluster->stats.pool_writes++;
         break;
     case EFFECT_APPLIER:
         applier_set_deadline(m, effect->until);

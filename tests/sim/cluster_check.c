@@ -389,7 +389,9 @@ static bool check_address(struct cluster *c, size_t i, struct addr *address, con
     }
     if (sscanf(name, "pooled-%u", &number) == 1 && number < VIPS_MAX)
         before = &c->given[number];
-    if (before != NULL && before->family != 0 && !addr_equal(before, address))
+    if (before != NULL && before->family != 0 &&
+        before->ip[2] == address->ip[2] && /* the same pool */
+        !addr_equal(before, address))
         cluster_break(c, "%s has got another address", name);
     if (before != NULL)
         *before = *address;

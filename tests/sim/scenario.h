@@ -98,6 +98,7 @@ void play_data_unsaved(struct scenario_run *run);
 /* scenarios_pair.c */
 void play_pair_faults(struct scenario_run *run);
 void play_pair_rules(struct scenario_run *run);
+void play_pair_address(struct scenario_run *run);
 void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damage);
 
 /* scenarios_everything.c */
@@ -114,6 +115,7 @@ void play_singleton_faults(struct scenario_run *run);
 /* scenarios_house.c */
 void play_house(struct scenario_run *run);
 void play_new_address(struct scenario_run *run);
+void play_two_pools(struct scenario_run *run);
 
 /* scenarios_stale.c */
 void play_unheard(struct scenario_run *run);

@@ -13,6 +13,8 @@
 #define LAST_FAULT_MS 2000 /* a drain has stopped its processes */
 #define TESTED_MS 8000     /* the router's test is over */
 #define FOLLOW_MS 3000     /* from a new address to a new process, whose own start is not counted */
+#define APART_MS 20000     /* for so long the nodes run different commits */
+#define POOL_WRITES_MAX 8  /* of each node for one commit; records arrive one by one */
 
 struct house {
     struct cluster *cluster;
@@ -167,4 +169,30 @@ void play_new_address(struct scenario_run *run)
     if (recover(&h) && (cluster_process_serial(c, "ledger.0") != ledger ||
                         cluster_process_serial(c, "metrics-app.0") != metrics))
         cluster_break(c, "a process that was not given the address was restarted");
+}
+
+/* Only one node has the commit with another pool. Both kinds of virtual IP and a singleton's
+ * tie-breaker get other addresses by it. */
+void play_two_pools(struct scenario_run *run)
+{
+    struct cluster *c = run->cluster;
+    struct cluster_spec spec = spec_default(c);
+    uint64_t writes;
+
+    spec.vips = 2;
+    spec.ledger = spec.singleton_failover = true;
+    cluster_run(c, 3000);
+    cluster_push(c, 0, &spec);
+    if (!cluster_settle(c, RECOVER_MS))
+        return;
+    writes = cluster_stats(c)->pool_writes;
+    cluster_set_chances(c, &(struct cluster_chances){.fetch_fails = 1});
+    spec.subnet = 1;
+    cluster_push(c, rng_index(cluster_rng(c), cluster_count(c)), &spec);
+    cluster_run(c, APART_MS);
+    writes = cluster_stats(c)->pool_writes - writes;
+    if (writes > POOL_WRITES_MAX * cluster_count(c))
+        cluster_break(c, "the pool was stored %llu times", (unsigned long long)writes);
+    cluster_heal(c);
+    cluster_settle(c, RECOVER_MS);
 }

@@ -248,3 +248,40 @@ void play_pair_rules(struct scenario_run *run)
         cluster_break(c, "the single workload does not run on the last primary's folder");
     expect_commits(c, 1000, "as a single workload again");
 }
+
+/* The two addresses have a lease each, so each copy can hold one. */
+void play_pair_address(struct scenario_run *run)
+{
+    struct cluster *c = run->cluster;
+    struct cluster_spec spec = make_spec(CLUSTER_SHOP_PAIR, 0);
+    size_t primary;
+
+    cluster_push(c, 0, &spec);
+    primary = expect_state(c, PAIR_PAIRED, "at first");
+    expect_primary(c, primary, "at first");
+    cluster_set_chances(c, &(struct cluster_chances){.fetch_fails = 1});
+    spec.subnet = 1;
+    cluster_push(c, rng_index(cluster_rng(c), 2), &spec);
+    cluster_run(c, rng_range(cluster_rng(c), 0, 20000));
+    cluster_partition(c, 1, 3);
+    if (cluster_run(c, QUIET_MS) && cluster_shop_copy(c, 0).role == PAIR_ROLE_SOLE &&
+        cluster_shop_copy(c, 1).role == PAIR_ROLE_SOLE)
+        cluster_break(c, "both copies run alone");
+    faults_end(c);
+    for (int i = 0; i < PAIR_MS / POLL_MS && !cluster_applied(c); i++)
+        cluster_run(c, POLL_MS);
+    primary = expect_state(c, PAIR_PAIRED, "with the new address on both");
+    cluster_run(c, QUIET_MS);
+    cluster_power_cut(c, primary, CLUSTER_NEVER);
+    expect_commits(c, 5000, "after the primary's death");
+
+    cluster_start(c, primary);
+    expect_state(c, PAIR_PAIRED, "after its return");
+    spec.subnet = 0;
+    spec.health_s = 30;
+    spec.first = 1U << rng_index(cluster_rng(c), 2);
+    cluster_push(c, 0, &spec);
+    if (cluster_run(c, 2 * QUIET_MS) && cluster_outcome(c) != CLUSTER_GOOD)
+        cluster_break(c, "a new address does not pass its canary");
+    expect_state(c, PAIR_PAIRED, "after the canary");
+}

@@ -103,7 +103,7 @@ struct addresses {
     uint64_t pool_number; /* the desired state that vip_addresses is for; 0: none yet */
     size_t pool_pending;  /* names last reported as waiting because the pool is full */
     mono_t pool_alone;    /* from then on, assign addresses without hearing from a peer */
-    bool pool_dirty;      /* a peer's record changed the pool */
+    bool pool_dirty;      /* a peer's record changed the pool, or a peer's commit is awaited */
     bool pool_waits;      /* assignment waits for a peer's records or for pool_alone */
     bool pool_unsaved;    /* the executor has yet to store the pool */
 
@@ -199,6 +199,8 @@ void pair_lease_want(struct addresses *addresses, const char *workload, uint8_t 
 void pair_lease_campaign(struct addresses *addresses, struct held_vip *vip); /* as last wanted */
 /* The epoch of its lease if this node is certain to be the only holder until *@end; else 0. */
 uint64_t pair_lease_held(const struct addresses *addresses, const char *workload, mono_t *end);
+struct addr pair_lease_address(const struct addresses *addresses,
+                               const char *workload); /* or {0} */
 /* Whether one node can get such a lease while the other is dead. */
 bool pair_lease_fails_over(const struct addresses *addresses);
 
@@ -296,10 +298,6 @@ void applier_create(struct addresses *addresses);
 void applier_update(struct addresses *addresses); /* every step, given a desired state */
 
 /* ---- the addresses of the pool: assign.c ---- */
-/* Lists the names that need an address: the desired VirtualIPs in order, then as many Services and
- * singletons as fit. The result borrows their names. */
-struct pool_requests addresses_pool_requests(const struct addresses *addresses,
-                                             struct pool_request list[DESIRED_VIPS_MAX]);
 void assign_create(struct addresses *addresses);
 size_t addresses_list(const struct addresses *addresses, struct addr *list, size_t max);
 void assign_seen(struct addresses *addresses, const struct record_view *record);

@@ -83,8 +83,30 @@ static bool voters_share_commit(const struct addresses *addresses)
     return true;
 }
 
-struct pool_requests addresses_pool_requests(const struct addresses *addresses,
-                                             struct pool_request list[DESIRED_VIPS_MAX])
+static bool has_peer_with_other_commit(const struct addresses *addresses)
+{
+    for (size_t i = 0; i < addresses->flock->peer_count; i++) {
+        const struct peer *peer = &addresses->flock->peers[i];
+
+        if (!peer->self && peer->head.role != VALUE_ROLE_WITNESS && flock_present(peer) &&
+            strcmp(peer->commit.commit, addresses->core->desired->commit) != 0)
+            return true;
+    }
+    return false;
+}
+
+static struct addr find_current_address(const struct addresses *addresses, const char *name)
+{
+    for (size_t i = 0; i < addresses->vip_count; i++)
+        if (addresses->vips[i].desired && strcmp(addresses->vips[i].name, name) == 0)
+            return addresses->vips[i].address;
+    return (struct addr){0};
+}
+
+/* Lists the names that need an address: the desired VirtualIPs in order, then as many Services and
+ * singletons as fit. The result borrows their names. */
+static struct pool_requests list_requests(const struct addresses *addresses,
+                                          struct pool_request list[DESIRED_VIPS_MAX])
 {
     const struct desired *desired = addresses->core->desired;
     struct pool_requests requests = {.list = list};
@@ -92,6 +114,7 @@ struct pool_requests addresses_pool_requests(const struct addresses *addresses,
     if (desired != NULL) {
         requests.first = desired->pool_first;
         requests.last = desired->pool_last;
+        requests.contested = has_peer_with_other_commit(addresses);
     }
     for (size_t i = 0; desired != NULL && i < desired->vip_count; i++)
         list[requests.count++] = (struct pool_request){.name = desired->vips[i].name,
@@ -112,24 +135,23 @@ struct pool_requests addresses_pool_requests(const struct addresses *addresses,
                                                        .by_name = true,
                                                        .stays = !tie_breakers_may_move(addresses) ||
                                                                 !voters_share_commit(addresses)};
+    for (size_t i = 0; i < requests.count; i++)
+        list[i].had = find_current_address(addresses, list[i].name);
     return requests;
 }
 
-static void report_new_address(struct addresses *addresses, const char *name,
+static void report_new_address(struct addresses *addresses, const struct pool_request *request,
                                const struct addr *address)
 {
     char text[ADDR_TEXT], old[ADDR_TEXT], subject[RECORD_KEY_MAX];
 
-    for (size_t i = 0; i < addresses->vip_count; i++) {
-        const struct held_vip *had = &addresses->vips[i];
-        if (!had->desired || strcmp(had->name, name) != 0 || addr_equal(&had->address, address))
-            continue;
-        addr_format_ip(&had->address, old);
-        addr_format_ip(address, text);
-        snprintf(subject, sizeof subject, "vip/%s", text);
-        outbox_event(addresses->outbox, EFFECT_WARNING, subject,
-                     "%s now has the virtual IP %s instead of %s", name, text, old);
-    }
+    if (request->had.family == 0 || addr_equal(&request->had, address))
+        return;
+    addr_format_ip(&request->had, old);
+    addr_format_ip(address, text);
+    snprintf(subject, sizeof subject, "vip/%s", text);
+    outbox_event(addresses->outbox, EFFECT_WARNING, subject,
+                 "%s now has the virtual IP %s instead of %s", request->name, text, old);
 }
 
 static void report_pending(struct addresses *addresses, size_t pending)
@@ -162,7 +184,7 @@ static void trim_pool(struct addresses *addresses)
 
     if (addresses->pool.count <= POOL_KEPT)
         return;
-    requests = addresses_pool_requests(addresses, list);
+    requests = list_requests(addresses, list);
     while (pool_trim(&addresses->pool, &requests, name)) {
         snprintf(key, sizeof key, KEY "%s", name);
         flock_unpublish(addresses->flock, key);
@@ -189,14 +211,14 @@ static bool assign_addresses(struct addresses *addresses)
     size_t served = vips + addresses->services.count; /* the singletons follow */
     bool same = addresses->pool_number == addresses->core->desired_number;
     struct pool_request list[DESIRED_VIPS_MAX];
-    struct pool_requests requests = addresses_pool_requests(addresses, list);
+    struct pool_requests requests = list_requests(addresses, list);
     struct addr now[DESIRED_VIPS_MAX];
 
     memset(now, 0, sizeof now);
-    addresses->pool_dirty = false;
     addresses->pool_waits = !may_assign(addresses);
-    pool_assign(&addresses->pool, &requests, addresses->core->wall, !addresses->pool_waits,
-                (struct pool_others){is_taken, addresses}, now);
+    addresses->pool_dirty =
+        pool_assign(&addresses->pool, &requests, addresses->core->wall, !addresses->pool_waits,
+                    (struct pool_others){is_taken, addresses}, now);
     for (size_t i = 0; i < requests.count && i < served; i++) {
         struct addr *had =
             i < vips ? &addresses->vip_addresses[i] : &addresses->services.list[i - vips].address;
@@ -204,7 +226,7 @@ static bool assign_addresses(struct addresses *addresses)
         waiting += now[i].family == 0;
         pending += now[i].family == 0 && !list[i].if_free;
         if (now[i].family != 0)
-            report_new_address(addresses, list[i].name, &now[i]);
+            report_new_address(addresses, &list[i], &now[i]);
         *had = now[i];
     }
     for (size_t i = 0; i < addresses->tie_breaker_count; i++) {

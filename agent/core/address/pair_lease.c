@@ -15,6 +15,13 @@ static struct held_vip *find_vip(const struct addresses *addresses, const char *
     return NULL;
 }
 
+struct addr pair_lease_address(const struct addresses *addresses, const char *workload)
+{
+    const struct held_vip *vip = find_vip(addresses, workload);
+
+    return vip != NULL ? vip->address : (struct addr){0};
+}
+
 bool pair_lease_fails_over(const struct addresses *addresses)
 {
     return addresses->adopted.count > 2 || strcmp(register_text(addresses), "kept") == 0;

@@ -237,7 +237,26 @@ static bool find_by_name(const struct giving *g, const char *name, uint32_t *num
     return false;
 }
 
-void pool_assign(struct pool *pool, const struct pool_requests *requests, int64_t stamp, bool fresh,
+/* Whether @request, whose entry is of no use, can go on with the address that it had. */
+static bool may_go_on(const struct giving *g, const struct pool_request *request)
+{
+    uint32_t number = number_of(request->had.ip);
+
+    if (is_pinned(request))
+        return addr_equal(&request->had, &request->address);
+    return request->had.family == 4 && !request->if_free && !request->stays && number >= g->first &&
+           number <= g->last && !given(g, number) && !taken(g, number);
+}
+
+static bool is_settled(const struct giving *g, size_t index)
+{
+    const struct pool_entry *entry = pool_find(g->pool, g->requests->list[index].name);
+
+    return entry != NULL && g->addresses[index].family == 4 &&
+           number_of(entry->value.ip) == number_of(g->addresses[index].ip);
+}
+
+bool pool_assign(struct pool *pool, const struct pool_requests *requests, int64_t stamp, bool fresh,
                  struct pool_others others, struct addr addresses[DESIRED_VIPS_MAX])
 {
     struct giving g = {.pool = pool,
@@ -247,6 +266,7 @@ void pool_assign(struct pool *pool, const struct pool_requests *requests, int64_
                        .last = number_of(requests->last.ip),
                        .others = others,
                        .addresses = addresses};
+    bool goes_on[DESIRED_VIPS_MAX], is_postponed = false;
 
     for (size_t i = 0; i < requests->count; i++) {
         const struct pool_request *wish = &requests->list[i];
@@ -254,6 +274,11 @@ void pool_assign(struct pool *pool, const struct pool_requests *requests, int64_
         addresses[i] = is_pinned(wish) ? wish->address : (struct addr){0};
         if (!is_pinned(wish) && keeps(&g, wish, entry))
             addresses[i] = addr_from_ipv4_number(number_of(entry->value.ip));
+    }
+    for (size_t i = 0; i < requests->count; i++) {
+        goes_on[i] = !is_settled(&g, i) && may_go_on(&g, &requests->list[i]);
+        if (goes_on[i])
+            addresses[i] = requests->list[i].had;
     }
     for (size_t i = 0; i < requests->count; i++) {
         uint32_t number = number_of(requests->list[i].address.ip);
@@ -264,11 +289,15 @@ void pool_assign(struct pool *pool, const struct pool_requests *requests, int64_
     for (size_t i = 0; i < requests->count; i++) {
         const struct pool_request *wish = &requests->list[i];
         const struct pool_entry *entry = pool_find(pool, wish->name);
-        uint32_t number = number_of(wish->address.ip);
-        if ((is_pinned(wish) && (entry == NULL || number_of(entry->value.ip) != number)) ||
-            (!wish->if_free && addresses[i].family == 0 && fresh &&
-             (entry == NULL || !wish->stays) &&
-             ((wish->by_name && find_by_name(&g, wish->name, &number)) || find_free(&g, &number))))
+        uint32_t number = number_of(addresses[i].ip);
+        if (goes_on[i] && requests->contested)
+            is_postponed = true;
+        else if (goes_on[i] || (is_pinned(wish) && !is_settled(&g, i)) ||
+                 (!wish->if_free && addresses[i].family == 0 && fresh &&
+                  (entry == NULL || !wish->stays) &&
+                  ((wish->by_name && find_by_name(&g, wish->name, &number)) ||
+                   find_free(&g, &number))))
             enter(&g, i, number);
     }
+    return is_postponed;
 }

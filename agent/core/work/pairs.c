@@ -7,6 +7,8 @@
 #include "agent/desired/versions.h"
 #include "proto/base/shorten.h"
 
+#define ADDRESS_KEY "pair-address/"
+#define ADDRESS_SIZE 4
 #define RETRY_SHOWN_MS 5000 /* a retry of "follow" that runs this long is shown as a copy */
 
 /* ---- the list ---- */
@@ -58,6 +60,38 @@ void pairs_desired(struct work *work)
     for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
         if (desired->workloads[i].pair != NULL)
             (void)obtain_copy(work, desired->workloads[i].name);
+}
+
+/* ---- the pair's address ---- */
+
+static void publish_address(struct work *work, struct pair_copy *copy)
+{
+    struct addr address = {0};
+    char key[RECORD_KEY_MAX];
+
+    if (copy->published.role != PAIR_ROLE_NONE)
+        address = pair_lease_address(work->addresses, copy->workload);
+    if (addr_equal(&address, &copy->address))
+        return;
+    copy->address = address;
+    snprintf(key, sizeof key, ADDRESS_KEY "%s", copy->workload);
+    if (address.family == 0)
+        flock_unpublish(work->flock, key);
+    else
+        flock_publish(work->flock, key, address.ip, ADDRESS_SIZE);
+}
+
+/* R9. Each address has its own lease, so copies with different addresses can both hold one. */
+static bool has_other_address(const struct work *work, const struct pair_copy *copy)
+{
+    struct addr own = pair_lease_address(work->addresses, copy->workload);
+    struct record_view theirs;
+    char key[RECORD_KEY_MAX];
+
+    snprintf(key, sizeof key, ADDRESS_KEY "%s", copy->workload);
+    return records_get(work->flock->records, copy->machine.mark.partner, key, &theirs) ==
+               ERR_NONE &&
+           (theirs.value_len != ADDRESS_SIZE || memcmp(theirs.value, own.ip, ADDRESS_SIZE) != 0);
 }
 
 /* ---- the view ---- */
@@ -120,7 +154,8 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
         view->candidate = choose_standby(work, w, m);
     view->peer_is_old = peer != NULL && peer->head.version[0] != '\0' &&
                         versions_schema(peer->head.version) < SCHEMA_0_4;
-    view->lease_epoch = pair_lease_held(work->addresses, w->name, &view->lease_end);
+    if (!has_other_address(work, copy))
+        view->lease_epoch = pair_lease_held(work->addresses, w->name, &view->lease_end);
 }
 
 /* ---- effects ---- */
@@ -255,6 +290,7 @@ static void step_copy(struct work *work, struct pair_copy *copy, const struct pa
     const struct pair before = *m;
     struct pair_view view;
     struct pair_out out;
+    bool wants_lease;
 
     build_view(work, copy, w, &view);
     pair_step(m, work->core->now, &view, event, work->core->rng, &out);
@@ -263,11 +299,16 @@ static void step_copy(struct work *work, struct pair_copy *copy, const struct pa
         work->place_dirty = true;
     if (memcmp(&m->wants, &before.wants, sizeof m->wants) != 0 || m->mark.copy != before.mark.copy)
         work->dirty = true;
+    /* A standby would answer on an address that nobody else wants, and could not take over. */
+    wants_lease = m->wants.lease && (m->mark.role != PAIR_ROLE_STANDBY || m->storing ||
+                                     !has_other_address(work, copy));
     if (w != NULL && !work->core->left)
-        pair_lease_want(work->addresses, w->name, m->wants.lease ? m->mark.role : PAIR_ROLE_NONE);
+        pair_lease_want(work->addresses, w->name, wants_lease ? m->mark.role : PAIR_ROLE_NONE);
     note_failed_start(work, copy);
-    if (!work->core->left)
-        publish_copy(work, copy, w == NULL || w->replicas == 0);
+    if (work->core->left)
+        return;
+    publish_copy(work, copy, w == NULL || w->replicas == 0);
+    publish_address(work, copy);
 }
 
 /* ---- events ---- */

@@ -14,6 +14,7 @@ struct pair_copy {
     char instance[DATA_INSTANCE_MAX];
     struct pair machine;
     struct value_pair published; /* role NONE: nothing is */
+    struct addr address;         /* of the pair, as published; family 0: nothing is */
     char detail[VALUE_REASON_MAX];
     bool start_failed; /* .detail says why the last start did */
 };

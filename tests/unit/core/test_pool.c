@@ -296,6 +296,36 @@ static void the_past_is_forgotten_in_its_order(void **state)
     assert_non_null(pool_find(&pool, "n127"));
 }
 
+static void a_contested_entry_is_replaced_only_later(void **state)
+{
+    struct pool pool = {0};
+    struct state s;
+    (void)state;
+
+    gives(&pool, 1, 100, 110, "a b=105", "100 105"); /* by another commit */
+    want(&s, 210, 220, "a b=215");
+    s.list[0].had = ip(213);
+    s.list[1].had = ip(215);
+    s.wishes.contested = true;
+    assert_true(pool_assign(&pool, &s.wishes, 2, true, nobody, s.addresses));
+    is(&s, "213 215");
+    assert_int_equal(pool_find(&pool, "a")->value.ip[3], 100);
+    assert_int_equal(pool_find(&pool, "b")->value.ip[3], 105);
+
+    s.wishes.contested = false;
+    assert_false(pool_assign(&pool, &s.wishes, 3, true, nobody, s.addresses));
+    is(&s, "213 215");
+    assert_int_equal(pool_find(&pool, "a")->value.ip[3], 213);
+    assert_int_equal(pool_find(&pool, "b")->value.ip[3], 215);
+
+    want(&s, 210, 220, "a b=213"); /* a new commit takes a's address */
+    s.list[0].had = ip(213);
+    s.list[1].had = ip(215);
+    s.wishes.contested = true;
+    assert_false(pool_assign(&pool, &s.wishes, 4, true, nobody, s.addresses));
+    is(&s, "210 213");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -310,6 +340,7 @@ int main(void)
         cmocka_unit_test(without_news_nothing_new_is_given),
         cmocka_unit_test(of_one_name_the_later_gift_counts),
         cmocka_unit_test(two_sides_that_gave_one_address_agree),
+        cmocka_unit_test(a_contested_entry_is_replaced_only_later),
         cmocka_unit_test(any_histories_come_to_the_same),
         cmocka_unit_test(the_past_is_forgotten_in_its_order),
     };
