@@ -85,6 +85,7 @@ static void play_fault(struct cluster *c, unsigned *revision)
     case 0:
         spec = make_spec(rng_below(rng, 3) == 0 ? CLUSTER_SHOP_SINGLE : CLUSTER_SHOP_PAIR,
                          ++*revision);
+        spec.subnet = (unsigned)rng_below(rng, 2);
         cluster_push(c, node, &spec);
         break;
     case 1:
