@@ -49,7 +49,7 @@ const struct listing_entry *listing_newer_folder(const struct listing_item *item
 {
     const struct listing_entry *copy = listing_newest_copy(item, NULL);
 
-    if (copy == NULL || copy->kind != LISTING_DUMP)
+    if (copy == NULL)
         return NULL;
     for (const struct listing_entry *other = item->others; other != NULL; other = other->next)
         if (same(other->folder, item->folder) && !other->emptied &&
@@ -259,7 +259,7 @@ static json_t *note_waiting(const struct listing_item *item)
     if (item->standby_size.known && item->standby != NULL)
         return json_sprintf("%s. Its standby's folder is on %s", reason, item->standby);
     if (newer != NULL)
-        return json_sprintf("%s. A folder is newer than its dumps: agentctl data restore %s %s",
+        return json_sprintf("%s. A folder is newer than its copies: agentctl data restore %s %s",
                             reason, name, newer->id);
     if (item->claim.renamed)
         return json_sprintf("%s. To restore its data: agentctl data restore %s. To start empty: "

@@ -174,8 +174,8 @@ bool listing_lacks(const struct listing *list, const char *node);
 const struct listing_entry *listing_newest_copy(const struct listing_item *item,
                                                 const char *except);
 
-/* The newest of .others that is a version of @item's folder and is newer than its newest copy, if
- * that copy is a dump; or NULL. */
+/* The newest of .others that is a version of @item's folder and is newer than its newest copy; or
+ * NULL. */
 const struct listing_entry *listing_newer_folder(const struct listing_item *item);
 
 #endif

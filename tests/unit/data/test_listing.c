@@ -173,7 +173,7 @@ static void test_copies_of_a_later_folder_are_no_default(void **state)
     assert_contains(err.text, "agentctl data restore db.0 2@pi1.");
 }
 
-static void test_a_dump_is_no_default_beside_a_newer_folder(void **state)
+static void test_a_copy_is_no_default_beside_a_newer_folder(void **state)
 {
 #define DUMP(time) "{'name':'db.0','kind':'dump','folder':'F','id':'" time "','time':'" time "'}"
 #define ASIDE "{'name':'db.0','kind':'aside','folder':'F','id':'aside-2','time':'2'}"
@@ -185,6 +185,9 @@ static void test_a_dump_is_no_default_beside_a_newer_folder(void **state)
     assert_null(choose_source(*state, item, NULL, &err));
     assert_contains(err.text, "To use it: agentctl data restore db.0 aside-2.");
     assert_int_equal(choose_source(*state, item, "1", &err)->kind, LISTING_DUMP);
+    item = list(state, "[" DB "]", "[" NODE("pi1", "1", COPY("F", "1", "") "," ASIDE) "]");
+    assert_null(choose_source(*state, item, NULL, &err));
+    assert_contains(err.text, "To use it: agentctl data restore db.0 aside-2.");
     item = list(state, "[" DB "]", "[" NODE("pi1", "1", DUMP("3") "," ASIDE) "]");
     assert_int_equal(choose_source(*state, item, NULL, &err)->kind, LISTING_DUMP);
     item = list(state, "[{'name':'db.0','workload':'db','folder':'F','claim':{},'standby':'pi1'}]",
@@ -243,7 +246,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_copy_that_failed_its_verification_is_no_default,
                                   free_list),
         cmocka_unit_test_teardown(test_copies_of_a_later_folder_are_no_default, free_list),
-        cmocka_unit_test_teardown(test_a_dump_is_no_default_beside_a_newer_folder, free_list),
+        cmocka_unit_test_teardown(test_a_copy_is_no_default_beside_a_newer_folder, free_list),
         cmocka_unit_test_teardown(test_json_keeps_its_order_and_unknown_members, free_list),
         cmocka_unit_test(test_sizes),
     };

@@ -129,8 +129,8 @@ static const struct listing_entry *choose_newest(const struct listing *list,
                 item->standby, item->workload, name, newest->id);
     else if (waits && newest != NULL && newer != NULL)
         err_set(err, ERR_CONFLICT,
-                "a folder on %s is newer than every dump of %s. To use it: agentctl data restore "
-                "%s %s. To use the dump instead: agentctl data restore %s %s",
+                "a folder on %s is newer than every copy of %s. To use it: agentctl data restore "
+                "%s %s. To use the copy instead: agentctl data restore %s %s",
                 newer->node, name, name, newer->id, name, newest->id);
     else if (newest != NULL)
         return newest;

@@ -209,6 +209,7 @@ size_t data_warn_only_on(const struct context *context, const char *node)
         const struct listing_item *item = &list.items[i];
         const struct listing_entry *copy = listing_newest_copy(item, node);
         const char *name = item->name;
+        bool has_source = copy != NULL || item->others != NULL;
         if (is_only_on(item, node)) {
             fprintf(stderr, "%s: its data on %s has no copy on another node.", name, node);
             count++;
@@ -222,10 +223,10 @@ size_t data_warn_only_on(const struct context *context, const char *node)
         }
         if (item->state == LISTING_IN_USE && item->data == LISTING_KEEP)
             fprintf(stderr, " To keep all of it, first: agentctl data move %s NODE", name);
-        else if (item->state == LISTING_WAITING && copy == NULL && item->offsite)
+        else if (item->state == LISTING_WAITING && !has_source && item->offsite)
             fputs(" It waits for: sudo agentctl offsite restore", stderr);
         else if (item->state == LISTING_WAITING)
-            fprintf(stderr, " It waits for: agentctl data %s %s", copy != NULL ? "restore" : "new",
+            fprintf(stderr, " It waits for: agentctl data %s %s", has_source ? "restore" : "new",
                     name);
         fputc('\n', stderr);
     }
