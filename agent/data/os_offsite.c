@@ -30,7 +30,8 @@ static char *read_fact(const char *state_dir, const char *name, char *line, size
 }
 
 /* An empty @value removes the file. */
-static int write_fact(const char *state_dir, const char *name, const char *value, struct err *err)
+static int write_fact(const char *state_dir, const char *name, const char *value,
+                      enum os_durability durability, struct err *err)
 {
     char path[PATH_MAX], line[FACT_MAX + 1];
     int rc = os_path_format(path, err, FACT_PATH, state_dir, name);
@@ -43,7 +44,7 @@ static int write_fact(const char *state_dir, const char *name, const char *value
     if (rc == ERR_NONE)
         rc = os_folder_make_parents(path, 0700, true, err);
     return rc == ERR_NONE
-               ? os_file_replace(AT_FDCWD, path, line, strlen(line), 0600, OS_DURABLE, err)
+               ? os_file_replace(AT_FDCWD, path, line, strlen(line), 0600, durability, err)
                : rc;
 }
 
@@ -61,7 +62,7 @@ int os_offsite_write_last(const char *state_dir, const char *repository, int64_t
     char line[FACT_MAX];
 
     snprintf(line, sizeof line, "%" PRId64 " %s", time, repository);
-    return write_fact(state_dir, "last", line, err);
+    return write_fact(state_dir, "last", line, OS_DURABLE, err);
 }
 
 uint64_t os_offsite_read_proven(const char *state_dir)
@@ -73,7 +74,7 @@ uint64_t os_offsite_read_proven(const char *state_dir)
 
 int os_offsite_write_proven(const char *state_dir, const char *digest, struct err *err)
 {
-    return write_fact(state_dir, "proven", digest, err);
+    return write_fact(state_dir, "proven", digest, OS_DURABLE, err);
 }
 
 bool os_offsite_read_problem(const char *state_dir, char *problem, size_t size)
@@ -83,7 +84,7 @@ bool os_offsite_read_problem(const char *state_dir, char *problem, size_t size)
 
 int os_offsite_write_problem(const char *state_dir, const char *problem, struct err *err)
 {
-    return write_fact(state_dir, "problem", problem, err);
+    return write_fact(state_dir, "problem", problem, OS_VOLATILE, err); /* on agentd's loop too */
 }
 
 enum offsite_damage os_offsite_read_damage(const char *state_dir)
@@ -97,7 +98,7 @@ enum offsite_damage os_offsite_read_damage(const char *state_dir)
 
 int os_offsite_write_damage(const char *state_dir, enum offsite_damage damage, struct err *err)
 {
-    return write_fact(state_dir, "damage", damages[damage], err);
+    return write_fact(state_dir, "damage", damages[damage], OS_DURABLE, err);
 }
 
 bool os_offsite_read_recovered(const char *state_dir, char *repository, size_t size)
@@ -107,5 +108,5 @@ bool os_offsite_read_recovered(const char *state_dir, char *repository, size_t s
 
 int os_offsite_write_recovered(const char *state_dir, const char *repository, struct err *err)
 {
-    return write_fact(state_dir, "recovered", repository, err);
+    return write_fact(state_dir, "recovered", repository, OS_DURABLE, err);
 }

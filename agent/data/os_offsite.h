@@ -1,4 +1,4 @@
-/* What this card remembers about off-site backups. agentctl offsite writes it, and agentd reads it.
+/* What this card remembers about off-site backups. agentctl offsite writes most of it.
  * Errors of each write: ERR_IO, ERR_NOSPACE, ERR_LIMIT. */
 #ifndef COVEY_DATA_OS_OFFSITE_H
 #define COVEY_DATA_OS_OFFSITE_H

@@ -178,6 +178,7 @@ static void on_done(void *context, const struct uv_job_result *result)
     else
         snprintf(problem, sizeof problem, "it %s. Run sudo agentctl offsite backup to see why",
                  result->timed_out ? "took more than a day" : result->why);
+    (void)os_offsite_write_problem(runner->self->config->state_dir, problem, NULL);
     set_problem(runner, problem);
 }
 

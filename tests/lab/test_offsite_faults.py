@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import signal
 import subprocess
 
 import flock
@@ -75,6 +76,22 @@ class Faults(offsite_lab.OffsiteTest):
             self.says("locked")
             other.kill()  # its lock stays
         self.must("offsite", "backup")
+        self.says("All good")
+
+    def test_3b_a_killed_backup_is_remembered(self):
+        def backups():
+            return run("pgrep", "-P", self.pi1.process.pid, "-f", "offsite backup --scheduled",
+                       check=False).stdout.split()
+
+        with self.no_retry():
+            self.pi1.kill()
+            (self.pi1.state / "data/offsite/proven").unlink(missing_ok=True)  # a backup is due
+            self.pi1.start()
+            os.kill(int(eventually(backups, self.pi1.headline, 120)[0]), signal.SIGKILL)
+            self.says("offsite backup to see why")
+            self.pi1.kill()
+            self.pi1.start()
+            eventually(lambda: "offsite backup to see" in self.pi1.headline(), self.pi1.headline)
         self.says("All good")
 
     def test_4_the_weekly_check_repairs_snapshots_directories_and_the_index(self):
