@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "agent/core/health/cause.h"
+
 struct page_look page_look_node(enum status_member_state state)
 {
     static const struct page_look looks[] = {[STATUS_ALIVE] = {"ok", "ok", "alive"},
@@ -23,12 +25,14 @@ static void put_commit(struct html *html, const char *commit)
 }
 
 static void put_commit_trouble(struct html *html, const struct value_commit *commit,
-                               const struct value_failure *failure)
+                               const struct value_failure *failure, bool was_applied)
 {
+    const char *outcome = was_applied ? "rolled back" : "not applied";
+
     if (commit->health == VALUE_HEALTH_BACK) {
         html_raw(html, "<p class=\"reason\">");
-        html_badge(html, "bad", "bad", "rolled back");
-        html_put(html, " commit %.10s was rolled back and is not retried", commit->bad);
+        html_badge(html, "bad", "bad", outcome);
+        html_put(html, " commit %.10s was %s and is not retried", commit->bad, outcome);
         if (failure != NULL && strcmp(failure->commit, commit->bad) == 0)
             html_put(html, ": %s", failure->cause);
         html_raw(html, "</p>");
@@ -97,7 +101,7 @@ static void put_node(struct html *html, const struct page *page, const struct st
     html->calm = false;
     html_raw(html, "</td><td role=\"cell\" data-label=\"Commit\">");
     put_commit(html, n->commit.commit);
-    put_commit_trouble(html, &n->commit, NULL);
+    put_commit_trouble(html, &n->commit, NULL, cause_was_applied(page->status));
     html_raw(html, "</td><td role=\"cell\" data-label=\"Started\">");
     html_time(html, page->status->now, n->facts.started, "unknown");
     html_put(html,
@@ -244,6 +248,6 @@ void page_commit(struct html *html, const struct status *status)
     html_raw(html, " <span>applied ");
     html_time(html, status->now, self->commit.applied, "never");
     html_raw(html, "</span></p>");
-    put_commit_trouble(html, &self->commit, status->failure);
+    put_commit_trouble(html, &self->commit, status->failure, cause_was_applied(status));
     html_raw(html, "</section>\n");
 }

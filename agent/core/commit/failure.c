@@ -126,9 +126,8 @@ static void give_up(struct commits *commits, const char *commit, const char *nod
     commits_persist(commits, row, cause);
     if (is_in_use && !row->quiet && commits->marks.good[0][0] != '\0')
         outbox_event(commits->outbox, EFFECT_ERROR, "commit",
-                     "commit %.10s failed: %s. Rolling back to %.10s. It is not retried: push a "
-                     "new commit",
-                     row->id, cause,
+                     "commit %.10s failed: %s. %s %.10s. It is not retried: push a new commit",
+                     row->id, cause, row == commits->choice.run ? "Rolling back to" : "Staying on",
                      row == commits->choice.run ? commits->marks.good[0] : commits->own.commit);
 }
 

@@ -110,12 +110,14 @@ static bool check_commit_refused(const struct status *status, size_t i, struct f
     const struct value_commit *c = &n->commit;
     const char *bad = status->failure != NULL ? status->failure->commit : c->bad;
     const char *cause = cause_of_rollback(status);
+    bool has_run = cause_was_applied(status);
+    const char *outcome = has_run ? "rolled back" : "not applied";
 
     if (!status_is_present(n) || !conditions_is_commit_refused(c))
         return false;
     if (c->health == VALUE_HEALTH_BACK)
-        snprintf(out->summary, sizeof out->summary, "%.40s rolled back commit %.10s: %.160s",
-                 n->name, bad, cause);
+        snprintf(out->summary, sizeof out->summary, "%.40s %s commit %.10s: %.160s", n->name,
+                 has_run ? "rolled back" : "did not apply", bad, cause);
     else
         snprintf(out->summary, sizeof out->summary, "%s has not applied a commit: %.150s", n->name,
                  c->reason);
@@ -124,13 +126,13 @@ static bool check_commit_refused(const struct status *status, size_t i, struct f
     if (bad[0] != '\0' && strcmp(c->commit, bad) == 0)
         return describe_finding(out, n->name, "Commit %.10s is being rolled back: %s", bad, cause);
     if (status->agreed)
-        return describe_finding(
-            out, n->name,
-            "Commit %.10s was rolled back: %s. %.10s runs again%s%s; see agentctl history", bad,
-            cause, c->commit, c->reason[0] != '\0' ? ". " : "", c->reason);
+        return describe_finding(out, n->name,
+                                "Commit %.10s was %s: %s. %.10s %s%s%s; see agentctl history", bad,
+                                outcome, cause, c->commit, has_run ? "runs again" : "keeps running",
+                                c->reason[0] != '\0' ? ". " : "", c->reason);
     describe_finding(out, n->name,
-                     "Commit %.10s was rolled back: %s. The nodes do not apply the same commit yet",
-                     bad, cause);
+                     "Commit %.10s was %s: %s. The nodes do not apply the same commit yet", bad,
+                     outcome, cause);
     cause_append_commits(status, out->headline, sizeof out->headline);
     return true;
 }

@@ -293,6 +293,7 @@ static void a_version_that_fits_no_node_stops_nothing(void **state)
     assert_int_equal(seen.stop_count, 0);
     assert_true(failure_read_culprit(&node->commits, &culprit));
     assert_true(culprit.stage == VALUE_CULPRIT_FIT && !culprit.applied);
+    assert_true(says("was not applied: web fits no node") && says("0000000000 keeps running"));
     assert_string_equal(culprit.workload, "web");
     assert_string_equal(culprit.before, "0000000000000000000000000000000000000002");
 }
