@@ -102,7 +102,8 @@ struct upgrade_job {
     void (*done)(void *context, int code, const char *text);
     void *context;
     char applied[COMMIT_TEXT];
-    struct data_claim unpinned; /* its .instance is "" if there is none */
+    char unchecked[COMMIT_TEXT]; /* a commit that a downgrade could not parse; "": none */
+    struct data_claim unpinned;  /* its .instance is "" if there is none */
     int rc;
     struct err err;
 };
@@ -145,7 +146,7 @@ static int check_owner(const char *program, struct err *err)
 
 /* Checks that the program knows every field of the applied commit and of the branch, and keeps each
  * workload with its data. */
-static int check_version(const struct upgrade_job *job, struct err *err)
+static int check_version(struct upgrade_job *job, struct err *err)
 {
     static const char prefix[] = "agentd ";
     const struct git_repo *repo = &job->upgrade->repository->repo;
@@ -167,6 +168,8 @@ static int check_version(const struct upgrade_job *job, struct err *err)
         for (size_t i = 0; i < 2 && rc == ERR_NONE; i++) {
             struct desired *desired = git_load_desired(repo, commits[i]);
 
+            if (desired == NULL && commits[i][0] != '\0')
+                memcpy(job->unchecked, commits[i], COMMIT_TEXT);
             rc = versions_check_downgrade(desired, version, err);
             desired_free(desired);
         }
@@ -207,6 +210,11 @@ static void on_checked(void *value)
     struct upgrade_job *job = value;
     struct upgrade *u = job->upgrade;
 
+    if (job->rc == ERR_NONE && job->unchecked[0] != '\0')
+        journal_report(u->journal, EFFECT_WARNING, "node",
+                       "the downgrade goes on without its check of commit %.10s, which cannot be "
+                       "parsed, so look at agentctl status afterwards",
+                       job->unchecked);
     journal_flush(u->journal);
     if (job->rc == ERR_NONE)
         job->rc =

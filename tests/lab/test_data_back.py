@@ -65,7 +65,11 @@ class Back(data_lab.DataTest):
         self.refused(f"the data of old.0 is on {home.name}", "upgrade", "--all", str(package))
         disk = {"pi1": "ssd", "pi2": "sd"}
         self.flock.apply(notes("old", nodeSelector={"disk": disk[home.name]}))
-        self.flock.must(self.flock.other(home), *downgrade)
+        other = self.flock.other(home)
+        broken = self.flock.write({"apps/old/broken.yaml": "a: b\n"})
+        self.flock.git("fetch", self.flock.desired, "HEAD:main", folder=other.repository)
+        self.flock.must(other, *downgrade)
+        self.assertTrue(other.has_event(f"without its check of commit {broken[:10]}"))
 
 
 if __name__ == "__main__":
