@@ -103,6 +103,17 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                offsetof(struct status_node, name));
 }
 
+/* Whether @to's record may still say what was true while one of the two nodes was away. */
+static bool is_outdated_cut(const struct flock *flock, const struct peer *to,
+                            const struct value_path *path)
+{
+    const struct peer *from = flock_find(flock, path->from);
+    mono_t settled = mono_add(flock->core->now, -2 * (int64_t)FLOCK_PATHS_MS);
+
+    return !path->hears && !to->self && from != NULL && flock_present(from) &&
+           (mono_before(settled, to->since) || mono_before(settled, from->since));
+}
+
 /* Of nodes that are here, about nodes that are or should be. The nodes stand sorted by name. */
 static void fill_paths(const struct work *work, struct status *status, size_t room)
 {
@@ -114,7 +125,8 @@ static void fill_paths(const struct work *work, struct status *status, size_t ro
             continue;
         for (size_t k = 0; k < status->node_count; k++)
             for (size_t j = 0; j < paths.count && status->path_count < room; j++)
-                if (node_id_equal(paths.paths[j].from, status->nodes[k].id))
+                if (node_id_equal(paths.paths[j].from, status->nodes[k].id) &&
+                    !is_outdated_cut(work->flock, to, &paths.paths[j]))
                     status->paths[status->path_count++] = (struct status_path){
                         .to = to->head.name,
                         .from = status->nodes[k].name,

@@ -31,6 +31,15 @@ static void format_age(int64_t seconds, char *text, size_t size)
         snprintf(text, size, "%lld days", (long long)(seconds / DAY_S));
 }
 
+/* An operation sets a folder aside, which no record reports, or leaves an unused one. */
+static bool may_have_other_folder(const struct data *data, const struct data_claim *claim)
+{
+    for (size_t i = 0; i < data->flock->peer_count; i++)
+        if (data_flag_of(data, &data->flock->peers[i], claim) == DATA_FLAG_UNUSED)
+            return true;
+    return claim->epoch > 0;
+}
+
 /* Appends the newest copy and the command to @text. @remedy is "" or a condition that ends in a
  * comma. */
 static void append_way_out(const struct data *data, const struct data_claim *claim,
@@ -41,6 +50,11 @@ static void append_way_out(const struct data *data, const struct data_claim *cla
     const struct peer *peer = data_find_copy(data, claim->folder, &time);
     char age[32];
 
+    if (peer == NULL && may_have_other_folder(data, claim)) {
+        snprintf(text + used, size - used,
+                 "; no copy is known, but another folder may have its data. See agentctl data");
+        return;
+    }
     if (peer == NULL && data->core->desired != NULL && data->core->desired->offsite != NULL) {
         snprintf(text + used, size - used, ". %s%s: sudo agentctl offsite restore", remedy,
                  remedy[0] != '\0' ? " replace it and run" : "Run");
