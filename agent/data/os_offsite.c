@@ -82,9 +82,10 @@ bool os_offsite_read_problem(const char *state_dir, char *problem, size_t size)
     return read_fact(state_dir, "problem", problem, size)[0] != '\0';
 }
 
-int os_offsite_write_problem(const char *state_dir, const char *problem, struct err *err)
+int os_offsite_write_problem(const char *state_dir, const char *problem,
+                             enum os_durability durability, struct err *err)
 {
-    return write_fact(state_dir, "problem", problem, OS_VOLATILE, err); /* on agentd's loop too */
+    return write_fact(state_dir, "problem", problem, durability, err);
 }
 
 enum offsite_damage os_offsite_read_damage(const char *state_dir)

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/sys/os_file.h"
 #include "proto/base/err.h"
 
 #define OFFSITE_FOLDER "data/offsite" /* in the state directory */
@@ -24,7 +25,8 @@ int os_offsite_write_proven(const char *state_dir, const char *digest, struct er
 
 /* Why the last attempt has failed. False, and "" to write: it has succeeded. */
 bool os_offsite_read_problem(const char *state_dir, char *problem, size_t size);
-int os_offsite_write_problem(const char *state_dir, const char *problem, struct err *err);
+int os_offsite_write_problem(const char *state_dir, const char *problem,
+                             enum os_durability durability, struct err *err);
 
 enum offsite_damage {
     OFFSITE_WHOLE,

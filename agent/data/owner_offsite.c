@@ -178,7 +178,8 @@ static void on_done(void *context, const struct uv_job_result *result)
     else
         snprintf(problem, sizeof problem, "it %s. Run sudo agentctl offsite backup to see why",
                  result->timed_out ? "took more than a day" : result->why);
-    (void)os_offsite_write_problem(runner->self->config->state_dir, problem, NULL);
+    /* The event loop must not wait for the disk. */
+    (void)os_offsite_write_problem(runner->self->config->state_dir, problem, OS_VOLATILE, NULL);
     set_problem(runner, problem);
 }
 

@@ -64,7 +64,7 @@ static void report_result(const struct offsite *offsite, const struct context *c
 
     snprintf(problem, sizeof problem, "%s", rc == ERR_NONE ? "" : err->text);
     if (member_true(offsite->settings, "makesBackups"))
-        (void)os_offsite_write_problem(offsite->state_dir, problem, NULL);
+        (void)os_offsite_write_problem(offsite->state_dir, problem, OS_DURABLE, NULL);
     (void)client_post(context, "/v1/offsite", json_pack("{s:s}", "problem", utf8_repair(problem)),
                       NULL, NULL);
 }
