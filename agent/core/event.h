@@ -87,6 +87,7 @@ struct node_config {
     bool streams;                        /* peers can be reached over TCP too */
     uint32_t lease_min_ms, lease_max_ms; /* as in leases_config; 0: its defaults */
     bool first_since_boot;               /* no agent ran before since the machine booted */
+    bool has_applied;                    /* the store names a commit that was applied */
     const struct node_saved *saved;      /* from an earlier run in the same boot; NULL: none */
     struct voter_set adopted;            /* as stored; number 0: none yet */
     uint8_t router[VALUE_MAC];           /* EFFECT_ROUTER, as stored */

@@ -273,7 +273,8 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
     status->self = work->core->config.self;
     status->self_name = work->core->config.head.name;
     status->lease_ms = leases_term(work->addresses->leases);
-    status->loading = desired == NULL && work->commits->marks.good[0][0] != '\0' &&
+    status->loading = desired == NULL &&
+                      (work->core->config.has_applied || work->commits->marks.good[0][0] != '\0') &&
                       work->core->config.head.role != VALUE_ROLE_WITNESS;
     status->cluster = desired != NULL && desired->cluster_name != NULL ? desired->cluster_name : "";
     status->nodes = calloc(work->flock->peer_count, sizeof *status->nodes);

@@ -51,6 +51,7 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
                                    .lease_max_ms = agent->self.config->lease_max_ms,
                                    .first_since_boot = agent->persist.first_since_boot,
                                    .saved = saved,
+                                   .has_applied = known->has_applied,
                                    .voters = known->voters,
                                    .adopted = known->voters.current,
                                    .register_kept = known->register_kept,

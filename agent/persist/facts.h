@@ -47,6 +47,7 @@ struct known { /* the state that was loaded at the start */
     struct store_peer *peers; /* malloc */
     size_t peer_count;
     struct voters_state voters;
+    bool has_applied; /* a commit */
 };
 
 /* Loads all facts. A missing or unreadable one is left unchanged in @known: peers supply it, or it

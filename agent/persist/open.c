@@ -93,6 +93,8 @@ static int open_store(struct persist *persist, bool rolled_back, struct err *err
         rc = store_peers(store, &known->peers, &known->peer_count, err);
     if (rc == ERR_NONE)
         rc = facts_load(store, known, err);
+    if (rc == ERR_NONE)
+        known->has_applied = store_applied(store, &(struct store_commit){0}, NULL) == ERR_NONE;
     if (rc == ERR_NONE &&
         store_events_newest(store, JOURNAL_EVENTS_MAX / 2, &events, &count, NULL) == ERR_NONE)
         journal_load(persist->journal, events, count);

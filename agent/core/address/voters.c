@@ -355,6 +355,7 @@ struct turnout {
     bool has_key_holder;             /* a responding member holds the cluster key */
     const struct peer *absent;       /* a member that does not respond; NULL: none */
     const struct peer *absent_voter; /* the same, among the voters */
+    const struct peer *unread;       /* a responding member whose records have not arrived */
     const struct peer *with_set;     /* a responding member that has a set */
 };
 
@@ -374,6 +375,8 @@ static struct turnout count_turnout(const struct addresses *addresses)
             turnout.absent_voter = is_voter ? peer : turnout.absent_voter;
             continue;
         }
+        if (!peer->self && !records_agreed(addresses->flock->records, peer->id))
+            turnout.unread = peer;
         turnout.voting += is_voter && node.adopted >= set->number;
         turnout.is_set_missing |= is_voter && !node.silent && node.adopted == 0;
         turnout.has_key_holder |= peer->keys.holder;
@@ -391,8 +394,11 @@ bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX]
     if (turnout.voting >= voter_set_majority(&addresses->adopted) &&
         (turnout.absent_voter == NULL || node_id_none(find_late_voter(addresses))))
         return false;
-    /* An absent node may be cut off, and hold the address. */
-    if (awaited != NULL && turnout.has_key_holder)
+    if (turnout.unread != NULL && !turnout.has_key_holder) /* it may have the key */
+        snprintf(text, VALUE_REASON_MAX, "held by nobody until %.30s has sent its records",
+                 turnout.unread->head.name);
+    else if (awaited != NULL &&
+             turnout.has_key_holder) /* it may be cut off, and hold the address */
         snprintf(text, VALUE_REASON_MAX,
                  "held by nobody that this node reaches. Only if %.30s is switched off for good: "
                  "agentctl node revoke %.30s",

@@ -99,12 +99,37 @@ static void a_cut_counts_once_the_peer_could_have_withdrawn_it(void **state)
     assert_true(shows_cut(node));
 }
 
+static void a_commit_that_was_never_good_is_awaited_too(void **state)
+{
+    struct node *node = *state;
+    struct status *status;
+
+    node->core.config.has_applied = true;
+    flock_find(&node->flock, pi2)->state = MEMBER_ALIVE;
+    assert_int_equal(status_make(&node->work, node->core.now, 0, &status), ERR_NONE);
+    assert_string_equal(status->headline, "pi1 has not loaded its commit yet");
+    status_free(status);
+}
+
+static void no_restore_is_advised_before_the_peer_is_heard(void **state)
+{
+    struct node *node = *state;
+    char text[VALUE_REASON_MAX];
+
+    node->addresses.adopted = (struct voter_set){.number = 1, .count = 2, .voters = {pi1, pi2}};
+    flock_find(&node->flock, pi2)->state = MEMBER_ALIVE;
+    assert_true(voting_waits(&node->addresses, text));
+    assert_string_equal(text, "held by nobody until pi2 has sent its records");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(no_loss_is_advised_while_another_folder_may_exist),
         TEST(a_cut_counts_once_the_peer_could_have_withdrawn_it),
+        TEST(a_commit_that_was_never_good_is_awaited_too),
+        TEST(no_restore_is_advised_before_the_peer_is_heard),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
