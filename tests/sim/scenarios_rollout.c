@@ -63,6 +63,28 @@ void play_rollout(struct scenario_run *run)
     }
 }
 
+/* While a node is off, the canary's replica has to wait for its turn. That is not a passed trial.
+ */
+static void fail_canary_beside_absent_node(struct cluster *c, struct cluster_spec spec)
+{
+    unsigned starts = cluster_sick_starts(c, 0);
+    size_t last = cluster_count(c) - 1;
+
+    if (!rollout_of_a_good_one(c, 0, &spec))
+        return;
+    cluster_power_cut(c, last, CLUSTER_NEVER);
+    spec.revision++;
+    spec.canary = spec.fails = true;
+    cluster_push(c, 0, &spec);
+    cluster_expect_back(c);
+    for (int s = 0; s < 240 && !cluster_has_failed(c) && cluster_broken(c)[0] == '\0'; s++)
+        cluster_run(c, 1000);
+    if (cluster_sick_starts(c, 0) > starts && cluster_tried(c) > 1)
+        cluster_break(c, "%u nodes tried what failed on the canary", cluster_tried(c));
+    cluster_start(c, last);
+    (void)cluster_settle(c, 120000);
+}
+
 /* Some nodes try each commit first, whatever dies meanwhile, they too and for long. Nobody else
  * applies it before they have shown it ready (cluster_canary.c); in the end everybody does, or
  * nobody. */
@@ -77,7 +99,8 @@ void play_canary(struct scenario_run *run)
         return;
     spec.health_s = 20;
     spec.replicas = (unsigned)cluster_count(c);
-    for (unsigned round = 1; cluster_now(c) < end && cluster_broken(c)[0] == '\0'; round++) {
+    fail_canary_beside_absent_node(c, spec);
+    for (unsigned round = 2; cluster_now(c) < end && cluster_broken(c)[0] == '\0'; round++) {
         size_t gone = rng_index(rng, cluster_count(c));
         bool vanishes = rng_below(rng, 2) == 0;
         spec.revision = round + 1;

@@ -261,6 +261,14 @@ static mono_t find_known_time(const struct work *work)
     return mono_before(work->core->now, until) && has_strict_workload(work) ? until : (mono_t){0};
 }
 
+/* A canary that only waits for other nodes counts as ready (probation.c). But its turn may merely
+ * be late, until the replicas of an absent node run elsewhere. Returns when that is over. */
+static mono_t find_turn_time(const struct work *work)
+{
+    return mono_add(work->desired_at, (int64_t)work->core->desired->hold_down_s * 1000 +
+                                          work->commits->rollout.timeout_ms);
+}
+
 /* Whether a peer may still find that the commit fails. It has a deadline of its own, which can be
  * later than this node's: it may have restarted, or got the commit late. A peer that tries another
  * commit counts too, because it has not finished with this one. */
@@ -501,6 +509,8 @@ static void view_workloads(const struct work *work, struct commit_view *view)
                                  is_app_starting(work, instance->workload),
                              &item);
         ready = ready && evidence_result(&item) <= EVIDENCE_NOT_TRIED;
+        if (instance->placement == PLACEMENT_WAITING)
+            seen->stable_at = find_turn_time(work);
         commits_add_evidence(work->commits, view, &item);
     }
     /* What runs on other nodes matters only once this node has done its part. */
