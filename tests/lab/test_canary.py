@@ -6,15 +6,14 @@ from pathlib import Path
 import flock
 from flock import eventually, run, workload
 
-HEALTH_S = 10
-CLUSTER = f"""\
+CLUSTER = """\
 apiVersion: covey.dev/v1
 kind: Cluster
-metadata: {{name: lab}}
+metadata: {name: lab}
 spec:
   pool: 10.77.0.210-10.77.0.230
   holdDownSeconds: 100  # no replica moves while an agent is away
-  sync: {{healthTimeoutSeconds: {HEALTH_S}}}
+  sync: {healthTimeoutSeconds: 600}  # a trial lasts until the test opens its gate
 """
 
 
@@ -36,11 +35,15 @@ class Canary(flock.FlockTest):
 
     def change(self, good=None):
         """A commit that replaces every replica. It gets ready at once, or after open_gate(), or
-        never."""
+        keeps exiting after open_gate()."""
         type(self).round += 1
+        is_open = 'test -e "$HOME/gate-$ROUND"'
         gate = {} if good else {"readinessProbe": {"periodSeconds": 1, "exec": {
-            "command": ["sh", "-c", 'test -e "$HOME/gate-$ROUND"']}}}
-        command = "exit 1" if good is False else "exec sleep 100000"
+            "command": ["sh", "-c", "false" if good is False else is_open]}}}
+        command = "exec sleep 100000"
+        if good is False:
+            command = f"until {is_open}; do sleep 0.1; done; exit 1"
+            gate["updateStrategy"] = {"order": "StopFirst"}  # so exits end the trial early
         self.flock.write({"cluster.yaml": CLUSTER, "apps/try/each.yaml": workload(
             "each", ["sh", "-c", command], replicas=3,
             env=[{"name": "ROUND", "value": str(self.round)}], **gate)})
@@ -116,6 +119,8 @@ class Canary(flock.FlockTest):
         self.change(good=False)
         commit = self.push("--node", "pi3")
         self.held(self.pi1, commit, "pi3")
+        self.held(self.pi2, commit, "pi3")
+        self.open_gate()
         eventually(lambda: self.has(self.pi3, self.before, "rolled back"), self.pi3.commit)
         for pi in (self.pi1, self.pi2):
             eventually(lambda: commit[:10] in pi.ctl("history").stdout and
