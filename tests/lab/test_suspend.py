@@ -81,9 +81,13 @@ class Suspend(flock.FlockTest):
             self.assertTrue(pi.has_event("app/web", "resumed by pi1"))
 
     def test_3_it_ends_by_itself(self):
+        """It is shortened when both Pis know of it: one that hears too late reports no end."""
         web = self.settled("web")
-        self.flock.must(self.pi1, "suspend", "web", "--reason", "for a moment", "--for", "4s")
-        self.flock.push(files(3))
+        self.flock.must(self.pi1, "suspend", "web", "--reason", "for a while", "--for", "1h")
+        eventually(lambda: self.suspended(self.pi2), self.pi2.events)
+        self.flock.apply(files(3))
+        self.assertEqual(self.settled("web"), web)
+        self.flock.must(self.pi1, "suspend", "web", "--reason", "for a moment", "--for", "3s")
         self.changed("web", web)
         for pi in self.flock.pis:
             eventually(lambda pi=pi: pi.has_event("app/web", "suspension expired"), pi.events)
