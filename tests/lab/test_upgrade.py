@@ -1,6 +1,7 @@
 """agentctl upgrade: the agent becomes another program, and no workload notices."""
 
 import contextlib
+import fcntl
 import json
 import os
 import shutil
@@ -104,12 +105,18 @@ class Upgrade(flock.FlockTest):
     def test_it_reports_what_has_changed(self):
         self.flock.settle()
         victim = next(i for i in self.pi1.instances("rest-api").values() if i["node"] == "pi2")
+        program = self.program("agentd", "agentd-reports")
+        # The agent cannot open a leased file, so the state "trial" lasts until the lease ends.
+        lease = self.enterContext(program.open("rb"))
+        fcntl.fcntl(lease, fcntl.F_SETSIG, signal.SIGURG)  # SIGIO would end this process
+        fcntl.fcntl(lease, fcntl.F_SETLEASE, fcntl.F_WRLCK)
         with subprocess.Popen([flock.programs / "agentctl", "--socket", self.pi1.run / "agent.sock",
-                               "upgrade", self.program("agentd", "agentd-reports")],
+                               "--timeout", "60", "upgrade", program],
                               stdout=subprocess.PIPE, text=True) as upgrade:
             flock.eventually(lambda: self.pi1.get("/v1/upgrade").get("state") == "trial", "no trial")
             upgrade.send_signal(signal.SIGSTOP)
             try:
+                fcntl.fcntl(lease, fcntl.F_SETLEASE, fcntl.F_UNLCK)
                 os.kill(victim["pid"], signal.SIGKILL)
                 flock.eventually(lambda: self.pi1.instances().get(victim["name"], victim)["pid"]
                                  not in (victim["pid"], 0, None), self.pi1.headline)
