@@ -7,6 +7,7 @@ import shutil
 import flock
 from capture import Capture
 from flock import ADDRESS, eventually
+from pauses import DEAD_S, Pauses
 
 DATA = 1
 
@@ -48,7 +49,12 @@ class Versions(flock.FlockTest):
         return [d[0] >> 4 for d in self.capture.datagrams(ADDRESS[pi.name], ADDRESS[other.name])
                 if d[0] & 15 == DATA]
 
+    def deaths(self, pi):
+        return self.flock.other(pi).has_event("is not responding")
+
     def test_node_by_node(self):
+        pauses = {pi: self.enterContext(Pauses(pi)) for pi in self.flock.pis}
+        earlier = {pi: len(self.deaths(pi)) for pi in self.flock.pis}
         self.speak(1)
         self.upgrade(self.pi2, "agentd_next")
         self.speak(1)
@@ -56,8 +62,9 @@ class Versions(flock.FlockTest):
         self.speak(2)
         self.upgrade(self.pi2, "agentd_later")
         self.speak(2)
-        deaths = [e for pi in self.flock.pis for e in pi.events() if "is not responding" in e]
-        self.assertEqual(deaths, [])
+        for pi in self.flock.pis:  # only an agent that stood still may have been called dead
+            deaths = self.deaths(pi)
+            self.assertLessEqual(len(deaths) - earlier[pi], pauses[pi].count(DEAD_S), deaths)
         # One too far: the first release beside the third.
         self.pi1.kill()
         self.pi1.start()
