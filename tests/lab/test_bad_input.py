@@ -80,7 +80,9 @@ class BadInput(flock.FlockTest):
 
     def end(self, name):
         """It goes without a rest when it leaves Git, and the good one was not touched."""
-        self.flock.push({f"apps/x/{name}.yaml": None})
+        commit = self.flock.push({f"apps/x/{name}.yaml": None})
+        # One that keeps exiting also has no process between two runs.
+        eventually(lambda: self.pi1.commit().get("commit") == commit, self.pi1.commit)
         eventually(lambda: self.pi1.processes() == self.good, self.pi1.processes)
 
     def shown(self, name, reason, state=None):
