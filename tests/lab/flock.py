@@ -395,16 +395,19 @@ class Flock:
 
     def await_last_push(self, pi):
         """Until @pi has fetched the commit that another Pi took last, or has lost that Pi. Git
-        refuses a push during which the branch moves."""
+        refuses a push during which the branch moves. A paused agent seems dead, but ping tells."""
         source, commit = self.last_push or (pi, None)
+        ping = ("ping", "-c", "1", "-W", "0.2", source.address)
 
         def fetched():
             return self.git("merge-base", "--is-ancestor", commit, "main", folder=pi.repository,
                             check=False).returncode == 0
 
         def is_lost():
-            return source.process.poll() is not None \
-                or (pi.member(source.name) or {}).get("state") != "alive"
+            state = (pi.member(source.name) or {}).get("state")
+            if source.process.poll() is None and state in ("suspect", "dead"):
+                return run(*pi.inside(*ping), check=False).returncode != 0
+            return source.process.poll() is not None or state != "alive"
 
         if source is not pi:
             eventually(lambda: fetched() or is_lost(),
