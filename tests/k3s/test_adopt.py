@@ -1,10 +1,12 @@
 """agentctl k3s adopt: what Flux has looked after becomes Covey's, and no pod starts anew."""
 
+import fcntl
 import functools
 import http.server
 import io
 import json
 import os
+import select
 import socketserver
 import subprocess
 import sys
@@ -200,13 +202,20 @@ class Adopt(unittest.TestCase):
     def test_3_it_is_interrupted_and_taken_over_without_a_new_pod(self) -> None:
         before = self.pods()
         self.assertTrue(before)
-        first = subprocess.Popen([PROGRAMS / "agentctl", "k3s", "adopt", "--yes"], text=True,
+        # This pipe holds one write. While a step's line is unread, the next step cannot begin.
+        reader, writer = os.pipe2(os.O_DIRECT | os.O_CLOEXEC)
+        self.addCleanup(os.close, reader)
+        fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, select.PIPE_BUF)
+        first = subprocess.Popen([PROGRAMS / "agentctl", "k3s", "adopt", "--yes"],
                                  env={**os.environ, "COVEY_SOCKET": f"{self.folder}/agent.sock"},
-                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
-        while "objects to Covey" not in (line := first.stdout.readline()):
-            self.assertTrue(line)
+                                 stdin=subprocess.DEVNULL, stdout=writer)
+        os.close(writer)
+        while b"Stopping Flux" not in (text := os.read(reader, select.PIPE_BUF)):
+            self.assertTrue(text)
+        select.select([reader], [], [], WAIT_S)
         first.kill()
-        first.communicate()
+        first.wait()
+        self.assertIn(b"objects to Covey", os.read(reader, select.PIPE_BUF))
         self.assertIn("Covey now manages k3s", self.k3s("adopt", "--yes"))
         self.assertEqual(self.pods(), before)
         for kind, name in (("deployment", "web"), ("configmap", "page")):

@@ -142,8 +142,10 @@ class Bare(FlockTest):
         new.chmod(0o755)
         new.rename(new.with_suffix(""))
         self.shows("k3s keeps exiting: agentctl logs k3s")
-        eventually(lambda: len(ends()) >= 4, ends)
-        self.assertGreater((ends()[3] - ends()[2]).total_seconds(), 2, "of a pause of 4 s")
+        times = eventually(lambda: len(found := ends()) >= 4 and found, ends)
+        # A pause counts from a start, and a run may write its line long after that. But the second
+        # run starts after the first one's line.
+        self.assertGreaterEqual((times[3] - times[0]).total_seconds(), 2 + 4, times)
 
     def test_7_one_of_before_is_only_watched(self) -> None:
         for pi in self.flock.pis:
