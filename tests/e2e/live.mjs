@@ -121,7 +121,12 @@ test('a push is followed until it is ready', async (t) => {
 
 test('without JavaScript too', async (t) => {
   const page = await visit(t, PI1, { javaScriptEnabled: false });
-  await page.getByText('All good').first().waitFor();
+  // This page does not update itself, and pi1 may accept the last commit later than pi2 has.
+  const end = performance.now() + BOUND;
+  while (!await page.getByText('All good').first().isVisible()) {
+    assert.ok(performance.now() < end, await page.getByRole('heading', { level: 1 }).innerText());
+    await page.reload();
+  }
   await page.getByRole('link', { name: 'Nodes' }).first().click();
   await page.getByRole('table', { name: 'Nodes' }).getByText('pi2').waitFor();
 });
