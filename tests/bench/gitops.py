@@ -35,6 +35,8 @@ spec:
   nodeSelector: {{covey.dev/node: pi2}}
   env: [{{name: ROUND, value: "{round}"}}]
 """
+# Without a probe, a process that took 2 s to exit would be ready, and its commit good.
+NEVER_READY = '  readinessProbe: {exec: {command: ["false"]}}\n'
 # One process on each of ten.
 EVERYWHERE = """apiVersion: covey.dev/v1
 kind: Workload
@@ -92,9 +94,9 @@ class Bench:
         except FileNotFoundError:  # git has packed it: the whole push counts
             return commit, began
 
-    def probe(self, then="sleep 100000"):
+    def probe(self, then="sleep 100000", more=""):
         self.round += 1
-        self.flock.write("apps/bench/probe.yaml", PROBE.format(round=self.round, then=then))
+        self.flock.write("apps/bench/probe.yaml", PROBE.format(round=self.round, then=then) + more)
 
     def started(self, number=None):
         """When the process of this round began; 0: not yet."""
@@ -166,7 +168,7 @@ class Bench:
         """Seconds beyond the timeout until the last good process runs again."""
         self.good()
         last = self.round
-        self.probe(then="exit 1")
+        self.probe(then="exit 1", more=NEVER_READY)
         self.flock.write("cluster.yaml", CLUSTER + SHORT_TIMEOUT)
         self.forget(last)
         _, accepted = self.push("a commit that fails")

@@ -25,14 +25,14 @@ ADDRESS_GOAL_S = 5
 # "plain" has the cluster's default, and so might have kept data.
 WORKLOADS = {"web": {"data": "scratch"}, "plain": {}, "single": {"singleton": True}}
 # Starts a request every 20 ms until its input ends, whether or not earlier ones have finished.
-# Prints the start, the end and the success of each.
-CLIENT = """
+# Then it goes on until one is served. Prints the start, the end and the success of each.
+CLIENT = f"""
 import concurrent.futures, http.client, json, select, sys, time
 def ask():
     began = time.monotonic()
     connection = http.client.HTTPConnection(sys.argv[1], 80, timeout=15)
     try:
-        connection.request("GET", "/health", headers={"Host": sys.argv[2]})
+        connection.request("GET", "/health", headers={{"Host": sys.argv[2]}})
         served = connection.getresponse().status == 200
     except (OSError, http.client.HTTPException):
         served = False
@@ -45,7 +45,13 @@ asked = []
 with concurrent.futures.ThreadPoolExecutor(500) as pool:
     while not select.select([sys.stdin], [], [], 0.02)[0]:
         asked.append(pool.submit(ask))
-print(json.dumps([request.result() for request in asked]))
+results = [request.result() for request in asked]
+limit = time.monotonic() + {30 * PATIENCE}
+results.append(ask())
+while not results[-1][2] and time.monotonic() < limit:
+    time.sleep(0.02)
+    results.append(ask())
+print(json.dumps(results))
 """
 
 
@@ -108,7 +114,9 @@ class House:
         await_true(400, "one process of each workload", self.is_at_rest, pause=0.5)
 
     def home(self, workload: str) -> Pi:
-        return next(self.flock.pis[pi] for name, pi, _ in self.processes() if name == workload)
+        """A singleton runs nowhere while its lease has lapsed."""
+        return await_true(60, f"a process of {workload}", lambda: next(
+            (self.flock.pis[pi] for name, pi, _ in self.processes() if name == workload), None))
 
     def other(self, pi: Pi) -> Pi:
         return next(other for other in self.flock.pis.values() if other is not pi)
