@@ -266,7 +266,7 @@ bool pool_assign(struct pool *pool, const struct pool_requests *requests, int64_
                        .last = number_of(requests->last.ip),
                        .others = others,
                        .addresses = addresses};
-    bool goes_on[DESIRED_VIPS_MAX], is_postponed = false;
+    bool goes_on[DESIRED_VIPS_MAX] = {false}, is_postponed = false;
 
     for (size_t i = 0; i < requests->count; i++) {
         const struct pool_request *wish = &requests->list[i];
