@@ -175,6 +175,14 @@ static void fill_pair(const struct work *work, const struct status *status, stru
     if (out->state == PAIR_COPYING)
         out->copied_percent = read_percent(own.value.detail);
     describe_pair(status, &own, &other, out);
+    if (out->state == PAIR_STARTING && out->serves && other.peer != NULL &&
+        out->standby[0] != '\0' &&
+        pairs_has_other_address(work, own.peer->id, out->name) !=
+            pairs_has_other_address(work, other.peer->id, out->name))
+        snprintf(out->text, sizeof out->text,
+                 "%s does not fail over until %s and %s run the same commit, because its address "
+                 "is changing",
+                 out->name, out->primary, out->standby);
 }
 
 static bool is_stuck(const struct status_pair *pair)

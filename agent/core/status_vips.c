@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/status_parts.h"
+#include "agent/core/work/pairs.h"
 
 /* Finds the holder of an address, and its last change, in the nodes' records. */
 static void find_owner(const struct work *work, const char *key, struct status_vip *out)
@@ -81,6 +82,19 @@ static bool is_all_drained(const struct flock *flock)
     return true;
 }
 
+static bool is_pair_served_elsewhere(const struct work *work, const char *workload)
+{
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+        struct value_pair copy;
+
+        if (flock_present(peer) && pairs_read(work, peer, workload, &copy) && copy.serves &&
+            pairs_has_other_address(work, peer->id, workload))
+            return true;
+    }
+    return false;
+}
+
 /* Says why nobody holds an address that no other host uses. */
 static void describe_unheld(const struct work *work, const char *key, struct status_vip *out)
 {
@@ -96,7 +110,10 @@ static void describe_unheld(const struct work *work, const char *key, struct sta
                  "it; check the WiFi for client isolation");
         return;
     }
-    if (out->is_pair)
+    if (out->is_pair && is_pair_served_elsewhere(work, out->name))
+        why = "its primary serves on another address, and does not fail over, until the nodes run "
+              "the same commit";
+    else if (out->is_pair)
         why = "its pair has no primary. agentctl status says what the pair waits for";
     else if (is_all_drained(work->flock))
         why = "every node that responds is drained or is a witness. Run agentctl undrain NODE";

@@ -1,10 +1,13 @@
 /* Scenarios for a workload with spec.pair. cluster_pair.c checks every acknowledged commit. */
+#include <string.h>
+
 #include "tests/sim/scenario.h"
 
 #define POLL_MS 100
 #define PAIR_MS 400000 /* longer than a few back-offs and fresh copies */
 #define QUIET_MS 45000
 #define VOTERS_MS 20000
+#define TOLD_MS 5000 /* the records of a push have arrived */
 #define SHOP "shop.0"
 
 static int find_copy(const struct cluster *c, enum pair_state state)
@@ -255,6 +258,8 @@ void play_pair_address(struct scenario_run *run)
 {
     struct cluster *c = run->cluster;
     struct cluster_spec spec = make_spec(CLUSTER_SHOP_PAIR, 0);
+    char headline[CLUSTER_TEXT_MAX];
+    int64_t wait_ms;
     size_t primary;
 
     cluster_push(c, 0, &spec);
@@ -263,7 +268,13 @@ void play_pair_address(struct scenario_run *run)
     cluster_set_chances(c, &(struct cluster_chances){.fetch_fails = 1});
     spec.subnet = 1;
     cluster_push(c, rng_index(cluster_rng(c), 2), &spec);
-    cluster_run(c, rng_range(cluster_rng(c), 0, 20000));
+    wait_ms = rng_range(cluster_rng(c), 0, 20000);
+    cluster_run(c, wait_ms);
+    for (size_t i = 0; i < 2 && wait_ms > TOLD_MS; i++) {
+        cluster_headline(c, i, headline, sizeof headline);
+        if (strstr(headline, "does not fail over") == NULL)
+            cluster_break(c, "with two addresses, pi%zu says: %s", i + 1, headline);
+    }
     cluster_partition(c, 1, 3);
     if (cluster_run(c, QUIET_MS) && cluster_shop_copy(c, 0).role == PAIR_ROLE_SOLE &&
         cluster_shop_copy(c, 1).role == PAIR_ROLE_SOLE)

@@ -81,17 +81,21 @@ static void publish_address(struct work *work, struct pair_copy *copy)
         flock_publish(work->flock, key, address.ip, ADDRESS_SIZE);
 }
 
-/* R9. Each address has its own lease, so copies with different addresses can both hold one. */
-static bool has_other_address(const struct work *work, const struct pair_copy *copy)
+bool pairs_has_other_address(const struct work *work, node_id node, const char *workload)
 {
-    struct addr own = pair_lease_address(work->addresses, copy->workload);
+    struct addr own = pair_lease_address(work->addresses, workload);
     struct record_view theirs;
     char key[RECORD_KEY_MAX];
 
-    snprintf(key, sizeof key, ADDRESS_KEY "%s", copy->workload);
-    return records_get(work->flock->records, copy->machine.mark.partner, key, &theirs) ==
-               ERR_NONE &&
+    snprintf(key, sizeof key, ADDRESS_KEY "%s", workload);
+    return records_get(work->flock->records, node, key, &theirs) == ERR_NONE &&
            (theirs.value_len != ADDRESS_SIZE || memcmp(theirs.value, own.ip, ADDRESS_SIZE) != 0);
+}
+
+/* R9. Each address has its own lease, so copies with different addresses can both hold one. */
+static bool has_other_address(const struct work *work, const struct pair_copy *copy)
+{
+    return pairs_has_other_address(work, copy->machine.mark.partner, copy->workload);
 }
 
 /* ---- the view ---- */

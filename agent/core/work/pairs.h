@@ -35,6 +35,8 @@ bool pairs_read(const struct work *work, const struct peer *peer, const char *wo
 /* Whether @peer has the primary of @w and lets clients in. */
 bool pairs_serves(const struct work *work, const struct peer *peer,
                   const struct desired_workload *w);
+/* Whether the copy on @node uses another address for @workload than this node does. */
+bool pairs_has_other_address(const struct work *work, node_id node, const char *workload);
 /* Sets *@endpoint to @port on the pair's address. False: it has no address yet. */
 bool pairs_endpoint(const struct work *work, const struct desired_workload *w, const char *port,
                     struct addr *endpoint);
