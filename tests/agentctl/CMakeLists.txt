@@ -19,5 +19,7 @@ add_test(NAME unit.agentctl_saved_files
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_saved_files.py $<TARGET_FILE:agentctl>)
 add_test(NAME unit.agentctl_unsupported
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_unsupported.py $<TARGET_FILE:agentctl>)
-set_tests_properties(unit.agentctl_unsupported PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.agentctl_advice
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_advice.py $<TARGET_FILE:agentctl>)
+set_tests_properties(unit.agentctl_advice unit.agentctl_unsupported PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
 set_tests_properties(unit.agentctl_saved_files unit.agentctl_input unit.agentctl_options unit.agentctl_golden unit.agentctl_push unit.agentctl_hook unit.agentctl_completion unit.agentctl_backup PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})

@@ -4,10 +4,75 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/desired.h"
 #include "proto/base/rfc3339.h"
 
+struct versions { /* of a failed commit and of the good one before; NULL: unknown */
+    struct desired *failed, *good;
+};
+
+static struct desired *fetch_commit(const struct context *context, const char *commit,
+                                    json_t **document)
+{
+    char path[32 + COMMIT_TEXT];
+    struct err err;
+
+    snprintf(path, sizeof path, "/v1/files?rev=%s", commit);
+    return fetch_desired(context, path, document, &err);
+}
+
+static struct versions fetch_versions(const struct context *context, const json_t *deployments,
+                                      const char *commit)
+{
+    json_t *failed = NULL, *good = NULL;
+    struct versions versions = {0};
+    const json_t *entry;
+    size_t i = 0;
+
+    while (i < json_array_size(deployments) &&
+           !member_is(json_array_get(deployments, i), "commit", commit))
+        i++;
+    do
+        entry = json_array_get(deployments, ++i);
+    while (member_is(entry, "result", "failed") || member_is(entry, "result", "undone"));
+    if (!member_is(entry, "result", "ready"))
+        return versions;
+    versions.failed = fetch_commit(context, commit, &failed);
+    versions.good = fetch_commit(context, member_string(entry, "commit"), &good);
+    /* An empty commit tries the versions that the good one contains but has held back. */
+    if (json_equal(json_object_get(failed, "files"), json_object_get(good, "files"))) {
+        desired_free(versions.good);
+        versions.good = NULL;
+    }
+    json_decref(failed);
+    json_decref(good);
+    return versions;
+}
+
+static bool may_differ(const struct versions *versions, const char *workload)
+{
+    const struct desired_workload *failed, *good;
+
+    if (versions->failed == NULL || versions->good == NULL)
+        return true;
+    failed = desired_workload(versions->failed, workload);
+    good = desired_workload(versions->good, workload);
+    return failed != NULL && (good == NULL || good->digest != failed->digest);
+}
+
+/* Whether the node @name has run one other commit all the time, as one that waits for a canary. */
+static bool has_stayed(const json_t *status, const char *name, const json_t *failure)
+{
+    const json_t *node = member_find(json_object_get(status, "nodes"), "name", name);
+    const json_t *state = json_object_get(node, "commit");
+    int64_t applied = member_time(state, "applied");
+
+    return !member_is(state, "commit", member_string(failure, "commit")) && applied != 0 &&
+           applied < member_time(failure, "since");
+}
+
 /* Whether the instance of @folder has been started or stopped since @time. */
-static bool has_changed(const json_t *status, const struct listing_item *folder, int64_t time)
+static bool has_restarted(const json_t *status, const struct listing_item *folder, int64_t time)
 {
     const json_t *app, *instance;
     size_t i, k;
@@ -66,9 +131,10 @@ static void print_folder(const struct listing_item *folder, int64_t started, con
 /* The start of the failed version is known only for the instance that has failed. */
 void failed_data_print(const struct context *context, const json_t *failure, const char *prefix)
 {
-    const char *log = member_string(failure, "log");
+    const char *log = member_string(failure, "log"), *commit = member_string(failure, "commit");
     struct listing list = {0};
-    json_t *status, *history;
+    struct versions versions;
+    json_t *status, *history, *deployments;
     char failed[INSTANCE_MAX];
     int64_t applied;
 
@@ -78,9 +144,9 @@ void failed_data_print(const struct context *context, const json_t *failure, con
     history = client_get(context, "/v1/history", NULL);
     status = client_get(context, "/v1/status", NULL);
     (void)client_get_data(context, "/v1/data", &list, NULL);
-    applied = member_time(member_find(json_object_get(history, "deployments"), "commit",
-                                      member_string(failure, "commit")),
-                          "time");
+    deployments = json_object_get(history, "deployments");
+    applied = member_time(member_find(deployments, "commit", commit), "time");
+    versions = fetch_versions(context, deployments, commit);
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
 
@@ -88,9 +154,13 @@ void failed_data_print(const struct context *context, const json_t *failure, con
             continue;
         if (strcmp(folder->name, failed) == 0)
             print_folder(folder, member_time(failure, "since") + RFC3339_SECOND, prefix);
-        else if (applied != 0 && has_changed(status, folder, applied))
+        else if (applied != 0 && has_restarted(status, folder, applied) &&
+                 may_differ(&versions, folder->workload) &&
+                 !has_stayed(status, folder->node, failure))
             print_folder(folder, estimate_start(folder, applied), prefix);
     }
+    desired_free(versions.failed);
+    desired_free(versions.good);
     json_decref(history);
     json_decref(status);
     listing_free(&list);
