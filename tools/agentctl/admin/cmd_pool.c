@@ -40,6 +40,32 @@ static int rewrite_files(const struct pool_move *move, json_t *files, json_t *ch
     return rc;
 }
 
+static int check_nodes(const struct context *context, uint32_t first, uint32_t span,
+                       struct err *err)
+{
+    json_t *status = NULL;
+    const json_t *node;
+    size_t i;
+    int rc = client_request(context, "GET", "/v1/status", NULL, &status, NULL, err);
+
+    json_array_foreach(json_object_get(status, "nodes"), i, node)
+    {
+        char text[ADDR_TEXT];
+        struct addr address;
+
+        if (addr_parse(member_string(node, "address"), 1, &address, NULL) != ERR_NONE ||
+            address.family != 4 || addr_ipv4_number(&address) - first > span)
+            continue;
+        addr_format_ip(&address, text);
+        rc = err_set(err, ERR_INVALID,
+                     "that range contains %s, %s. Choose addresses that no host uses",
+                     member_string(node, "name"), text);
+        break;
+    }
+    json_decref(status);
+    return rc;
+}
+
 /* Parses the changed files, and checks them against this node's network as a push would. */
 static int check_result(const struct context *context, json_t *document,
                         const struct pool_move *move, struct err *err)
@@ -63,6 +89,8 @@ static int check_result(const struct context *context, json_t *document,
         rc = err_set(err, ERR_INVALID,
                      "that range contains the router, %s. Choose addresses that no host uses",
                      member_string(network, "router"));
+    if (rc == ERR_NONE)
+        rc = check_nodes(context, first, span, err);
     if (rc == ERR_NONE)
         rc = parse_commit_files(document, &next, err);
     if (rc == ERR_NONE && next->vip_count > (uint64_t)span + 1)
