@@ -201,8 +201,10 @@ static bool check_vip_unowned(const struct status *status, size_t i, struct find
         return false;
     out->health = STATUS_FAILED;
     snprintf(out->summary, sizeof out->summary, "No node holds the virtual IP %s", v->name);
-    return describe_finding(out, v->name, "The virtual IP %s is %s", v->name,
-                            has_reason ? v->reason : "held by nobody");
+    return describe_finding(
+        out, v->name, "The virtual IP %s is %s%s", v->name,
+        has_reason ? v->reason : "held by nobody",
+        v->own ? ". Give that Pi another address, or move the pool with agentctl pool" : "");
 }
 
 static bool check_vip_backend(const struct status *status, size_t i, struct finding *out)

@@ -174,6 +174,11 @@ static void nobody_holds_the_address(void **state)
     (void)state;
     w->vip.owner = NODE_NONE;
     expect_status(STATUS_FAILED, "front is ");
+    assert_null(strstr(w->status.headline, "agentctl pool"));
+    w->vip.own = true;
+    strcpy(w->vip.reason, "not claimed: pi2 uses it");
+    expect_status(STATUS_FAILED,
+                  "pi2 uses it. Give that Pi another address, or move the pool with agentctl pool");
 }
 
 /* Without a front door clients connect to the port that the document names. */
