@@ -146,6 +146,7 @@ static int check_address(struct build *build, const struct vip_item *items, size
 {
     const struct desired *desired = build->desired;
     const struct desired_vip *vip = &items[index].vip;
+    const char *field = vip->pair ? "spec.pair.address" : "spec.address";
     char address[ADDR_TEXT], first[ADDR_TEXT], last[ADDR_TEXT];
     uint32_t number = addr_ipv4_number(&vip->address);
 
@@ -161,12 +162,12 @@ static int check_address(struct build *build, const struct vip_item *items, size
     if (number < addr_ipv4_number(&desired->pool_first) ||
         number > addr_ipv4_number(&desired->pool_last))
         return report_add(&build->report, ERR_INVALID, vip->file, items[index].address_line,
-                          "spec.address: %s is outside the pool of cluster.yaml, %s-%s", address,
+                          "%s: %s is outside the pool of cluster.yaml, %s-%s", field, address,
                           first, last);
     for (size_t i = 0; i < index; i++)
         if (items[i].vip.address.family != 0 && addr_equal(&items[i].vip.address, &vip->address))
             return report_add(&build->report, ERR_INVALID, vip->file, items[index].address_line,
-                              "spec.address: %s is taken by %s (%s:%d)", address, items[i].vip.name,
+                              "%s: %s is taken by %s (%s:%d)", field, address, items[i].vip.name,
                               items[i].vip.file, items[i].address_line);
     return 0;
 }

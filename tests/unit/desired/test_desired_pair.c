@@ -7,6 +7,9 @@
 #define PAIR(lines) WORKLOAD_HEAD("db") "  command: [x]\n  pair: {" HOOKS "}\n" lines
 #define PORTS "  ports: [{name: sql, port: 5432}]\n"
 #define GOOD PAIR("  replicas: 2\n" PORTS)
+#define AT(address)                                                                                \
+    WORKLOAD_HEAD("db")                                                                            \
+    "  command: [x]\n  replicas: 2\n" PORTS "  pair: {address: " address ", " HOOKS "}\n"
 #define ALL(text) FILES(FILE_OF("cluster.yaml", CLUSTER), FILE_OF("apps/x/all.yaml", text))
 
 static void a_pair_is_one_kept_instance_with_an_address(void **state)
@@ -55,11 +58,22 @@ static void what_would_bypass_the_rules_is_refused(void **state)
                    "Add virtualIP: db");
 }
 
+static void an_error_names_the_field_of_the_address(void **state)
+{
+    (void)state;
+    expect_refusal(AT("10.0.0.9"), "spec.pair.address: 10.0.0.9 is outside the pool");
+    expect_refusal(AT("10.0.0.211") "---\n" VIP("a", "address: 10.0.0.211"),
+                   "spec.pair.address: 10.0.0.211 is taken by a");
+    expect_refusal(AT("10.0.0.211") "---\n" VIP("z", "address: 10.0.0.211"),
+                   "spec.address: 10.0.0.211 is taken by db");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pair_is_one_kept_instance_with_an_address),
         cmocka_unit_test(what_would_bypass_the_rules_is_refused),
+        cmocka_unit_test(an_error_names_the_field_of_the_address),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
