@@ -64,6 +64,9 @@ class Offsite(offsite_lab.OffsiteTest):
 
     def test_3_only_root_on_the_key_holder(self):
         self.assertIn("does not make the off-site", self.pi2.ctl("offsite", "backup").stderr)
+        run("umount", self.disk)
+        self.addCleanup(self.plug_in)
+        self.assertIn("pi1 makes the backups", self.pi2.ctl("offsite").stderr)
         group = (self.pi1.run / "agent.sock").stat().st_gid
         self.assertIn("only root", self.pi1.ctl("offsite", user="nobody", group=group).stderr)
 

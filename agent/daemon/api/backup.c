@@ -29,9 +29,25 @@ static bool require_root(struct http_request *request)
     return request->uid == 0;
 }
 
+/* The name of a node that makes the backups, or "". */
+static json_t *name_maker(const struct api *api, const struct desired_offsite *offsite)
+{
+    struct status *status = self_status(api->self);
+    const char *name = "";
+    json_t *maker;
+
+    for (size_t i = 0; status != NULL && i < status->node_count; i++)
+        if (offsite_is_for(offsite, status->nodes[i].name, status->nodes[i].keys.holder))
+            name = status->nodes[i].name;
+    maker = json_string(name);
+    status_free(status);
+    return maker;
+}
+
 void api_get_offsite(struct api *api, struct http_request *request)
 {
     const struct desired *desired = node_desired(api->self->node);
+    const struct desired_offsite *offsite = desired != NULL ? desired->offsite : NULL;
     char cluster[NODE_ID_TEXT];
     json_t *settings;
     struct err err;
@@ -46,9 +62,10 @@ void api_get_offsite(struct api *api, struct http_request *request)
     node_id_format(keys_node_id(api->trust->cluster_key), cluster);
     json_object_set_new(settings, "cluster", json_string(cluster));
     json_object_set_new(settings, "node", json_string(api->self->name));
-    json_object_set_new(settings, "makesBackups",
-                        json_boolean(offsite_is_for(desired != NULL ? desired->offsite : NULL,
-                                                    api->self->name, api->trust->coordinator)));
+    json_object_set_new(
+        settings, "makesBackups",
+        json_boolean(offsite_is_for(offsite, api->self->name, api->trust->coordinator)));
+    json_object_set_new(settings, "madeBy", name_maker(api, offsite));
     api_reply_json(request, settings);
 }
 

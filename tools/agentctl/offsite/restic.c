@@ -94,6 +94,21 @@ static bool is_disk_full(const struct offsite *offsite)
            (uint64_t)disk.f_bavail * disk.f_frsize < PACKS_IN_FLIGHT;
 }
 
+static int explain_missing(const struct offsite *offsite, struct err *err)
+{
+    const char *maker = member_string(offsite->settings, "madeBy");
+    bool is_disk = offsite->repository[0] == '/';
+
+    if (is_disk && maker[0] != '\0' && !member_true(offsite->settings, "makesBackups") &&
+        !option_given(offsite->context, "--from"))
+        return err_set(err, ERR_NOTFOUND,
+                       "there is no restic repository at %s. %s makes the backups: run this there, "
+                       "or mount its disk on this Pi",
+                       offsite->repository, maker);
+    return err_set(err, ERR_NOTFOUND, "there is no restic repository at %s%s", offsite->repository,
+                   is_disk ? ". Is its disk mounted on this Pi?" : "");
+}
+
 static int explain_status(const struct offsite *offsite, const struct restic_call *call, int status,
                           char *messages, struct err *err)
 {
@@ -112,9 +127,7 @@ static int explain_status(const struct offsite *offsite, const struct restic_cal
     if (strstr(messages, "bucket does not exist") != NULL ||
         (strstr(messages, "unable to open config file") != NULL &&
          (strstr(messages, "not exist") != NULL || strstr(messages, "no such file") != NULL)))
-        return err_set(err, ERR_NOTFOUND, "there is no restic repository at %s%s",
-                       offsite->repository,
-                       offsite->repository[0] == '/' ? ". Is its disk mounted on this Pi?" : "");
+        return explain_missing(offsite, err);
     if (strstr(messages, "panic: ") != NULL && is_disk_full(offsite))
         return err_set(err, ERR_NOSPACE, "restic has crashed, with no space left in %s",
                        offsite->repository);
