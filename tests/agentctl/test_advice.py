@@ -96,16 +96,17 @@ class Advice(unittest.TestCase):
         documents[f"/v1/files?rev={FAILED}"] = None
         self.assertEqual(self.named(), ["db.0", "new.0"])
 
-    def test_the_pool_must_not_contain_a_node(self):
+    def test_the_pool_must_not_move_a_virtual_ip_to_a_node(self):
         documents["/v1/network"] = {"address": "10.77.0.11", "prefix": 24, "router": "10.77.0.1"}
         documents["/v1/files?rev=branch"] = {"files": {
-            "cluster.yaml": document("Cluster", "home", pool="10.77.0.13-10.77.0.30")}}
-        for pool, words in (("10.77.0.5-10.77.0.11", "pi1, 10.77.0.11."),
-                            ("10.77.0.12-10.77.0.25", "pi2, 10.77.0.12.")):
+            "cluster.yaml": document("Cluster", "home", pool="10.77.0.10-10.77.0.30"),
+            "apps/web/vip.yaml": document("VirtualIP", "front", address="10.77.0.17")}}
+        for pool, words in (("10.77.0.4-10.77.0.24", "pi1, 10.77.0.11."),
+                            ("10.77.0.5-10.77.0.25", "pi2, 10.77.0.12.")):
             done = self.agentctl("pool", pool)
-            self.assertIn(f"that range contains {words}", done.stderr)
+            self.assertIn(f"that range gives front the address of {words}", done.stderr)
             self.assertEqual(done.returncode, 1)
-        self.assertIn("already", self.agentctl("pool", "10.77.0.13-10.77.0.30").stdout)
+        self.assertIn("already", self.agentctl("pool", "10.77.0.10-10.77.0.30").stdout)
 
 
 if __name__ == "__main__":

@@ -40,8 +40,8 @@ static int rewrite_files(const struct pool_move *move, json_t *files, json_t *ch
     return rc;
 }
 
-static int check_nodes(const struct context *context, uint32_t first, uint32_t span,
-                       struct err *err)
+/* The pool skips a node's address by itself, but a manifest that names one would get no holder. */
+static int check_nodes(const struct context *context, const struct desired *next, struct err *err)
 {
     json_t *status = NULL;
     const json_t *node;
@@ -53,14 +53,16 @@ static int check_nodes(const struct context *context, uint32_t first, uint32_t s
         char text[ADDR_TEXT];
         struct addr address;
 
-        if (addr_parse(member_string(node, "address"), 1, &address, NULL) != ERR_NONE ||
-            address.family != 4 || addr_ipv4_number(&address) - first > span)
+        if (addr_parse(member_string(node, "address"), 1, &address, NULL) != ERR_NONE)
             continue;
+        address.port = 0;
         addr_format_ip(&address, text);
-        rc = err_set(err, ERR_INVALID,
-                     "that range contains %s, %s. Choose addresses that no host uses",
-                     member_string(node, "name"), text);
-        break;
+        for (size_t k = 0; k < next->vip_count; k++)
+            if (addr_equal(&next->vips[k].address, &address))
+                rc = err_set(err, ERR_INVALID,
+                             "that range gives %s the address of %s, %s. Choose addresses that no "
+                             "host uses",
+                             next->vips[k].name, member_string(node, "name"), text);
     }
     json_decref(status);
     return rc;
@@ -90,9 +92,9 @@ static int check_result(const struct context *context, json_t *document,
                      "that range contains the router, %s. Choose addresses that no host uses",
                      member_string(network, "router"));
     if (rc == ERR_NONE)
-        rc = check_nodes(context, first, span, err);
-    if (rc == ERR_NONE)
         rc = parse_commit_files(document, &next, err);
+    if (rc == ERR_NONE)
+        rc = check_nodes(context, next, err);
     if (rc == ERR_NONE && next->vip_count > (uint64_t)span + 1)
         rc = err_set(err, ERR_INVALID,
                      "that range is too small for the %zu virtual IPs. Give its first and its last "
