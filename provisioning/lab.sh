@@ -52,7 +52,8 @@ lab_possible() {
     ip netns del "$name"
 }
 
-# lab_host_up PREFIX HOST: makes a host's namespace and its link to the access point.
+# lab_host_up PREFIX HOST: makes a host's namespace and its link to the access point. Without
+# "arp off", a port that is taken out of the bridge would answer for the router with its own MAC.
 lab_host_up() {
     local namespace=$1-$2 host=$2
     ip netns add "$namespace" &&
@@ -61,7 +62,7 @@ lab_host_up() {
             address add $(lab_address "$host")/24 dev wlan0
             link set wlan0 up
             route add default via $LAB_GATEWAY" &&
-        ip -n "$1-ap" link set "port-$host" master br0 up
+        ip -n "$1-ap" link set "port-$host" master br0 arp off up
 }
 
 # lab_up PREFIX: the whole network.

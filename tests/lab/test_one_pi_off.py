@@ -1,6 +1,8 @@
 """Two Pis without a witness and without a virtual IP, of which one loses power. The router is the
 kernel of the access point. The simulator has the variations and the times."""
 
+import socket
+
 import flock
 from data_lab import DataTest
 from flock import eventually, workload
@@ -9,6 +11,21 @@ CLUSTER = flock.CLUSTER.replace("holdDownSeconds: 5", "defaults: {singletonFailo
 # The router keeps an unanswered ARP entry for 8 s. The second file appears after that.
 SCRIPT = """until [ -e $HOME/count ]; do sleep 0.1; done
 sleep 10; touch $HOME/counted; exec sleep 1d"""
+
+
+class Unplugged(flock.FlockTest):
+    found = False
+
+    def test_a_port_outside_the_bridge_is_no_router(self):
+        """If the port answered with its own MAC address, pi2 would see a new router."""
+        def entry():
+            return self.flock.inside("pi2", "ip", "neigh", "show", flock.ADDRESS["ap"]).stdout
+
+        self.flock.inside("ap", "ip", "link", "set", "port-pi2", "nomaster")
+        self.flock.socket("pi2", socket.AF_INET, socket.SOCK_DGRAM).sendto(
+            b"", (flock.ADDRESS["ap"], 9))
+        eventually(lambda: "FAILED" in entry() or "lladdr" in entry(), entry)
+        self.assertNotIn("lladdr", entry())
 
 
 class OnePiOff(DataTest):
