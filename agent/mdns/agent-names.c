@@ -5,7 +5,8 @@
  *
  * Input: lines "NAME ADDRESS". An empty line ends the set, which replaces the previous set.
  * Output: "+ NAME" (published), "? NAME" (pending), "- NAME WHY" (failed, will be retried),
- * "! WHY" (nothing can be published), "!" (that problem is over). */
+ * "= NAME" (another machine has it; repeated at each retry), "! WHY" (nothing can be published),
+ * "!" (that problem is over). */
 #include <avahi-client/client.h>
 #include <avahi-client/publish.h>
 #include <avahi-common/error.h>
@@ -90,8 +91,8 @@ static void handle_refusal(struct name *name, int error)
 
     if (error == AVAHI_ERR_COLLISION) {
         wait = backoff_after(COLLISION_FIRST_MS, name->collisions++, COLLISION_LAST_MS);
-        if (name->collisions == COLLISIONS_TO_REPORT)
-            print_status('-', name->text, "another machine has this name");
+        if (name->collisions >= COLLISIONS_TO_REPORT)
+            print_status('=', name->text, "");
     } else {
         print_status('-', name->text, avahi_strerror(error));
     }

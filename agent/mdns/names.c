@@ -1,7 +1,10 @@
 #include "agent/mdns/names.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "agent/core/status.h"
 
 #define LOCAL ".local"
 
@@ -120,4 +123,24 @@ struct names_entry *names_list(const struct desired *desired, const struct ingre
     *count = unique < NAMES_MAX ? unique : NAMES_MAX;
     *left_out = unique - *count;
     return list;
+}
+
+void names_describe_collision(const struct status *status, char why[NAMES_REASON])
+{
+    size_t count = status != NULL ? status->node_count : 0;
+    const char *own = "";
+
+    snprintf(why, NAMES_REASON, "another machine has this name");
+    for (size_t i = 0; i < count; i++)
+        if (status->nodes[i].self)
+            own = status->nodes[i].commit.commit;
+    for (size_t i = 0; i < count; i++) {
+        const struct status_node *node = &status->nodes[i];
+
+        if (status_is_present(node) && node->commit.commit[0] != '\0' &&
+            strcmp(node->commit.commit, own) != 0)
+            snprintf(why, NAMES_REASON,
+                     "%.63s runs another commit, and may publish it with another address",
+                     node->name);
+    }
 }

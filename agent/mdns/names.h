@@ -28,4 +28,10 @@ struct names_entry *names_list(const struct desired *desired, const struct ingre
                                names_address *address_of, const void *context, size_t *count,
                                size_t *left_out);
 
+struct status;
+
+/* Explains why another machine answers for a name. While a member runs another commit, as during a
+ * canary, it may publish the name with another address. @status may be NULL. */
+void names_describe_collision(const struct status *status, char why[NAMES_REASON]);
+
 #endif

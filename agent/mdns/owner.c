@@ -32,8 +32,8 @@ static void report_changes(struct names *names)
         if (names->list[i].state == NAMES_REFUSED)
             refused = &names->list[i];
     if (refused != NULL)
-        snprintf(what, sizeof what, "the name %.64s cannot be published: %.50s", refused->name,
-                 refused->why);
+        shorten_format(what, sizeof what, "the name %.64s cannot be published: %s", refused->name,
+                       refused->why);
     if ((refused != NULL) != names->refused)
         journal_report(names->journal, refused != NULL ? EFFECT_WARNING : EFFECT_INFO, "names",
                        "%s", refused != NULL ? what : "no name is refused any more");
@@ -73,6 +73,13 @@ static void on_line(void *context, const char *line)
                                     : NAMES_PENDING;
         snprintf(p->why, sizeof p->why, "%.*s", NAMES_REASON - 1,
                  name[len] != '\0' ? name + len + 1 : "");
+        if (line[0] == '=') {
+            struct status *status = self_status(names->self);
+
+            p->state = NAMES_REFUSED;
+            names_describe_collision(status, p->why);
+            status_free(status);
+        }
         report_changes(names);
     }
 }

@@ -163,7 +163,7 @@ class Names(flock.FlockTest):
         eventually(lambda: self.resolve("moving.local") == "10.77.0.211", self.pi1.log_tail)
         # pi2 has the old address until it applies the commit. Only a long delay is a collision.
         for event in self.pi1.items_of("events", "-n", "200", "--node", "pi1"):
-            if "moving.local" in event["text"] and "another machine" in event["text"]:
+            if "moving.local" in event["text"] and "cannot be published" in event["text"]:
                 reported = datetime.fromisoformat(event["time"]).timestamp()
                 self.assertGreaterEqual(reported - pushed, RETRIES_S, event)
         self.flock.push({"apps/x/moving.yaml": None})

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "agent/core/status.h"
 #include "agent/mdns/names.h"
 
 #define ROUTE(name, spec)                                                                          \
@@ -113,12 +114,37 @@ static void what_avahi_would_refuse_is_counted(void **state)
     desired_free(d);
 }
 
+static void a_collision_names_a_member_that_runs_another_commit(void **state)
+{
+    static const char stranger[] = "another machine has this name";
+    struct status_node nodes[] = {
+        {.name = "pi1", .state = STATUS_ALIVE, .commit.commit = "new", .self = true},
+        {.name = "pi2", .state = STATUS_ALIVE, .commit.commit = "old"},
+        {.name = "witness", .state = STATUS_ALIVE}};
+    const struct status status = {.nodes = nodes, .node_count = 3};
+    char why[NAMES_REASON];
+
+    (void)state;
+    names_describe_collision(&status, why);
+    assert_string_equal(why, "pi2 runs another commit, and may publish it with another address");
+    nodes[1].state = STATUS_DEAD;
+    names_describe_collision(&status, why);
+    assert_string_equal(why, stranger);
+    nodes[1].state = STATUS_ALIVE;
+    nodes[1].commit = nodes[0].commit;
+    names_describe_collision(&status, why);
+    assert_string_equal(why, stranger);
+    names_describe_collision(NULL, why);
+    assert_string_equal(why, stranger);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(local_names_have_the_address_of_their_route),
         cmocka_unit_test(ingress_hosts_are_listed_unless_a_route_has_them),
         cmocka_unit_test(what_avahi_would_refuse_is_counted),
+        cmocka_unit_test(a_collision_names_a_member_that_runs_another_commit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
