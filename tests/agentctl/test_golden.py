@@ -179,6 +179,19 @@ class Golden(unittest.TestCase):
             for other in ("not placed", "suspended", "scheduled"):
                 self.assertNotIn(other, said)
 
+    def test_cron_says_what_a_run_waits_for(self):
+        reason = "waits for a majority of the nodes, because pi2 is not responding"
+        instances = [{"name": "slow.0", "nodeAlive": True, "reason": reason},
+                     {"name": "slow.0", "nodeAlive": False, "reason": "waits for a package"},
+                     {"name": "slow.1", "nodeAlive": True, "reason": "exited with code 4"}]
+        documents["/v1/apps?name=slow"] = {
+            "items": [{"name": "slow", "kind": "CronWorkload", "instances": instances}]}
+        documents["/v1/run"] = {"name": "slow", "state": "claimed"}
+        self.addCleanup(documents.clear)
+        said = f"slow.0 {reason}\n"
+        self.assertEqual(self.run_program("cron", "slow").stdout.partition("\n\n")[2], said)
+        self.assertEqual(self.run_program("--timeout", "1", "cron", "run", "slow").stdout, said)
+
     def test_what_events_takes(self):
         for number in ("0", "-1", "ten", ""):
             said = self.run_program("events", "-n", number)

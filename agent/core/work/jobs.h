@@ -17,7 +17,6 @@ struct job {
     mono_t retry;        /* the store failed; MONO_NEVER: it has not */
     int64_t unstartable; /* the last tick whose run could not be started; it is not retried */
     bool former;         /* its runs are of an earlier life of the agent */
-    bool unanswered;     /* people were told that its claim waits */
     bool crowded;        /* people were told that as many run as may */
     bool left;           /* the desired state does not name it; nothing is said of it */
     const char *refusal; /* why the last runs_request started nothing; NULL: it claimed a run */

@@ -11,9 +11,11 @@
 
 #include "agent/core/work/jobs.h"
 #include "proto/base/shorten.h"
+#include "proto/base/text.h"
 
 #define CLAIM_WAIT_MIN_S 10 /* promises are waited for at least that long */
 #define REPLACED 143        /* as a shell has it: SIGTERM */
+#define NO_MAJORITY "waits for a majority of the nodes"
 #define NO_PROCESS VALUE_RUN_PROCESSES_MAX
 
 /* ---- processes ---- */
@@ -135,7 +137,6 @@ static void claim(struct work *work, struct job *job, const struct desired_workl
     if (!tick_begin(&job->own, view, &wanted, keep < VALUE_RUNS_MAX ? keep : VALUE_RUNS_MAX))
         return;
     work->job_claims++;
-    job->unanswered = false;
     job_store(work, job, true);
 }
 
@@ -251,11 +252,6 @@ static void go_on(struct work *work, struct job *job, struct instance *instance,
         withdraw(work, job);
         break;
     case TICK_WAIT:
-        if (!job->unanswered && work->core->wall > job->own.runs[0].tick + 1) {
-            job->unanswered = true;
-            snprintf(instance->process->reason, sizeof instance->process->reason,
-                     "waits until another node acknowledges its claim of this run");
-        }
         if (job->own.runs[0].attempt > 1) /* a lost run is late anyway, so it has no deadline */
             break;
         if (work->core->wall > patience(job, instance)) {
@@ -367,14 +363,43 @@ static void renew_failed_dump(struct work *work, struct instance *instance, cons
         want_run(work, instance->process, &job->own.runs[0], generation);
 }
 
+/* Shows for which voter a run waits, or with @waits false, removes that reason. */
+static void show_missing_voter(struct work *work, struct instance *instance,
+                               const struct tick_view *view, bool waits)
+{
+    char *reason = instance->process->reason;
+
+    if (text_starts_with(reason, NO_MAJORITY))
+        reason[0] = '\0';
+    for (size_t i = 0; waits && i < view->count; i++)
+        if (view->peers[i].voter && view->peers[i].gone)
+            shorten_format(reason, sizeof instance->process->reason,
+                           NO_MAJORITY ", because %s is not responding",
+                           flock_name(work->flock, view->peers[i].id));
+    if (waits ? strcmp(instance->published.reason, reason) == 0
+              : !text_starts_with(instance->published.reason, NO_MAJORITY))
+        return;
+    instance_publish(work, instance);
+    if (!waits && instance->process->machine.state == SUPERVISE_STOPPED) {
+        char key[RECORD_KEY_MAX];
+
+        /* A job that has not run here has no record, and is shown as scheduled. */
+        snprintf(key, sizeof key, "instance/%.100s", instance->name);
+        flock_unpublish(work->flock, key);
+    }
+}
+
 static void update_ticks(struct work *work, struct instance *instance, struct job *job,
                          const struct tick_view *view)
 {
     const struct desired_workload *w = instance->workload;
     bool busy = w->schedule.concurrency != DESIRED_ALLOW && any_alive(work, w->name);
+    bool blocked = lacks_majority(view) && !may_dump_alone(work, w, view);
     struct cron_out due;
-    int64_t tick;
-    uint8_t attempt;
+    int64_t tick = 0;
+    uint8_t attempt = 0;
+    bool retries = w->schedule.retry_lost && !w->schedule.suspend && !busy &&
+                   tick_lost(&job->own, view, &tick, &attempt) && tick != job->unstartable;
 
     if (w->apart_from != NULL && !work_ready(work, w->apart_from)) {
         instance->cron_due = CRON_NEVER; /* a dump that is due waits until its workload is ready */
@@ -389,11 +414,13 @@ static void update_ticks(struct work *work, struct instance *instance, struct jo
     instance->cron_due = cron_deadline(&instance->cron);
     if (due.action == CRON_START || due.action == CRON_STOP_AND_START)
         claim(work, job, w, view, due.tick_s, 1);
-    else if (w->schedule.retry_lost && !w->schedule.suspend && !busy &&
-             (!lacks_majority(view) || may_dump_alone(work, w, view)) &&
-             tick_lost(&job->own, view, &tick, &attempt) && tick != job->unstartable)
+    else if (retries && !blocked)
         claim(work, job, w, view, tick, attempt);
     go_on(work, job, instance, view);
+    /* A newer claim supersedes a lost run, even if that claim was withdrawn. */
+    retries = retries && job->own.accepted.tick <= tick;
+    show_missing_voter(work, instance, view,
+                       blocked && (retries || tick_look(&job->own, view) == TICK_WAIT));
 }
 
 void runs_update(struct work *work, struct instance *instance)

@@ -9,6 +9,7 @@
 #define OTHER_COMMIT "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 #define MIDNIGHT INT64_C(1767225600)
 #define WRITES_MAX 10
+#define NO_MAJORITY "waits for a majority of the nodes, because pi2 is not responding"
 #define HERE "  nodeSelector: {covey.dev/node: pi1}\n"
 #define JOB(more)                                                                                  \
     "apiVersion: covey.dev/v1\nkind: CronWorkload\nmetadata: {name: job}\nspec:\n" HERE            \
@@ -111,6 +112,53 @@ static void a_lost_run_waits_for_a_majority_and_its_answer(void **state)
     assert_int_equal(starts, 0);
 }
 
+/* The reason that agentctl shows for the job. NULL: it has no record. */
+static void expect_reason(const char *reason)
+{
+    struct value_instance value;
+    bool published = instance_read(&node->work, pi1, "job.0", &value);
+
+    assert_int_equal(published, reason != NULL);
+    if (published && reason != NULL)
+        assert_string_equal(value.reason, reason);
+}
+
+static void a_lost_run_says_which_node_it_waits_for(void **state)
+{
+    (void)state;
+    boot_with_lost_run(2, JOB(""));
+    wait_s(30, MEMBER_DEAD);
+    expect_reason(NO_MAJORITY);
+    wait_s(30, MEMBER_ALIVE);
+    expect_reason(NULL);
+}
+
+static void a_lost_run_does_not_wait_after_a_newer_claim(void **state)
+{
+    (void)state;
+    boot_with_lost_run(2, JOB("  startingDeadlineSeconds: 20\n"));
+    wait_s(30, MEMBER_DEAD);
+    step((struct node_event){.type = NODE_RUN, .cron.workload = "job"}, 0);
+    wait_s(30, MEMBER_DEAD);
+    assert_int_equal(newest_run()->state, VALUE_RUN_WITHDRAWN);
+    expect_reason(NULL);
+    wait_s(30, MEMBER_ALIVE);
+    assert_int_equal(newest_run()->attempt, 1);
+}
+
+static void a_requested_run_says_at_once_which_node_it_waits_for(void **state)
+{
+    (void)state;
+    boot((struct node_config){0}, 2, JOB("  suspend: true\n  startingDeadlineSeconds: 20\n"));
+    wait_s(30, MEMBER_DEAD);
+    expect_reason(NULL);
+    step((struct node_event){.type = NODE_RUN, .cron.workload = "job"}, 0);
+    expect_reason(NO_MAJORITY);
+    wait_s(30, MEMBER_DEAD);
+    assert_int_equal(newest_run()->state, VALUE_RUN_WITHDRAWN);
+    expect_reason(NULL);
+}
+
 static void a_lost_run_that_cannot_start_is_tried_once(void **state)
 {
     (void)state;
@@ -155,6 +203,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_lost_run_waits_for_a_majority_and_its_answer, tear_down),
+        cmocka_unit_test_teardown(a_lost_run_says_which_node_it_waits_for, tear_down),
+        cmocka_unit_test_teardown(a_lost_run_does_not_wait_after_a_newer_claim, tear_down),
+        cmocka_unit_test_teardown(a_requested_run_says_at_once_which_node_it_waits_for, tear_down),
         cmocka_unit_test_teardown(a_lost_run_that_cannot_start_is_tried_once, tear_down),
         cmocka_unit_test_teardown(a_released_rename_is_offered_again_only_on_the_same_commit,
                                   tear_down),

@@ -1,24 +1,66 @@
 #include "tools/agentctl/deploy/cron_run.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "agent/sys/os_clock.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/deploy/verdict.h"
 
 #define POLL_MS 200
 #define SILENCE_MS 60000 /* how long a node may be out of reach, as while its agent restarts */
+
+bool cron_print_waits(const json_t *apps, const char *before)
+{
+    const json_t *app, *instance;
+    bool printed = false;
+    size_t i, k;
+
+    json_array_foreach(json_object_get(apps, "items"), i, app)
+    {
+        json_array_foreach(json_object_get(app, "instances"), k, instance)
+        {
+            const char *reason = member_string(instance, "reason");
+
+            if (!member_is(app, "kind", "CronWorkload") || !member_true(instance, "nodeAlive") ||
+                !text_starts_with(reason, "waits for "))
+                continue;
+            printf("%s%s %s\n", printed ? "" : before, member_string(instance, "name"), reason);
+            printed = true;
+        }
+    }
+    return printed;
+}
+
+/* Prints what the claimed @run waits for. False: that is not known. */
+static bool report_wait(const struct context *context, const json_t *run)
+{
+    char path[128];
+    struct err err;
+    json_t *apps;
+    bool printed;
+
+    snprintf(path, sizeof path, "/v1/apps?name=%.100s", member_string(run, "name"));
+    apps = client_get(context, path, &err);
+    printed = cron_print_waits(apps, "");
+    (void)fflush(stdout);
+    json_decref(apps);
+    return printed;
+}
 
 /* Updates *@run for as long as it is in @state, until @end. */
 static int wait_while(const struct context *context, const char *state, mono_t end, json_t **run,
                       struct err *err)
 {
     mono_t heard = os_clock_now();
+    bool silent = context->quiet || context->json || strcmp(state, "claimed") != 0;
 
     while (member_is(*run, "state", state)) {
         json_t *next = NULL;
         int rc;
 
+        silent = silent || report_wait(context, *run);
         if (mono_reached(os_clock_now(), end))
             return err_set(err, ERR_TIMEOUT,
                            "the run is still %s, and goes on. See agentctl cron %s", state,

@@ -53,6 +53,7 @@ static void print_cron(const struct context *context, const json_t *document)
         }
     }
     table_print(table);
+    (void)cron_print_waits(document, "\n");
 }
 
 static int cmd_cron(const struct context *context, int argc, char **argv)
