@@ -101,8 +101,8 @@ class Advice(unittest.TestCase):
         documents["/v1/files?rev=branch"] = {"files": {
             "cluster.yaml": document("Cluster", "home", pool="10.77.0.10-10.77.0.30"),
             "apps/web/vip.yaml": document("VirtualIP", "front", address="10.77.0.17")}}
-        for pool, words in (("10.77.0.4-10.77.0.24", "pi1, 10.77.0.11."),
-                            ("10.77.0.5-10.77.0.25", "pi2, 10.77.0.12.")):
+        for pool, words in (("10.77.0.4-10.77.0.15", "pi1, 10.77.0.11."),
+                            ("10.77.0.5-10.77.0.16", "pi2, 10.77.0.12.")):
             done = self.agentctl("pool", pool)
             self.assertIn(f"that range gives front the address of {words}", done.stderr)
             self.assertEqual(done.returncode, 1)
