@@ -32,7 +32,8 @@ static void step(struct node_event event, int64_t ms)
         for (const struct effect *e = out.effects; e < out.effects + out.count; e++) {
             starts += e->type == EFFECT_START;
             if (e->type == EFFECT_CRON)
-                event = (struct node_event){.type = NODE_CRON, .cron = {"job", e->cron->number}};
+                event =
+                    (struct node_event){.type = NODE_CRON, .cron = {"job", e->cron->number, false}};
             else if (e->type == EFFECT_CLAIMS)
                 event = (struct node_event){.type = NODE_CLAIMS, .claims = e->claims.result};
             else

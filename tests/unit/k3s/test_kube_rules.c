@@ -472,7 +472,8 @@ static void test_health_checks_respect_namespaces(void **state)
                                           "metadata: {name: s, namespace: kube-system}}");
         chart->state = i == 0 ? OBJECT_READY : OBJECT_PROGRESS;
         chart->chart.release = hash64_string("s");
-        strcpy(chart->chart.release_ns, i == 0 ? "own" : "slow");
+        snprintf(chart->chart.release_ns, sizeof chart->chart.release_ns, "%s",
+                 i == 0 ? "own" : "slow");
     }
     assert_false(waits_for_check("HelmRelease", "own"));
     assert_true(waits_for_check("HelmRelease", "slow"));
