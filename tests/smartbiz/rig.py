@@ -21,7 +21,8 @@ from ports import free_port  # noqa: E402, F401
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 BOUND = 30  # seconds to wait for what must come
-LONG_QUERY_S = str(BOUND - 5)  # as DB_TIMEOUT: a large import takes many seconds on a busy machine
+LONG_QUERY_S = str(BOUND - 5)  # as DB_TIMEOUT, for a busy machine
+ANSWER_S = 12 * BOUND  # an import may take PG_SLOW times DB_TIMEOUT
 
 
 class Postgres:
@@ -124,7 +125,7 @@ class Program:
                 return json.loads(line)["port"]
         return None
 
-    def request(self, method, path, body=None, headers=None, timeout=BOUND):
+    def request(self, method, path, body=None, headers=None, timeout=ANSWER_S):
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=timeout)
         try:
             headers = dict(headers or {})

@@ -10,7 +10,7 @@ import zipfile
 from typing import Any
 from xml.dom import minidom
 
-from rig import LONG_QUERY_S, Api, Postgres, Reply
+from rig import LONG_QUERY_S, Api, Postgres, Reply, eventually
 
 BIN = sys.argv.pop(1)
 XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
@@ -428,6 +428,41 @@ class ImportTest(unittest.TestCase):
         self.assertEqual(self.bring(text)["unchanged"], 20000)
         self.assertEqual(self.send(text + "\nL-X;x;1;1\n").json["errors"][0]["line"], 20002)
         self.postgres.sql("UPDATE articles SET archived_at = now() WHERE sku LIKE 'L-%'")
+
+
+class StaleStatistics(unittest.TestCase):
+    def test_an_import_reads_each_stored_row_a_few_times(self) -> None:
+        """PostgreSQL believes that the tables are empty, because all rows were deleted before it
+        last looked at them."""
+        count = 300
+        files = {
+            "articles": "sku;name;price\n" + "".join(f"{i:05};N {i};1\n" for i in range(count)),
+            "customers": "name,email\n" + "".join(f"N {i},n{i}@many.test\n" for i in range(count)),
+        }
+        postgres = Postgres(["autovacuum = off"])
+        self.addCleanup(postgres.close)
+        api = Api(BIN, postgres, DB_TIMEOUT=LONG_QUERY_S)
+        self.addCleanup(api.close)
+
+        def bring(table: str, text: str | bytes) -> dict[str, Any]:
+            headers = {"Content-Type": "text/csv"}
+            return api.call("POST", f"/{table}/import", text, headers, status=200).json
+
+        for table, text in files.items():
+            bring(table, text)
+            postgres.sql(f"UPDATE {table} SET archived_at = now(); VACUUM ANALYZE {table}")
+            self.assertEqual(bring(table, text)["created"], count)
+            self.assertEqual(bring(table, text)["unchanged"], count)
+            export = api.call("GET", f"/export/{table}.csv", status=200).body
+            self.assertEqual(bring(table, export.replace(b"N ", b"M "))["updated"], count)
+        api.stop()  # a server process reports its counts before it ends
+        others = "SELECT pid FROM pg_stat_activity WHERE usename = user AND pid <> pg_backend_pid()"
+        eventually(lambda: not postgres.sql(others), "the connections of the API stay")
+        for table in files:
+            [[read]] = postgres.sql(
+                f"SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname = '{table}'"
+            )
+            self.assertIn(int(read), range(count, 50 * count), table)
 
 
 if __name__ == "__main__":

@@ -239,8 +239,9 @@ static void set_prepared(struct link *link, unsigned statement, bool prepared)
         link->prepared[statement / 64] &= ~bit;
 }
 
-/* Time for a slow query, and a plan for the rows that it has: what was planned for few, or for a
- * table that was empty, would read it once for each of them. */
+/* Gives a slow query its time, and a plan that reads each table a few times only. If the statistics
+ * say that a table is empty, a nested loop would read all of it for each row. JIT compilation costs
+ * more than it saves. */
 static bool send_patience(struct link *link)
 {
     char ms[16];
@@ -249,7 +250,9 @@ static bool send_patience(struct link *link)
     snprintf(ms, sizeof ms, "%u", server_timeout_ms(link->pg, true));
     if (PQsendQueryParams(link->db,
                           "SELECT set_config('statement_timeout', $1, true), "
-                          "set_config('plan_cache_mode', 'force_custom_plan', true)",
+                          "set_config('plan_cache_mode', 'force_custom_plan', true), "
+                          "set_config('enable_nestloop', 'off', true), "
+                          "set_config('jit', 'off', true)",
                           1, NULL, params, NULL, NULL, 0) != 1)
         return false;
     push(link, ENTRY_SETTING, NULL, 0);

@@ -19,14 +19,14 @@ found AS MATERIALIZED (
     FROM rows r
     LEFT JOIN articles s ON s.sku = r.sku AND s.archived_at IS NULL
     LEFT JOIN articles i ON i.id = r.id AND i.archived_at IS NULL
-    LEFT JOIN LATERAL (
-        SELECT array_agg(a.id ORDER BY a.id) AS ids FROM articles a
-        WHERE a.archived_at IS NULL AND a.sku ~ '^[0-9]+$' AND ltrim(a.sku, '0') = ltrim(r.sku, '0')
-    ) z ON r.sku ~ '^[0-9]+$'
-    LEFT JOIN LATERAL (
-        SELECT array_agg(a.id ORDER BY a.id) AS ids FROM articles a
-        WHERE a.archived_at IS NULL AND lower(a.name) COLLATE people = lower(r.name)
-    ) w ON r.sku IS NULL),
+    LEFT JOIN (
+        SELECT ltrim(sku, '0') AS digits, array_agg(id ORDER BY id) AS ids FROM articles
+        WHERE archived_at IS NULL AND sku ~ '^[0-9]+$' GROUP BY 1
+    ) z ON z.digits = ltrim(r.sku, '0') AND r.sku ~ '^[0-9]+$'
+    LEFT JOIN (
+        SELECT lower(name) AS name, array_agg(id ORDER BY id) AS ids FROM articles
+        WHERE archived_at IS NULL AND EXISTS (SELECT FROM rows WHERE sku IS NULL) GROUP BY 1
+    ) w ON w.name = lower(r.name) AND r.sku IS NULL),
 matched AS (
     SELECT f.*, CASE
         WHEN by_sku IS NOT NULL THEN by_sku
@@ -39,7 +39,6 @@ matched AS (
 old AS MATERIALIZED (
     SELECT m.line AS read_line, a.* FROM matched m JOIN articles a ON a.id = m.article
     WHERE a.archived_at IS NULL ORDER BY a.id FOR NO KEY UPDATE OF a),
--- Each of old is matched. A full join is never done by comparing each row with each other one.
 merged AS (
     SELECT m.line, m.article, m.version AS read_version, m.stock AS read_stock, m.id AS read_id,
            m.by_id, m.by_digits, m.by_name, m.sku_of_id, old.id, old.version, old.stock AS old_stock,
@@ -53,7 +52,7 @@ merged AS (
            coalesce(m.min_stock, old.min_stock, 0) AS min_stock,
            to_jsonb(old) - 'read_line' AS before, old.sku AS old_sku, old.name AS old_name, old.description AS old_description,
            old.price_cents AS old_price, old.currency AS old_currency, old.min_stock AS old_min
-    FROM matched m FULL JOIN old ON old.read_line = m.line),
+    FROM matched m LEFT JOIN old ON old.read_line = m.line),
 compared AS (
     SELECT m.*,
            id IS NOT NULL AND (sku, name, description, price_cents, currency, stock, min_stock)
@@ -85,15 +84,15 @@ go AS (
 made AS (
     INSERT INTO articles (id, sku, name, description, price_cents, currency, stock, min_stock)
     SELECT new_id, coalesce(sku, 'A-' || new_id), name, description, price_cents, currency, stock, min_stock
-    FROM (SELECT j.*, nextval('articles_id_seq') AS new_id FROM judged j, go
-          WHERE id IS NULL AND wrong IS NULL AND ahead ORDER BY line) n
+    FROM (SELECT j.*, nextval('articles_id_seq') AS new_id FROM judged j
+          WHERE id IS NULL AND wrong IS NULL AND (SELECT ahead FROM go) ORDER BY line) n
     RETURNING *),
 changed AS (
     UPDATE articles a
     SET sku = j.sku, name = j.name, description = j.description, price_cents = j.price_cents,
         currency = j.currency, stock = j.stock, min_stock = j.min_stock,
         version = a.version + 1, updated_at = now()
-    FROM judged j, go WHERE a.id = j.id AND j.wrong IS NULL AND NOT j.same AND ahead
+    FROM judged j WHERE a.id = j.id AND j.wrong IS NULL AND NOT j.same AND (SELECT ahead FROM go)
     RETURNING a.*, j.old_stock, j.before),
 moved AS (
     INSERT INTO stock_movements (article_id, change, balance, reason, actor)

@@ -17,7 +17,7 @@ merged AS (
            coalesce(m.phone, old.phone, '') AS phone, coalesce(m.address, old.address, '') AS address,
            old.name AS old_name, old.email AS old_email, old.phone AS old_phone, old.address AS old_address,
            to_jsonb(old) - 'read_line' AS before
-    FROM matched m FULL JOIN old ON old.read_line = m.line),
+    FROM matched m LEFT JOIN old ON old.read_line = m.line),
 compared AS (
     SELECT m.*,
            id IS NOT NULL AND (name, email, phone, address) = (old_name, old_email, old_phone, old_address) AS same,
@@ -40,13 +40,14 @@ go AS (
         AND ($10::text LIKE '%g%' OR NOT EXISTS (SELECT 1 FROM judged WHERE wrong IS NOT NULL)) AS ahead),
 made AS (
     INSERT INTO customers (name, email, phone, address)
-    SELECT name, email, phone, address FROM judged, go WHERE id IS NULL AND wrong IS NULL AND ahead ORDER BY line
+    SELECT name, email, phone, address FROM judged
+    WHERE id IS NULL AND wrong IS NULL AND (SELECT ahead FROM go) ORDER BY line
     RETURNING *),
 changed AS (
     UPDATE customers c
     SET name = j.name, email = j.email, phone = j.phone, address = j.address, version = c.version + 1,
         updated_at = now()
-    FROM judged j, go WHERE c.id = j.id AND j.wrong IS NULL AND NOT j.same AND ahead
+    FROM judged j WHERE c.id = j.id AND j.wrong IS NULL AND NOT j.same AND (SELECT ahead FROM go)
     RETURNING c.*, j.before),
 logged AS (
     INSERT INTO audit (actor, request_id, action, entity, entity_id, before, after)
