@@ -54,7 +54,8 @@ class Serving(flock.FlockTest):
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": CLUSTER, "apps/front/vip.yaml": flock.VIP})
-        cls.host = cls.flock.other(cls.flock.owner())  # so that the counts must travel
+        cls.holder = cls.flock.hand_to(cls.pi1)  # each Pi counts only the requests that it proxies
+        cls.host = cls.pi2  # so that the counts must travel
         cls.url = f"http://{cls.pi1.vip()['address'].partition('/')[0]}:8081"
 
     def push(self, home):
@@ -77,10 +78,10 @@ class Serving(flock.FlockTest):
         """Waits until the proxy has read so many more requests from HAProxy."""
 
         def counted():
-            return max(item.get("requests") or 0 for item in self.flock.owner().items("routes"))
+            return max(item.get("requests") or 0 for item in self.holder.items("routes"))
 
         wanted = counted() + count
-        eventually(lambda: counted() >= wanted, lambda: self.flock.owner().items("routes"))
+        eventually(lambda: counted() >= wanted, lambda: self.holder.items("routes"))
 
     def test_1_a_file_that_nginx_would_refuse(self):
         self.assertIn("covey: ready: ", self.push("return 200 one"))
