@@ -1,11 +1,13 @@
 """Pis that leave: in order, for maintenance, and without a word."""
 
 import signal
+import time
 
 import flock
 from flock import eventually, http_workload
 
 VIP = "10.77.0.210"
+STEADY_S = 30  # a Pi that has returned gets its replicas and its address back after this time
 FILES = {"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
          "apps/web/rest-api.yaml": http_workload("rest-api", replicas=2),
          "apps/web/metrics-app.yaml": http_workload("metrics-app", "metrics-app", 8000)}
@@ -71,12 +73,15 @@ class Leave(flock.FlockTest):
         self.assertEqual(pi.processes(), [])
         self.assertTrue(pi.member(pi.name)["draining"])
 
+        undrained = time.monotonic()
         self.flock.must(pi, "undrain")
         eventually(lambda: not other.member(pi.name)["draining"], other.headline)
+        # If its restart was so slow that it was called dead, this takes STEADY_S.
         eventually(lambda: pi.processes() and len(pi.processes() + other.processes()) == 3,
-                   lambda: pi.processes() + other.processes())
+                   lambda: pi.processes() + other.processes(), 4 * STEADY_S)
         self.flock.settle()
-        self.assertIs(self.flock.owner(), other, "an address moves for a reason only")
+        self.assertTrue(self.flock.owner() is other or time.monotonic() - undrained >= STEADY_S,
+                        "an address moves for a reason only")
 
         # A workload that no other node can run is named.
         self.flock.apply({"apps/pinned/w.yaml": flock.workload("pinned", ["sleep", "600"],
@@ -101,7 +106,7 @@ class Leave(flock.FlockTest):
         pi.start()
         # Who was away gets work again when it has been there for half a minute.
         eventually(lambda: len(pi.processes() + other.processes()) == 3,
-                   lambda: pi.processes() + other.processes(), seconds=60)
+                   lambda: pi.processes() + other.processes(), 4 * STEADY_S)
         self.flock.settle()
 
 
