@@ -10,7 +10,7 @@ import time
 
 import flock
 from flock import eventually, run, workload
-from front import await_reload
+from front import Answer, await_reload, basic, exchange
 from test_secret import Flock
 
 SECRET = {
@@ -172,6 +172,14 @@ class Lock(flock.FlockTest):
         body, _, status = said.rpartition("\n")
         return int(status), body
 
+    def ask_quickly(self, host: str, *headers: str) -> Answer:
+        """For requests that HAProxy must count in one window. On a busy machine, it can take longer
+        than WINDOW_S to start curl a dozen times."""
+        with self.flock.socket("client", socket.AF_INET, socket.SOCK_STREAM) as link:
+            link.settimeout(flock.WAIT_S)
+            link.connect((self.vip, 80))
+            return exchange(link, host, "/", *headers)
+
     def expect(self, status: int, host: str, *options: str, **where: str) -> None:
         eventually(
             lambda: self.ask(host, *options, **where)[0] == status,
@@ -194,14 +202,14 @@ class Lock(flock.FlockTest):
 
     def test_1_a_password_is_asked_for_and_hashed_once(self) -> None:
         self.expect(200, "shop.local", "-u", "ann:secret")
-        self.assertEqual(self.ask("shop.local")[0], 401)
-        self.assertEqual(self.ask("shop.local", "-u", "ann:wrong")[0], 401)
+        self.assertEqual(self.ask_quickly("shop.local").status, 401)
+        self.assertEqual(self.ask_quickly("shop.local", basic("ann:wrong")).status, 401)
         for _ in range(5):
-            status, told = self.ask("shop.local", "-u", "bob:secret", "-H", "X-User: eve")
-            self.assertEqual(status, 200)
-            self.assertIn("x-user: bob\n", told)
-            self.assertNotIn("eve", told)
-            self.assertNotIn("authorization", told)
+            answer = self.ask_quickly("shop.local", basic("bob:secret"), "X-User: eve")
+            self.assertEqual(answer.status, 200)
+            self.assertIn("x-user: bob\n", answer.text)
+            self.assertNotIn("eve", answer.text)
+            self.assertNotIn("authorization", answer.text)
         self.assertIn("gpc0_rate(10000)=3", self.table("clients"))  # ann's two and bob's
         self.assertEqual(self.ask("open.local", "-H", "X-User: eve")[0], 404)
 
@@ -236,7 +244,7 @@ class Lock(flock.FlockTest):
             self.ask("near.local", "-H", "X-Forwarded-For: 198.51.100.7", **tunnel)[0], 403
         )
         self.assertIn("x-forwarded-proto: https\n", told)
-        answers = [self.ask("slow.local")[0] for _ in range(12)]
+        answers = [self.ask_quickly("slow.local").status for _ in range(12)]
         self.assertEqual(answers, 10 * [200] + 2 * [429])
 
     def test_3a_what_a_tunnel_serves_has_a_bound(self) -> None:
@@ -293,6 +301,8 @@ class Lock(flock.FlockTest):
         self.assertEqual(self.ask("safe.local")[0], 308)
         with self.connect() as link:
             before = link.getpeercert(binary_form=True)
+            # HAProxy waits only 10 s for the first request of a connection, and 60 s for the next.
+            self.assertEqual(exchange(link, "safe.local", "/").status, 200)
             self.flock.push({"apps/web/cert.yaml": self.certificate()})
             eventually(lambda: self.shown() != before, "the old one stays")
             link.sendall(b"GET / HTTP/1.1\r\nHost: safe.local\r\n\r\n")
@@ -340,7 +350,7 @@ class Lock(flock.FlockTest):
         eventually(
             lambda: "old is neither bcrypt nor SHA-512" in self.pi1.headline(), self.pi1.headline
         )
-        answers = [self.ask("shop.local", "-u", f"ann:{n}")[0] for n in range(12)]
+        answers = [self.ask_quickly("shop.local", basic(f"ann:{n}")).status for n in range(12)]
         self.assertIn(429, answers)
         self.expect(200, "shop.local", "-u", "ann:secret")
 
