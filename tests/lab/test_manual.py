@@ -53,6 +53,7 @@ class Manual(flock.FlockTest):
                  **documents("running-programs")}
         self.assertIn("apps/hello/files/hello.py", files)
         self.flock.apply(files)
+        self.flock.hand_to(self.pi1)  # or it could be rebalanced during a request
         self.flock.must(self.pi1, "validate", ".", cwd=self.flock.desired)
         eventually(lambda: self.get() == "Good morning\n", self.get)
         eventually(lambda: "ready" in self.pi1.ctl("logs", "hello").stdout, "it has logged")
