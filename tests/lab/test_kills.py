@@ -9,11 +9,13 @@ from flock import eventually, http_workload
 
 KILLS = 20
 VIP = "10.77.0.210"
+# Several kills in a row can keep a slow agent away for more than 5 s, and its replicas would move.
+CLUSTER = flock.CLUSTER.replace("holdDownSeconds: 5", "holdDownSeconds: 60")
 
 
 def files(round_):
     """Of three workloads one changes with each push."""
-    return {"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
+    return {"cluster.yaml": CLUSTER, "apps/web/vip.yaml": flock.VIP,
             "apps/web/rest-api.yaml": http_workload("rest-api", replicas=2),
             "apps/web/metrics-app.yaml": http_workload("metrics-app", "metrics-app", 8000),
             "apps/web/changing.yaml": http_workload(

@@ -13,7 +13,9 @@ import socket
 import flock
 from flock import eventually
 
-CLUSTER = flock.CLUSTER.replace("{disk: sd}", '{disk: sd, data: "true"}')
+START_S = 300  # of RabbitMQ on a busy machine; the new password must not be rolled back meanwhile
+CLUSTER = (flock.CLUSTER.replace("{disk: sd}", '{disk: sd, data: "true"}')
+           + f"  sync: {{healthTimeoutSeconds: {START_S}}}\n")
 SERVICES = {"order-generator": 1, "payment-service": 2, "fulfillment-service": 1,
             "notification-service": 1}
 DOCUMENT = "apps/orders/orders.yaml"
@@ -64,7 +66,7 @@ class Orders(flock.FlockTest):
             return (len(ready) == count and {i["node"] for i in ready} <= set(nodes)
                     and (ready or True))
         return eventually(found, lambda: json.dumps(self.pi2.instances(app)) + self.pi2.ctl(
-            "logs", app).stdout[-3000:] + self.pi2.log_tail(10), seconds=180)
+            "logs", app).stdout[-3000:] + self.pi2.log_tail(10), seconds=START_S)
 
     def generate(self, on):
         """Switches the generator, which is the first document, and waits until it runs, or nothing
@@ -174,7 +176,7 @@ class Orders(flock.FlockTest):
         apps = {"rabbitmq": 1, **{app: count for app, count in SERVICES.items() if app != "order-generator"}}
         for app in apps:
             eventually(lambda app=app: self.has_new_password(app, old), f"{app} to get the new password",
-                       seconds=180)
+                       seconds=START_S)
         for app, count in apps.items():
             self.ready(app, count, nodes=("pi2",))
         self.assertTrue(self.pi2.has_event("rabbitmq.0 exited with code 0"))
