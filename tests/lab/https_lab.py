@@ -13,6 +13,7 @@ from test_secret import Flock
 
 NO_CHECK_TIME = 0x200000  # OpenSSL's flag: certificates of seconds may expire on a busy machine
 CLIENT = flock.ADDRESS["client"]
+ISSUE_S = 240  # a node may wait 30 s for its turn before it runs lego
 
 
 def cluster(**certificates):
@@ -50,10 +51,12 @@ class HttpsTest(FrontTest):
             status, serial = self.get(host, *headers)
             return status == 200 and serial
 
-        return eventually(answered, lambda: f"{self.get(host, *headers)} {self.pi1.headline()}", 90)
+        return eventually(
+            answered, lambda: f"{self.get(host, *headers)} {self.pi1.headline()}", ISSUE_S
+        )
 
     def expect_headline(self, pi, words):
-        eventually(lambda: words in pi.headline(), pi.headline, 90)
+        eventually(lambda: words in pi.headline(), pi.headline, ISSUE_S)
 
     def count_events(self, words):
         return sum(len(pi.has_event(words)) for pi in self.flock.pis)

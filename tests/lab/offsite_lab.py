@@ -18,6 +18,7 @@ from flock import ROOT, eventually, run
 
 MANUAL = (ROOT / "docs/offsite-backups.md").read_text()
 PASSWORD = "Zwölf Boxkämpfer 'jagen' $Viktor"
+BACKUP_S = 300  # for the pause before a retry, and for restic at a low priority
 
 
 def block(heading: str, number: int = 0) -> str:
@@ -98,7 +99,7 @@ class OffsiteTest(data_lab.DataTest):
         return self.kept(name).state / f"instances/{name}.0"
 
     def says(self, words: str) -> None:
-        eventually(lambda: words in self.pi2.headline(), self.pi2.headline, 120)
+        eventually(lambda: words in self.pi2.headline(), self.pi2.headline, BACKUP_S)
 
     def on_pi1(self, *arguments: str | Path, check: bool = True,
                **variables: str) -> subprocess.CompletedProcess:
@@ -132,7 +133,7 @@ class OffsiteTest(data_lab.DataTest):
     def backed_up(self, times: int = 1) -> None:
         """Waits until pi1 has reported so many complete backups."""
         eventually(lambda: len(self.pi1.has_event("off-site backup is complete")) >= times,
-                   self.pi1.headline, 120)
+                   self.pi1.headline, BACKUP_S)
 
     @contextlib.contextmanager
     def no_retry(self) -> Iterator[None]:

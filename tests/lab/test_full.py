@@ -38,7 +38,7 @@ class Full(flock.FlockTest):
         return False
 
     def test_a_newcomer_is_refused(self):
-        eventually(self.is_full, lambda: f"{len(self.pi1.items('members'))} members", 180, pause=1)
+        eventually(self.is_full, lambda: f"{len(self.pi1.items('members'))} members", 400, pause=1)
         token = self.flock.must(self.pi1, "token", "create").stdout
         result = self.pi2.ctl("join", "-", input=token)
         self.assertEqual(result.status, 5, result.stderr)

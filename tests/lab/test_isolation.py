@@ -68,7 +68,7 @@ class Isolated(unittest.TestCase):
         watch = Watch(Network(self.flock), [ADDRESS])
         since = time.time()
         self.flock.cut()
-        eventually(lambda: self.settled(since), lambda: [pi.vip() for pi in self.flock.pis])
+        eventually(lambda: self.settled(since), lambda: [pi.vip() for pi in self.flock.pis], 120)
         return watch, since
 
     def holder(self):

@@ -23,6 +23,7 @@ PLAIN = ["/bin/sh", "-c", "printf 'one\\033[31m \\302\\233two\\n'; echo 'ERROR t
 MANY = 30000
 BURST = ["/bin/sh", "-c", f"seq 1 {MANY}; sleep 1000"]
 FLOOD = ["/bin/sh", "-c", "seq 1 2000000; echo done"]
+FLOOD_S = 240  # to log or to read that much takes seconds of processor time
 
 
 def numbers(lines, instance):
@@ -195,10 +196,10 @@ class Logs(flock.FlockTest):
         process.send_signal(signal.SIGSTOP)
         self.flock.push({"apps/a/flood.yaml": workload("flood", FLOOD, restartPolicy="Never")})
         eventually(lambda: self.pi1.instances("flood").get("flood.0", {}).get("state") == "completed",
-                   lambda: self.pi1.instances("flood"))
+                   lambda: self.pi1.instances("flood"), FLOOD_S)
         process.send_signal(signal.SIGCONT)
         eventually(lambda: any(line["text"] == "done" for line in self.whole_lines(path)),
-                   "the reader comes to the end")
+                   "the reader comes to the end", FLOOD_S)
         self.flock.apply({"apps/a/flood.yaml": None})
 
     def test_all_logs_together_have_a_bound(self):
@@ -207,7 +208,7 @@ class Logs(flock.FlockTest):
             "fill", ["/bin/sh", "-c", "seq 1 350000; sleep 1000"], replicas=4)})
         for pi in self.flock.pis:
             eventually(lambda: pi.has_event("warning", f"have reached {ROOM >> 20} MiB together"),
-                       lambda: f"{pi.name} holds {size(pi)} bytes")
+                       lambda: f"{pi.name} holds {size(pi)} bytes", FLOOD_S)
             eventually(lambda: size(pi) <= ROOM, lambda: f"{pi.name} holds {size(pi)} bytes")
             self.assertGreater(size(pi), ROOM // 2)
         self.assertEqual({i["restarts"] for i in self.pi1.instances().values()}, {0})

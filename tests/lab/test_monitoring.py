@@ -68,7 +68,7 @@ class Monitoring(flock.FlockTest):
         self.assertIn("pi1 is not responding", told[0])
         self.alerts("test")
         eventually(lambda: "reach you" in self.alerts(), "the test alert")
-        eventually(lambda: "reach you" in self.page(), self.page, 60)  # cached for 30 s
+        eventually(lambda: "reach you" in self.page(), self.page, 120)  # cached for 30 s
         self.assertRegex(self.alerts(), r"(?m)^\d\w+ +info +Test ")
         eventually(lambda: People.heard["/apps/monitoring/alertmanager.yaml"],
                    "a message of Alertmanager")

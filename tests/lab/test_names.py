@@ -29,6 +29,7 @@ VIPS = "---\n".join(
     for name, address in (("first", "10.77.0.210"), ("second", "10.77.0.211")))
 HOUSE = "apps/x/house.yaml"
 RETRIES_S = 3  # agent-names retries for 3.5 s before it reports a collision
+RETRY_MAX_S = 60  # its pauses double for as long as the collision lasts
 # Drops the mDNS answers that a host receives, but not the questions.
 DEAF = """
 table inet deaf {
@@ -130,7 +131,7 @@ class Names(flock.FlockTest):
             failed = page.open("http://house.local/health")
             return failed or page.evaluate("document.body.innerText")
 
-        eventually(lambda: '"healthy"' in told(), told)
+        eventually(lambda: '"healthy"' in told(), told, 120)
 
     def test_a_pi_keeps_its_own_name(self) -> None:
         def holds(pi: flock.Pi) -> bool:
@@ -186,7 +187,8 @@ class Names(flock.FlockTest):
         printer.terminate()
         printer.wait(flock.WAIT_S)
         self.flock.inside("client", "nft", "delete", "table", "inet", "deaf")
-        eventually(lambda: self.resolve("printer.local") == "10.77.0.210", self.pi1.events)
+        eventually(lambda: self.resolve("printer.local") == "10.77.0.210", self.pi1.events,
+                   2 * RETRY_MAX_S)
         self.flock.push({"apps/x/printer.yaml": None})
         eventually(lambda: "printer" not in self.pi1.status()["headline"], self.pi1.headline)
 

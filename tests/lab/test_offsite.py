@@ -13,7 +13,7 @@ import time
 import flock
 import offsite_lab
 from flock import ADDRESS, CLUSTER, eventually, run, workload
-from offsite_lab import PASSWORD
+from offsite_lab import BACKUP_S, PASSWORD
 
 APPS = {
     f"apps/{name}/app.yaml": workload(name, ["sleep", "1d"], data="keep", nodeSelector={"disk": on})
@@ -208,7 +208,7 @@ class Offsite(offsite_lab.OffsiteTest):
                                    *sshd])
         self.addCleanup(server.wait)
         self.addCleanup(server.terminate)
-        eventually(lambda: list(folder.glob("covey/snapshots/*")), self.pi1.headline, 120)
+        eventually(lambda: list(folder.glob("covey/snapshots/*")), self.pi1.headline, BACKUP_S)
         self.says("All good")
         card = self.flock.folder / "new card"
         run(*self.pi1.inside(flock.programs / "agentctl", "--socket", card / "none", "offsite",

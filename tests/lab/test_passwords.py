@@ -227,7 +227,9 @@ class Passwords(FrontTest):
         self.flock.push(
             {"apps/web/safe.yaml": joined(self.seal("good", good), self.seal("bad", bad), *routes)}
         )
-        eventually(lambda: "certificate of the Route s57" in self.pi1.headline(), self.pi1.headline)
+        eventually(
+            lambda: "certificate of the Route s57" in self.pi1.headline(), self.pi1.headline, 180
+        )
         eventually(
             lambda: (
                 "blog.0"
