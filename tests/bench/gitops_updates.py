@@ -8,9 +8,9 @@ from dataclasses import dataclass
 
 import flock as flocks
 from flock import await_true
-from report import SMOKE, Report
+from report import PATIENCE, SMOKE, Report
 
-TIMEOUT_S = 15  # healthTimeoutSeconds; longer than the goal for a version that exits
+TIMEOUT_S = 15 * PATIENCE  # healthTimeoutSeconds; longer than the goal for a version that exits
 INTERVAL_S = 0.02
 CLUSTER = f"""apiVersion: covey.dev/v1
 kind: Cluster

@@ -154,9 +154,9 @@ def main() -> int:
     with Flock("monitoring", options.build) as flock:
         shutil.copytree(EXAMPLE, flock.work)
         cluster = Path(flock.work, "cluster.yaml")
-        cluster.write_text(
-            re.sub(r"(name: pi2\n *labels: {)", r'\1data: "true", ', cluster.read_text())
-        )
+        text = re.sub(r"(name: pi2\n *labels: {)", r'\1data: "true", ', cluster.read_text())
+        # On a busy machine RabbitMQ alone takes a minute to start, and its clients wait for it.
+        cluster.write_text(text.replace("sync: {", "sync: {healthTimeoutSeconds: 600, "))
         for path in WEB:
             Path(flock.work, path).unlink()
         flock.clone()

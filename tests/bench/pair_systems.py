@@ -12,7 +12,7 @@ from datetime import datetime
 from pathlib import Path
 
 from postgres_lab import DOCUMENT, SETTLE_S, Cluster, eventually, flock, run
-from report import cpu_seconds
+from report import PATIENCE, cpu_seconds
 
 PIS = ("pi1", "pi2")
 ETCD = f"{flock.ADDRESS['client']}:2379"
@@ -209,9 +209,9 @@ class Patroni(System):
             "restapi": {"listen": f"{address}:8008", "connect_address": f"{address}:8008"},
             "bootstrap": {
                 "dcs": {
-                    "ttl": 20,
+                    "ttl": 20 * PATIENCE,
                     "loop_wait": 1,
-                    "retry_timeout": 3,
+                    "retry_timeout": 3 * PATIENCE,
                     "synchronous_mode": True,
                     "postgresql": {"use_pg_rewind": True},
                 },

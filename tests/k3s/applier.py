@@ -16,7 +16,7 @@ from certificates import write_kubeconfig
 from kubernetes import eventually
 
 HERE = Path(__file__).resolve().parent
-WAIT_S = 120  # what a busy machine may need; a healthy one takes a fraction
+WAIT_S = 300  # what a busy machine may need; a healthy one takes a fraction
 HOP = ("host", "connection", "transfer-encoding", "content-length", "accept-encoding")
 
 

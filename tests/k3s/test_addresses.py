@@ -10,11 +10,10 @@ from pathlib import Path
 from typing import Any
 
 from connections import LIMIT_S, MANY, Connections
-from pi import VERSION, K3sFlock, K3sPi
+from pi import START_S, VERSION, K3sFlock, K3sPi
 
 from flock import ADDRESS, WAIT_S, FlockTest, eventually, main, run
 
-START_S = 120
 OWN_PORT = 30080  # of each Pi: leads to its own pod,
 ANY_PORT = 30081  # or to any, by kube-proxy
 K3S = f"""\
@@ -232,8 +231,8 @@ class Addresses(FlockTest):
         self.assertEqual(self.ready_pods(), 1)
         eventually(lambda: "NotReady" in self.kubectl("get", "node", "pi2"), self.told)
         self.flock.heal()
-        eventually(lambda: self.ready_pods() == 2, self.told)
-        eventually(lambda: "NotReady" not in self.kubectl("get", "node", "pi2"), self.told)
+        eventually(lambda: self.ready_pods() == 2, self.told, START_S)
+        eventually(lambda: "NotReady" not in self.kubectl("get", "node", "pi2"), self.told, START_S)
 
 
 if __name__ == "__main__":

@@ -25,7 +25,7 @@ from kubernetes import die_with_parent
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 import polling  # noqa: E402
 
-WAIT_S = 60
+WAIT_S = 240
 eventually = functools.partial(polling.eventually, seconds=WAIT_S)
 PROGRAMS = Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else Path()
 

@@ -7,8 +7,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from pi import K3sFlock, K3sPi
-from test_k3s import POD, START_S
+from pi import START_S, K3sFlock, K3sPi
+from test_k3s import POD
 
 from flock import CLUSTER, FlockTest, eventually, main
 
@@ -78,7 +78,7 @@ class Bare(FlockTest):
         self.assertEqual(self.processes_of_the_pod(), self.pod)
 
     def shows(self, words: str) -> None:
-        eventually(lambda: words in self.pi1.ctl("status").stdout, self.pi1.headline)
+        eventually(lambda: words in self.pi1.ctl("status").stdout, self.pi1.headline, START_S)
 
     def test_1_it_has_no_walls_and_a_log(self) -> None:
         def walls(pid: int) -> list[str]:

@@ -4,7 +4,7 @@ import json
 import re
 
 from kubernetes import programs
-from pi import K3sFlock
+from pi import START_S, K3sFlock
 
 import flock
 from flock import CLUSTER, VIP, FlockTest, eventually, main, run
@@ -15,7 +15,6 @@ kind: K3s
 metadata: {name: home}
 spec: {servers: [pi1]}
 """
-START_S = 120
 
 
 class Before(FlockTest):

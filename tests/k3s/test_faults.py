@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """What a cluster refuses or puts off harms nothing else, and is told in plain words."""
 
+import functools
 import json
 import socket
 import subprocess
@@ -13,14 +14,15 @@ from pathlib import Path
 from typing import Any
 
 from api import Api
-from applier import HERE, Applier, Way
+from applier import HERE, WAIT_S, Applier, Way
 from certificates import MASTERS, write_kubeconfig
 from charts import Charts
 from flux_cases import FluxCases
 
-sys.path.insert(0, str(HERE.parent / "lab"))
-from flock import eventually  # noqa: E402
+sys.path.insert(0, str(HERE.parent / "lib"))
+import polling  # noqa: E402
 
+eventually = functools.partial(polling.eventually, seconds=WAIT_S)  # agent-kube may pause for 60 s
 MANY = 1000
 QUOTA = 32 << 20
 FORCE = {"covey.dev/force": "enabled"}

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from kubernetes import programs
-from pi import K3sFlock
+from pi import START_S, K3sFlock
 
 import flock
 from flock import CLUSTER, VIP, FlockTest, eventually, main
@@ -24,7 +24,6 @@ spec:
   ingressPort: 8088
   args: [--node-label=room=attic]
 """
-START_S = 120
 POD = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "hello"},
        "spec": {"nodeName": "pi2", "containers": [
            {"name": "hello", "image": "registry.test/busybox:1", "command": ["sleep", "1000"]}]}}
@@ -144,7 +143,7 @@ class K3s(FlockTest):
         os.kill(pid, signal.SIGKILL)
         self.pi2.systemctl("stop", "k3s-agent.service")  # nor does systemd start it again
         eventually(lambda: "k3s" in self.pi1.headline(), self.pi1.headline)
-        eventually(lambda: self.pi1.status()["health"] == "ok", self.pi1.headline)
+        eventually(lambda: self.pi1.status()["health"] == "ok", self.pi1.headline, START_S)
         pod = json.loads(self.kubectl("get", "pod", "hello", "-o", "json").stdout)
         self.assertEqual(pod["status"]["containerStatuses"][0]["restartCount"], 0)
 

@@ -7,14 +7,13 @@ import re
 import shlex
 from pathlib import Path
 
-from pi import K3sFlock, K3sPi
+from pi import START_S, K3sFlock, K3sPi
 from test_volumes import DIRECTORY, OBJECTS
 
 import flock
 from flock import ROOT, FlockTest, eventually, main
 
 PAGE = (ROOT / "docs/reinstalling.md").read_text()
-START_S = 120
 SUDO = '#!/bin/sh\nexec "$@"\n'  # the tests are root already
 
 

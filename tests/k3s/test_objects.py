@@ -9,11 +9,10 @@ import tarfile
 import threading
 from typing import Any
 
-from pi import K3sFlock
+from pi import START_S, K3sFlock
 
 from flock import CLUSTER, FlockTest, eventually, main, workload
 
-START_S = 120
 PORT = 8879  # of the charts
 IMAGE = "registry.test/busybox:1"
 
@@ -200,7 +199,7 @@ class Objects(FlockTest):
             "say: hello", "say: bye, image: 'registry.test/none:1'")})
         eventually(lambda: self.pi1.commit().get("givenUp") == bad, self.told, START_S)
         self.assertTrue(self.pi1.has_event("greeting-hello", "none:1 cannot be pulled"))
-        eventually(lambda: self.greeting() == "hello", self.told)
+        eventually(lambda: self.greeting() == "hello", self.told, START_S)
         self.assertIn("of-chart-", self.pi2.ctl("apps").stdout)
         self.flock.write({"apps/hello/release.yaml": release})
 
@@ -209,8 +208,8 @@ class Objects(FlockTest):
         bad = self.flock.push({"apps/hello/release.yaml": release.replace(
             "say: hello", "say: bye, image: ''")})
         eventually(lambda: self.pi1.commit().get("givenUp") == bad, self.told, START_S)
-        eventually(lambda: self.greeting() == "hello", self.told)
-        eventually(lambda: self.pi2.app("greeting-hello")["state"] == "ready", self.told)
+        eventually(lambda: self.greeting() == "hello", self.told, START_S)
+        eventually(lambda: self.pi2.app("greeting-hello")["state"] == "ready", self.told, START_S)
         self.assertTrue(self.pi1.has_event("greeting-hello", "Helm: ", "image: Required value"))
 
     def test_3_a_chart_whose_template_fails_has_the_error_of_its_log(self) -> None:

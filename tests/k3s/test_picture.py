@@ -5,8 +5,8 @@ import json
 import subprocess
 from typing import Any
 
-from pi import K3sFlock
-from test_objects import IMAGE, START_S, deployment
+from pi import START_S, K3sFlock
+from test_objects import IMAGE, deployment
 
 from flock import CLUSTER, FlockTest, eventually, main
 
@@ -191,7 +191,7 @@ class Picture(FlockTest):
         self.flock.push({"apps/boards/all.yaml": json.dumps(
             {"apiVersion": "v1", "kind": "ConfigMapList", "items": boards})}, to=self.pi2)
         eventually(lambda: self.kubectl("get", "configmaps", "-o", "name").count("board-") == 32,
-                   self.told)
+                   self.told, START_S)
 
     def test_5_the_headline_is_true_of_more_objects_than_the_flock_is_told(self) -> None:
         def jobs(names: list[str], **wrong: int) -> str:
@@ -203,14 +203,17 @@ class Picture(FlockTest):
 
         many = [f"a{n}" for n in range(TOLD)]
         self.flock.push({"apps/many/a.yaml": jobs(many, misspelt=1)})
-        eventually(lambda: all(self.pi2.app(name) for name in (many[0], many[-1])), self.told)
+        eventually(lambda: all(self.pi2.app(name) for name in (many[0], many[-1])), self.told,
+                   START_S)
         self.flock.push({"apps/many/z.yaml": jobs(["last"], misspelt=1)})
-        eventually(lambda: self.pi1.has_event("CronJob default/last", "is rejected"), self.told)
+        eventually(lambda: self.pi1.has_event("CronJob default/last", "is rejected"), self.told,
+                   START_S)
         self.flock.push({"apps/many/a.yaml": jobs(many)})
-        eventually(lambda: "CronJob last in k3s is not ready" in self.pi2.headline(), self.told)
+        eventually(lambda: "CronJob last in k3s is not ready" in self.pi2.headline(), self.told,
+                   START_S)
         self.flock.push({"apps/many/z.yaml": jobs(["last"])})
         eventually(lambda: f"All good: 2 nodes, at least {TOLD} workloads" in self.pi2.headline(),
-                   self.told)
+                   self.told, START_S)
 
 
 if __name__ == "__main__":

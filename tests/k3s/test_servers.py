@@ -6,8 +6,7 @@ import signal
 from collections.abc import Callable
 from pathlib import Path
 
-from pi import K3sFlock, K3sPi
-from test_objects import START_S
+from pi import START_S, K3sFlock, K3sPi
 
 from flock import CLUSTER, PORT, FlockTest, eventually, main, run
 

@@ -8,7 +8,7 @@ import tarfile
 from pathlib import Path
 from typing import Any
 
-from pi import K3sFlock, K3sPi
+from pi import START_S, K3sFlock, K3sPi
 
 from flock import FlockTest, eventually, main
 
@@ -20,7 +20,6 @@ WEB = {"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "web"}
 CHART = {"hello/Chart.yaml": "apiVersion: v2\nname: hello\nversion: 0.1.0\n",
          "hello/templates/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: hello}\n"
                                    "data: {say: {{ .Values.say }}}\n"}
-START_S = 90
 
 
 def packed(files: dict[str, str]) -> str:
@@ -69,12 +68,13 @@ class StandIn(FlockTest):
         def says() -> str:
             return self.kubectl("get", "configmap", "hello", "-o", "jsonpath={.data.say}").stdout
 
-        eventually(lambda: self.kubectl("get", "helmcharts").returncode == 0, "no HelmChart kind")
+        eventually(lambda: self.kubectl("get", "helmcharts").returncode == 0, "no HelmChart kind",
+                   START_S)
         self.apply({"apiVersion": "helm.cattle.io/v1", "kind": "HelmChart",
                     "metadata": {"name": "hello", "namespace": "kube-system"},
                     "spec": {"chartContent": packed(CHART), "targetNamespace": "default",
                              "valuesContent": "say: hello"}})
-        eventually(lambda: says() == "hello", says)
+        eventually(lambda: says() == "hello", says, START_S)
         self.pi1.k3s("kubectl", "wait", "-n", "kube-system", "--for=condition=complete",
                      "job/helm-install-hello")
         self.pi1.k3s("kubectl", "delete", "-n", "kube-system", "helmchart", "hello")
@@ -82,14 +82,15 @@ class StandIn(FlockTest):
 
     def test_pods_run_on_both_and_outlive_k3s(self) -> None:
         self.apply(WEB)
-        eventually(lambda: len(self.pods()) == 2, lambda: self.kubectl("describe", "pods").stdout)
+        eventually(lambda: len(self.pods()) == 2, lambda: self.kubectl("describe", "pods").stdout,
+                   START_S)
         before = self.pods()
         self.pi1.systemctl("stop", "k3s.service")
         for address in before.values():
             self.flock.inside("pi1", "busybox", "wget", "-qO", "/dev/null",
                               f"http://{address}:8080/ls")
         self.pi1.systemctl("start", "k3s.service")
-        eventually(lambda: self.pods() == before, lambda: self.kubectl("get", "pods"))
+        eventually(lambda: self.pods() == before, lambda: self.kubectl("get", "pods"), START_S)
 
     def pods(self) -> dict[str, str]:
         """Names and addresses of those that are ready."""

@@ -8,8 +8,7 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-from pi import K3sFlock
-from test_k3s import START_S
+from pi import START_S, K3sFlock
 
 from flock import CLUSTER, FlockTest, eventually, main
 

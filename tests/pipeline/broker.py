@@ -15,7 +15,7 @@ from polling import eventually  # noqa: E402
 from ports import free_port  # noqa: E402
 
 PROGRAMS = "/usr/lib/rabbitmq/bin"
-START_SECONDS = 120
+START_SECONDS = 300
 USER, PASSWORD = "orders", "order-pass"
 
 

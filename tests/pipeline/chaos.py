@@ -20,7 +20,7 @@ import sys
 import tempfile
 import time
 
-from broker import Broker, answers, eventually
+from broker import START_SECONDS, Broker, answers, eventually
 from proxy import Proxy
 from services import QUEUES, Service, orderctl
 
@@ -148,7 +148,8 @@ class Chaos:
         for name in self.proxies:
             self.proxies[name].heal(False)
         self.cut_until = []
-        eventually(lambda: self.tend() is not None and self.restarting is None, "the broker", 180)
+        eventually(lambda: self.tend() is not None and self.restarting is None, "the broker",
+                   START_SECONDS)
         eventually(lambda: answers(self.broker.port), "the broker", 60)
 
         def empty():

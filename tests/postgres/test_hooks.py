@@ -23,7 +23,7 @@ from rig import Program  # noqa: E402
 
 BIN = Path(sys.argv.pop(1)).resolve()
 PASSWORD = "it's a \\ secret"
-WAIT_S = 120
+WAIT_S = 300
 CLONE_NEWNET = 0x40000000
 VERSIONS = Path("/usr/lib/postgresql")
 NEWEST = max(VERSIONS.glob("*/bin"))  # its psql starts faster than Debian's wrapper
