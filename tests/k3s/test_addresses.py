@@ -75,6 +75,8 @@ class Addresses(FlockTest):
                                            externalTrafficPolicy="Local")})
         eventually(lambda: all(cls.address(name) for name in ("any", "local")), cls.told, START_S)
         eventually(cls.serves_everywhere, cls.told, START_S)
+        for name in ("any", "local"):  # so that neither is rebalanced while connections are counted
+            cls.flock.hand_to(cls.pi2, cls.address(name))
 
     @classmethod
     def serves_everywhere(cls) -> bool:

@@ -232,9 +232,11 @@ class Objects(FlockTest):
         self.assertTrue(self.pi1.has_event("PersistentVolumeClaim web/data", "stays"))
 
     def test_5_a_broken_document_is_named_and_the_rest_is_applied(self) -> None:
+        """A rollback would remove the rest again, so this commit gets a long health timeout."""
         wrong = deployment("wrong", replica=2)
         other = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: other, namespace: web}\n"
-        self.flock.push({"apps/more/wrong.yaml": wrong, "apps/more/other.yaml": other,
+        self.flock.push({"cluster.yaml": CLUSTER + "  sync: {healthTimeoutSeconds: 3600}\n",
+                         "apps/more/wrong.yaml": wrong, "apps/more/other.yaml": other,
                          "apps/more/kind.yaml": "apiVersion: example.org/v1\nkind: Unicorn\n"
                                                 "metadata: {name: u, namespace: web}\n"})
         eventually(lambda: self.value("configmap", "other", ".metadata.name") == "other", self.told)

@@ -1,6 +1,7 @@
 """What agent-kube makes of Services of type LoadBalancer and of dead nodes, at a real API server
 with its controllers. The test is agentd; nodes and pods are only written down."""
 
+import functools
 import json
 import os
 import shutil
@@ -18,8 +19,10 @@ from typing import Any
 from api import Api
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lab"))
-from flock import eventually, run
+import flock
+from flock import run
 
+eventually = functools.partial(flock.eventually, seconds=120)  # the controllers start slowly
 STRATEGIC = "application/strategic-merge-patch+json"
 READY = {"type": "Ready", "status": "True"}
 
@@ -47,12 +50,13 @@ class Kubelet:
     def __init__(self) -> None:
         self.listener = socket.socket()
         self.listener.bind(("127.0.0.1", 0))
-        self.listener.listen(0)
+        self.listener.listen()  # agent-kube connects every two seconds
         self.port = self.listener.getsockname()[1]
         self.full: list[socket.socket] = []
 
     def cut(self) -> None:
         """The kernel drops who comes to a full queue."""
+        self.listener.listen(0)
         for _ in range(3):
             client = socket.socket()
             client.setblocking(False)
