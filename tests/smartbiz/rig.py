@@ -170,6 +170,7 @@ class Api(Program):
     """smartbiz-api. Every reply is held against its own description in openapi.json."""
 
     def __init__(self, bin_folder, postgres, port=0, **environment):
+        environment.setdefault("DB_TIMEOUT", LONG_QUERY_S)
         super().__init__(os.path.join(bin_folder, "smartbiz-api"), port,
                          DATABASE_URL=postgres.url(), **environment)
         eventually(self.ready, "the API to be ready")

@@ -105,6 +105,7 @@ class LifeTest(unittest.TestCase):
         counted = dict(
             self.postgres.sql("SELECT relname, coalesce(seq_tup_read, 0) FROM pg_stat_user_tables")
         )
+        del counted["schema_migrations"]  # which the API reads every two seconds, not for an order
         self.assertEqual(self.postgres.sql("SELECT count(*) FROM orders"), [[str(orders)]])
         for table, read in counted.items():
             self.assertLess(int(read), orders, f"rows of {table} read to find one: {counted}")

@@ -9,7 +9,7 @@ import sys
 import threading
 import unittest
 
-from rig import Api, HERE, Postgres, Program, eventually  # noqa: E402
+from rig import Api, BOUND, HERE, Postgres, Program, eventually  # noqa: E402
 import playwright_node  # noqa: E402
 
 BIN = sys.argv.pop(1)
@@ -20,7 +20,8 @@ class UiTest(unittest.TestCase):
     def setUpClass(cls):
         cls.postgres = Postgres()
         cls.api = Api(BIN, cls.postgres)
-        cls.ui = Program(os.path.join(BIN, "smartbiz-ui"), API_URL=f"http://127.0.0.1:{cls.api.port}")
+        cls.ui = Program(os.path.join(BIN, "smartbiz-ui"), API_TIMEOUT=str(BOUND),
+                         API_URL=f"http://127.0.0.1:{cls.api.port}")
         cls.url = f"http://127.0.0.1:{cls.ui.port}/"
 
     @classmethod
