@@ -55,6 +55,8 @@ class Access(FrontTest):
                 ),
             }
         )
+        # A proxy that starts after a hand-over may undo it. The health check waits for all.
+        cls.flock.must(cls.pi1, "--timeout", "120", "wait", "healthy")
         cls.hold_address(cls.pi1)
         cls.hold_address(cls.pi2, "second")  # so that no rebalancing cuts connections
 

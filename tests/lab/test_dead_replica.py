@@ -29,6 +29,8 @@ class DeadReplica(FrontTest):
                 ),
             }
         )
+        # A proxy that starts after a hand-over may undo it. The health check waits for all.
+        cls.flock.must(cls.pi1, "--timeout", "120", "wait", "healthy")
         cls.hold_address(cls.pi1)
 
     def setUp(self) -> None:

@@ -17,6 +17,7 @@ from unittest import mock
 
 from flock import (ADDRESS, CLUSTER, ROOT, WAIT_S, Pi, Three, eventually, http_workload,
                    kill_all, main, run, workload)
+from front import await_reload
 
 NAMES = ("front", "second", "third", "fourth")
 VIPS = "\n---\n".join("apiVersion: covey.dev/v1\nkind: VirtualIP\n"
@@ -75,6 +76,9 @@ class Door(unittest.TestCase):
                             (route("api", "api", "api.local"),
                              route("lame", "lame", "lame.local")))})
         cls.addresses = eventually(cls.all_held, lambda: cls.flock.pi1.items("vip"))
+        # A proxy that starts after a hand-over may change the preferred Pi, and so undo it.
+        for pi in cls.flock.pis:
+            await_reload(pi)
         # Some Pis have an address and no program.
         for name, pi in zip(NAMES, itertools.cycle(cls.flock.pis)):
             cls.flock.hand_to(pi, name)
@@ -299,6 +303,9 @@ class Door(unittest.TestCase):
                 self.assertEqual(result["failed"], 0, result)
                 self.assertGreater(result["ok"], 100)
         self.expect(200, 5002)
+        # Until each Pi has reloaded HAProxy. A new one does not count the streams of the last.
+        head = self.flock.git("rev-parse", "HEAD").stdout.strip()
+        self.flock.must(pi1, "--timeout", "120", "wait", "healthy", f"commit={head}")
         self.assertTrue(self.streams_end(lambda: None))
         self.assertTrue(self.streams_end(lambda: self.flock.push(
             {"apps/web/even-more.yaml": http_workload("even-more", port=5003)})),
