@@ -223,7 +223,7 @@ class Faults(Case):
     def interrupt(self, number):
         helper = subprocess.Popen(self.build_command("a", "setsid sleep 600 & touch half; wait"),
                                   stdout=subprocess.DEVNULL)
-        eventually((self.results / "a/half").exists, "the build has not started")
+        eventually((self.results / "a/half").exists, "the build has not started", 120)
         helper.send_signal(number)
         helper.wait()
 

@@ -203,7 +203,8 @@ class Apps(flock.FlockTest):
                         for pi in self.flock.pis for other in self.flock.pis}
 
             eventually(lambda: overtaken not in prepared(), prepared)
-            flock.kill_all(eventually(lambda: find_sleepers(seconds), "no Pi builds the second"))
+            flock.kill_all(eventually(lambda: find_sleepers(seconds), "no Pi builds the second",
+                                      120))  # builds run at idle priority
             second.result()
         self.assertRegex(first.result().stderr, "(?s)a later push.*failed to build")
         self.assertNotEqual(first.result().returncode, 0)

@@ -198,7 +198,8 @@ class BuildsTest(FlockTest):
         self.serves("one")
 
         commit = self.flock.push({SOURCE: saying("three")})
-        eventually(lambda: not any(f.exists() for f in replaced), "the first build goes on")
+        eventually(lambda: not any(f.exists() for f in replaced), "the first build goes on",
+                   PATIENCE_S)
         self.building()
         self.pi2.kill()
         self.pi2.start()

@@ -121,7 +121,8 @@ class Canary(flock.FlockTest):
         self.held(self.pi1, commit, "pi3")
         self.held(self.pi2, commit, "pi3")
         self.open_gate()
-        eventually(lambda: self.has(self.pi3, self.before, "rolled back"), self.pi3.commit)
+        # An exit while a peer is suspected restarts the count of exits, but not their backoff.
+        eventually(lambda: self.has(self.pi3, self.before, "rolled back"), self.pi3.commit, 180)
         for pi in (self.pi1, self.pi2):
             eventually(lambda: commit[:10] in pi.ctl("history").stdout and
                        self.has(pi, self.before, "good"), lambda: (pi.name, pi.commit()))

@@ -127,7 +127,7 @@ class Cron(flock.FlockTest):
                                             schedule="@every 20s", restartPolicy="Never", **spec)
             for name, spec in jobs.items()}})
         found = lambda: {name: pid for pi in self.flock.pis for name, pid in pi.processes()}
-        eventually(lambda: len(found()) == 2, found)
+        eventually(lambda: len(found()) == 2, found, 120)  # the tick may be 20 s away
         # A shim that is killed before it has reported its program counts as a failed start.
         eventually(lambda: sum(bool(i["pid"]) for i in self.pi2.instances().values()) == 2,
                    self.pi2.instances)

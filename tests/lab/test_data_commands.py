@@ -60,7 +60,8 @@ class Commands(data_lab.DataTest):
         self.flock.apply({PATH: UNSCHEDULED})
         # The other Pi gets its first copy at once. A second one there would make no third one due.
         eventually(lambda: any(c["node"] == "pi2" and "verification" in c
-                               for c in self.item("notes")["copies"]), lambda: self.item("notes"))
+                               for c in self.item("notes")["copies"]), lambda: self.item("notes"),
+                   120)  # a verification runs at idle priority
         copy = self.item("notes")["copies"][0]
         stored = self.pi(copy["node"]).state / copy["path"] / "files/note"
         stored.unlink()  # it may be a hard link to that of an older copy

@@ -16,6 +16,7 @@ from flock import eventually, workload
 
 SLEEP = ["sh", "-c", "touch rows; chmod a+rx . rows; exec sleep infinity"]
 DAY_S = 86400
+VERIFY_S = 120  # a verification runs at idle priority
 
 
 def hook(script: str) -> dict:
@@ -27,11 +28,15 @@ def backdate(copy: Path, seconds: int) -> Path:
                                                     time.gmtime(time.time() - seconds))))
 
 
+def manifest(name: str, **backup) -> dict[str, str]:
+    return {f"apps/{name}/workload.yaml": workload(
+        name, SLEEP, **ON_PI1, backup=backup,
+        securityContext={"privateTmp": False})}  # the lab is in /tmp
+
+
 class Verify(CopyTest, DataTest):
     def deploy(self, name: str, **backup) -> Path:
-        self.flock.apply({f"apps/{name}/workload.yaml": workload(
-            name, SLEEP, **ON_PI1, backup=backup,
-            securityContext={"privateTmp": False})})  # the lab is in /tmp
+        self.flock.apply(manifest(name, **backup))
         home = self.pi1.state / f"instances/{name}.0"
         eventually((home / "rows").exists, "it has not started")
         self.kept(name)
@@ -39,17 +44,18 @@ class Verify(CopyTest, DataTest):
 
     def reports(self, words: str, alert: str) -> None:
         """The first line and an alert say so, and deploy scripts go on."""
-        eventually(lambda: words in self.pi1.headline(), self.pi1.headline)
+        eventually(lambda: words in self.pi1.headline(), self.pi1.headline, VERIFY_S)
         self.assertNotIn("All good", self.pi1.headline())
         eventually(lambda: alert in self.pi1.ctl("alerts").stdout, f"no alert {alert}")
         self.must("--timeout", "30", "wait", "healthy")
 
     def is_all_good(self) -> None:
-        eventually(lambda: "All good" in self.pi1.headline(), self.pi1.headline)
+        eventually(lambda: "All good" in self.pi1.headline(), self.pi1.headline, VERIFY_S)
 
     def test_1_the_first_copy_is_verified_and_damage_is_reported(self):
         home = self.deploy("notes", schedule="@yearly")
-        eventually(lambda: self.item("notes").get("lastVerified"), lambda: self.item("notes"))
+        eventually(lambda: self.item("notes").get("lastVerified"), lambda: self.item("notes"),
+                   VERIFY_S)
         self.assertRegex(self.must("data").stdout, r"LAST VERIFIED\n.* ago on pi2 +\S+ ago\n")
 
         with contextlib.closing(sqlite3.connect(home / "notes.db")) as db:
@@ -79,7 +85,8 @@ class Verify(CopyTest, DataTest):
     def test_2_a_hook_checks_a_scratch_folder_when_idle_and_on_its_schedule(self):
         check = hook('echo changed >rows; echo "nice $(nice), $(ionice)"; test ! -e bad')
         home = self.deploy("notes", schedule="@yearly", verify={**check, "schedule": "@every 2s"})
-        eventually(lambda: "nice 19, idle" in self.pi1.ctl("logs", "notes").stdout, "no hook ran")
+        eventually(lambda: "nice 19, idle" in self.pi1.ctl("logs", "notes").stdout, "no hook ran",
+                   VERIFY_S)
         self.assertEqual((self.copies("notes")[-1] / "files/rows").read_text(), "")
         (home / "bad").touch()
         self.must("data", "backup", "notes")
@@ -154,12 +161,14 @@ class Verify(CopyTest, DataTest):
                 "cat", *(f"/proc/{pid}/cmdline" for pid in pids), check=False).stdout
 
         self.deploy("late", schedule="@yearly")
-        eventually(lambda: self.item("late").get("lastVerified"), lambda: self.item("late"))
+        eventually(lambda: self.item("late").get("lastVerified"), lambda: self.item("late"),
+                   VERIFY_S)
         [first] = self.copies("late")
         lock = os.open(first.parent, os.O_RDONLY)
         self.addCleanup(os.close, lock)
-        fcntl.flock(lock, fcntl.LOCK_EX)  # the next copy waits for it
-        self.deploy("late", schedule="@every 1s")
+        # The next copy waits for it, but only for 15 s, so nothing else is waited for meanwhile.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        self.flock.push(manifest("late", schedule="@every 1s"))
         eventually(is_receiving, self.pi1.events)
         with ThreadPoolExecutor() as pool:
             verify = pool.submit(self.must, "data", "verify", "late")
