@@ -5,6 +5,7 @@ import contextlib
 import socket
 
 import flock
+from balance import hand_to_preferred
 from flock import eventually
 from front import AUTH, FrontTest, basic, document, exchange, joined, mirror, route, server
 from test_secret import Flock
@@ -19,6 +20,7 @@ H2C = "--http2-prior-knowledge"
 class Routes(FrontTest):
     make = Flock
     files: list[dict[str, str]]
+    holder: flock.Pi
 
     @classmethod
     def servers(cls, https: dict[str, str], h2c: dict[str, str]) -> str:
@@ -56,7 +58,8 @@ class Routes(FrontTest):
                 ),
             }
         )
-        cls.hold_address(cls.pi1)
+        cls.holder = hand_to_preferred(cls.flock)  # a move cuts the streams
+        cls.vip = cls.holder.vip()["address"]
 
     def setUp(self) -> None:
         self.expect(200, "a.apps.lan")
@@ -156,9 +159,9 @@ class Routes(FrontTest):
             self.flock.git("reset", "-q", "--hard", "HEAD~1")
 
     def stopping(self) -> int:
-        """How many HAProxy processes of pi1 have a deadline."""
+        """How many HAProxy processes of the holder have a deadline."""
         count = 0
-        for path in (self.pi1.run / "door/shim").glob("*/sock"):
+        for path in (self.holder.run / "door/shim").glob("*/sock"):
             with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as shim:
                 if shim.connect_ex(str(path)) == 0:
                     with contextlib.suppress(ConnectionResetError):  # it has just ended
@@ -171,7 +174,7 @@ class Routes(FrontTest):
             self.flock.push({"apps/web/new.yaml": route("new", "new.lan", "grpc")})
             eventually(lambda: self.ask("new.lan").status != 404, "the name is not served")
             self.assertEqual(self.stopping(), 0)
-            for config in (self.pi1.run / "door").glob("*/haproxy.cfg"):
+            for config in (self.holder.run / "door").glob("*/haproxy.cfg"):
                 with contextlib.suppress(FileNotFoundError):  # the reload removes old folders
                     self.assertNotIn("hard-stop-after", config.read_text())
             self.flock.push({"apps/web/new.yaml": route("new", "new.lan", "grpc", auth=AUTH)})

@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 import flock
+from balance import hand_to_preferred
 from flock import eventually
 
 CLUSTER = flock.CLUSTER + "  sync: {compareRequests: true}\n"
@@ -54,8 +55,8 @@ class Serving(flock.FlockTest):
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": CLUSTER, "apps/front/vip.yaml": flock.VIP})
-        cls.holder = cls.flock.hand_to(cls.pi1)  # each Pi counts only the requests that it proxies
-        cls.host = cls.pi2  # so that the counts must travel
+        cls.holder = hand_to_preferred(cls.flock)  # each Pi counts only what it proxies
+        cls.host = cls.flock.other(cls.holder)  # so that the counts must travel
         cls.url = f"http://{cls.pi1.vip()['address'].partition('/')[0]}:8081"
 
     def push(self, home):

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import flock
+from balance import hand_to_preferred
 
 CLUSTER = flock.CLUSTER + "  defaults: {data: keep, updateOrder: StartFirst}\n"
 
@@ -82,7 +83,7 @@ class StartFirst(flock.FlockTest):
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": CLUSTER, "apps/web/vip.yaml": flock.VIP})
-        cls.flock.owner()
+        hand_to_preferred(cls.flock)  # a move cuts a slow request of the clients
         cls.address = cls.pi1.vip()["address"].partition("/")[0]
 
     def good(self, files):
