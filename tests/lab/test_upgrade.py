@@ -10,6 +10,7 @@ import subprocess
 from pathlib import Path
 
 import flock
+from pauses import DEAD_S, Pauses
 
 COUNTS = ["/bin/sh", "-c", "n=0; while :; do n=$((n + 1)); echo $n; sleep 0.02; done"]
 # Its startup probe succeeds only once. Its readiness probe answers when the file "hold" is gone.
@@ -71,12 +72,19 @@ class Upgrade(flock.FlockTest):
 
     def test_to_another_program_and_on(self):
         self.flock.hand_to(self.pi1)  # an upgrade also reports a virtual IP that is rebalanced
-        before = self.pi1.processes()
+        before, on_pi2 = self.pi1.processes(), self.pi2.processes()
         for number in range(2):
-            result = self.upgrade(self.program("agentd", f"agentd-{number}"))
+            with Pauses(self.pi2) as pauses:
+                result = self.upgrade(self.program("agentd", f"agentd-{number}"))
             self.assertEqual(result.status, 0, result.stderr)
-            self.assertIn("no workload was touched", result.stdout)
+            changes = result.stdout.splitlines()[1:]
+            if changes and pauses.count(DEAD_S):  # the processes of a dead Pi count as gone
+                for change in changes:
+                    self.assertRegex(change, r" on pi2 was ready with pid \d+, and is gone$")
+            else:
+                self.assertIn("no workload was touched", result.stdout)
             self.same(before)
+            self.assertEqual(self.pi2.processes(), on_pi2)
         self.assertTrue(self.pi1.has_event("upgraded from agentd"), self.pi1.events())
         # A program leaves its raw sockets, at most two, to the next one, which closes them.
         flock.eventually(lambda: 0 < self.raw_sockets() <= 2, "no raw socket is left open")
