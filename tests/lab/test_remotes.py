@@ -201,6 +201,7 @@ class Remotes(flock.FlockTest):
         self.assertIn(key, written.read_text())
         written.write_text(written.read_text().replace(
             key, (self.folder / "stranger.pub").read_text().split()[1]))
+        self.remotes(self.ssh(known=None))  # a poll under way has accepted the old key already
         self.change(22)
         self.stays(before, "Host key verification failed")
 
