@@ -52,7 +52,9 @@ function carried() {
 }
 
 test('an idle page is quiet', async (t) => {
-  const page = await visit(t, PI1);
+  const page = await visit(t, 'about:blank');
+  // The page says "live" before its stream has brought the first view, which exceeds the limit.
+  await Promise.all([page.waitForResponse(/\/live\?/), page.goto(PI1)]);
   await live(page);
   await page.waitForTimeout(2000); // the view that follows the first
   const first = carried();
@@ -135,7 +137,8 @@ test('a dead agent is not believed, and a living one is a tap away', async (t) =
   const page = await visit(t, PI1);
   await live(page);
   execSync(KILL);
-  await page.getByText('pi1 is not responding').waitFor();
+  // An event has the same words if pi1 has stood still earlier.
+  await page.locator('#lost').getByText('pi1 is not responding').waitFor();
   assert.match(await page.title(), /^No answer from /);
   await page.locator('#lost').getByRole('link', { name: 'pi2' }).click();
   assert.ok(page.url().startsWith(PI2), page.url());
