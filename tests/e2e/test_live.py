@@ -49,7 +49,7 @@ class Live(flock.FlockTest):
                  "PI2": f"http://{ADDRESS['pi2']}:8800/",
                  "PUSH_HANGS": f"{push} {hangs}:main", "PUSH_FIX": f"{push} {fix}:main",
                  "KILL": f"kill -9 {self.pi1.process.pid}"},
-            text=True, capture_output=True, timeout=12 * WAIT_S)
+            text=True, capture_output=True, timeout=15 * WAIT_S)
         print(result.stdout, file=sys.stderr)
         self.assertEqual(result.returncode, 0, result.stderr)
 

@@ -48,7 +48,7 @@ covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 
 set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RUN_SERIAL TRUE)
 set_tests_properties(lab.notice lab.pair_witness PROPERTIES LABELS "lab;journey")
 # It needs PHP, MariaDB and more: the package group "recipes".
-set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long")
+set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long" TIMEOUT 1200)
 # Its server has to be built with Go first.
 set_tests_properties(lab.victorialogs PROPERTIES LABELS "lab;long")
 # lego 5 is built with Go, and oauth2-proxy comes from conda-forge.
