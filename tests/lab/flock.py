@@ -571,15 +571,15 @@ class FlockTest(unittest.TestCase):
 
 
 def for_every_user(folder):
-    """@folder, or a copy of it if only root gets there (a clone in /root): workloads run as users of
-    their own, who have to reach their programs."""
+    """@folder, or a bind mount of it if only root gets there (a clone in /root): workloads run as
+    users of their own, who have to reach their programs. A copy would be 300 MB for each test."""
     if all(path.stat().st_mode & 0o001 for path in [folder, *folder.parents]):
         return folder
-    copy = Path(tempfile.mkdtemp(prefix="covey-programs-"))
-    atexit.register(shutil.rmtree, copy)
-    shutil.copytree(folder, copy, symlinks=True, dirs_exist_ok=True)
-    copy.chmod(0o755)
-    return copy
+    reachable = Path(tempfile.mkdtemp(prefix="covey-programs-"))
+    atexit.register(reachable.rmdir)
+    run("mount", "--bind", "--read-only", folder, reachable)
+    atexit.register(run, "umount", "--lazy", reachable)
+    return reachable
 
 
 def out_of_time(_number, _frame):
