@@ -344,22 +344,31 @@ class Door(unittest.TestCase):
         for program in Path("/usr/sbin").iterdir():
             if program.name != "haproxy":
                 (programs / program.name).symlink_to(program)
-        pi.kill()
-        before = os.environ["PATH"]
-        os.environ["PATH"] = f"{programs}:/usr/bin:/bin"
-        try:
-            pi.start()
-        finally:
-            os.environ["PATH"] = before
+
+        def restart() -> None:
+            pi.kill()
+            with mock.patch.dict(os.environ, PATH=f"{programs}:/usr/bin:/bin"):
+                pi.start()
+
+        def open_metric() -> list[str]:
+            said = self.flock.inside(pi.name, "curl", "-s", "127.0.0.1:8800/metrics", check=False)
+            return [line for line in said.stdout.splitlines() if line.startswith("covey_door_open")]
+
+        restart()
         kill_all(self.haproxies(pi))
         eventually(lambda: "apt install haproxy" in self.flock.pi1.status()["headline"],
                    self.flock.pi1.headline)
         self.flock.hand_to(self.flock.pi1)  # a move to the holder is refused without a warning
         warning = self.flock.pi1.ctl("vip", "move", "front", pi.name).stderr
         self.assertIn("reverse proxy is not running", warning)
+        (programs / "haproxy").write_text("#!/bin/sh\nexec sleep 1d\n")  # one that never starts
+        (programs / "haproxy").chmod(0o755)
+        restart()
+        self.assertEqual(eventually(open_metric, pi.headline), ["covey_door_open 0"])
         pi.kill()  # it is installed now
         pi.start()
-        eventually(lambda: self.haproxies(pi), "the front door stays shut")
+        eventually(lambda: open_metric() == ["covey_door_open 1"], "the front door stays shut")
+        self.assertTrue(self.haproxies(pi))
         self.expect(200)
 
     def test_5_a_dead_pi_takes_no_address_along(self) -> None:
