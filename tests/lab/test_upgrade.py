@@ -78,9 +78,9 @@ class Upgrade(flock.FlockTest):
                 result = self.upgrade(self.program("agentd", f"agentd-{number}"))
             self.assertEqual(result.status, 0, result.stderr)
             changes = result.stdout.splitlines()[1:]
-            if changes and pauses.count(DEAD_S):  # the processes of a dead Pi count as gone
+            if changes and pauses.count(DEAD_S):
                 for change in changes:
-                    self.assertRegex(change, r" on pi2 was ready with pid \d+, and is gone$")
+                    self.assertRegex(change, r" on pi2 was ready .* its Pi is not responding$")
             else:
                 self.assertIn("no workload was touched", result.stdout)
             self.same(before)

@@ -164,16 +164,15 @@ static void put_item(json_t *items, json_t *what, json_t *state)
 }
 
 /* A scheduled run may end at any time, so it is left out. */
-static void put_processes(json_t *processes, const json_t *app)
+static void put_processes(json_t *processes, json_t *unknown, const json_t *app)
 {
     const json_t *instance;
     size_t i;
 
     json_array_foreach(json_object_get(app, "instances"), i, instance)
     {
-        if (!member_is(app, "kind", "CronWorkload") && member_true(instance, "nodeAlive") &&
-            member_integer(instance, "pid") != 0)
-            put_item(processes,
+        if (!member_is(app, "kind", "CronWorkload") && member_integer(instance, "pid") != 0)
+            put_item(member_true(instance, "nodeAlive") ? processes : unknown,
                      json_sprintf("%s on %s", member_string(instance, "name"),
                                   member_string(instance, "node")),
                      json_sprintf("%s with pid %lld", member_string(instance, "state"),
@@ -183,7 +182,7 @@ static void put_processes(json_t *processes, const json_t *app)
 
 json_t *upgrade_snapshot(const json_t *apps, const json_t *vips)
 {
-    json_t *processes, *addresses;
+    json_t *processes, *addresses, *unknown;
     const json_t *item;
     size_t i;
 
@@ -191,9 +190,10 @@ json_t *upgrade_snapshot(const json_t *apps, const json_t *vips)
         return NULL;
     processes = json_object();
     addresses = json_object();
+    unknown = json_object();
     json_array_foreach(json_object_get(apps, "items"), i, item)
     {
-        put_processes(processes, item);
+        put_processes(processes, unknown, item);
     }
     json_array_foreach(json_object_get(vips, "items"), i, item)
     {
@@ -203,25 +203,35 @@ json_t *upgrade_snapshot(const json_t *apps, const json_t *vips)
                                   member_string(item, "address")),
                      json_sprintf("on %s", member_string(item, "owner")));
     }
-    return json_pack("{s:o, s:o}", "processes", processes, "addresses", addresses);
+    return json_pack("{s:o, s:o, s:o}", "processes", processes, "addresses", addresses, "unknown",
+                     unknown);
+}
+
+static void compare_items(const json_t *before, const json_t *after, const char *kind,
+                          json_t *changes)
+{
+    const char *what;
+    json_t *was;
+
+    json_object_foreach(json_object_get(before, kind), what, was)
+    {
+        const json_t *is = json_object_get(json_object_get(after, kind), what);
+        const char *absent = json_object_get(json_object_get(after, "unknown"), what) != NULL
+                                 ? "unknown now, because its Pi is not responding"
+                                 : "gone";
+
+        if (!json_equal(was, is))
+            json_array_append_new(changes,
+                                  json_sprintf("%s was %s, and is %s", what, json_string_value(was),
+                                               is != NULL ? json_string_value(is) : absent));
+    }
 }
 
 json_t *upgrade_compare(const json_t *before, const json_t *after)
 {
-    json_t *changes = json_array(), *items, *was;
-    const char *kind, *what;
+    json_t *changes = json_array();
 
-    json_object_foreach((json_t *)before, kind, items)
-    {
-        json_object_foreach(items, what, was)
-        {
-            const json_t *is = json_object_get(json_object_get(after, kind), what);
-
-            if (!json_equal(was, is))
-                json_array_append_new(
-                    changes, json_sprintf("%s was %s, and is %s", what, json_string_value(was),
-                                          is != NULL ? json_string_value(is) : "gone"));
-        }
-    }
+    compare_items(before, after, "processes", changes);
+    compare_items(before, after, "addresses", changes);
     return changes;
 }

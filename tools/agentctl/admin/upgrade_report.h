@@ -17,7 +17,8 @@ int upgrade_check_config(const struct context *context, struct err *err);
 void upgrade_pass_verdicts(const struct context *context);
 
 /* Returns the cluster's processes and virtual IPs, from the answers to GET /v1/apps and /v1/vips:
- * {"processes": {WHAT: STATE}, "addresses": {WHAT: STATE}}. NULL: an answer is NULL. */
+ * {"processes": {WHAT: STATE}, "addresses": {WHAT: STATE}}, and likewise as "unknown" the processes
+ * of Pis that are not responding. NULL: an answer is NULL. */
 json_t *upgrade_snapshot(const json_t *apps, const json_t *vips);
 
 /* Returns an array with a sentence for each item of @before that is different in @after. */

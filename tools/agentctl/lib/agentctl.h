@@ -176,6 +176,8 @@ int client_get_data(const struct context *context, const char *path, struct list
 int client_send(const struct context *context, const char *path, const char *text, json_t **answer,
                 struct err *err);
 
+/* ---- fail.c ---- */
+
 /* Prints "agentctl: …" and returns the exit status of the error. */
 int fail(const struct err *err);
 int fail_with(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
