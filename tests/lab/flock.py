@@ -495,7 +495,7 @@ class Flock:
     def hand_to(self, pi, name="front"):
         """Hands a virtual IP to @pi, through another Pi if it is there already, and returns @pi.
         One that a Pi has taken by itself may be rebalanced at any time. One that was handed over
-        stays until 30 s after the next drain or restart."""
+        stays for 30 s at least. balance.py says when it moves, and how to keep it for longer."""
         def handed():
             if pi.ctl("vip", "move", name, pi.name).status == 0:
                 return pi

@@ -10,6 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import flock
+from balance import hand_to_preferred
 from flock import WAIT_S, eventually, run
 
 CLUSTER = flock.CLUSTER + "  defaults: {data: keep, updateOrder: StartFirst}\n"
@@ -126,7 +127,7 @@ class GoodPush(flock.FlockTest):
         self.assertIn("covey: ready:", self.push(files))
         for port in ports:
             self.await_version(port, 1)
-        self.flock.hand_to(self.flock.other(self.flock.owner()))  # or it could move at any time
+        hand_to_preferred(self.flock)  # or it could move at any time
 
     def post_during(self, ports, action):
         """Posts to each port while @action runs. Each post must be answered, and counted once."""

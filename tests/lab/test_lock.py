@@ -9,6 +9,7 @@ import ssl
 import time
 
 import flock
+from balance import hand_to_preferred
 from flock import eventually, run, workload
 from front import Answer, await_reload, basic, exchange
 from test_secret import Flock
@@ -146,7 +147,7 @@ class Lock(flock.FlockTest):
                 lambda: cls.flock.inside(pi.name, *curl, check=False).returncode == 0, pi.headline
             )
         # An address that was moved by hand is not rebalanced in the middle of a test.
-        cls.flock.hand_to(cls.flock.other(cls.flock.owner()))
+        hand_to_preferred(cls.flock)
 
     def setUp(self) -> None:
         self.expect(401, "shop.local")
