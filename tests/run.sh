@@ -8,6 +8,8 @@ results=$root/build/results
 cores=$(nproc)
 # Most tests wait for real agents, so ctest's "processor" is a fifth of a core (see covey_schedule).
 slots=$((cores < 8 ? 5 * cores : 40))
+# --all has builds and simulations for the time that tests leave, so it need not overload the cores.
+fewer_slots=$((slots * 3 / 5))
 ONLY_WITH_ALL='^(journey|k3s|long|bench|lint|package)$' # labels
 LONG_SIMULATIONS='^sim\..*\.long$'
 # CI starts from a new clone in another folder each time, and most files are as they were.
@@ -117,11 +119,10 @@ build_armhf() {
 }
 
 test_armhf() {
-    local folder left_out
-    left_out=$(IFS='|' && echo "${NOT_UNDER_QEMU[*]}")
+    local folder
     for folder in unit portable; do
-        ctest --test-dir "build/armhf-check/tests/$folder" -E "^($left_out)\$" -j "$cores" \
-            --output-on-failure --output-junit "$results/armhf-$folder.xml" || true
+        ctest --test-dir "build/armhf-check/tests/$folder" -E "$(name_pattern "${NOT_UNDER_QEMU[@]}")" \
+            -j "$cores" --output-on-failure --output-junit "$results/armhf-$folder.xml" || true
         reports+=("$results/armhf-$folder.xml")
     done
 }
@@ -135,10 +136,16 @@ build_systems() {
     }
 }
 
+# name_pattern NAME...
+name_pattern() {
+    local IFS='|'
+    echo "^($*)\$"
+}
+
 # test_system SYSTEM NAME...
 test_system() {
     step "Testing on Debian $1"
-    tests/fresh.sh "$1" -- tests/run.sh "${@:2}" || true
+    tests/fresh.sh "$1" -- tests/run.sh --parallel "$fewer_slots" -R "'$(name_pattern "${@:2}")'" || true
     cp "build/fresh/$1/release.xml" "$results/debian-$1.xml" || true
     reports+=("$results/debian-$1.xml")
 }
@@ -197,7 +204,7 @@ case ${1:-} in
 '' | --build) selection=() ;;
 -*) selection=("$@") ;;
 *)
-    selection=(-R "^($(IFS='|' && echo "$*"))\$")
+    selection=(-R "$(name_pattern "$@")")
     if (($# == 1)) && [[ -d $root/$1 && $1 != docs ]]; then
         selection=(-R "$(folder_tests "$1")" -LE '^(long|bench)$')
     fi
@@ -245,7 +252,7 @@ if $all; then
     when_idle build_armhf
     when_idle lint
     when_idle long_simulations
-    selection=(-E "$LONG_SIMULATIONS|^($(IFS='|' && echo "${on_32_bits[*]}"))\$")
+    selection=(--parallel "$fewer_slots" -E "$LONG_SIMULATIONS|$(name_pattern "${on_32_bits[@]}")")
 elif (($# == 0)); then
     selection=(-LE "$ONLY_WITH_ALL")
 fi
