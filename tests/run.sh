@@ -224,7 +224,7 @@ trap stop_jobs EXIT
 if $all; then
     step "All tests. On two cores this takes over an hour the first time."
 elif (($# == 0)); then
-    step "On two cores this takes 5 to 7 minutes after the build. --all runs more tests."
+    step "On two cores this takes 5 to 6 minutes after the build. --all runs more tests."
 fi
 # shellcheck disable=SC2046 # one word each
 provisioning/packages.sh $(package_groups)
