@@ -9,7 +9,7 @@ import sys
 import time
 import unittest
 
-from rig import LONG_QUERY_S, Api, Postgres, Program, ROOT
+from rig import Api, Postgres, Program, ROOT
 
 BIN = sys.argv.pop(1)
 serial = itertools.count(1)
@@ -19,7 +19,7 @@ class ApiTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.postgres = Postgres()
-        cls.api = Api(BIN, cls.postgres, DB_TIMEOUT=LONG_QUERY_S)
+        cls.api = Api(BIN, cls.postgres)
 
     @classmethod
     def tearDownClass(cls):

@@ -10,7 +10,7 @@ import zipfile
 from typing import Any
 from xml.dom import minidom
 
-from rig import LONG_QUERY_S, Api, Postgres, Reply, eventually
+from rig import Api, Postgres, Reply, eventually
 
 BIN = sys.argv.pop(1)
 XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
@@ -77,7 +77,7 @@ class ImportTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.postgres = Postgres()
-        cls.api = Api(BIN, cls.postgres, DB_TIMEOUT=LONG_QUERY_S)
+        cls.api = Api(BIN, cls.postgres)
 
     @classmethod
     def tearDownClass(cls) -> None:
@@ -441,7 +441,7 @@ class StaleStatistics(unittest.TestCase):
         }
         postgres = Postgres(["autovacuum = off"])
         self.addCleanup(postgres.close)
-        api = Api(BIN, postgres, DB_TIMEOUT=LONG_QUERY_S)
+        api = Api(BIN, postgres)
         self.addCleanup(api.close)
 
         def bring(table: str, text: str | bytes) -> dict[str, Any]:
