@@ -195,7 +195,7 @@ void api_door_metrics(const struct api *api, struct exposition *e)
         return;
     exposition_family(e, "covey_door_open",
                       "1 while this node's reverse proxy is in sync with the desired state.");
-    exposition_sample(e, door->reported && door->err.code == ERR_NONE, NULL);
+    exposition_sample(e, door->last_report.open, NULL);
     write_endpoints(api, e);
     exposition_family(
         e, "covey_door_requests_total",
