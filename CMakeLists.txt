@@ -1,11 +1,12 @@
 cmake_minimum_required(VERSION 3.25)
-project(covey VERSION 0.4.0 LANGUAGES C)
+project(covey VERSION 0.5.0 LANGUAGES C)
 
 option(COVEY_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 option(COVEY_WERROR "Treat compiler warnings as errors" OFF)
 set(COVEY_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them")
 
 include(cmake/layers.cmake)
+include(cmake/libraries.cmake)
 include(cmake/commit.cmake)
 include(CTest)
 

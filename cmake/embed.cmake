@@ -1,19 +1,19 @@
-# covey_embed_files(OUTPUT FORMAT format [HEADER file.h] [SYMBOL name] FILES file...)
+# covey_embed_files(OUTPUT FORMAT format [HEADER file.h] [SYMBOL name] [BASE folder] FILES file...)
 # Generates the C file OUTPUT with the contents of FILES. HEADER declares what FORMAT defines:
 #   bytes        const char SYMBOL[] and size_t SYMBOL_len, of one file
 #   strings      const char SYMBOL_NAME[] for each file NAME.EXTENSION
 #   migrations   struct SYMBOL SYMBOLs[] and int SYMBOL_count, of files numbered 1, 2, 3, ...
-#   table        likewise, of files with any names
+#   table        likewise, of files with any names, each a struct embedded_file; with BASE, named by their paths below it
 #   page_assets  page_assets[] and page_asset_count, with content types and ETags
 #   compressed   files[] and file_count, likewise, each also compressed by ${GZIP} and ${BROTLI}
 # Every array ends with a zero that its length does not count. The build runs this file as a script.
 if(NOT CMAKE_SCRIPT_MODE_FILE)
   function(covey_embed_files output)
-    cmake_parse_arguments(EMBED "" "FORMAT;HEADER;SYMBOL" "FILES" ${ARGN})
+    cmake_parse_arguments(EMBED "" "FORMAT;HEADER;SYMBOL;BASE" "FILES" ${ARGN})
     add_custom_command(OUTPUT ${output}
       COMMAND ${CMAKE_COMMAND} -DOUTPUT=${output} -DFORMAT=${EMBED_FORMAT} -DHEADER=${EMBED_HEADER}
               -DSYMBOL=${EMBED_SYMBOL} "-DFILES=${EMBED_FILES}" -DGZIP=${GZIP} -DBROTLI=${BROTLI}
-              -P ${CMAKE_CURRENT_FUNCTION_LIST_FILE}
+              -DBASE=${EMBED_BASE} -P ${CMAKE_CURRENT_FUNCTION_LIST_FILE}
       DEPENDS ${EMBED_FILES} ${CMAKE_CURRENT_FUNCTION_LIST_FILE} VERBATIM)
   endfunction()
   return()
@@ -53,6 +53,9 @@ set(count 0)
 foreach(file IN LISTS FILES)
   math(EXPR count "${count} + 1")
   get_filename_component(name "${file}" NAME)
+  if(BASE)
+    file(RELATIVE_PATH name "${BASE}" "${file}")
+  endif()
   set(data data_${count})
   if(FORMAT STREQUAL "bytes")
     append_array("const char ${SYMBOL}" "${file}")
@@ -67,6 +70,9 @@ foreach(file IN LISTS FILES)
     append_array("static const char ${data}" "${file}")
     string(APPEND rows "    {\"${name}\", ${data}},\n")
     set(table "struct ${SYMBOL} ${SYMBOL}s")
+    if(FORMAT STREQUAL "table")
+      set(table "struct embedded_file ${SYMBOL}s")
+    endif()
     set(counter "int ${SYMBOL}_count")
   elseif(FORMAT STREQUAL "page_assets")
     describe_asset("${file}")

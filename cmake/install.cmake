@@ -5,16 +5,13 @@ include(GNUInstallDirs)
 set(own ${CMAKE_INSTALL_LIBEXECDIR}/covey)
 set(data ${CMAKE_INSTALL_DATADIR}/covey)
 
-install(TARGETS agentctl orderctl smartbiz-move-in RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(TARGETS agentctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(TARGETS agentd agent-shim agent-seccomp agent-names agent-ship agent-k3s agent-kube agent-data agent-build
         agent-cert RUNTIME DESTINATION ${own})
 foreach(script IN ITEMS reach report upgrade software shutdown wifi ssh-key from-source shell)
   install(PROGRAMS provisioning/others/${script}.sh DESTINATION ${own} RENAME agent-${script})
 endforeach()
 install(PROGRAMS agent/prerequisites/agent-packages.sh DESTINATION ${own} RENAME agent-packages)
-install(TARGETS metrics-app rest-api batch-job log-generator smartbiz-api smartbiz-ui
-        order-generator payment-service fulfillment-service notification-service notify-smtp alert-sender
-        RUNTIME DESTINATION lib/covey/workloads)
 
 foreach(name IN ITEMS agentd covey-shutdown covey-wifi)
   file(READ provisioning/systemd/${name}.service unit)
@@ -24,7 +21,7 @@ foreach(name IN ITEMS agentd covey-shutdown covey-wifi)
 endforeach()
 install(FILES provisioning/systemd/mount.d/covey.conf DESTINATION lib/systemd/system/mount.d)
 install(FILES provisioning/sysusers.d/covey.conf DESTINATION lib/sysusers.d)
-install(DIRECTORY provisioning/example provisioning/recipes provisioning/schemas
+install(DIRECTORY provisioning/catalog provisioning/example provisioning/recipes provisioning/schemas
         provisioning/toolchains DESTINATION ${data}
         USE_SOURCE_PERMISSIONS)
 install(FILES provisioning/agent.yaml DESTINATION ${data})

@@ -1,5 +1,6 @@
-# Compiler flags, dependencies and the one function that declares a layer.
+# Compiler flags, and the functions that find a library and declare a layer.
 
+cmake_path(GET CMAKE_CURRENT_LIST_DIR PARENT_PATH COVEY_ROOT)
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
@@ -27,20 +28,14 @@ endif()
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
-# Debian 12 calls msgpack's pkg-config file "msgpack", Debian 13 "msgpack-c".
-pkg_search_module(MSGPACK REQUIRED IMPORTED_TARGET msgpack-c msgpack)
-# Debian 13's file names its headers by a path that is relative to nothing; they lie in the
-# compiler's own.
-get_target_property(msgpack_headers PkgConfig::MSGPACK INTERFACE_INCLUDE_DIRECTORIES)
-list(FILTER msgpack_headers INCLUDE REGEX "^/")
-set_target_properties(PkgConfig::MSGPACK PROPERTIES INTERFACE_INCLUDE_DIRECTORIES
-                                                   "${msgpack_headers}")
-foreach(dependency IN ITEMS libuv libsodium sqlite3 yaml-0.1 jansson libmnl libmicrohttpd
-                         librabbitmq libcurl libcrypto libseccomp avahi-client zlib)
-  string(REGEX REPLACE "^lib|-.*" "" name ${dependency})
-  string(TOUPPER ${name} upper)
-  pkg_check_modules(${upper} REQUIRED IMPORTED_TARGET ${dependency})
-endforeach()
+# covey_require(NAME...): finds libraries by pkg-config. libuv becomes the target PkgConfig::UV.
+function(covey_require)
+  foreach(dependency IN LISTS ARGN)
+    string(REGEX REPLACE "^lib|-.*" "" name ${dependency})
+    string(TOUPPER ${name} upper)
+    pkg_check_modules(${upper} REQUIRED IMPORTED_TARGET GLOBAL ${dependency})
+  endforeach()
+endfunction()
 
 # A program loads only the shared libraries that it calls.
 add_link_options(LINKER:--as-needed)
@@ -69,6 +64,6 @@ function(covey_layer name)
     endforeach()
   endforeach()
   add_library(covey_${name} STATIC ${LAYER_SOURCES})
-  target_include_directories(covey_${name} PUBLIC ${CMAKE_SOURCE_DIR})
+  target_include_directories(covey_${name} PUBLIC ${COVEY_ROOT})
   target_link_libraries(covey_${name} PUBLIC ${LAYER_LINKS})
 endfunction()

@@ -246,7 +246,8 @@ def recognise(card: Path) -> str:
         return "firstrun"
     raise Refused("this SD card is not recognised: expected Raspberry Pi OS Bookworm, or "
                   "Trixie from 24 November 2025 on, that has not been started yet. Flash it again "
-                  "with Raspberry Pi Imager, without settings")
+                  "with Raspberry Pi Imager, without settings. If the image is newer than this "
+                  "Covey, see \"Install on a running Pi\" in docs/installation.md")
 
 
 def check_not_taken(card: Path, name: str) -> None:

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Two Pis on one machine: builds Covey, starts a flock of two in network namespaces, pushes the
-# example of a desired state to it and says what to try. Ctrl-C ends it and removes all it made.
+# Two Pis on one machine: builds Covey, starts a cluster of two in network namespaces, pushes an app
+# to it and says what to try. Ctrl-C ends it and removes the Pis.
 set -euo pipefail
 export LC_ALL=C
 
@@ -18,31 +18,38 @@ root=$(dirname "$here")
 . "$here/demo_k3s.sh"
 # shellcheck source-path=SCRIPTDIR source=demo_apps.sh
 . "$here/demo_apps.sh"
+# shellcheck source-path=SCRIPTDIR source=demo_example.sh
+. "$here/demo_example.sh"
+# shellcheck source-path=SCRIPTDIR source=demo_shell.sh
+. "$here/demo_shell.sh"
 
 # shellcheck source-path=SCRIPTDIR source=demo_checks.sh
 . "$here/demo_checks.sh"
 
-PROGRAMS=(agentd agentctl agent-shim agent-seccomp agent-names agent-ship agent-k3s agent-kube agent-data agent-build agent-cert alert-sender metrics-app rest-api batch-job log-generator)
+PROGRAMS=(agentd agentctl agent-shim agent-seccomp agent-names agent-ship agent-k3s agent-kube agent-data agent-build agent-cert alert-sender metrics-app rest-api batch-job log-generator "${MONITORING_PROGRAMS[@]}")
 
 usage() {
     cat <<'TEXT'
-usage: provisioning/demo.sh [--check | --empty | --monitoring | --k3s] [options]
+usage: provisioning/demo.sh [--check | --empty | --example | --monitoring | --k3s] [options]
 
-  (nothing)         builds, starts two Pis, pushes the example, waits for Ctrl-C
+  (nothing)         builds, starts two Pis, bootstraps them, pushes an app, waits for Ctrl-C
   --empty           the same without a commit, as after an installation: try ctl pi1 bootstrap
-  --monitoring      the same with a shop on a PostgreSQL pair, the order pipeline, Prometheus and Alertmanager
-  --k3s             the same with Kubernetes on both Pis: a stand-in for k3s around its real programs
-  --check           the same, unattended: tests the cluster, exit status 0 or 1
+  --example         the same with the manifests of provisioning/example in place of the app
+  --monitoring      the example with a shop on a PostgreSQL pair, the order pipeline, Prometheus and Alertmanager
+  --k3s             the example with Kubernetes on both Pis: a stand-in for k3s around its real programs
+  --check           unattended: tests the example and a pushed app, exit status 0 or 1
 
 While it runs, from another terminal:
+  shell             a shell in which the manual's git push, ssh, agentctl and curl reach the Pis;
+                    there, this script is called demo
   ctl PI COMMAND... agentctl on pi1 or pi2:             demo.sh ctl pi2 status
   push [DIR]        pushes DIR as the desired state; without DIR what was edited in the demo's copy
-  ssh covey@PI ...  stands in for ssh to the user covey; for git, set GIT_SSH_COMMAND to this
+  ssh covey@PI ...  ssh to a Pi from outside that shell; for git, set GIT_SSH_COMMAND to this
   kill PI           a power cut: kills all its processes and its link
   start PI          switches it on again
   kill-agent PI     kill -9 of agentd alone: its workloads keep running
   start-agent PI    starts agentd again
-  shell HOST        a shell in the network of pi1, pi2, client or ap
+  shell HOST        a root shell in the network of pi1, pi2, client or ap
   kubectl ...       with --k3s: kubectl on pi1:         demo.sh kubectl get pods -A
   dashboards        with --monitoring: what each panel of every dashboard shows now
   orders            with --monitoring: orders in the shop until Ctrl-C; kill either Pi meanwhile
@@ -51,7 +58,7 @@ While it runs, from another terminal:
 options:
   --name NAME       several can run side by side under different names (demo; check with --check)
   --port PORT       status page of pi1 on 127.0.0.1 (8800; a free one with --check); pi2's is two
-                    above it
+                    above it, and the apps are at http://NAME.localhost on the port between them
   --build DIR       take the programs of this build folder as they are, build and install nothing
   --keep            keep the logs and states of the Pis
 TEXT
@@ -66,6 +73,7 @@ port=
 build=
 keep=false
 empty=false
+example=false
 monitoring=false
 k3s=false
 parse() {
@@ -75,8 +83,9 @@ parse() {
         --check) command=check ;;
         --keep) keep=true ;;
         --empty) empty=true ;;
-        --k3s) k3s=true ;;
-        --monitoring) monitoring=true && PROGRAMS+=("${MONITORING_PROGRAMS[@]}") ;;
+        --example) example=true ;;
+        --k3s) k3s=true example=true ;;
+        --monitoring) monitoring=true example=true ;;
         --name | --port | --build)
             (($# >= 2)) || die 2 "$1 needs a value"
             printf -v "${1#--}" '%s' "$2"
@@ -96,6 +105,11 @@ parse() {
         shift
     done
     [[ $command != down || ${#arguments[@]} == 0 ]] || die 2 "options come first: demo.sh ${arguments[*]} down"
+    # In the demo's shell, a bare "demo" must not build and start what already runs.
+    if [[ $command == run && -n ${COVEY_DEMO_COMMAND:-} ]]; then
+        usage >&2
+        die 2 "the demo is already running. Give a command, such as: $COVEY_DEMO_COMMAND kill pi2"
+    fi
     if [[ $command == check ]]; then
         name=${name:-check}
         port=${port:-$((18000 + $$ % 1000 * 10))} # nobody has to know it
@@ -109,6 +123,7 @@ parse() {
     [[ $PWD != "$root" ]] || self=./provisioning/demo.sh
     again=$self
     [[ $name == demo ]] || again="$self --name $name"
+    again=${COVEY_DEMO_COMMAND:-$again} # its name in the demo's shell
     record=/run/covey-lab/$name
 }
 
@@ -128,6 +143,7 @@ build_programs() {
         cmake --build --preset release --target "${PROGRAMS[@]}" workloads-dev) ||
         die 1 "the build failed (see above)"
     build=$root/build/release
+    install_sshd
 }
 
 # Namespaces need root; the build does not, and its files should belong to who asked for it.
@@ -135,7 +151,7 @@ become_root() {
     ((EUID != 0)) || return 0
     command -v sudo >/dev/null ||
         die 1 "network namespaces need root: run this as root, or install sudo"
-    step "The rest needs root: sudo may ask for your password"
+    step "The rest needs root: sudo may ask for your password" >&2
     exec sudo -- "$self" "$@"
 }
 
@@ -227,7 +243,8 @@ make_folders() {
     ! $k3s || kubeconfig=/etc/rancher/k3s/k3s.yaml
     mkdir "$bin"
     cp "${PROGRAMS[@]/#/$build/bin/}" "$bin/"
-    ! $k3s || cp "$build/bin/"agent-{software,reach} "$bin/" # they install it
+    cp "$build/bin/"agent-{reach,report,ssh-key} "$bin/"
+    ! $k3s || cp "$build/bin/agent-software" "$bin/" # it installs k3s
     prepare_recipes
     for pi in "${LAB_PIS[@]}"; do
         mkdir "$dir/$pi"
@@ -242,6 +259,7 @@ kubeconfig: $kubeconfig
 web: {logs: true}
 YAML
     done
+    prepare_shell
 }
 
 # A machine that boots has a new boot id, and takes longer than the promises of leases live (docs/design/leases.md,
@@ -312,6 +330,7 @@ start_pi() {
     boot_pi "$1"
     lab_host_up "$prefix" "$1"
     start_names "$1"
+    ! has_servers || start_sshd "$1"
     ! $k3s || k3s_machine_up "$1" || die 1 "$1 has no systemd: $dir/$1/machine.log"
     start_agent "$1"
 }
@@ -341,9 +360,10 @@ form_flock() {
     step "Two Pis, a client and their access point (network namespaces $prefix-*)"
     lab_up "$prefix"
     forward_pages
-    helper capture_gossip
+    [[ $command != check ]] || helper capture_gossip
     for pi in "${LAB_PIS[@]}"; do
         boot_pi "$pi" && start_names "$pi"
+        ! has_servers || start_sshd "$pi"
         ! $k3s || k3s_machine_up "$pi" || die 1 "$pi has no systemd: $dir/$pi/machine.log"
         start_agent "$pi"
     done
@@ -367,77 +387,13 @@ all_pis() {
     for pi in "${LAB_PIS[@]}"; do "$1" "$pi" "${@:2}" || return; done
 }
 
-first_push() {
-    local began limit=45
-    step "git push of provisioning/example to pi1"
-    mkdir "$dir/desired"
-    cp -r "$here/example/." "$dir/desired/"
-    ! $monitoring && ! $k3s || limit=240
-    ! $k3s || switch_on_k3s
-    ! $monitoring || switch_on_monitoring || die 1 "monitoring cannot be switched on (see above)"
-    git_here init -q -b main
-    git_here add -A
-    git_here commit -q -m "the first state of the cluster"
-    git_here remote add pi1 "$dir/pi1/state/flock.git"
-    git_push || die 1 "the push was refused (see above)"
-    began=$(now_ms)
-    commit=$(git_here rev-parse HEAD)
-    await "$limit" "both Pis to run it" all_pis ctl_quiet healthy "commit=$commit" || {
-        ctl pi1 status || true
-        die 1 "the cluster does not become healthy; see above and $dir/pi*/agentd.log"
-    }
-    echo "   both Pis run it, all is healthy, $(($(now_ms) - began)) ms after the push"
-}
-
-push_again() {
-    [[ -d $dir/desired ]] || die 2 "a demo with --empty has no working copy: clone covey@pi1.local:flock.git"
-    if (($# > 0)); then
-        [[ -d $1 ]] || die 2 "there is no folder $1"
-        [[ ! -e $1/.git ]] || die 2 "$1 is a repository: push it yourself, to $dir/pi1/state/flock.git"
-        find "$dir/desired" -mindepth 1 -maxdepth 1 ! -name .git -exec rm -rf {} +
-        cp -r "$1/." "$dir/desired/"
-    fi
-    git_here add -A
-    git_here diff --cached --quiet || git_here commit -q -m "changed at $(date +%T)"
-    # The pushes of apps make commits too. A new card has none yet.
-    [[ -z $(git_here ls-remote pi1 main) ]] || git_here pull -q --no-rebase --no-edit pi1 main
-    git_here push -q pi1 HEAD:main
-}
-
-say_what_to_try() {
-    local sudo='' more='' vip
-    [[ -n ${SUDO_USER:-} ]] && sudo="sudo "
-    ! $monitoring || more=$(say_monitoring)$'\n'
-    ! $k3s || more+=$(say_k3s)$'\n'
-    vip=$(front_address || echo 10.77.0.210)
-    ctl pi1 status || true
-    cat <<TEXT
-
-${bold}It runs. What to try next:${plain}
-  status page            http://127.0.0.1:$port/   (of pi1; of pi2: http://127.0.0.1:$((port + 2))/)
-  from another terminal  $sudo$bin/agentctl --socket $dir/pi1/run/agent.sock status
-                         $again ctl pi2 events -f
-                         $again ctl pi1 logs rest-api
-  as a client            $again shell client      then: curl http://$vip:5000/ready; ping $vip
-                         curl --resolve api.local:80:$vip http://api.local/ready
-$(say_apps)
-$more  change the state       edit $dir/desired/apps/web/rest-api.yaml, then: $again push
-  change a program       COVEY_SOURCE=$(demo_sources) $dir/desired/switch-on.sh rest-api --source
-                         edit $dir/desired/src/rest-api/main.c, then: $again push
-  run a recipe           cp -r $here/recipes/mqtt $dir/desired/apps/, then: $again push
-                         it installs packages on this machine; pi1's /media/usb is $dir/pi1/usb
-  a power cut            $again kill pi2          and back: $again start pi2
-  the agent alone        $again kill-agent pi1    and back: $again start-agent pi1
-  all of these           $again --help
-
-Ctrl-C ends the demo and removes everything it created.
-TEXT
-}
-
 # ---- run ----
 
 run() {
     lab_possible || die 1 "see above"
+    [[ $command == check ]] || has_servers ||
+        die 1 "openssh-server or dnsmasq-base is missing: run the demo once without --build"
+    umask 022 # workloads and the shell's user read the demo's files
     take_name
     trap finish EXIT
     trap 'exit 130' INT TERM HUP
@@ -445,23 +401,33 @@ run() {
     find_port
     make_folders
     form_flock
-    [[ $command != check ]] || check_before_push
-    if ! $empty || [[ $command == check ]]; then first_push; fi
     if [[ $command == check ]]; then
+        check_before_push
+        push_example
+        connect_clients
         check_all
         return
+    elif $empty; then
+        say_empty
+        connect_clients
+    elif $example; then
+        push_example
+        connect_clients
+        ! $monitoring || forward_monitoring
+        say_example
+    else
+        deploy_notes
+        say_notes
     fi
-    ! $monitoring || forward_monitoring
-    if $empty; then say_empty; else say_what_to_try; fi
     helper exec sleep infinity
     wait "${helpers[-1]}"
 }
 
-# The page's ports; a check makes do with others.
+# The ports of the pages and the apps; a check makes do with others.
 find_port() {
-    while port_taken "$port" || port_taken $((port + 2)); do
+    while port_taken "$port" || port_taken $((port + 1)) || port_taken $((port + 2)); do
         if [[ $command != check ]] || ((port > 29000)); then
-            die 1 "port $port or $((port + 2)) of 127.0.0.1 is taken: choose another with --port"
+            die 1 "a port from $port to $((port + 2)) of 127.0.0.1 is taken: choose another with --port"
         fi
         port=$((port + 10))
     done
@@ -494,7 +460,7 @@ down)
         pid=$(<"$record.lock")
         echo "Stopping the demo \"$name\" (process $pid)"
         kill -TERM "$pid" 2>/dev/null || true # it may be ending by itself
-        flock -w 60 "$lock" || die 1 "the demo has not stopped within a minute: see its terminal"
+        flock -w 300 "$lock" || die 1 "the demo has not stopped within five minutes: see its terminal"
     fi
     set +e # whatever is left of it
     remove_all
@@ -519,12 +485,12 @@ ctl)
     exec "${agentctl[@]}"
     ;;
 push) read_record && push_again "$@" ;;
-ssh) read_record && serve_ssh "$@" ;;
+ssh) read_record && on_pc ssh "$@" ;;
 kill)
     need_pi "${1:-}"
     read_record
     cut_power "$1"
-    echo "$1 has no power now. Watch: $again ctl $([[ $1 == pi1 ]] && echo pi2 || echo pi1) status"
+    echo "$1 has no power now. To switch it on again: $again start $1"
     ;;
 start)
     need_pi "${1:-}"
@@ -552,6 +518,7 @@ kubectl)
     exec "${place[@]}" k3s kubectl "$@"
     ;;
 shell)
+    (($# > 0)) || { read_record && open_shell; }
     [[ -n $(lab_address "${1:-}") ]] || die 2 "which one? shell pi1, pi2, client or ap"
     read_record
     PS1="$1:\w# " lab_in "$prefix" "$1" bash --norc

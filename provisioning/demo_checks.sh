@@ -2,7 +2,7 @@
 # What `demo.sh --check` asserts. Each check is a function that returns 0, or 1 with the reason in
 # $why; `check` runs it and prints the line. What later checks stand on ends the run when it fails.
 
-CHECK_SECONDS=210
+CHECK_SECONDS=540
 FAILOVER_MS=4000
 API=/ready
 
@@ -151,6 +151,11 @@ check_all() {
     else
         echo "not checked: an off-site backup, because restic is not installed"
     fi
+    if has_servers; then
+        check "an app is pushed over ssh, and answers the shell and the browser" check_app
+    else
+        echo "not checked: a pushed app, because sshd or dnsmasq is not installed"
+    fi
     check "batch-job ran by its schedule" check_cron
     echo
     if ((failures > 0)); then
@@ -261,7 +266,8 @@ page() {
 
 check_page() {
     local html word code
-    html=$(page -f) || fail_with "http://127.0.0.1:$port/ does not answer 200" || return
+    html=$(page -f --fail-early "http://127.0.0.1:$port/apps") ||
+        fail_with "http://127.0.0.1:$port/ or its /apps does not answer 200" || return
     for word in pi1 pi2 rest-api metrics-app "$vip" "${commit:0:7}" "the first state"; do
         grep -qF "$word" <<<"$html" || fail_with "\"$word\" is missing from the page" || return
     done
@@ -509,6 +515,16 @@ check_offsite() {
         fail_with "$(value pi1 .headline status)" || return
     output=$("$self" --name "$name" ctl pi1 -o json offsite 2>&1) || :
     jq -e '.items[0]' <<<"$output" >/dev/null || fail_with "agentctl offsite: $output"
+}
+
+check_app() {
+    local output
+    output=$(push_notes) || fail_with "the push has failed: $output" || return
+    await 60 "https://notes.local/" notes_answer || fail_with "$(notes_answer 2>&1)" || return
+    output=$(curl -sS --noproxy '*' --max-time 20 -d note=checked "$(app_url notes)" 2>&1)
+    [[ $output == "- checked" ]] || fail_with "$(app_url notes) answers: $output" || return
+    output=$(curl -fsS --noproxy '*' --max-time 20 "$(app_url api)ready" 2>&1) ||
+        fail_with "a Route without TLS: $output"
 }
 
 check_cron() {

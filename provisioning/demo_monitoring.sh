@@ -52,10 +52,40 @@ end_forwards() {
     return 0
 }
 
+# The page links to addresses that only the Pis' network has. This script loads the page's own, and
+# points a link to its forwarded port just before the link is used.
+write_page_script() {
+    cat >"$dir/links.js" <<TEXT
+document.head.append(Object.assign(document.createElement("script"), {src: "/own.js"}));
+for (const type of ["pointerover", "pointerdown", "click"])
+  document.addEventListener(type, (event) => {
+    const link = event.target.closest("a[href^=http]");
+    if (link)
+      link.href = link.href
+        .replace(/^https?:..([^/]+)[.]local[/]/, "$(app_url "\$1")")
+        .replace("//$(lab_address pi1):8800/", "//127.0.0.1:$port/")
+        .replace("//$(lab_address pi2):8800/", "//127.0.0.1:$((port + 2))/");
+  }, true);
+TEXT
+}
+
+# forward_page PI PORT
+forward_page() {
+    forward "$1" "$2" "$1" 8800
+    cat <<TEXT
+    mode http
+    option http-no-delay
+    errorfile 503 /dev/null # a browser stops reconnecting to a stream that has answered with an error
+    http-request return content-type text/javascript file $dir/links.js if { path /app.js }
+    http-request set-path /app.js if { path /own.js }
+TEXT
+}
+
 forward_pages() {
+    write_page_script
     {
-        forward pi1 "$port" pi1 8800
-        forward pi2 $((port + 2)) pi2 8800
+        forward_page pi1 "$port"
+        forward_page pi2 $((port + 2))
     } | start_forwards pages
 }
 
@@ -71,7 +101,7 @@ has_grafana() {
 }
 
 # In the demo's copy of the example, as a user would. PostgreSQL is a pair, and pi2 gets whatever else has data.
-# Scrapes come faster, so that nobody waits for the first curves. The demo's Pis have no ssh.
+# Scrapes come faster, so that nobody waits for the first curves. switch-on.sh must not log in anywhere.
 switch_on_monitoring() {
     local apps=("${MONITORING_APPS[@]}")
     ! has_grafana || apps+=(grafana)

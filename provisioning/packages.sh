@@ -19,19 +19,21 @@ packages_of() {
             librabbitmq-dev libcurl4-openssl-dev libssl-dev libseccomp-dev libavahi-client-dev libpq-dev libexpat1-dev \
             zlib1g-dev libxlsxwriter-dev libminizip-dev gzip brotli
         ;;
-    run) echo git openssh-client nftables iproute2 avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils ;;
-    demo) packages_of run && echo util-linux procps jq iputils-ping iputils-arping tcpdump make ccache "busybox-static|busybox" ;;
+    run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils ;;
+    demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \
+        dnsmasq-base python3-venv ;; # demo.sh adds openssh-server, without starting its service
     monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
         packages_of demo && packages_of monitoring && packages_of picture && echo sudo
         echo libcmocka-dev python3-jsonschema python3-yaml python3-pika python3-prometheus-client \
-            python3-aiosmtpd python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
+            python3-aiosmtpd python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server e2fsprogs systemd restic \
-            lego pebble busybox-static nginx
+            lego pebble busybox-static nginx redis-server
         ;;
     recipes) # what provisioning/recipes names, and the clients that its test uses
         sed -n 's/^  packages: \[\(.*\)\].*/\1/p' "$(dirname "${BASH_SOURCE[0]}")"/recipes/*/*.yaml | tr -d ,
         echo mosquitto-clients gcc libc6-dev golang-go "npm|nodejs" python3-pip python3-venv
+        echo libapache2-mod-php php-cli php-pgsql php-sqlite3 # provisioning/languages/40-php.yaml
         echo redis-server python3-redis # docs/compose.md
         ;;
     lint) echo git clang-tidy shellcheck mypy python3-venv ;;
@@ -41,7 +43,7 @@ packages_of() {
         python3-fastapi python3-uvicorn python3-uvloop python3-httptools python3-sqlalchemy \
         "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic ;;
     fresh) echo git mmdebstrap arch-test rsync ;;
-    fuzz) echo clang "libclang-rt-19-dev|libclang-rt-14-dev" ;;
+    fuzz) echo clang libclang-rt-dev ;;
     picture) echo chromium-headless-shell ;;
     native) echo build-essential debhelper git ;; # for package.sh --native
     package) echo git mmdebstrap ca-certificates ;;

@@ -15,7 +15,7 @@ int store_next_boot(struct store *store, uint32_t fallback, uint32_t *boot, stru
 {
     static const char what[] = "count this start";
     int64_t number = -1;
-    int rc = db_begin(store, DB_DURABLE, err);
+    int rc = db_begin(store, err);
 
     if (rc != ERR_NONE)
         return rc;
@@ -41,7 +41,7 @@ int store_raise_boot(struct store *store, uint32_t at_least, struct err *err)
 {
     static const char what[] = "raise the boot number";
     int64_t number = 0;
-    int rc = db_begin(store, DB_DURABLE, err);
+    int rc = db_begin(store, err);
 
     if (rc != ERR_NONE)
         return rc;

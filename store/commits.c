@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/earlier.h"
+#include "proto/base/unicode.h"
 #include "store/db.h"
 
 #define COMMIT_COLUMNS "number, id, parent, subject, time, state, reason"
@@ -52,6 +53,7 @@ static void read_history(struct query *q, void *element)
     entry->state = query_get_int(q, 5, STORE_APPLIED, STORE_FAILED) == STORE_APPLIED ? STORE_APPLIED
                                                                                      : STORE_FAILED;
     query_get_text(q, 6, entry->reason, sizeof entry->reason);
+    utf8_repair(entry->reason); /* it may have been cut within a character, and goes into JSON */
     entry->ready_at = entry->state == STORE_APPLIED ? earlier_read_ready_time(entry->reason) : 0;
     if (entry->ready_at != 0)
         entry->reason[0] = '\0';
@@ -170,7 +172,7 @@ int store_apply_commit(struct store *store, const struct store_commit *commit,
     if (rc == ERR_NONE)
         rc = check_objects(objects, count, err);
     if (rc == ERR_NONE)
-        rc = db_begin(store, DB_DURABLE, err);
+        rc = db_begin(store, err);
     if (rc != ERR_NONE)
         return rc;
     rc = newest(store, NULL, &applied, err);
@@ -204,7 +206,7 @@ static int record_failure(struct store *store, const struct store_commit *commit
     if (rc == ERR_NONE)
         rc = db_check_text(reason, sizeof last.reason, "the reason", err);
     if (rc == ERR_NONE)
-        rc = db_begin(store, DB_DURABLE, err);
+        rc = db_begin(store, err);
     if (rc != ERR_NONE)
         return rc;
     rc = newest(store, commit->commit, &last, err);
@@ -232,7 +234,7 @@ static int mark_applied(struct store *store, const char *commit, const char *rea
 {
     static const char what[] = "record the result of a commit";
     struct query q;
-    int rc = db_begin(store, DB_DURABLE, err);
+    int rc = db_begin(store, err);
 
     if (rc != ERR_NONE)
         return rc;

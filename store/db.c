@@ -66,21 +66,12 @@ int db_run(struct store *store, const char *sql, struct err *err, const char *wh
     return rc == SQLITE_OK ? ERR_NONE : db_error(store, rc, err, what);
 }
 
-int db_begin(struct store *store, enum db_durability durability, struct err *err)
+int db_begin(struct store *store, struct err *err)
 {
     static const char what[] = "begin a transaction";
-    int full_sync = durability == DB_DURABLE;
-    int rc;
 
     if (store->damaged)
         return db_error(store, SQLITE_CORRUPT, err, what);
-    if (store->full_sync != full_sync) {
-        rc = db_run(store, full_sync ? "PRAGMA synchronous=FULL" : "PRAGMA synchronous=NORMAL", err,
-                    what);
-        if (rc != ERR_NONE)
-            return rc;
-        store->full_sync = full_sync;
-    }
     return db_run(store, "BEGIN IMMEDIATE", err, what);
 }
 

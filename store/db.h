@@ -8,8 +8,7 @@
 
 struct store {
     sqlite3 *db;
-    bool damaged;  /* every call answers ERR_CORRUPT from now on */
-    int full_sync; /* PRAGMA synchronous: 1 FULL, 0 NORMAL, -1 not set yet */
+    bool damaged; /* every call answers ERR_CORRUPT from now on */
     char dir[STORE_PATH_MAX];
     char path[STORE_PATH_MAX];
 };
@@ -29,13 +28,8 @@ int db_error(struct store *store, int rc, struct err *err, const char *what);
 /* Runs statements that give no rows and take no arguments. */
 int db_run(struct store *store, const char *sql, struct err *err, const char *what);
 
-enum db_durability {
-    DB_LAZY,    /* survives a crash of the agent; a power cut may take the newest of them */
-    DB_DURABLE, /* survives a power cut once db_end has succeeded */
-};
-
 /* Begins a transaction. When it succeeds db_end must follow. */
-int db_begin(struct store *store, enum db_durability durability, struct err *err);
+int db_begin(struct store *store, struct err *err);
 
 /* Commits if @code is ERR_NONE, else rolls back; gives @code, or why the commit failed. */
 int db_end(struct store *store, int code, struct err *err, const char *what);

@@ -49,7 +49,7 @@ int store_events_append(struct store *store, const struct store_event *events, s
         rc = check_event(&events[i], err);
     if (rc != ERR_NONE || count == 0)
         return rc;
-    rc = db_begin(store, DB_LAZY, err);
+    rc = db_begin(store, err);
     if (rc != ERR_NONE)
         return rc;
     rc = insert_events(store, events, count, err, what);

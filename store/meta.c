@@ -51,7 +51,7 @@ int store_meta_set(struct store *store, const char *key, const void *value, size
         rc = err_set(err, ERR_LIMIT, "the value of %s is longer than %d bytes", key,
                      STORE_VALUE_MAX);
     if (rc == ERR_NONE)
-        rc = db_begin(store, DB_DURABLE, err);
+        rc = db_begin(store, err);
     if (rc != ERR_NONE)
         return rc;
     rc = value == NULL ? remove_key(store, key, err, what)

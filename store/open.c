@@ -74,7 +74,7 @@ static int migrate(struct store *store, int from, struct err *err)
 {
     for (int i = from; i < db_migration_count; i++) {
         char version[48];
-        int rc = db_begin(store, DB_DURABLE, err);
+        int rc = db_begin(store, err);
 
         if (rc != ERR_NONE)
             return rc;
@@ -122,6 +122,7 @@ static int open_file(struct store *store, struct store_opened *opened, struct er
     static const char settings[] =
         /* One process, one connection: no shared memory file, and a second agentd is refused. */
         "PRAGMA locking_mode=EXCLUSIVE;"
+        "PRAGMA synchronous=FULL;"
         "PRAGMA cache_size=-512;"
         "PRAGMA temp_store=MEMORY;"
         "PRAGMA foreign_keys=ON;"
@@ -138,7 +139,6 @@ static int open_file(struct store *store, struct store_opened *opened, struct er
     if (rc != ERR_NONE)
         return rc;
     store->damaged = false;
-    store->full_sync = -1;
     rc =
         sqlite3_open_v2(store->path, &store->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
     if (rc != SQLITE_OK)

@@ -31,7 +31,7 @@ int store_peer_put(struct store *store, const struct store_peer *peer, struct er
     int rc = db_check_text(peer->name, sizeof peer->name, "a node's name", err);
 
     if (rc == ERR_NONE)
-        rc = db_begin(store, DB_DURABLE, err);
+        rc = db_begin(store, err);
     if (rc != ERR_NONE)
         return rc;
     rc = check_room(store, peer, err);

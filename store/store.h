@@ -3,9 +3,8 @@
  * Every call blocks and may wait for the disk, so all calls for one store come from one thread at a
  * time (io/uv_worker.h has that thread). Nothing is written unless a call changes something: a
  * store at rest costs no flash. What survives a power cut is argued in docs/design/store.md; in
- * short, every call that changes something is durable when it returns ERR_NONE, save
- * store_events_append, whose last rows may be lost. A call either takes place as a whole or not at
- * all.
+ * short, every call that changes something is durable when it returns ERR_NONE. A call either takes
+ * place as a whole or not at all.
  *
  * Errors of every call, besides those named: ERR_NOSPACE (the disk is full; nothing was changed),
  * ERR_CORRUPT (the file is damaged: close and reopen it), ERR_IO, ERR_NOMEM, ERR_LIMIT (an argument

@@ -72,7 +72,7 @@ int store_token_create(struct store *store, const struct store_token *token, str
         rc = err_set(err, ERR_LIMIT, "a token's secret is longer than %zu bytes",
                      sizeof token->secret);
     if (rc == ERR_NONE)
-        rc = db_begin(store, DB_DURABLE, err);
+        rc = db_begin(store, err);
     if (rc != ERR_NONE)
         return rc;
     rc = forget_old(store, token->created, err);
@@ -144,7 +144,7 @@ int store_token_use(struct store *store, const char *id, const uint8_t public_ke
 {
     struct store_token token = {0};
     bool admitted = false;
-    int rc = db_begin(store, DB_DURABLE, err);
+    int rc = db_begin(store, err);
 
     if (rc != ERR_NONE)
         return rc;
@@ -166,7 +166,7 @@ int store_token_revoke(struct store *store, const char *id, struct err *err)
     static const char what[] = "revoke a token";
     struct store_token token = {0};
     struct query q;
-    int rc = db_begin(store, DB_DURABLE, err);
+    int rc = db_begin(store, err);
 
     if (rc != ERR_NONE)
         return rc;

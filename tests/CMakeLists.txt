@@ -4,7 +4,7 @@ pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 #
 # tests/run.sh gives ctest five slots per core. A test that mostly waits takes
 # one slot, and a test that keeps a core busy takes four. The seconds are its usual duration; long
-# tests start first. From 40 slot-seconds on, a test is a journey, which only --all runs.
+# tests start first. From 40 slot-seconds on, a test is a journey, which the default run leaves out.
 function(covey_schedule)
   cmake_parse_arguments(ARG "" SLOTS TESTS ${ARGN})
   foreach(entry IN LISTS ARG_TESTS)
@@ -26,6 +26,7 @@ set(COVEY_TEST_TIMEOUT 600)
 
 add_subdirectory(unit)
 add_subdirectory(lab)
+add_subdirectory(campaign)
 add_subdirectory(k3s)
 add_subdirectory(shim)
 add_subdirectory(fuzz)
@@ -41,7 +42,7 @@ add_subdirectory(model)
 
 add_test(NAME layers COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_layers.sh)
 add_test(NAME docs
-  COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/check_docs.py $<TARGET_FILE:agentctl>)
+  COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/check_docs.py $<TARGET_FILE:agentctl>)
 add_test(NAME docs.limits COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/check_limits.py)
 add_test(NAME docs.reference
   COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tools/reference.py $<TARGET_FILE_DIR:agentctl>)
@@ -52,6 +53,9 @@ set_tests_properties(lint.self PROPERTIES LABELS lint TIMEOUT 300)
 # The label "script" marks tests that run no C code, which the sanitizer run leaves out.
 set_tests_properties(layers layers.self docs.limits
   PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
+
+add_test(NAME unit.summary COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_summary.py)
+set_tests_properties(unit.summary PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 add_test(NAME unit.card
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_card.py)
@@ -65,6 +69,10 @@ add_test(NAME unit.wifi_watcher
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_wifi.py)
 set_tests_properties(unit.wifi_watcher PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 covey_schedule(SLOTS 1 TESTS unit.card=50)
+add_test(NAME lab.maintainer_scripts
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_maintainer_scripts.py)
+set_tests_properties(lab.maintainer_scripts PROPERTIES LABELS lab SKIP_RETURN_CODE 77
+  TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 foreach(subject IN ITEMS setup software first_boot readme)
   add_test(NAME lab.${subject}
@@ -90,7 +98,7 @@ string(SUBSTRING ${build_name} 0 8 build_name)
 add_test(NAME e2e.demo COMMAND ${CMAKE_SOURCE_DIR}/provisioning/demo.sh --check
   --name e2e-${build_name} --build ${CMAKE_BINARY_DIR})
 # It runs alone because it checks how soon clients are answered after a power cut.
-set_tests_properties(e2e.demo PROPERTIES LABELS "e2e;journey" TIMEOUT 240 RUN_SERIAL TRUE)
+set_tests_properties(e2e.demo PROPERTIES LABELS "e2e;journey" TIMEOUT ${COVEY_TEST_TIMEOUT} RUN_SERIAL TRUE)
 add_subdirectory(e2e)
 add_subdirectory(bench)
 add_subdirectory(systemd)

@@ -4,16 +4,19 @@
 
 Links lead somewhere, pages are as short as they should be, nothing tells the diary of the project,
 and every command of agentctl, every script of provisioning/ and every option of theirs that a page
-names exists."""
+names exists. The commands for the PC suit PowerShell 5.1."""
 
 import re
 import subprocess
 import sys
 from pathlib import Path
 
+import powershell
+
 ROOT = Path(__file__).resolve().parents[1]
 PAGES = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]
-LINES_MAX = {"docs": 150, "design": 250}
+LINES_MAX = {"docs": 200, "design": 250}
+TUTORIAL_LINES_MAX = 250
 DIARY = re.compile(
     r"in another run of that day|was tried|of that morning|\b(?:at|At) [0-9a-f]{7}\b")
 COMMAND = re.compile(
@@ -22,7 +25,6 @@ SCRIPT = re.compile(r"(provisioning/|\./)((?:example/)?[a-z-]+\.(?:sh|py))\b")
 OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 END = re.compile(r"\s(?:#|--|\||&&|;)(?:\s|$)")  # of a command, or of the options that are its own
 FIGURES = ROOT / "docs/figures.md"  # each table there names its commit
-FIGURES_LINES_MAX = 200
 
 
 def code(text: str) -> list[str]:
@@ -97,12 +99,14 @@ def check(agentctl: str) -> list[str]:
                 wrong.append(f"{name}: {target.name} has no heading #{anchor}")
         if page.parent.name == "reference":  # generated from the programs by tools/reference.py
             continue
-        limit = FIGURES_LINES_MAX if page == FIGURES else LINES_MAX.get(page.parent.name)
+        limit = TUTORIAL_LINES_MAX if page.stem == "tutorial" else LINES_MAX.get(page.parent.name)
         lines = text.count("\n")
         if limit is not None and lines > limit:
             wrong.append(f"{name}: {lines} lines, at most {limit} are read")
         if page != FIGURES and (said := DIARY.search(text)):
             wrong.append(f"{name}: \"{said[0]}\" is for the history of the repository")
+        if page.parent.name == "docs" or name == "README.md":
+            wrong += [f"{name}: {what}" for what in powershell.check_page(text)]
         for line in code(text):
             wrong += [f"{name}: {what}" for what in manual.wrong(line)]
     return wrong

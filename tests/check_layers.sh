@@ -28,18 +28,20 @@ proto/base
 proto/wire
 proto/join proto/keys proto/member proto/record proto/lease
 store agent/sys agent/http
+agent/overlay
 agent/net agent/seccomp agent/shim
 agent/desired
+agent/desired/settings
 agent/desired/parse agent/config agent/process
 agent/builds/helper
-agent/core/machine
+agent/core/machine agent/core/revision
 agent/core/core.+agent/core/event.+agent/core/effect.+agent/core/outbox.+agent/core/status.h
 agent/core/flock agent/core/health
 agent/core/commit agent/core/data
 agent/core/address
 agent/core/work
 agent/core
-agent/data/listing.
+agent/data/listing. agent/k3s/k3s.h
 agent/runtime
 agent/web agent/instance agent/vip agent/jobs
 agent/git agent/logs agent/folders agent/prerequisites agent/k3s/storage
@@ -51,24 +53,26 @@ agent/k3s/reconcile
 agent/k3s/adopt
 agent/k3s
 agent/door/plan agent/data/machine
-agent/data agent/door agent/mdns
+agent/data agent/door agent/mdns agent/one_off
+agent/policy
 agent/daemon
 agent/main.+agent/no_tls.
-tools/agentctl/lib
-tools/agentctl/data tools/agentctl/deploy
+tools/agentctl/lib tools/agentctl/manifest
+tools/agentctl/data tools/agentctl/deploy tools/agentctl/shell
 tools/agentctl/apps tools/agentctl/inspect
 tools/agentctl/admin
-tools/agentctl/doctor tools/agentctl/k3s tools/agentctl/offsite
+tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s tools/agentctl/offsite
+tools/agentctl/db tools/agentctl/manage
 tools/agentctl tools/schema workloads'
 
 # "FILES: ALL THAT THEY MAY INCLUDE", for what must use less than the order above allows.
 export RESTRICTED='
 store/: proto/base/|store/
-agent/shim/: proto/base/|agent/(shim|sys)/
+agent/shim/: proto/base/|agent/(overlay|shim|sys)/
 agent/web/: proto/base/|agent/data/listing\.h|agent/(core|web|sys)/|agent/http/server\.h
 agent/k3s/(adopt|client|manifest|reconcile|rules)/: proto/base/|agent/(k3s|sys)/|agent/desired/(rank|roots|parse/sources)\.h
 workloads/: proto/base/|workloads/|agent/sys/|agent/http/server\.h
-tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/logs/line_json\.h|agent/([a-z]+|data/copy|k3s/(storage|install))/os_|tools/'
+tools/: proto/(base|wire|join|keys)/|agent/desired/|agent/config/config_written\.h|agent/data/listing\.h|agent/logs/line_json\.h|agent/overlay/spec\.h|agent/k3s/k3s\.h|agent/([a-z]+|data/copy|k3s/(storage|install))/os_|tools/'
 
 # "HEADER: FILES THAT MAY INCLUDE IT".
 export LIBRARIES='
@@ -80,7 +84,7 @@ msgpack\.h: proto/wire/codec
 sqlite3\.h: store/|agent/data/copy/transfer/os_sqlite
 uv\.h: .*/(uv_|owner)|agent/(runtime|link|persist|trust|daemon)/[^o]|agent/main\.c
 yaml\.h: agent/(desired/|k3s/manifest/document)|tools/agentctl/admin/kube_file
-jansson\.h: agent/(web|data|daemon/api|logs|k3s)/|tools/|workloads/
+jansson\.h: agent/(web|data|daemon/api|logs|k3s|one_off)/|tools/|workloads/
 microhttpd\.h: agent/http/
 libpq-fe\.h: workloads/(lib/pg|smartbiz-(api|move-in))/
 libmnl/.*: agent/(net|vip)/os_
@@ -94,7 +98,7 @@ linux/.*: .*/os_|agent/(net|shim)/'
 # Every file of proto/ and agent/ is pure: it has no clock, no randomness of its own, no files and no
 # output, and it includes no header that has. The exceptions are the prefixes os_ and uv_, a program's
 # main, a feature's owner*.c, and the daemon's own folders.
-export IMPURE='/(os_|uv_|agent-|main\.c)|/owner|^agent/(runtime|link|persist|trust|daemon)/'
+export IMPURE='/(os_|uv_|agent-|main\.c)|/owner|^agent/(runtime|link|persist|trust|daemon)/|/k3s/k3s\.h'
 # Files of release b555b41 keep their names, although they have side effects or declare some.
 IMPURE+='|^agent/(no_tls\.c|http/|shim/(clients|files|life|log|message|processes|sandbox)\.h)'
 IMPURE+='|^agent/(instance/instance_|logs/page\.)'
@@ -146,6 +150,8 @@ function refusal(header,    own, other, files) {
     if (pure && !is_pure(header)) return "a file without an os_ or uv_ prefix is pure"
     if (FILENAME ~ /\/os_/ && header ~ /\/uv_/) return "an os_ file does not use the event loop"
     if (header ~ /inside\.h$/ && parent(header) != parent(FILENAME)) return "it is private to its folder"
+    if (header ~ /\/k3s\// && header != "agent/k3s/k3s.h" && FILENAME !~ /k3s/)
+        return "a file without k3s in its path includes only agent/k3s/k3s.h"
     for (files in restricted)
         if (FILENAME ~ "^(" files ")" && header !~ "^(" restricted[files] ")")
             return "only " restricted[files] " is allowed here"
@@ -291,6 +297,8 @@ self_test() {
     breaks agent/door/plan/plan.c '    x = time(NULL);'
     breaks agent/k3s/rules/x.c '#include "agent/k3s/client/os_api.h"'
     breaks agent/k3s/reconcile/x.c '    os_api_get(api);'
+    breaks agent/daemon/x.c '#include "agent/k3s/owner.h"'
+    breaks tools/agentctl/data/x.c '#include "agent/k3s/storage/os_storage.h"'
     breaks agent/vip/uv_x.c '#include "agent/daemon/agent.h"'
     breaks agent/web/x.c '#include "store/store.h"'
     breaks agent/runtime/journal.c '#include "agent/persist/persist.h"'

@@ -1,11 +1,12 @@
 """Prints the result of tests/run.sh from ctest's JUnit files and returns its exit status.
 
-    summary.py [--passed NAME]... [--failed NAME]... FILE...
+    summary.py [--passed NAME]... [--failed NAME]... [--skipped NAME]... FILE...
 
---passed and --failed add steps that ctest did not run. A test that skips prints "SKIP: reason".
-With CI=true a skip is a failure, unless its reason begins with "not on this architecture". A
-missing file, or a run without any test, is a failure too. A FILE that is not called release.xml or
-long.xml adds its name to those of its tests."""
+These three options add steps that ctest did not run. A test that skips prints "SKIP: reason"; a
+case that unittest or cmocka skips inside a program counts as a skip too. With CI=true a skip is a
+failure, unless its reason begins with "not on this architecture". A missing file, or a run without
+any test, is a failure too. A FILE is called BUILD.NUMBER.xml, and each build but "release" is named
+after its tests."""
 
 import argparse
 import os
@@ -30,19 +31,34 @@ def find_cause(output: str) -> str:
     return " ".join(" ".join(words or output.splitlines()[-3:]).split())[:CAUSE_CHARS]
 
 
+def find_skipped_cases(output: str) -> list[str]:
+    """What a program that passed has left out."""
+    reasons = re.findall(r"^SKIP: (.*)", output, re.MULTILINE)
+    cmocka = re.findall(r"^\[  SKIPPED \] (\w+)$", output, re.MULTILINE)  # names each one twice
+    unittest = re.findall(r"\.\.\. skipped ['\"](.*)['\"]$", output, re.MULTILINE)
+    counted = sum(map(int, re.findall(r"^OK \(.*skipped=(\d+)", output, re.MULTILINE)))
+    unittest += ["unittest skipped a case"] * (counted - len(unittest))
+    if re.search(r"^Ran 0 tests in ", output, re.MULTILINE) and not unittest:
+        unittest.append("unittest ran no case")
+    return [*reasons, *sorted(set(cmocka)), *unittest]
+
+
 def read(path: Path, passed: list[str], failed: list[str], skipped: list[str]) -> None:
     try:
         cases = ElementTree.parse(path).findall("testcase")
     except (OSError, ElementTree.ParseError) as error:
         failed.append(f"ctest left no results: {error}")
         return
-    suffix = "" if path.stem in ("release", "long") else f" ({path.stem})"
+    build = path.name.partition(".")[0]
+    suffix = "" if build == "release" else f" ({build})"
     for case in cases:
         name = case.get("name", "") + suffix
         why = case.find("skipped")
         message = "" if why is None else why.get("message", "")
         if case.get("status") == "run":
             passed.append(name)
+            inside = find_skipped_cases(case.findtext("system-out", ""))
+            skipped += [f"{name}: {reason}" for reason in inside]
         elif message.startswith("SKIP_"):
             reason = re.search(r"^SKIP: (.*)", case.findtext("system-out", ""), re.MULTILINE)
             skipped.append(f"{name}: {reason[1] if reason else 'it gave no reason'}")
@@ -55,9 +71,10 @@ def main() -> int:
     parser = argparse.ArgumentParser()
     parser.add_argument("--passed", action="append", default=[])
     parser.add_argument("--failed", action="append", default=[])
-    parser.add_argument("files", nargs="+", type=Path)
+    parser.add_argument("--skipped", action="append", default=[])
+    parser.add_argument("files", nargs="*", type=Path)
     options = parser.parse_intermixed_args()
-    passed, failed, skipped = options.passed, options.failed, []
+    passed, failed, skipped = options.passed, options.failed, options.skipped
     for path in options.files:
         read(path, passed, failed, skipped)
     if os.environ.get("CI") == "true":

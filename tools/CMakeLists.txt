@@ -1,16 +1,25 @@
 set(provisioning ${CMAKE_SOURCE_DIR}/provisioning)
-file(GLOB language CONFIGURE_DEPENDS ${provisioning}/languages/*.yaml)
+file(GLOB language CONFIGURE_DEPENDS ${provisioning}/languages/[0-9]*.yaml)
+set(language_common ${provisioning}/languages/common.yaml)
 file(GLOB toolchain CONFIGURE_DEPENDS ${provisioning}/toolchains/*.yaml)
+file(GLOB language_0_4 ${provisioning}/languages/0.4/*.yaml)
+file(GLOB toolchain_0_4 ${provisioning}/languages/0.4/toolchains/*.yaml)
 set(first ${provisioning}/example/cluster.yaml ${provisioning}/first-commit/README.md
           ${provisioning}/first-commit/front.yaml ${provisioning}/first-commit/welcome.yaml)
-foreach(table IN ITEMS language toolchain first)
+foreach(table IN ITEMS language language_common toolchain language_0_4 toolchain_0_4 first)
   list(APPEND embedded ${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c)
   covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/${table}_files.c FORMAT table SYMBOL ${table}_file
-                    HEADER tools/agentctl/apps/embedded.h FILES ${${table}})
+                    HEADER tools/agentctl/manifest/embedded.h FILES ${${table}})
 endforeach()
+file(GLOB_RECURSE catalog CONFIGURE_DEPENDS ${provisioning}/catalog/*.yaml ${provisioning}/example/apps/*
+     ${provisioning}/recipes/*)
+list(FILTER catalog EXCLUDE REGEX "/__pycache__/|/\\.[^/]*$|~$")
+list(APPEND embedded ${CMAKE_CURRENT_BINARY_DIR}/catalog_files.c)
+covey_embed_files(${CMAKE_CURRENT_BINARY_DIR}/catalog_files.c FORMAT table SYMBOL catalog_file BASE ${provisioning}
+                  HEADER tools/agentctl/manifest/embedded.h FILES ${catalog})
 covey_layer(agentctl SOURCES ${embedded}
-  FOLDERS agentctl agentctl/admin agentctl/apps agentctl/data agentctl/deploy agentctl/doctor agentctl/inspect
-          agentctl/k3s agentctl/lib agentctl/offsite
+  FOLDERS agentctl agentctl/admin agentctl/apps agentctl/catalog agentctl/data agentctl/db agentctl/deploy agentctl/deploy/progress agentctl/doctor
+          agentctl/inspect agentctl/k3s agentctl/lib agentctl/manage agentctl/manifest agentctl/offsite agentctl/shell
   LINKS covey_commit covey_listing covey_offsite covey_mdns covey_git covey_process covey_net covey_join covey_keys
         covey_copy covey_k3s_install covey_logs PkgConfig::JANSSON PkgConfig::YAML)
 add_executable(agentctl agentctl/main.c)

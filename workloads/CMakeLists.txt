@@ -1,4 +1,19 @@
-# The example workloads and the library they share. They link proto/base and of the agent its HTTP server.
+# The example workloads and the library they share: a project of its own, which Covey's build includes
+# so that one command makes all packages. README.md says how to build it alone.
+cmake_minimum_required(VERSION 3.25)
+file(STRINGS ../CMakeLists.txt covey_project REGEX "^project")
+string(REGEX MATCH "[0-9.]+" covey_version "${covey_project}")
+project(covey-workloads VERSION ${covey_version} LANGUAGES C)
+
+if(PROJECT_IS_TOP_LEVEL)
+  # All that it takes from Covey: the three libraries that covey-workloads-dev gives to any user.
+  include(../cmake/layers.cmake)
+  covey_require(libmicrohttpd)
+  covey_layer(base FOLDERS ../proto/base)
+  add_subdirectory(../agent/sys sys)
+  add_subdirectory(../agent/http http)
+endif()
+covey_require(jansson librabbitmq libcurl)
 
 # 32-bit Raspberry Pi OS compiles for ARMv6, where 64-bit atomics are calls of libatomic.
 covey_layer(workload FOLDERS lib lib/http
@@ -57,3 +72,8 @@ add_subdirectory(smartbiz-ui)
 covey_workload(smartbiz-move-in smartbiz-move-in/main.c smartbiz-move-in/mapping.c smartbiz-move-in/rows.c)
 target_link_libraries(smartbiz-move-in PRIVATE covey_smartbiz_text covey_smartbiz_schema)
 add_subdirectory(dev)
+
+install(TARGETS orderctl smartbiz-move-in RUNTIME)
+install(TARGETS metrics-app rest-api batch-job log-generator smartbiz-api smartbiz-ui
+        order-generator payment-service fulfillment-service notification-service notify-smtp alert-sender
+        RUNTIME DESTINATION lib/covey/workloads)

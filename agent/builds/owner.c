@@ -97,8 +97,14 @@ static void start_job(void *context, struct queued_job *job)
     size_t count = FIXED_ARGS;
     char folders[2 * PATH_MAX];
     struct uv_job *process;
+    struct err err;
 
-    snprintf(folders, sizeof folders, "%s:%s", builder->results, config->workload_path);
+    if (job->kind == JOB_BUILD &&
+        builder->admit(builder->admit_context, item->app, &err) != ERR_NONE) {
+        plan_refuse(&builder->plan, item, err.text);
+        return;
+    }
+    snprintf(folders, sizeof folders, "%s", config->workload_path);
     for (char *rest = folders, *folder; (folder = strsep(&rest, ":")) != NULL;)
         if (strstr(folder, "/tmp/") != NULL && count < FIXED_ARGS + 2 * VISIBLE_MAX) {
             args[count++] = "--visible"; /* the build has a private /tmp */

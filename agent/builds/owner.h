@@ -16,13 +16,16 @@ struct builder {
     struct uv_jobs *jobs;
     const char *program; /* agent-build */
     const struct git_repo *repo;
+    /* Called before a build of @app starts. An error fails the build. */
+    int (*admit)(void *context, const char *app, struct err *err);
+    void *admit_context;
 
     struct platform platform;
     char results[PATH_MAX]; /* for the plan */
     struct plan plan;
 };
 
-/* Call after setting the first six members of a zeroed @builder. Call plan_free at the end. */
+/* Call after setting the first eight members of a zeroed @builder. Call plan_free at the end. */
 void builder_open(struct builder *builder);
 void builder_set(struct builder *builder, const struct effect_builds *needed);
 

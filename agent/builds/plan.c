@@ -100,6 +100,17 @@ static void put_build(struct text *words, const struct plan *plan,
         put_expanded(words, plan, result, *word);
 }
 
+/* A download belongs to the app that needs it. */
+static const char *find_app(const struct effect_result *needed)
+{
+    const struct desired_workload *workload;
+
+    if (needed->result->app != NULL)
+        return needed->result->app;
+    workload = needed->desired != NULL ? desired_workload(needed->desired, needed->workload) : NULL;
+    return workload != NULL ? workload->app : needed->workload;
+}
+
 /* Copies what a job needs, because the desired state may be freed before the job starts. */
 static void describe(struct plan_item *item, const struct plan *plan,
                      const struct effect_result *needed)
@@ -109,13 +120,17 @@ static void describe(struct plan_item *item, const struct plan *plan,
 
     /* A new commit tries it again. */
     if (!needed->may_start && item->shown.state == PREREQUISITE_FAILED)
-        *item =
-            (struct plan_item){.job.is_running = item->job.is_running, .started = item->started};
+        *item = (struct plan_item){.job = {.is_running = item->job.is_running,
+                                           .slot = item->job.slot,
+                                           .turn_ends = item->job.turn_ends},
+                                   .started = item->started};
     item->shown.key = result->key;
     item->may_start = needed->may_start;
     item->job.kind = result->name != NULL ? JOB_DOWNLOAD : JOB_BUILD;
+    item->job.app = hash64_string(find_app(needed));
     item->unsent = true;
     result_format_id(result, plan->platform, item->id);
+    snprintf(item->app, sizeof item->app, "%s", find_app(needed));
     snprintf(item->workload, sizeof item->workload, "%s", needed->workload);
     snprintf(item->label, sizeof item->label, "%s",
              result->name != NULL ? result->name : needed->workload);
@@ -138,6 +153,8 @@ static void describe(struct plan_item *item, const struct plan *plan,
 
 void plan_refuse(struct plan *plan, struct plan_item *item, const char *why)
 {
+    item->job.is_pending = plan->is_checked = false;
+    plan->survey.is_pending = true;
     text_free(&item->arguments);
     shorten_format(item->refusal, sizeof item->refusal, "%s failed to build on %s: %s", item->label,
                    plan->node, why);
@@ -197,7 +214,10 @@ int plan_set(struct plan *plan, const struct effect_builds *needed)
             return ERR_NOMEM;
         }
     }
-    plan->untidy = plan->untidy || kept < plan->count;
+    /* Pruning can take minutes at its low priority, and no job runs beside it. It may also be about
+     * to remove a result that is needed again. So it is cancelled, and repeated afterwards. */
+    plan->untidy = plan->untidy || kept < plan->count || plan->prune.is_running;
+    plan->prune.is_running = false;
     free_items(plan->queue, plan->items, plan->count);
     plan->items = items;
     plan->count = needed->count;
@@ -220,7 +240,44 @@ static void show_check(struct plan_item *item, bool is_on_disk)
     else if (item->arguments.size == 0)
         show(item, PREREQUISITE_FAILED, "%s", item->refusal);
     else if (item->shown.state == PREREQUISITE_UNKNOWN || item->shown.state == PREREQUISITE_MET)
-        show(item, PREREQUISITE_INSTALLING, "the %s of %s is queued", verb_of(item), item->label);
+        show(item, PREREQUISITE_INSTALLING, "%s", ""); /* show_wait says why */
+}
+
+/* A running job of the same kind, if possible of the same app; or NULL. */
+static const struct plan_item *find_job_ahead(const struct plan *plan, const struct plan_item *item)
+{
+    const struct plan_item *ahead = NULL;
+
+    for (const struct plan_item *other = plan->items; other < plan->items + plan->count; other++) {
+        bool is_ahead = other->job.is_running && other->job.kind == item->job.kind;
+
+        if (is_ahead && (ahead == NULL || other->job.app == item->job.app))
+            ahead = other;
+    }
+    return ahead;
+}
+
+static bool awaits_first_try(const struct plan_item *item)
+{
+    return item->shown.state == PREREQUISITE_INSTALLING && !item->job.is_running &&
+           mono_is_zero(item->job.due);
+}
+
+static void show_wait(const struct plan *plan, struct plan_item *item)
+{
+    const struct plan_item *ahead = find_job_ahead(plan, item);
+    char why[VALUE_REASON_MAX] = "", reason[VALUE_REASON_MAX];
+
+    if (ahead != NULL && item->may_start)
+        snprintf(why, sizeof why, " %s that of %s",
+                 ahead->job.app == item->job.app ? "behind" : "until there is room beside",
+                 ahead->label);
+    else if (item->job.kind == JOB_BUILD && !item->may_start)
+        snprintf(why, sizeof why, " until its packages and downloads are there");
+    shorten_format(reason, sizeof reason, "the %s of %s is queued%s", verb_of(item), item->label,
+                   why);
+    if (strcmp(reason, item->shown.reason) != 0)
+        show(item, PREREQUISITE_INSTALLING, "%s", reason);
 }
 
 void plan_survey(struct plan *plan, bool (*is_on_disk)(void *context, const char *id),
@@ -231,6 +288,8 @@ void plan_survey(struct plan *plan, bool (*is_on_disk)(void *context, const char
 
         if (!plan->is_checked && !item->job.is_running)
             show_check(item, is_on_disk(context, item->id));
+        if (awaits_first_try(item))
+            show_wait(plan, item);
         item->job.is_pending =
             item->may_start && item->arguments.size > 0 && item->shown.state != PREREQUISITE_MET;
     }

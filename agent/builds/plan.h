@@ -14,6 +14,7 @@ struct plan_item {
     bool unsent;               /* .shown has changed; the caller clears this */
     bool may_start;
     char id[RESULT_ID_MAX];
+    char app[NODE_NAME_MAX + 1];
     char workload[NODE_NAME_MAX + 1];
     char label[NODE_NAME_MAX + 1]; /* the workload, or the name of the download */
     struct text arguments; /* for agent-build, each with its zero; empty: it cannot be made */
@@ -40,7 +41,7 @@ struct plan { /* starts as {0}, but for the first four members */
 int plan_set(struct plan *plan, const struct effect_builds *needed);
 void plan_free(struct plan *plan);
 
-/* Call after plan_set for an item that cannot be made on this node. */
+/* Call after plan_set, or instead of plan_start, for an item that cannot be made on this node. */
 void plan_refuse(struct plan *plan, struct plan_item *item, const char *why);
 
 /* Does the job .survey, which follows every change. The caller then sends the unsent items. */

@@ -323,6 +323,7 @@ static void on_timer(uv_timer_t *timer)
     if (self != NULL) {
         bool busy = step(certifier, &view, self, &problems);
 
+        certifier->is_waiting = busy && self->record.wanted != 0;
         publish(certifier, &self->record);
         report(certifier, "https", certifier->problems.missing, problems.missing);
         report(certifier, "renewal", certifier->problems.overdue, problems.overdue);

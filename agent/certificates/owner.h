@@ -33,8 +33,8 @@ struct certifier {
     void *context;
 
     struct entries entries;
-    struct entries sealed; /* the valid sealed certificates of .commit, for owner_sealed.c */
-    char commit[COMMIT_TEXT];
+    struct entries sealed; /* the valid sealed certificates of .mixture, for owner_sealed.c */
+    uint64_t mixture;
     uv_timer_t timer;
     bool open;
     uint64_t records;                 /* node_records_digest at the last certifier_sync */
@@ -43,6 +43,7 @@ struct certifier {
     uint64_t saved;                   /* digest of the entries on the disk, or on their way */
     bool saving;
     bool fetching;
+    bool is_waiting;                   /* for a certificate, another member or the reverse proxy */
     bool clock_was_set;                /* see os_time_service */
     uint64_t seen[CERTIFIER_SEEN_MAX]; /* digests of other members that have been merged */
     size_t seen_count;

@@ -44,9 +44,9 @@ bool certifier_keep_sealed(struct certifier *certifier, const struct desired *de
     int64_t now = os_clock_wall_ms() / 1000;
     bool changed = false;
 
-    if (strcmp(certifier->commit, desired->commit) == 0)
+    if (certifier->mixture == desired->mixture)
         return false;
-    memcpy(certifier->commit, desired->commit, sizeof certifier->commit);
+    certifier->mixture = desired->mixture;
     for (size_t i = 0; i < desired->route_count; i++) {
         const struct desired_route *route = &desired->routes[i];
 

@@ -56,6 +56,7 @@ struct config {
     const char *state_dir, *run_dir; /* absolute */
     enum config_role role;
     uint32_t lease_min_ms, lease_max_ms; /* lengths of a lease, as proto/lease/lease.h has them */
+    uint32_t member_timeout_s;
     enum config_promiscuous promiscuous;
     enum config_arp arp_settings;
     const char *hooks; /* folder of programs that run when an address has another holder */

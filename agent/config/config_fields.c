@@ -318,6 +318,12 @@ static const struct schema_field config_fields[] = {
      .offset = offsetof(struct written, lease_max),
      .normal = 5,
      .help = "longest lease of a virtual IP, used when packet loss is high"},
+    {.name = "member_timeout_seconds",
+     .type = SCHEMA_INTEGER,
+     .high = 10,
+     .offset = offsetof(struct written, config.member_timeout_s),
+     .help = "probe a silent node for at least this long before calling it dead, for Pis that "
+             "stall under load; 0: only the measured packet loss decides"},
     {.name = "promiscuous",
      .type = SCHEMA_CHOICE,
      .choices = promiscuous,

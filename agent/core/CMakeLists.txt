@@ -1,2 +1,3 @@
-covey_layer(core FOLDERS . address commit data flock health machine work work/release work/trial
+covey_layer(core FOLDERS . address commit data flock health machine revision
+  work work/builds work/one_off work/release work/trial work/update
   LINKS covey_desired covey_member covey_record covey_lease)

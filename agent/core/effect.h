@@ -86,11 +86,15 @@ enum effect_type {
     EFFECT_LOAD,          /* load: read a commit; then NODE_DESIRED or NODE_COMMIT */
     EFFECT_MARKS,         /* marks: make them durable */
     EFFECT_CRON,          /* cron: make it durable, then NODE_CRON */
+    EFFECT_BACKUP,        /* an update has begun to wait for a backup: see node_wanted_copy */
     EFFECT_RELEASE,       /* release: make its versions durable; delete it if it has none */
+    EFFECT_COPY_BEFORE,   /* copy_before: make it durable; delete it if it has no good version */
     EFFECT_STORE,         /* store: record a commit as applied; then NODE_COMMIT */
     EFFECT_SUSPENDED,     /* suspensions: make them durable */
     EFFECT_STANDINGS,     /* standings: make them durable */
-    EFFECT_HOLDS,         /* holds: load every commit with these from now on */
+    EFFECT_REVISIONS,     /* revisions: make them durable, the summary last */
+    EFFECT_FOLLOW,        /* follow */
+    EFFECT_MIX,           /* recipe: parse it; answered by NODE_DESIRED or NODE_COMMIT */
     EFFECT_APPLIER,       /* until: so long this server of the K3s document applies to k3s, and no
                            * longer, whatever becomes of the agent. MONO_ZERO: it does not; MONO_NEVER:
                            * it is the only one */
@@ -217,10 +221,26 @@ struct effect_probe {
     enum health_verdict verdict; /* VERDICT */
 };
 
+enum load_merge { /* what to do with a commit whose history has diverged from the branch */
+                  LOAD_MERGE_NEVER, /* refuse it */
+                  LOAD_MERGE_LATER, /* leave the merge to another node, and answer
+                                       NODE_COMMIT_UNREACHABLE */
+                  LOAD_MERGE_NOW,   /* merge it into the branch, and answer NODE_COMMIT_OLDER */
+};
+
+#define LOAD_FAILED_MAX 8
+
 struct effect_load {
-    node_id from; /* who has it; NODE_NONE: this node has accepted it before */
+    node_id from; /* who has it */
     char commit[COMMIT_TEXT];
     bool even_older; /* a peer's commit is loaded even if the branch is past it */
+    enum load_merge merge;
+    uint64_t failed[LOAD_FAILED_MAX]; /* for a merge: hashes of failed revisions; 0 ends them */
+};
+
+struct effect_follow {       /* each later head comes with the changes since the one before */
+    char since[COMMIT_TEXT]; /* the head that the node knows; "": none */
+    bool reload;             /* load the head now, even if it was loaded before */
 };
 
 struct effect_store {
@@ -305,11 +325,14 @@ struct effect {
         const struct effect_marks *marks;
         const struct suspensions *suspensions;
         const struct standings *standings;
-        const struct holds *holds;
+        const struct revisions *revisions;
+        const struct recipe *recipe;
+        struct effect_follow follow;
         const struct pool *pool;
         const struct services *services;
         const struct effect_cron *cron;
         const struct node_release *release;
+        const struct node_copy_before *copy_before;
         struct effect_claims claims;
         struct effect_folder folder;
         struct effect_pair_mark pair_mark;

@@ -23,6 +23,7 @@
 #include "proto/lease/voters.h"
 #include "proto/record/proxied.h"
 #include "proto/record/value.h"
+#include "proto/record/value_copy_before.h"
 #include "proto/record/value_k3s.h"
 #include "proto/record/value_release.h"
 #include "proto/record/value_certificates.h"
@@ -65,6 +66,11 @@ struct node_release { /* as stored by EFFECT_RELEASE */
     struct value_release value;
 };
 
+struct node_copy_before { /* as stored by EFFECT_COPY_BEFORE */
+    char instance[INSTANCE_MAX];
+    struct value_copy_before value;
+};
+
 struct cron_zone;
 
 /* Time zone lookup. NULL in a simulation without time zones. */
@@ -86,6 +92,7 @@ struct node_config {
     int64_t wall;                        /* Unix seconds */
     bool streams;                        /* peers can be reached over TCP too */
     uint32_t lease_min_ms, lease_max_ms; /* as in leases_config; 0: its defaults */
+    uint32_t member_timeout_ms;          /* as in membership_config */
     bool first_since_boot;               /* no agent ran before since the machine booted */
     bool has_applied;                    /* the store names a commit that was applied */
     const struct node_saved *saved;      /* from an earlier run in the same boot; NULL: none */
@@ -97,6 +104,7 @@ struct node_config {
     const struct suspension *suspended;  /* as stored; borrowed for node_create */
     size_t suspended_count;
     const struct standings *standings; /* as stored; borrowed for node_create; NULL: none */
+    const struct revisions *revisions; /* likewise */
     const struct pool *pool;           /* as stored; borrowed for node_create; NULL: nothing */
     const struct services *services; /* EFFECT_SERVICES of an earlier run in this boot; borrowed for
                                         node_create; NULL: none */
@@ -104,9 +112,12 @@ struct node_config {
     size_t cron_count;
     const struct node_release *releases; /* likewise */
     size_t release_count;
+    const struct node_copy_before *copies_before; /* likewise */
+    size_t copy_before_count;
     const struct claims *claims; /* as stored; borrowed for node_create; NULL: none */
     bool claims_unsynced;        /* this card has never had the cluster's claims, or lost them */
     const char *files_dir;       /* folder of workload files, or NULL; must outlive the node */
+    bool has_proxy;              /* NODE_PROXIED will list the stable addresses that are served */
     struct node_crypto crypto;
     struct node_zones zones;
 };
@@ -165,6 +176,7 @@ enum node_event_type {
     NODE_COPIES,   /* copies: the copies of data folders that this node has */
     NODE_PAIR,     /* pair */
     NODE_DRAIN,    /* drain: true: hand over leases and accept no work; false: undo that */
+    NODE_REPLACED, /* replaced: true: this card was replaced, so no workload may run on it */
     NODE_SHUTDOWN, /* the machine goes down: hand over, then stop all workloads in order */
     NODE_LEAVE,    /* leave the cluster: releases leases and notifies the peers */
 };
@@ -197,6 +209,7 @@ struct node_event_commit {
     char commit[COMMIT_TEXT];
     bool remote; /* it came from a remote, not a peer or this node's own branch */
     enum node_commit_result result;
+    uint64_t recipe; /* the key of the EFFECT_MIX that has failed; 0: it is about a commit */
     const char *reason;
 };
 
@@ -218,18 +231,10 @@ struct node_event_door {
     bool reloading; /* HAProxy gets a new configuration; another event follows with the result */
 };
 
-#define HOLDS_MAX 16 /* apps and workloads that can be held back at once (commit/standing.h) */
-
-struct held_apps {             /* what was taken from earlier commits when a commit was loaded */
-    uint64_t number;           /* of the holds that were known then */
-    uint64_t recipe;           /* a hash of those that made a difference */
-    uint64_t names[HOLDS_MAX]; /* hashes of the names of their standings; 0 ends them */
-};
-
 struct node_event_desired {
     struct desired *desired;
-    struct desired *pushed; /* the same without the holds; NULL: nothing is held back */
-    struct held_apps held;
+    uint64_t recipe; /* the key of the EFFECT_MIX that this answers; 0: it is a whole commit */
+    struct changes *changes; /* of a head, for the node to free; NULL: anything may have changed */
     const char *parent, *subject;
     const char *canary; /* the nodes that try it first: "pi1, pi2"; NULL or "": see cluster.yaml */
     int64_t place;      /* the number of commits in its history */
@@ -337,6 +342,8 @@ struct node_event_probe {
     uint32_t ticket;
     bool success;
     const char *reason; /* of a failure */
+    uint16_t refusal;   /* the HTTP status that keeps its Route's visitors out (a 3xx: a redirect
+                         * loop), even if the probe has passed by the address; 0: none */
 };
 
 struct node_event_trouble {
@@ -445,6 +452,7 @@ struct node_event {
         struct node_event_hold hold;
         struct value_copies copies;
         struct node_event_pair pair;
+        bool replaced;
         struct {
             bool drain;
             bool keeps_leases; /* until a further NODE_DRAIN: requests are still open */

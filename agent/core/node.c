@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/node_certificates.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/work/trial/fit.h"
 #include "agent/core/work/jobs.h"
 #include "agent/core/work/pairs.h"
+#include "proto/base/filler.h"
 
 int node_create(const struct node_config *config, struct node **out, struct err *err)
 {
@@ -35,13 +35,18 @@ int node_create(const struct node_config *config, struct node **out, struct err 
     if (rc != ERR_NONE)
         goto err_after_node;
     data_create(&node->data, &node->core, &node->outbox, &node->flock);
-    work_create(&node->work, &node->core, &node->outbox, &node->flock, &node->commits,
-                &node->addresses, &node->data);
+    if (!work_create(&node->work, &node->core, &node->outbox, &node->flock, &node->commits,
+                     &node->addresses, &node->data)) {
+        rc = err_set(err, ERR_NOMEM, "create the node: %s", err_text(ERR_NOMEM));
+        goto err_after_node;
+    }
     /* The caller's, and used above only. */
     node->core.config.saved = NULL;
     node->core.config.standings = NULL;
+    node->core.config.revisions = NULL;
     node->core.config.marks = NULL;
     node->core.config.crons = NULL;
+    node->core.config.copies_before = NULL;
     node->core.config.claims = NULL;
     node->core.config.suspended = NULL;
     node->core.config.pool = NULL;
@@ -101,14 +106,20 @@ static void retire(struct node *node, struct desired *old)
     node->retired[node->retired_count++] = old;
 }
 
-/* Runs the commit that is chosen now. False: neither that nor the held one has changed. */
+/* Runs the state that is chosen now. False: neither that nor any group has changed. */
 static bool follow_choice(struct node *node)
 {
-    uint64_t held = node->commits.held.number;
+    uint64_t before = node->commits.group_number + node->commits.followed;
     struct desired *old = node->desired, *chosen = commits_choose(&node->commits);
+    bool has_other_lag = commits_find_lag(&node->commits);
+    bool has_changed = before != node->commits.group_number + node->commits.followed;
 
+    if (chosen == NULL && (has_other_lag || has_changed)) {
+        node->work.dirty = true;
+        work_update(&node->work);
+    }
     if (chosen == NULL)
-        return held != node->commits.held.number;
+        return has_changed || commits_are_stale(&node->commits);
     node->core.desired = node->desired = chosen;
     node->core.desired_number++;
     node->number++;
@@ -133,14 +144,12 @@ static void take_record(struct node *node, const struct flock_news *news)
     if (peer == NULL ||
         records_get(node->flock.records, news->author, news->key, &record) != ERR_NONE)
         return; /* it has gone since */
-    if (strcmp(news->key, "commit") == 0)
-        failure_follow(&node->commits, peer);
-    else if (strcmp(news->key, "failure") == 0)
+    if (strcmp(news->key, "failure") == 0)
         failure_seen(&node->commits, &record);
     else if (text_starts_with(news->key, "suspend/"))
         commits_suspend_seen(&node->commits, &record);
     else if (text_starts_with(news->key, "standing/"))
-        apps_seen(&node->commits, &record);
+        migration_seen(&node->commits, &record);
     else if (text_starts_with(news->key, "vip/"))
         holder_seen(&node->addresses, peer, &record);
     else if (text_starts_with(news->key, "pool/"))
@@ -287,6 +296,7 @@ static void dispatch(struct node *node, const struct node_event *event)
     case NODE_DOOR:
         front_door_publish(addresses, &event->door);
         commits_door(&node->commits, &event->door);
+        work->dirty = true; /* a client may wait for a stable address */
         break;
     case NODE_PROXIED:
         draining_publish(work, &event->proxied);
@@ -326,6 +336,7 @@ static void dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_TROUBLE:
         flock_trouble(flock, &event->trouble);
+        work->dirty = work->dirty || text_starts_with(event->trouble.subject, FILLER_TROUBLE);
         break;
     case NODE_RESTART:
         work_restart(work, event->restart);
@@ -363,6 +374,9 @@ static void dispatch(struct node *node, const struct node_event *event)
         if (!event->keeps_leases)
             addresses_drain(addresses, event->drain);
         break;
+    case NODE_REPLACED:
+        data_hold_all(&node->data, event->replaced);
+        break;
     case NODE_SHUTDOWN:
         shutdown_begin(work);
         break;
@@ -381,7 +395,6 @@ static void settle(struct node *node)
     commits_suspend_update(&node->commits);
     if (commits_survey(&node->commits))
         node->work.dirty = true;
-    fit_update(&node->work);
     if (follow_choice(node))
         hand_on(node);
     if (addresses_update(&node->addresses)) {
@@ -398,8 +411,9 @@ static void settle(struct node *node)
         work_show_drift(&node->work);
         addresses_show_drift(&node->addresses);
     }
-    for (bool again = !node->core.left; again;) {
-        builds_update(&node->builds, &node->work);
+    for (bool again = !node->core.left; again && !node->outbox.no_memory;) {
+        fit_update(&node->work);
+        builds_update(&node->work);
         if (!follow_choice(node)) {
             work_judge(&node->work);
             again = follow_choice(node);

@@ -14,6 +14,7 @@
 #include "agent/desired/cron/backup.h"
 #include "agent/core/machine/replica.h"
 #include "agent/core/status.h"
+#include "proto/record/value_copy_before.h"
 
 struct node;
 
@@ -99,6 +100,9 @@ const struct ingress_hosts *node_ingress_hosts(const struct node *node);
  * until the next step. */
 bool node_held(const struct node *node, const char **commit, const char **canary);
 
+/* From which commits the running state is mixed; NULL: none runs. Valid until the next step. */
+const struct recipe *node_recipe(const struct node *node);
+
 /* Whether the member @id fits the nodeSelector of @workload and can open its secrets. */
 bool node_may_run(const struct node *node, const struct desired_workload *workload, node_id id);
 
@@ -107,6 +111,10 @@ bool node_may_run(const struct node *node, const struct desired_workload *worklo
 int node_replicas(const struct node *node, struct replica **list, size_t *count);
 /* The same for the replicas that present nodes report as not ready. */
 int node_unready_replicas(const struct node *node, struct replica **list, size_t *count);
+/* The same for all instances of the other nodes. One that is not desired has no workload. */
+int node_remote_processes(const struct node *node, struct replica **list, size_t *count);
+/* Whether the first replica of @w can run only on a node that does not respond, or on none. */
+bool node_awaits_node(const struct node *node, const struct desired_workload *w);
 
 /* Whether a trial needs NODE_REQUESTS without delay (sync.compareRequests). */
 bool node_compares_requests(const struct node *node);
@@ -126,6 +134,7 @@ size_t node_machines(const struct node *node, struct addr *addresses, size_t max
 /* Rises whenever node_replicas, node_service_ports, node_vip_address or node_desired may say
  * something else. */
 uint64_t node_number(const struct node *node);
+uint64_t node_records_hash(const struct node *node); /* of the records of all members */
 
 /* Fills in the references of @workload for a one-off process @name that the node does not
  * supervise, and calls @start with the result. Errors: ERR_NOTFOUND (a service is not ready),
@@ -136,6 +145,10 @@ int node_render(struct node *node, const struct desired_workload *workload, cons
 
 /* The desired state that is applied, or NULL. Owned by the node, valid until the next step. */
 const struct desired *node_desired(const struct node *node);
+/* Likewise that state and those that wait at a gate, by @index; NULL after the last. */
+const struct desired *node_state_at(const struct node *node, size_t index);
+/* The one of them that has the newest version of @app. */
+const struct desired *node_newest_state(const struct node *node, const char *app);
 
 /* ---- data folders; pointers are valid until the next step ---- */
 
@@ -163,6 +176,8 @@ struct backup_plan node_backup_plan(const struct node *node, const char *schedul
 /* If an update waits for a copy of the folder of @instance (backup.beforeUpdate) and no node has
  * one yet, returns the Unix time that the copy must be newer than; else 0. */
 int64_t node_wanted_copy(const struct node *node, const char *instance);
+/* The copies of the folder of @instance from before the versions that have not passed on it. */
+struct value_copy_before node_copy_before(const struct node *node, const char *instance);
 /* The state of the first thing that @workload needs and this node lacks, which @reason then
  * describes. It stays PREREQUISITE_UNKNOWN for a workload that may not run on this node. */
 enum prerequisite_state node_check_prerequisites(const struct node *node,

@@ -5,7 +5,9 @@
 
 #include "agent/core/node_parts.h"
 #include "agent/core/status_parts.h"
+#include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/update/update_copy.h"
 #include "agent/desired/versions.h"
 
 const struct data_claim *node_claim(const struct node *node, const char *instance)
@@ -91,6 +93,11 @@ int64_t node_wanted_copy(const struct node *node, const char *instance)
     if (older != 0)
         (void)data_find_copy(&node->data, claim->folder, &newest);
     return newest > older ? 0 : older;
+}
+
+struct value_copy_before node_copy_before(const struct node *node, const char *instance)
+{
+    return copy_before_read(&node->work, instance);
 }
 
 enum prerequisite_state node_check_prerequisites(const struct node *node,

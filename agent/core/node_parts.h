@@ -3,7 +3,7 @@
 #define COVEY_CORE_NODE_PARTS_H
 
 #include "agent/core/node.h"
-#include "agent/core/work/builds.h"
+#include "agent/core/work/builds/builds.h"
 
 struct node {
     struct core core;
@@ -14,7 +14,6 @@ struct node {
     struct addresses addresses;
     struct data data;
     struct work work;
-    struct builds builds;
     struct desired *desired;  /* the writable pointer to core.desired */
     struct desired **retired; /* old states that an effect or an instance may still use */
     size_t retired_count;

@@ -1,6 +1,10 @@
 /* The queries of node.h, except those about data folders and runs. */
+#include "agent/core/node_secrets.h"
+#include "agent/desired/kinds.h"
 #include "agent/core/node_parts.h"
+#include "agent/core/node_troubles.h"
 #include "agent/core/status_parts.h"
+#include "agent/core/work/builds/builds.h"
 #include "agent/core/work/trial/requests.h"
 
 bool node_needed(const struct node *node, mono_t now)
@@ -76,6 +80,25 @@ const struct ingress_hosts *node_ingress_hosts(const struct node *node)
     return &node->addresses.ingress_hosts;
 }
 
+const char *node_find_unreadable_secret(const struct node *node,
+                                        const struct desired_workload *workload,
+                                        const struct status_node *member)
+{
+    for (const char *const *name = workload->secrets; name != NULL && *name != NULL; name++) {
+        const struct desired_secret *secret = desired_secret(node_desired(node), *name);
+        bool is_meant;
+
+        if (secret == NULL)
+            continue;
+        is_meant = secret->spec->scope == SECRET_SCOPE_CLUSTER;
+        for (size_t i = 0; i < secret->recipient_count; i++)
+            is_meant = is_meant || strcmp(secret->recipients[i].node, member->name) == 0;
+        if (!is_meant || sealed_unreadable(&node->work, secret, member->id))
+            return secret->name;
+    }
+    return NULL;
+}
+
 bool node_may_run(const struct node *node, const struct desired_workload *workload, node_id id)
 {
     return work_may_run(&node->work, workload, id);
@@ -101,6 +124,11 @@ int node_service_ports(const struct node *node, struct service_port **list, size
     return addresses_service_ports(&node->addresses, list, count);
 }
 
+uint64_t node_records_hash(const struct node *node)
+{
+    return records_root(node->flock.records);
+}
+
 uint64_t node_number(const struct node *node)
 {
     return node->number + node->flock.published;
@@ -108,18 +136,51 @@ uint64_t node_number(const struct node *node)
 
 bool node_held(const struct node *node, const char **commit, const char **canary)
 {
-    const struct held_commit *held = &node->commits.held;
+    const struct group *next = commits_next(&node->commits);
 
-    if (held->desired == NULL)
+    if (next == NULL || next->place < node->commits.place)
         return false;
-    *commit = held->desired->commit;
-    *canary = held->waits_for;
+    *commit = next->commit;
+    *canary = next->gate.canary;
     return true;
+}
+
+const struct recipe *node_recipe(const struct node *node)
+{
+    return node->commits.running != NULL ? node->commits.running->recipe : NULL;
 }
 
 const struct desired *node_desired(const struct node *node)
 {
     return node->desired;
+}
+
+const struct desired *node_state_at(const struct node *node, size_t index)
+{
+    if (node->desired != NULL && index-- == 0)
+        return node->desired;
+    for (const struct group *group = node->commits.groups; group != NULL; group = group->next)
+        if (builds_find_plan(group) != NULL && index-- == 0)
+            return builds_find_plan(group);
+    return NULL;
+}
+
+const struct desired *node_newest_state(const struct node *node, const char *app)
+{
+    const struct group *newest = NULL;
+
+    for (const struct group *group = node->commits.groups; group != NULL; group = group->next) {
+        bool brings_app = builds_find_plan(group) != NULL && group_has(&node->commits, group, app);
+
+        if (brings_app && (newest == NULL || group->place > newest->place))
+            newest = group;
+    }
+    return newest != NULL ? builds_find_plan(newest) : node->desired;
+}
+
+int node_remote_processes(const struct node *node, struct replica **list, size_t *count)
+{
+    return work_remote_processes(&node->work, list, count);
 }
 
 bool node_voters_alive(const struct node *node)
@@ -140,7 +201,17 @@ int node_unready_replicas(const struct node *node, struct replica **list, size_t
     return work_replicas(&node->work, false, list, count);
 }
 
+bool node_awaits_node(const struct node *node, const struct desired_workload *w)
+{
+    return work_awaits_node(&node->work, w);
+}
+
 bool node_compares_requests(const struct node *node)
 {
     return requests_are_urgent(&node->work);
+}
+
+bool node_has_trouble(const struct node *node, const char *subject)
+{
+    return flock_troubled(&node->flock, flock_self(&node->flock), subject);
 }

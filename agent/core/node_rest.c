@@ -46,8 +46,7 @@ static bool needs_each_step(const struct node *node)
         if (views[i].kind == LEASE_SINGLETON)
             return true;
     return node->work.pair_count > 0 || node->work.shutdown.phase != SHUTDOWN_NONE ||
-           node->commits.choice.prepare != NULL || commits_on_trial(&node->commits) ||
-           !mono_is_never(node->addresses.applier.report_at);
+           commits_is_busy(&node->commits) || !mono_is_never(node->addresses.applier.report_at);
 }
 
 void node_begin_rest(struct node *node, bool was_idle)

@@ -1,6 +1,7 @@
 /* What the API asks about runs of CronWorkloads, and other one-off processes. */
 #include <stdlib.h>
 
+#include "agent/core/node_one_off.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/work/jobs.h"
 
@@ -9,6 +10,18 @@ int node_render(struct node *node, const struct desired_workload *workload, cons
                 struct err *err)
 {
     return environment_render_once(&node->work, workload, name, start, context, err);
+}
+
+int node_place_one_off(const struct node *node, const struct desired *desired,
+                       const struct desired_workload *w, struct one_off_place *place,
+                       struct err *err)
+{
+    return one_off_place(&node->work, desired, w, place, err);
+}
+
+const char *node_find_one_off_obstacle(const struct node *node, const char *process)
+{
+    return one_off_find_obstacle(&node->work, process);
 }
 
 int node_cron_owner(struct node *node, const char *workload, const char **name, struct err *err)

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/status_parts.h"
@@ -47,6 +46,7 @@ void status_free(struct status *status)
     free(status->troubles);
     free(status->data);
     free(status->pairs);
+    free(status->revisions);
     free(status);
 }
 
@@ -196,6 +196,8 @@ static void fill_singleton(const struct work *work, const struct desired_workloa
     app->challenged =
         w->singleton &&
         tie_breaker_is_asked(work->addresses, singleton_lease(w->name), &app->defended);
+    app->unconfirmed =
+        app->defended && tie_breaker_is_unconfirmed(work->addresses, singleton_lease(w->name));
     for (size_t i = app->first; i < app->first + app->count; i++)
         if (status->instances[i].node_alive && status->instances[i].value.state != VALUE_WAITING)
             return;
@@ -211,6 +213,8 @@ static void fill_apps(const struct work *work, struct status *status)
         const struct desired_workload *w = &work->core->desired->workloads[i];
         struct status_app *out = &status->apps[status->app_count++];
         const struct suspension *suspended = commits_suspended(work->commits, w->app);
+        const struct desired *before = state_desired(work->commits->baseline);
+        bool is_new = before != NULL && desired_workload(before, w->name) == NULL;
 
         *out = (struct status_app){.name = w->name,
                                    .app = w->app,
@@ -222,14 +226,9 @@ static void fill_apps(const struct work *work, struct status *status)
                                    .next_run = next_run(work, w, status->now),
                                    .first = status->instance_count};
         out->pending = work_pending(work, w->name);
-        out->waived = w->cron && w->apart_from == NULL && !w->schedule.suspend &&
-                      work->commits->previous != NULL &&
-                      desired_workload(work->commits->previous, w->name) == NULL;
-        out->untried = apps_is_untried(work->commits, w);
-        out->changed = (work->commits->rollout.state == ROLLOUT_WAITING ||
-                        work->commits->rollout.state == ROLLOUT_UNHEALTHY) &&
-                       commits_changed(work->commits, w) && !out->untried &&
-                       (out->pending == NULL || commits_just_changed(work->commits, w));
+        out->waived = w->cron && w->apart_from == NULL && !w->schedule.suspend && is_new;
+        out->untried = commits_is_untried(work->commits, w);
+        out->changed = commits_find_trial(work->commits, w) != NULL && !out->untried;
         if (w->cron && work_runs(work, w, &out->runs, &out->run_count) != ERR_NONE)
             out->run_count = 0;
         if (suspended != NULL)
@@ -247,23 +246,22 @@ static void fill_apps(const struct work *work, struct status *status)
 
 static void fill_commits(const struct commits *commits, struct status *status)
 {
-    const struct commit_row *held = rows_find(&commits->table, commits->own.next);
+    const struct group *next = commits_next(commits);
 
     status->failure = failure_current(commits);
     if (status->failure == NULL || !failure_read_culprit(commits, &status->culprit))
         status->culprit = (struct value_culprit){0};
-    if (held == NULL)
+    if (next == NULL)
         return;
-    memcpy(status->held.subject, held->subject, sizeof held->subject);
-    status->held.since =
-        commits->core->wall - mono_diff(commits->core->now, commits->held.since) / 1000;
+    memcpy(status->held.subject, next->gate.wanted->subject, sizeof status->held.subject);
+    status->held.since = commits->core->wall - mono_diff(commits->core->now, next->since) / 1000;
 }
 
 int status_make(const struct work *work, mono_t now, int64_t wall, struct status **out)
 {
     struct status *status = calloc(1, sizeof *status);
     const struct desired *desired = work->core->desired;
-    mono_t rollback_at = rollout_estimate_rollback(&work->commits->rollout, now);
+    mono_t rollback_at = MONO_NEVER;
     size_t instances = records_count(work->flock->records, NODE_NONE, "instance/");
     size_t objects = desired != NULL ? status_count_k3s(work) : 0;
 
@@ -286,11 +284,14 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
     status->paths = calloc(work->flock->peer_count * VALUE_PATHS_MAX, sizeof *status->paths);
     if (status->nodes == NULL || status->vips == NULL || status->apps == NULL ||
         status->instances == NULL || status->paths == NULL || status->objects == NULL ||
-        status_fill_reports(work, status) != ERR_NONE) {
+        status_fill_reports(work, status) != ERR_NONE ||
+        status_fill_revisions(work->commits, status) != ERR_NONE) {
         status_free(status);
         return ERR_NOMEM;
     }
     fill_commits(work->commits, status);
+    for (const struct group *group = work->commits->groups; group != NULL; group = group->next)
+        rollback_at = mono_min(rollback_at, rollout_estimate_rollback(&group->rollout, now));
     if (!mono_is_never(rollback_at))
         status->rollback_at = wall + mono_diff(rollback_at, now) / 1000;
     fill_nodes(work, now, status);
@@ -300,6 +301,7 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
         fill_apps(work, status);
         status_fill_reach(work, status);
         status_fill_backups(work, status);
+        status->desired = desired;
         status->foreign = desired->foreign;
         status->foreign_count = desired->foreign_count;
         status_fill_k3s(work, status);

@@ -15,6 +15,7 @@
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
 #include "proto/record/value_pair.h"
+#include "proto/record/value_revision.h"
 #include "proto/record/value_trial.h"
 
 #define STATUS_HEADLINE_MAX 512
@@ -84,9 +85,10 @@ struct status_vip {
     const char *gateway_register;
     bool foreign; /* a host that is no member answers for it: nobody claims it */
     uint8_t foreign_mac[VALUE_MAC];
-    bool own;      /* a member's machine has it of its own: likewise */
-    bool waits;    /* it has no holder otherwise: reason says why */
-    bool defended; /* a node that this one does not reach answers the router for it */
+    bool own;         /* a member's machine has it of its own: likewise */
+    bool waits;       /* it has no holder otherwise: reason says why */
+    bool defended;    /* a node that this one does not reach answers the router for it */
+    bool unconfirmed; /* that is about to be tested again */
     char unreached[VALUE_REASON_MAX]; /* why it does not lead to what it is for; "": it does */
     uint8_t vote_count;               /* of this node's campaign or lease */
     struct status_vote votes[MSG_VOTERS_MAX];
@@ -97,6 +99,21 @@ static inline bool status_is_service(const struct status_vip *vip)
 {
     return strchr(vip->name, '/') != NULL;
 }
+
+struct status_candidate {
+    const char *commit, *revision, *state;
+    char cause[VALUE_REASON_MAX]; /* why it waits or has failed */
+    bool is_open;                 /* it waits, is being built or is being checked */
+    bool has_failed;
+};
+
+struct status_revision { /* of one app; a revision is a commit, or "" */
+    const char *app, *revision, *good, *passed_with;
+    const char *behind; /* a present node that has yet to come to the last verdict; or NULL */
+    size_t count;
+    struct status_candidate candidates[VALUE_CANDIDATES_MAX]; /* newest first */
+    bool is_app; /* and not another part of the repository, such as cluster.yaml */
+};
 
 struct status_held { /* the commit that waits at a gate on this node */
     char subject[VALUE_REASON_MAX];
@@ -145,6 +162,7 @@ struct status_app {
     const char *no_failover; /* why this singleton would stop with either Pi; else NULL */
     bool challenged;         /* a singleton: the router is to decide whether it starts here */
     bool defended;           /* and a node that this one does not reach answers the router for it */
+    bool unconfirmed;        /* that is about to be tested again */
     struct status_run *runs; /* newest first, as many as historyLimit says; NULL: none */
     size_t run_count;
     size_t first; /* instances[first … first + count) */
@@ -152,6 +170,8 @@ struct status_app {
     const struct status_object *object; /* of k3s; NULL: it runs here */
     int64_t backup_overdue;             /* since when its backup is; 0: it is not */
     int64_t backup_newest;              /* the last one before that; 0: none is known */
+    bool has_backups;                   /* it has data, and a schedule for its backups */
+    int64_t last_backup;                /* of the replica with the oldest one; 0: none is known */
     /* A Route to it, and a workload that this Route needs but that has no replica; or NULL. */
     const char *blocked_route, *route_lacks;
 };
@@ -188,6 +208,7 @@ enum status_data_problem {
     STATUS_DATA_UNUSED,    /* it is kept, and another node has a second folder */
     STATUS_DATA_MISPLACED, /* it is kept on a node that its document excludes */
     STATUS_DATA_SAME_CARD, /* it is kept, and all its copies are on its own node */
+    STATUS_DATA_NO_BACKUP, /* it is kept, and its manifest neither has nor declines a backup */
     STATUS_DATA_LEFT_BEHIND, /* it has no data setting and runs without files that it wrote */
     STATUS_DATA_UNSET,       /* it has files and no data setting */
     STATUS_DATA_ORPHAN,      /* its workload was removed */
@@ -218,12 +239,14 @@ struct status {
     int64_t now;                        /* Unix seconds */
     enum status_health health;          /* the headline's colour */
     char headline[STATUS_HEADLINE_MAX]; /* one sentence: "All good: …" or the worst problem */
+    char notes[STATUS_HEADLINE_MAX];    /* what status_note has added */
     const char *cluster;                /* name from cluster.yaml or "" */
     node_id self;
     const char *self_name;
     uint32_t lease_ms;         /* length of the leases that this node asks for */
     bool agreed;               /* every living agent applies the same commit */
     bool loading;              /* this node has run a commit before, and has not loaded it yet */
+    bool is_brief;             /* by the caller: its JSON omits what has nothing to report */
     struct status_node *nodes; /* sorted by name */
     size_t node_count;
     struct status_vip *vips; /* sorted by name */
@@ -244,10 +267,13 @@ struct status {
     size_t data_count;
     struct status_pair *pairs; /* sorted by name */
     size_t pair_count;
+    const struct desired *desired;         /* that is applied, or NULL */
     const struct desired_foreign *foreign; /* waiting for k3s */
     size_t foreign_count;
     const struct value_failure *failure; /* of a rolled back or unhealthy commit; NULL: not known */
     struct value_culprit culprit;        /* of .failure; without a commit, it is not known */
+    struct status_revision *revisions;
+    size_t revision_count;
     struct status_held held;
     int64_t
         rollback_at; /* Unix seconds: when a commit that stays unready is rolled back; 0: never */

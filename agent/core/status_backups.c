@@ -4,6 +4,8 @@
 
 #include "agent/core/status_parts.h"
 
+#define FIRST_COPY_S 60 /* after a change of the claims, for the first copy of a new folder */
+
 struct backup_plan status_backup_plan(const struct work *work, const char *schedule,
                                       const char *time_zone)
 {
@@ -13,6 +15,13 @@ struct backup_plan status_backup_plan(const struct work *work, const char *sched
     if (runs_zone(work->core, time_zone, &plan.zone, NULL) != ERR_NONE)
         plan.zone = (struct cron_zone){0};
     return plan;
+}
+
+static void note_backup(struct status_app *app, int64_t newest)
+{
+    if (!app->has_backups || newest < app->last_backup)
+        app->last_backup = newest;
+    app->has_backups = true;
 }
 
 static void judge(struct status_app *app, const struct backup_plan *plan, int64_t newest,
@@ -31,6 +40,7 @@ static void judge_copies(const struct data *data, const struct data_claim *claim
                          struct backup_plan plan, struct status_app *app, int64_t now)
 {
     int64_t newest = 0;
+    uint32_t replica;
 
     for (size_t i = 0; i < data->flock->peer_count; i++) {
         node_id member = data->flock->peers[i].id;
@@ -41,6 +51,11 @@ static void judge_copies(const struct data *data, const struct data_claim *claim
         if (time > newest)
             newest = time;
     }
+    note_backup(app, newest);
+    /* A new claim can have the time at which its program started, long before the first file. */
+    if (newest == 0 && unsaved_applies(data_workload(data, claim->instance, &replica)) &&
+        data->stored_at <= now && now - data->stored_at < FIRST_COPY_S)
+        return;
     plan.since = claim->since;
     judge(app, &plan, newest, now);
 }
@@ -54,6 +69,7 @@ static void judge_runs(const struct status_app *job, size_t remembered, struct b
         const struct value_run *run = &job->runs[i].value;
 
         if (run->state == VALUE_RUN_ENDED && run->exit_code == 0) {
+            note_backup(app, run->ended);
             judge(app, &plan, run->ended, now);
             return;
         }

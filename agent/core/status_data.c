@@ -39,13 +39,23 @@ static bool is_selected(const struct peer *peer, const struct desired_workload *
 static bool has_only_local_copies(const struct data *data, const struct data_claim *claim)
 {
     for (size_t i = 0; i < data->flock->peer_count; i++) {
-        node_id member = data->flock->peers[i].id;
+        const struct peer *peer = &data->flock->peers[i];
+        /* After a restart, this node has no records of a member that is off. */
+        bool is_unknown = !flock_present(peer) && peer->commit.commit[0] == '\0' &&
+                          peer->head.role != VALUE_ROLE_WITNESS;
 
-        if (!node_id_equal(member, claim->node) &&
-            data_newest_copy(data, member, claim->folder) > 0)
+        if (!node_id_equal(peer->id, claim->node) &&
+            (is_unknown || data_newest_copy(data, peer->id, claim->folder) > 0))
             return false;
     }
     return data_newest_copy(data, claim->node, claim->folder) > 0;
+}
+
+/* A pair's standby is a second copy, and off-site backups include every kept folder. */
+static bool lacks_backup(const struct data *data, const struct desired_workload *w)
+{
+    return w->backup.schedule == NULL && !w->backup.suspend && w->pair == NULL &&
+           data->core->desired->offsite == NULL;
 }
 
 static void describe_kept(const struct data *data, const struct status *status,
@@ -88,6 +98,12 @@ static void describe_kept(const struct data *data, const struct status *status,
                  "The copies of %s are only on %s, the same SD card as the data. Keep one "
                  "elsewhere: agentctl data export %s",
                  claim->instance, claim->node_name, claim->instance);
+    } else if (lacks_backup(data, w)) {
+        out->problem = STATUS_DATA_NO_BACKUP;
+        snprintf(out->text, sizeof out->text,
+                 "%s has no backup, so its data would be lost with the SD card of %s. Add "
+                 "\"backup: {}\" to its spec, or \"backup: {suspend: true}\" if it needs none",
+                 claim->instance, claim->node_name);
     } else {
         out->text[0] = '\0';
     }

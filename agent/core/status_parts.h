@@ -34,4 +34,7 @@ void status_fill_reach(const struct work *work, struct status *status);
 size_t status_count_k3s(const struct work *work);
 void status_fill_k3s(const struct work *work, struct status *status);
 
+/* status_revisions.c. Errors: ERR_NOMEM. */
+int status_fill_revisions(const struct commits *commits, struct status *status);
+
 #endif

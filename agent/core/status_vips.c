@@ -105,6 +105,7 @@ static void describe_unheld(const struct work *work, const char *key, struct sta
     if (vip != NULL && leases_get(work->addresses->leases, work->core->now, vip->lease, &view) &&
         view.defended) {
         out->defended = true;
+        out->unconfirmed = view.unconfirmed;
         snprintf(out->reason, sizeof out->reason,
                  "held by a node that the router reaches but this node does not. Do not revoke "
                  "it; check the WiFi for client isolation");

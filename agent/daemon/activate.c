@@ -35,18 +35,23 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
                                    .facts.cpus = cpus > 0 ? (uint32_t)cpus : 1,
                                    .boot = agent->persist.boot,
                                    .files_dir = agent->files_dir,
+                                   .has_proxy = true,
                                    .marks = &known->marks,
                                    .suspended = known->suspended,
                                    .suspended_count = known->suspended_count,
                                    .standings = &known->standings,
+                                   .revisions = &known->revisions,
                                    .pool = &known->pool,
                                    .crons = known->crons,
                                    .cron_count = known->cron_count,
                                    .releases = known->releases,
                                    .release_count = known->release_count,
+                                   .copies_before = known->copies_before,
+                                   .copy_before_count = known->copy_before_count,
                                    .coordinator = agent->trust.coordinator,
                                    .now = os_clock_now(),
                                    .wall = os_clock_wall_ms() / 1000,
+                                   .member_timeout_ms = agent->self.config->member_timeout_s * 1000,
                                    .lease_min_ms = agent->self.config->lease_min_ms,
                                    .lease_max_ms = agent->self.config->lease_max_ms,
                                    .first_since_boot = agent->persist.first_since_boot,
@@ -84,8 +89,9 @@ static void on_settled(void *context)
 
     api_changed(&agent->api);
     certifier_sync(&agent->certifier);
+    enforcer_sync(&agent->executor.enforcer);
     door_sync(&agent->door);
-    kube_runner_poll(&agent->kube);
+    k3s_poll(agent->k3s);
     wire_arm(&agent->wire);
 }
 
@@ -136,11 +142,13 @@ int agent_enter(void *context, struct err *err)
     trust_announce_epoch(&agent->trust);
     if (agent->persist.known.drain)
         queue_submit(&agent->queue, &(struct node_event){.type = NODE_DRAIN, .drain = true});
+    uv_instances_report_lacks(agent->executor.instances);
     rc = uv_instances_scan(agent->executor.instances, err);
     if (rc != ERR_NONE)
         journal_report(&agent->journal, EFFECT_ERROR, "node",
                        "the previous workloads cannot be found: %s", err->text);
     folders_open(&agent->folders);
+    space_guard_open(&agent->space, &agent->self, &agent->queue, agent->executor.instances);
     trust_admit_known(&agent->trust);
     uv_sync_branch(agent->repository.sync);
     wire_arm(&agent->wire);

@@ -9,10 +9,11 @@
  *   repository      the cluster's commits
  *   log_retention   the size limit of the logs
  *   disk_watch      notices a full or failing disk
+ *   space_guard     stops the workload that is filling the disk
  *   hardware_watch  notices undervoltage and I/O errors
  *   hooks           the operator's hook programs
  *   names, ship     mDNS names and log shipping
- *   k3s, kube       installs k3s; applies manifests and follows Services
+ *   k3s             installs k3s; applies manifests and follows Services
  *   history         the last 24 hours, for the status page
  *   certifier       issues and renews the certificates of Routes
  *   door            configures HAProxy
@@ -31,6 +32,7 @@
 #include "agent/daemon/api/api.h"
 #include "agent/daemon/disk_watch.h"
 #include "agent/daemon/hardware_watch.h"
+#include "agent/daemon/space_guard.h"
 #include "agent/data/owner_offsite.h"
 #include "agent/door/owner.h"
 
@@ -45,13 +47,13 @@ struct agent {
     struct repository repository;
     struct log_retention retention;
     struct disk_watch disk;
+    struct space_guard space;
     struct hardware_watch hardware;
     struct history_recorder recorder;
     struct hooks hooks;
     struct names names;
     struct ship ship;
-    struct k3s_runner k3s;
-    struct kube_runner kube;
+    struct k3s *k3s;
     struct certifier certifier;
     struct door door;
     struct copier copier;

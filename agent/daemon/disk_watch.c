@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <sys/statvfs.h>
 
+#include "agent/sys/os_disk_reserve.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_disk_probe.h"
@@ -50,7 +51,10 @@ static void run_probe(void *value, struct store *store)
 
     (void)store;
     job->result = os_disk_probe(dir, job->probe);
-    job->full = statvfs(dir, &disk) == 0 && disk.f_bavail < disk.f_blocks / part;
+    job->full = statvfs(dir, &disk) == 0 &&
+                (disk.f_bavail < disk.f_blocks / part || (disk.f_files > 0 && disk.f_favail == 0));
+    if (!job->full && job->result == 0)
+        os_disk_reserve_refill(dir, false);
 }
 
 static void on_probed(void *value)

@@ -45,7 +45,6 @@ static void follow_desired(struct executor *executor)
     names_sync(executor->names);
     ship_sync(executor->ship);
     k3s_sync(executor->k3s);
-    kube_runner_sync(executor->kube);
 }
 
 static void execute_effect(struct executor *executor, const struct effect *effect)
@@ -103,7 +102,7 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         break;
     case EFFECT_OWNER:
         hooks_owner(executor->hooks, effect->owner);
-        kube_runner_address_moved(executor->kube);
+        k3s_address_moved(executor->k3s);
         break;
     case EFFECT_START:
         data_machine_note_start(executor->data, effect->start.instance);
@@ -156,8 +155,14 @@ static void execute_effect(struct executor *executor, const struct effect *effec
     case EFFECT_STORE:
         uv_sync_store(executor->repository->sync, &effect->store);
         break;
-    case EFFECT_HOLDS:
-        uv_sync_holds(executor->repository->sync, effect->holds);
+    case EFFECT_FOLLOW:
+        uv_sync_follow(executor->repository->sync, &effect->follow);
+        break;
+    case EFFECT_MIX:
+        uv_sync_mix(executor->repository->sync, effect->recipe);
+        break;
+    case EFFECT_REVISIONS:
+        persist_revisions(executor->persist, effect->revisions);
         break;
     case EFFECT_MARKS:
         persist_marks(executor->persist, effect->marks);
@@ -175,7 +180,7 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         follow_desired(executor);
         break;
     case EFFECT_APPLIER:
-        kube_runner_set_lease(executor->kube, effect->until);
+        k3s_set_lease(executor->k3s, effect->until);
         break;
     case EFFECT_SERVICES:
         persist_services(executor->persist, effect->services);
@@ -185,8 +190,14 @@ static void execute_effect(struct executor *executor, const struct effect *effec
     case EFFECT_CRON:
         persist_fact(executor->persist, FACT_CRON, effect->cron, 1);
         break;
+    case EFFECT_BACKUP:
+        data_machine_wake(executor->data);
+        break;
     case EFFECT_RELEASE:
         persist_fact(executor->persist, FACT_RELEASE, effect->release, 1);
+        break;
+    case EFFECT_COPY_BEFORE:
+        persist_fact(executor->persist, FACT_COPY_BEFORE, effect->copy_before, 1);
         break;
     case EFFECT_KEEP_PEER:
         trust_save_peer(executor->trust, &effect->peer);
@@ -226,11 +237,18 @@ void executor_step(struct executor *executor, const struct node_out *out)
 
 /* ---- opening ---- */
 
-static void report_missing(void *context, const char *text)
+static const struct desired *find_desired(void *context)
+{
+    const struct executor *executor = context;
+
+    return executor->self->node != NULL ? node_desired(executor->self->node) : NULL;
+}
+
+static void report_conflict(void *context, const char *folder, const char *text)
 {
     struct executor *executor = context;
 
-    journal_report(executor->journal, EFFECT_WARNING, "node", "%s", text);
+    journal_note(executor->journal, EFFECT_WARNING, folder, text);
 }
 
 static void post_event(void *context, const struct node_event *event)
@@ -241,8 +259,21 @@ static void post_event(void *context, const struct node_event *event)
         folders_note_exit(executor->folders, event->instance.instance);
         data_machine_note_exit(executor->data, &event->instance);
     }
+    one_offs_note_event(&executor->one_offs, event);
     if (!copier_take_event(executor->copier, event))
         queue_submit(executor->queue, event);
+}
+
+static void open_one_offs(struct executor *executor)
+{
+    executor->one_offs = (struct one_offs){.self = executor->self,
+                                           .journal = executor->journal,
+                                           .queue = executor->queue,
+                                           .folders = executor->folders,
+                                           .instances = executor->instances,
+                                           .platform = &executor->builder.platform,
+                                           .repo = &executor->repository->repo,
+                                           .git = &executor->repository->git};
 }
 
 int executor_open(struct executor *executor, const struct node_saved *saved, struct err *err)
@@ -258,8 +289,11 @@ int executor_open(struct executor *executor, const struct node_saved *saved, str
                                                   .user = config->workload_user,
                                                   .platform = &executor->builder.platform,
                                                   .seccomp = executor->seccomp,
-                                                  .report = report_missing,
                                                   .report_context = executor,
+                                                  .report_conflict = report_conflict,
+                                                  .find_desired = find_desired,
+                                                  .admit = enforcer_admit_process,
+                                                  .admit_context = &executor->enforcer,
                                                   .guard = door_guard_ports,
                                                   .guard_context = executor->door};
     struct post post = {.event = post_event, .context = executor};
@@ -284,13 +318,13 @@ int executor_open(struct executor *executor, const struct node_saved *saved, str
     if (rc == ERR_NONE)
         copier_open(executor->copier, executor->instances);
     if (rc == ERR_NONE)
+        open_one_offs(executor);
+    if (rc == ERR_NONE)
         rc = names_open(executor->names, err);
     if (rc == ERR_NONE)
         rc = ship_open(executor->ship, err);
     if (rc == ERR_NONE)
         rc = k3s_open(executor->k3s, err);
-    if (rc == ERR_NONE)
-        rc = kube_runner_open(executor->kube, err);
     return rc;
 }
 
@@ -298,13 +332,13 @@ void executor_close(struct executor *executor, bool keep)
 {
     uv_vip_close(executor->vip, keep, self_closed, NULL);
     copier_close(executor->copier);
+    one_offs_close(&executor->one_offs);
     uv_instances_close(executor->instances, self_closed, NULL);
     provider_close(&executor->provider);
     plan_free(&executor->builder.plan);
     names_close(executor->names);
     ship_close(executor->ship);
     k3s_close(executor->k3s);
-    kube_runner_close(executor->kube);
     executor->vip = NULL;
     executor->instances = NULL;
 }

@@ -8,11 +8,12 @@
 #include "agent/door/owner.h"
 #include "agent/folders/owner.h"
 #include "agent/daemon/hooks.h"
-#include "agent/k3s/install/owner.h"
+#include "agent/k3s/k3s.h"
 #include "agent/mdns/owner.h"
+#include "agent/one_off/owner.h"
+#include "agent/policy/owner.h"
 #include "agent/prerequisites/owner.h"
 #include "agent/logs/ship/owner.h"
-#include "agent/k3s/owner.h"
 #include "agent/daemon/repository.h"
 #include "agent/trust/trust.h"
 #include "agent/instance/uv_instances.h"
@@ -30,13 +31,14 @@ struct executor {
     struct door *door;
     struct names *names;
     struct ship *ship;
-    struct k3s_runner *k3s;
-    struct kube_runner *kube;
+    struct k3s *k3s;
     struct copier *copier;
     struct data_machine *data;
     struct folders *folders;
     struct provider provider;
     struct builder builder;
+    struct one_offs one_offs;
+    struct enforcer enforcer;
     const char *shim, *seccomp;   /* programs */
     struct os_fence_begun *fence; /* owned here until executor_open */
 

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 #include <unistd.h>
 
+#include "agent/git/os_git_leftovers.h"
 #include "agent/runtime/task.h"
 #include "agent/trust/trust.h"
 #include "agent/sys/os_clock.h"
@@ -90,6 +91,7 @@ static int open_repo(struct repository *repository, struct err *err)
                                          .gid = owner != NULL ? owner->pw_gid : 0};
     snprintf(repository->socket, sizeof repository->socket, "%.4000s/agent.sock", config->run_dir);
     if (!repository->persist->restarted) { /* workloads run even without a repository */
+        git_remove_all_leftovers(&repository->repo);
         if (prepare_repo(repository, err) != ERR_NONE)
             report_repair(repository, err->text);
         return ERR_NONE;

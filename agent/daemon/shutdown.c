@@ -32,6 +32,7 @@ static void stop_store(void *context)
 {
     struct agent *agent = context;
 
+    persist_retry(&agent->persist);
     journal_close(&agent->journal);
     stop_worker(&agent->persist.store, api_close, &agent->api);
 }
@@ -70,7 +71,9 @@ void agent_close(struct agent *agent)
     uv_jobs_close(&agent->jobs);
     executor_close(&agent->executor, !agent->released);
     folders_close(&agent->folders);
+    space_guard_close(&agent->space);
     certifier_close(&agent->certifier);
+    enforcer_close(&agent->executor.enforcer);
     door_close(&agent->door);
     lag_close(&agent->self.lag);
     close_timer(&agent->periodic);
@@ -152,5 +155,6 @@ void agent_free(struct agent *agent)
     keys_wipe(&agent->self.identity, sizeof agent->self.identity);
     free(agent->api.hosts);
     free(agent->api.names);
+    k3s_free(agent->k3s);
     free(agent);
 }

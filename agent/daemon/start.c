@@ -14,7 +14,7 @@
 #include "agent/sys/os_folder.h"
 #include "agent/vip/os_fence.h"
 #include "agent/daemon/os_notify.h"
-#include "agent/daemon/os_disk_reserve.h"
+#include "agent/sys/os_disk_reserve.h"
 
 /* The period of on_periodic: network checks, retries and alerts. */
 #define PERIODIC_MS ALERTS_INTERVAL_MS
@@ -65,15 +65,15 @@ static void on_periodic(uv_timer_t *timer)
     wire_retry_listen(&agent->wire);
     api_retry_page(&agent->api);
     report_problems(agent);
+    persist_retry(&agent->persist);
     disk_watch_check(&agent->disk);
     hardware_watch_check(&agent->hardware, agent->api.fetcher);
     api_evaluate_alerts(&agent->api);
     trust_request_keys(&agent->trust);
     repository_retry(&agent->repository);
-    k3s_sync(&agent->k3s);
+    k3s_sync(agent->k3s);
     os_backup_format_warning(agent->self.config->state_dir, os_clock_wall_ms() / 1000,
                              agent->self.name, agent->self.backup, sizeof agent->self.backup);
-    kube_runner_sync(&agent->kube);
     copier_check(&agent->copier);
     if (agent->self.node != NULL)
         data_machine_check(&agent->data.machine);
@@ -184,8 +184,7 @@ static int open_all(struct agent *agent, int fd_page, struct err *err)
         return rc;
     if (!in_flock) {
         journal_report(&agent->journal, EFFECT_INFO, "node",
-                       "this node is not in a cluster yet: agentctl init creates one, agentctl "
-                       "join TOKEN joins one");
+                       "this node is not in a cluster yet: " TRUST_NO_CLUSTER_ADVICE);
         trust_join_configured(&agent->trust);
         return ERR_NONE;
     }
@@ -256,37 +255,52 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                             .locker = {.self = self, .queue = queue}};
     a->names = (struct names){self, journal, queue, .program = a->publisher};
     a->ship = (struct ship){self, journal, queue, .program = a->shipper};
-    a->k3s = (struct k3s_runner){self,
-                                 journal,
-                                 queue,
-                                 &a->wire,
-                                 .program = a->k3s_keeper,
-                                 .jobs = {self, journal, queue, jobs, .agentctl = a->agentctl}};
-    a->kube = (struct kube_runner){self, journal, queue, .program = a->applier,
-                                   .services = {.self = self, .journal = journal, .queue = queue}};
+    a->k3s = k3s_create(&(struct k3s_setup){self, journal, queue, &a->wire, jobs, a->k3s_keeper,
+                                            a->applier, a->agentctl});
     a->copier = (struct copier){self, journal, queue, &a->wire, jobs, .program = a->data_program};
-    a->executor = (struct executor){
-        self,      journal,        queue,     &a->persist,     &a->wire,
-        &a->trust, &a->repository, &a->hooks, &a->door,        &a->names,
-        &a->ship,  &a->k3s,        &a->kube,  .shim = a->shim, .seccomp = a->seccomp};
+    a->executor = (struct executor){self,
+                                    journal,
+                                    queue,
+                                    &a->persist,
+                                    &a->wire,
+                                    &a->trust,
+                                    &a->repository,
+                                    &a->hooks,
+                                    &a->door,
+                                    &a->names,
+                                    &a->ship,
+                                    a->k3s,
+                                    .shim = a->shim,
+                                    .seccomp = a->seccomp};
     a->executor.copier = &a->copier;
     a->executor.folders = &a->folders;
     a->executor.provider =
         (struct provider){self, journal, queue, jobs, .program = a->packages_program};
     a->executor.builder =
         (struct builder){self, journal, queue, jobs, a->build_program, .repo = &a->repository.repo};
+    a->executor.enforcer =
+        (struct enforcer){self, queue, &a->door, .instances = &a->executor.instances};
+    a->executor.builder.admit = enforcer_admit_build;
+    a->executor.builder.admit_context = &a->executor.enforcer;
     a->upgrade = (struct upgrade){self,           journal,        &a->persist,
                                   &a->repository, &a->executor,   .config_path = path,
                                   .argv = argv,   .trial = *trial};
     a->api = (struct api){self,     journal,       queue,          &a->persist,
                           &a->wire, &a->trust,     &a->repository, &a->executor,
                           &a->door, &a->retention, &a->recorder,   .upgrade = &a->upgrade};
-    a->api.kube = &a->kube;
+    a->api.k3s = a->k3s;
     a->data = (struct data_runner){self, journal, &a->wire, &a->folders, .copier = &a->copier};
     a->api.data = a->executor.data = &a->data.machine;
     a->offsite = (struct offsite_runner){self, journal, queue, jobs, .agentctl = a->agentctl};
     a->api.offsite = &a->offsite;
     a->api.certifier = &a->certifier;
+    a->api.jobs = &jobs->queue;
+}
+
+static int fail_without_memory(void)
+{
+    fprintf(stderr, "agentd: %s\n", err_text(ERR_NOMEM));
+    return 1;
 }
 
 int agent_run(struct config *config, const char *path, char **argv, const struct os_trial *trial)
@@ -297,15 +311,17 @@ int agent_run(struct config *config, const char *path, char **argv, const struct
     struct err err = {0};
     int status;
 
-    if (agent == NULL) {
-        fprintf(stderr, "agentd: %s\n", err_text(ERR_NOMEM));
-        return 1;
-    }
+    if (agent == NULL)
+        return fail_without_memory();
     signal(SIGPIPE, SIG_IGN);
     agent->self.loop = uv_default_loop();
     lag_open(&agent->self.lag, agent->self.loop);
     agent->self.config = config;
     connect_modules(agent, path, argv, trial);
+    if (agent->k3s == NULL) {
+        free(agent);
+        return fail_without_memory();
+    }
     agent->upgrade.fd_page = fd_page;
     journal_open(&agent->journal, agent->self.loop, api_changed, &agent->api);
     uv_jobs_open(&agent->jobs, agent->self.loop, &agent->self.stopping);
@@ -327,6 +343,7 @@ int agent_run(struct config *config, const char *path, char **argv, const struct
         os_start_backoff_reset();
         fprintf(stderr, "agentd %s runs as %s\n", COVEY_VERSION, agent->self.name);
         report_problems(agent);
+        disk_watch_check(&agent->disk);
         log_retention_open(&agent->retention);
         history_recorder_open(&agent->recorder);
         upgrade_report_start(&agent->upgrade);

@@ -127,7 +127,9 @@ static void run_backup(void *value, struct store *store)
 {
     struct upgrade_job *job = value;
 
-    job->rc = store_backup(store, job->upgrade->self->config->state_dir, &job->err);
+    job->rc = persist_write_backlog(job->upgrade->persist, store, &job->err);
+    if (job->rc == ERR_NONE)
+        job->rc = store_backup(store, job->upgrade->self->config->state_dir, &job->err);
 }
 
 /* Root will run the program, so no other user may be able to change it. */

@@ -225,7 +225,7 @@ static json_t *note_in_use(const struct listing_item *item, bool is_complete)
 {
     const struct listing_entry *newest = item->copies;
 
-    if (item->data == LISTING_SCRATCH || item->empty)
+    if (item->data == LISTING_SCRATCH || item->empty || item->backup_suspended)
         return json_string("");
     if (item->kind == LISTING_WORKLOAD && item->data == LISTING_UNSET)
         return json_string("it may be started elsewhere without its files: add data: keep or "

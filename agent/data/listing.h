@@ -88,16 +88,20 @@ struct listing_item {
         int64_t epoch;
     } claim;
     json_t *nodes; /* the names of those where it may run now, or NULL */
-    bool off, empty, before_update, backup_overdue;
+    bool off, empty, before_update, backup_overdue, backup_suspended;
+    /* Unix seconds, or 0: the newest copy when the last version that has not passed first ran on
+     * the folder, and the same for the first such version since one has passed. */
+    int64_t copy_before, first_copy_before;
     bool offsite; /* the cluster has off-site backups */
     bool needed;  /* its folders must not be deleted */
 
     /* Each of these may be NULL. */
-    const char *awaited_by; /* a renamed instance */
-    const char *dumps_of;   /* the instance that this job backs up */
-    const char *files_on;   /* the node that last had files of an instance without a claim */
-    const char *standby;    /* of a pair: the node, or "" */
-    const char *dump_node;  /* where backup.exec runs */
+    const char *awaited_by;        /* a renamed instance */
+    const char *dumps_of;          /* the instance that this job backs up */
+    const char *files_on;          /* the node that last had files of an instance without a claim */
+    const char *standby;           /* of a pair: the node, or "" */
+    const char *unreadable_secret; /* one of its secrets that a present node cannot open */
+    const char *dump_node;         /* where backup.exec runs */
     const char *last_backup, *last_verified, *verification_problem;
     json_t *operation;                  /* the DataOperation that is running on it */
     const struct listing_entry *copies; /* newest first */

@@ -111,10 +111,14 @@ struct listing_item listing_read_item(json_t *json)
         .empty = get_flag(json, "empty"),
         .before_update = get_flag(json, "beforeUpdate"),
         .backup_overdue = get_flag(json, "backupOverdue"),
+        .backup_suspended = get_flag(json, "backupSuspended"),
+        .copy_before = json_integer_value(json_object_get(json, "copyBefore")),
+        .first_copy_before = json_integer_value(json_object_get(json, "firstCopyBefore")),
         .offsite = get_flag(json, "offsite"),
         .needed = get_flag(json, "needed"),
         .awaited_by = get_optional(json, "awaitedBy"),
         .dumps_of = get_optional(json, "dumpsOf"),
+        .unreadable_secret = get_optional(json, "unreadableSecret"),
         .files_on = get_optional(json, "filesOn"),
         .standby = get_optional(json, "standby"),
         .dump_node = get_optional(json, "dumpNode"),
@@ -253,11 +257,17 @@ json_t *listing_write_item(const struct listing_item *item)
     put_flag(json, "needed", item->needed);
     put_flag(json, "offsite", item->offsite);
     put_text(json, "dumpsOf", item->dumps_of);
+    put_text(json, "unreadableSecret", item->unreadable_secret);
     put_text(json, "filesOn", item->files_on);
     put_text(json, "standby", item->standby);
     put_text(json, "dumpNode", item->dump_node);
     put_flag(json, "beforeUpdate", item->before_update);
     put_flag(json, "backupOverdue", item->backup_overdue);
+    put_flag(json, "backupSuspended", item->backup_suspended);
+    if (item->copy_before != 0) {
+        json_object_set_new(json, "copyBefore", json_integer(item->copy_before));
+        json_object_set_new(json, "firstCopyBefore", json_integer(item->first_copy_before));
+    }
     if (item->nodes != NULL) {
         json_object_set_new(json, "off", json_boolean(item->off));
         json_object_set(json, "nodes", item->nodes);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/data/lineage.h"
+#include "agent/core/node_secrets.h"
 #include "agent/data/listing.h"
 #include "agent/data/owner.h"
 
@@ -124,6 +125,11 @@ static void add_backup(struct listing_item *item, const struct self *self,
 static void add_workload(struct listing_item *item, const struct self *self,
                          const struct status *status, const struct desired_workload *workload)
 {
+    struct value_copy_before before = node_copy_before(self->node, item->name);
+
+    item->copy_before = before.latest;
+    item->first_copy_before = before.first;
+    item->backup_suspended = workload->backup.suspend;
     item->workload = workload->name;
     item->kind = workload->cron ? LISTING_CRON_WORKLOAD : LISTING_WORKLOAD;
     item->kind_name = listing_kind_names[item->kind];
@@ -134,6 +140,10 @@ static void add_workload(struct listing_item *item, const struct self *self,
     for (size_t i = 0; i < status->pair_count; i++)
         if (strcmp(status->pairs[i].name, workload->name) == 0)
             item->standby = status->pairs[i].standby;
+    for (size_t i = 0; i < status->node_count && item->unreadable_secret == NULL; i++)
+        if (status_is_present(&status->nodes[i]) && status->nodes[i].role != VALUE_ROLE_WITNESS)
+            item->unreadable_secret =
+                node_find_unreadable_secret(self->node, workload, &status->nodes[i]);
     if (workload->backup.schedule != NULL)
         add_backup(item, self, status, workload);
 }

@@ -234,7 +234,8 @@ void offsite_runner_check(struct offsite_runner *runner)
 
     if (desired == NULL || self->stopping)
         return;
-    if (desired->offsite != NULL && check_setup(self, desired, flaw, sizeof flaw)) {
+    if (desired->offsite != NULL && !self->replaced &&
+        check_setup(self, desired, flaw, sizeof flaw)) {
         follow_settings(runner, desired);
         follow_schedule(runner);
     } else {

@@ -40,6 +40,8 @@ static inline struct desired_certificates desired_certificates(const struct desi
     return (struct desired_certificates){.generation = 1, .lifetime_s = DESIRED_LIFETIME_S};
 }
 
+bool desired_is_private_host(const char *host); /* it ends in one of DESIRED_PRIVATE_DOMAINS */
+
 /* Of all these settings, and of the DNS provider's secret. */
 uint64_t desired_certificates_hash(const struct desired *desired);
 

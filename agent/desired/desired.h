@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/desired/cron/backup_settings.h"
 #include "agent/desired/yaml/values.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -103,6 +104,7 @@ struct desired_port {
     bool proxy;       /* the front door begins with the client's address: PROXY protocol 2 */
     bool udp;
     enum desired_app_protocol app_protocol;
+    struct addr stable; /* what ${service:...} gives (reference.h); family 0: it has none */
 };
 
 enum desired_probe_kind {
@@ -126,6 +128,7 @@ struct desired_probe {
     uint32_t success_threshold; /* 1..100 */
     uint32_t failure_threshold; /* 1..100 */
     bool client_errors;         /* HTTP: 400 to 499 pass too */
+    const char *origin;         /* HTTP: "https://shop.local", of its port's Route; or NULL */
 };
 
 /* What happens to the data folder of an instance (docs/design/data.md). */
@@ -141,6 +144,7 @@ enum desired_order {
     DESIRED_ORDER_UNSET, /* stop first, and wait for the whole health timeout */
     DESIRED_ORDER_START_FIRST,
     DESIRED_ORDER_STOP_FIRST,
+    DESIRED_ORDER_RECREATE,   /* all that use its data folder stop first, also for a release step */
     DESIRED_ORDER_UNDECLARED, /* stop first, only because nothing says that it has no data */
 };
 
@@ -148,7 +152,12 @@ enum desired_restart { DESIRED_RESTART_ALWAYS, DESIRED_RESTART_ON_FAILURE, DESIR
 enum desired_concurrency { DESIRED_FORBID, DESIRED_ALLOW, DESIRED_REPLACE };
 
 /* A file that agentd writes for a workload, below the folder that CONFIG_DIR names. */
-enum desired_change { DESIRED_CHANGE_RESTART, DESIRED_CHANGE_SIGNAL, DESIRED_CHANGE_NOTHING };
+enum desired_change {
+    DESIRED_CHANGE_RESTART,
+    DESIRED_CHANGE_SIGNAL,
+    DESIRED_CHANGE_NOTHING,
+    DESIRED_CHANGE_HOOK, /* preReload applies the file to the running program */
+};
 
 struct desired_content {
     const char *path;           /* relative, without ".." */
@@ -188,29 +197,6 @@ struct desired_security { /* all zero is the strictest, and the default */
     uint64_t capabilities;             /* bit n: Linux' capability n is kept */
     const char *const *writable_paths; /* NULL-terminated, or NULL */
     const char *const *groups;         /* likewise: names or numbers of supplementary groups */
-};
-
-struct desired_hook {
-    const char *const *command; /* NULL: no hook */
-    uint32_t timeout_s;
-};
-
-#define DESIRED_VERIFY_SCHEDULE "30 4 * * 0" /* the default of backup.verify.schedule */
-
-struct desired_backup {
-    const char *schedule;  /* NULL: the workload has no spec.backup */
-    const char *time_zone; /* NULL: UTC */
-    bool folder;        /* the data folder is copied; else the CronWorkload NAME-backup dumps it */
-    bool stop;          /* the instance is stopped while its folder is copied */
-    uint32_t keep;      /* copies of one folder on one node; at least 1 */
-    uint64_t max_bytes; /* of those copies; 0: the default */
-    uint64_t max_rate;  /* bytes a second; 0: no fixed limit */
-    struct desired_hook restore;      /* its command may hold references */
-    uint32_t keep_daily, keep_weekly; /* days and weeks of which one more copy is kept */
-    const char *verify_schedule;      /* NULL: copies are not verified */
-    struct desired_hook verify;       /* its command may hold references, or be NULL */
-    bool verify_restores;             /* the verification of a dump runs .restore */
-    bool before_update;               /* a new version waits for a fresh copy */
 };
 
 struct desired_pair_hooks { /* spec.pair: docs/postgresql-failover.md */
@@ -280,6 +266,7 @@ struct desired_workload {
     uint32_t open_files_limit; /* 0: agentd's own */
     int32_t oom_score_adjust;  /* -1000..1000 */
     int32_t stop_signal;       /* 0: SIGTERM */
+    const struct desired_links *links; /* of its app: policy/policy.h */
     struct desired_security security;
     struct desired_hook pre_start, post_stop, pre_reload;
     struct desired_backup backup;
@@ -433,8 +420,18 @@ struct desired_use {
     struct desired_use *next;
 };
 
+struct desired_folder { /* each app has at least one */
+    const char *app;
+    const char *source; /* a folder that it builds, from the repository's root; or NULL */
+};
+
 struct desired {
     char commit[COMMIT_TEXT];
+    /* Only the state that a node runs has these two. Some of its apps may be older than .commit. */
+    uint64_t mixture;             /* changes with the revision of any app */
+    char k3s_commit[COMMIT_TEXT]; /* from which the objects for k3s are read */
+    const struct desired_folder *folders;
+    size_t folder_count;
     const struct kind_cluster *spec;   /* of cluster.yaml, or the defaults */
     size_t file_count;                 /* that were read: cluster.yaml and those below apps/ */
     bool for_flux;                     /* it has Kustomizations of Flux */
@@ -446,6 +443,8 @@ struct desired {
     enum desired_data default_data;    /* of cluster.yaml */
     enum desired_order default_order;  /* likewise */
     bool singleton_failover;           /* likewise */
+    uint64_t default_memory;           /* likewise, in bytes; 0: no limit */
+    uint64_t disk_reserve;             /* likewise; 0: none */
     const struct desired_node *nodes;
     size_t node_count;
     const struct desired_workload *workloads; /* sorted by name */
@@ -484,6 +483,9 @@ struct desired {
 #define DESIRED_CLUSTERS_ASTRAY "cluster.yml", "cluster.YAML", "Cluster.yaml", "cluster.yaml.txt"
 bool desired_wants(const char *path);
 
+/* Finds the app in whose folder the file @path lies. False: there is none. */
+bool desired_app_of_path(const char *path, char app[NODE_NAME_MAX + 1]);
+
 /* It lies in one of these folders, and only says what Flux applies and which pool MetalLB has: what
  * is odd, or larger than DESIRED_BESIDE_MAX, is left out, and no limit counts it. "Apps" and
  * "APPS" are read only to report the misspelling. */
@@ -504,9 +506,6 @@ void desired_free(struct desired *desired); /* NULL is allowed */
 struct desired *desired_share(struct desired *desired);
 /* A copy for protection_keep, which shares all else with @desired. NULL: there is no memory. */
 struct desired *desired_copy(struct desired *desired);
-/* A copy with the workload @name as @earlier has it, or without replicas if that lacks it. NULL: no
- * memory, or it is a pair, or its ports, secrets or dependencies do not fit the rest. */
-struct desired *desired_mix(struct desired *desired, struct desired *earlier, const char *name);
 
 struct desired_network { /* that virtual addresses are in: IPv4 */
     const char *interface;
@@ -524,8 +523,7 @@ int desired_admit(const struct desired *before, const struct desired *next, bool
                   const struct desired_network *network, char **warnings, char **report,
                   struct err *err);
 
-/* NULL if there is none of that name. */
-/* @desired may be NULL. */
+/* NULL if there is none of that name. @desired may be NULL. */
 const struct desired_workload *desired_workload(const struct desired *desired, const char *name);
 const struct desired_node *desired_node(const struct desired *desired, const char *name);
 
@@ -539,6 +537,9 @@ bool desired_sealed_for(const struct desired_workload *workload, const char *nam
  * one whose protocol is @udp. NULL if there is none. */
 const struct desired_port *desired_port(const struct desired_workload *workload, const char *text,
                                         bool udp);
+
+/* Whether the manifest of @workload shows that @port serves HTTP/1.1 without TLS. */
+bool desired_speaks_http(const struct desired_workload *workload, const struct desired_port *port);
 
 /* What the document says of @port of @vip; NULL: nothing. */
 const struct desired_vip_port *desired_vip_port(const struct desired_vip *vip, uint16_t port,

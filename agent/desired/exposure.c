@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/policy/policy.h"
 #include "agent/desired/reference.h"
 
 #define DOOR_PORT ":15000" /* where local programs reach the front door */
@@ -75,10 +76,12 @@ static bool refers_to(const struct desired_workload *w, const struct desired_wor
     return w->references && (mentions(w, named) || mentions(w, plain));
 }
 
-static bool is_tunnel(const struct desired_workload *w)
+bool exposure_is_tunnel(const struct desired_workload *w)
 {
     static const char *const programs[] = {"cloudflared", "ngrok", "frpc", "zrok", "rathole"};
 
+    if (policy_egress(w)->tunnel)
+        return true;
     for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++)
         for (size_t k = 0; w->command[k] != NULL; k++)
             if (has_word(w->command[k], programs[i]))
@@ -226,7 +229,7 @@ void exposure_visit(const struct desired *desired, exposure_visitor *visit, void
     for (size_t i = 0; i < desired->workload_count; i++) {
         struct walk walk = lan;
         walk.tunnel = &desired->workloads[i];
-        if (is_running(walk.tunnel) && is_tunnel(walk.tunnel))
+        if (is_running(walk.tunnel) && exposure_is_tunnel(walk.tunnel))
             visit_tunnel(&walk);
     }
     if (desired->vip_count > 0)

@@ -21,6 +21,8 @@ struct exposure {
     bool possible;                         /* the tunnel names no target, so it may lead here */
 };
 
+bool exposure_is_tunnel(const struct desired_workload *w);
+
 /* @exposure is valid during the call. Workloads that are switched off are left out. */
 typedef void exposure_visitor(void *context, const struct exposure *exposure);
 void exposure_visit(const struct desired *desired, exposure_visitor *visit, void *context);

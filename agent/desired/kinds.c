@@ -1,6 +1,7 @@
 #include "agent/desired/kinds.h"
 
 #include "agent/desired/offsite.h"
+#include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
 
 static const struct schema_field metadata_fields[] = {
@@ -160,6 +161,9 @@ static const char *const data_choices[] = {"keep", "scratch", NULL}; /* desired_
 
 static const char *const order_choices[] = {"StartFirst", "StopFirst", NULL}; /* desired_order */
 
+static const char *const policy_choices[] = {"Open", "Isolated", NULL};   /* policy_default */
+static const char *const address_choices[] = {"Replica", "Stable", NULL}; /* service_address */
+
 static const struct schema_field defaults_fields[] = {
     {.name = "data",
      .type = SCHEMA_CHOICE,
@@ -184,6 +188,33 @@ static const struct schema_field defaults_fields[] = {
      .offset = offsetof(struct kind_defaults, singleton_failover),
      .help = "a singleton runs while either of two Pis is off, with the router as tie-breaker. "
              "Each singleton takes an address of the pool"},
+    {.name = "networkPolicy",
+     .type = SCHEMA_CHOICE,
+     .choices = policy_choices,
+     .since = SCHEMA_0_5,
+     .offset = offsetof(struct kind_defaults, network_policy),
+     .help = "Isolated: an app may connect to the ports of another only if it is linked to it"},
+    {.name = "serviceAddress",
+     .type = SCHEMA_CHOICE,
+     .choices = address_choices,
+     .since = SCHEMA_0_5,
+     .offset = offsetof(struct kind_defaults, service_address),
+     .help = "Stable: ${service:NAME/PORT} is a local address that follows the service; Replica: "
+             "it is the address of one replica"},
+    {.name = "memoryLimit",
+     .type = SCHEMA_TEXT,
+     .format = &format_memory,
+     .since = SCHEMA_0_5,
+     .offset = offsetof(struct kind_defaults, memory_limit),
+     .help = "memory limit of each instance without resources.limits.memory, temporary files "
+             "included; at most half of its node's memory"},
+    {.name = "diskReserve",
+     .type = SCHEMA_TEXT,
+     .format = &format_memory,
+     .since = SCHEMA_0_5,
+     .offset = offsetof(struct kind_defaults, disk_reserve),
+     .help = "when a node has less free disk space, it stops the workload that is filling the "
+             "disk; at most a quarter of the disk"},
     {.name = NULL},
 };
 
@@ -257,6 +288,12 @@ static const struct schema_field cluster_spec_fields[] = {
      .no_diff = true,
      .offset = offsetof(struct kind_cluster, variables),
      .help = "values of ${var:NAME} in every workload"},
+    {.name = "stickyVirtualIPs",
+     .type = SCHEMA_BOOLEAN,
+     .since = SCHEMA_0_5,
+     .offset = offsetof(struct kind_cluster, sticky_vips),
+     .help = "a virtual IP stays on its node for as long as that node can serve it, and does not "
+             "move back to one that returns"},
     {.name = NULL},
 };
 

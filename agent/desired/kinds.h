@@ -37,14 +37,18 @@ struct kind_sync {
 };
 
 struct kind_defaults {
-    uint32_t data;  /* enum desired_data */
-    uint32_t order; /* enum desired_order */
+    uint32_t data;           /* enum desired_data */
+    uint32_t order;          /* enum desired_order */
+    uint32_t network_policy; /* enum policy_default */
     bool singleton_failover;
+    uint32_t service_address; /* enum service_address */
+    const char *memory_limit, *disk_reserve;
 };
 
 struct kind_cluster {
     const char *pool;
     uint32_t hold_down_s;
+    bool sticky_vips;
     struct schema_list nodes; /* struct desired_node */
     const struct kind_sync *sync;
     const struct kind_defaults *defaults;
@@ -174,6 +178,9 @@ struct kind_strategy {
     uint32_t order; /* enum desired_order */
 };
 
+/* data: auto becomes DESIRED_DATA_ONCE_WRITTEN, unless a backup or dataFrom keeps the folder. */
+#define KIND_DATA_AUTO (DESIRED_DATA_ONCE_WRITTEN + 1)
+
 /* Workload and CronWorkload; fields of the other kind keep their zeroes. */
 struct kind_workload {
     const char *const *command, *const *args;
@@ -190,6 +197,7 @@ struct kind_workload {
     uint32_t stop_grace_s;
     const char *stop_signal, *oom_score;
     const struct kind_security *security;
+    const struct kind_network_policy *network_policy; /* policy/policy.h */
     const struct kind_lifecycle *lifecycle;
     const struct kind_logs *logs;
     const char *const *packages, *const *mounts;
@@ -200,7 +208,7 @@ struct kind_workload {
 
     uint32_t replicas;
     bool singleton;
-    uint32_t data;             /* enum desired_data */
+    uint32_t data;             /* enum desired_data, or KIND_DATA_AUTO */
     struct schema_list spread; /* struct desired_spread */
     uint32_t listen;           /* enum desired_listen */
     struct schema_list ports;  /* struct kind_port */
@@ -269,7 +277,14 @@ struct kind_k3s {
     uint32_t ingress;
 };
 
+enum secret_scope {
+    SECRET_SCOPE_UNSET, /* like Recipients, but nobody has chosen to leave the other nodes out */
+    SECRET_SCOPE_CLUSTER,
+    SECRET_SCOPE_RECIPIENTS,
+};
+
 struct kind_secret {
+    enum secret_scope scope;
     struct schema_list recipients; /* struct desired_recipient */
     struct desired_map data;
 };

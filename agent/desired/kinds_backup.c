@@ -143,6 +143,11 @@ static const struct schema_field backup_fields[] = {
      .since = SCHEMA_0_2,
      .help = "bytes per second, such as 2Mi; default: as fast as possible without delaying other "
              "traffic"},
+    {.name = "suspend",
+     .type = SCHEMA_BOOLEAN,
+     .offset = offsetof(struct kind_backup, backup.suspend),
+     .since = SCHEMA_0_5,
+     .help = "make no backups, and do not report that the data has none"},
     {.name = NULL},
 };
 

@@ -83,6 +83,49 @@ static const struct schema_table env_table = {
     .fields = env_fields,
 };
 
+static bool is_pattern(const char *text)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._@~+*?/-";
+    size_t length = strlen(text);
+
+    if (length == 0 || length > KIND_PATTERN_MAX || strspn(text, allowed) != length)
+        return false;
+    /* rsync, which leaves the caches out of a copy, would read these in another way. */
+    return text[length - 1] != '/' && strstr(text, "**") == NULL && strstr(text, "//") == NULL &&
+           strstr(text, "./") == NULL;
+}
+
+static const struct schema_format pattern_format = {
+    .expected = "a name or a path such as *.pyc or tmp/cache, of at most 63 characters, without "
+                "spaces, ** or a final /",
+    .pattern = "^[A-Za-z0-9._@~+*?/-]{1,63}$",
+    .check = is_pattern,
+};
+
+static const struct schema_field writable_fields[] = {
+    {.name = "caches",
+     .type = SCHEMA_TEXTS,
+     .high = KIND_PATTERNS_MAX,
+     .format = &pattern_format,
+     .offset = offsetof(struct kind_writable, caches),
+     .help = "files and folders that are not data: they are not copied, and each new build deletes "
+             "them"},
+    {.name = "code",
+     .type = SCHEMA_TEXTS,
+     .high = KIND_PATTERNS_MAX,
+     .format = &pattern_format,
+     .offset = offsetof(struct kind_writable, code),
+     .help = "files and folders of which a new build's version is used even if the program has "
+             "changed them too; the program's version is set aside"},
+    {.name = NULL},
+};
+
+static const struct schema_table writable_table = {
+    .size = sizeof(struct kind_writable),
+    .fields = writable_fields,
+};
+
 static const struct schema_field build_fields[] = {
     {.name = "source",
      .type = SCHEMA_TEXT,
@@ -109,7 +152,15 @@ static const struct schema_field build_fields[] = {
      .high = DESIRED_ENV_MAX,
      .table = &env_table,
      .offset = offsetof(struct kind_build, env),
-     .help = "environment variables of the build, which gets none of the workload's"},
+     .help = "environment variables of the build, which gets the workload's only by inheritEnv"},
+    {.name = "inheritEnv",
+     .type = SCHEMA_TEXTS,
+     .since = SCHEMA_0_5,
+     .high = DESIRED_ENV_MAX,
+     .format = &format_not_empty,
+     .offset = offsetof(struct kind_build, inherit_env),
+     .help = "variables of the workload's env that the build gets too, such as VITE_*; a new value "
+             "builds again"},
     {.name = "timeoutSeconds",
      .type = SCHEMA_INTEGER,
      .low = 1,
@@ -134,6 +185,13 @@ static const struct schema_field build_fields[] = {
      .format = &format_not_empty,
      .offset = offsetof(struct kind_build, cache_revision),
      .help = "likewise, and the build starts with an empty cache"},
+    {.name = "writable",
+     .type = SCHEMA_OBJECT,
+     .since = SCHEMA_0_5,
+     .table = &writable_table,
+     .offset = offsetof(struct kind_build, writable),
+     .help = "the program may write in the result's folder; what it writes is stored in its data "
+             "folder, below app/"},
     {.name = NULL},
 };
 

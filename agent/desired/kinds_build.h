@@ -6,13 +6,22 @@
 
 #define KIND_ARCHITECTURES 3 /* armhf, arm64 and amd64 */
 
+#define KIND_PATTERNS_MAX 32 /* in one list of build.writable */
+#define KIND_PATTERN_MAX 63  /* bytes of one */
+
+struct kind_writable {
+    const char *const *caches, *const *code;
+};
+
 struct kind_build {
     const char *source;
     const char *const *command, *const *packages;
     struct schema_list env; /* struct kind_env */
+    const char *const *inherit_env;
     uint32_t timeout_s;
     const char *memory;
     const char *revision, *cache_revision;
+    const struct kind_writable *writable;
 };
 
 struct kind_download_file {

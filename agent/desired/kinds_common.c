@@ -1,7 +1,9 @@
 /* The fields that Workload and CronWorkload share. */
 #include <signal.h>
+#include <string.h>
 
 #include "agent/desired/kinds_build.h"
+#include "agent/desired/policy/policy.h"
 #include "agent/desired/results.h"
 #include "agent/desired/yaml/formats.h"
 
@@ -69,8 +71,14 @@ static const char *const changes[] = {
     [DESIRED_CHANGE_RESTART] = "Restart",
     [DESIRED_CHANGE_SIGNAL] = "Signal",
     [DESIRED_CHANGE_NOTHING] = "Nothing",
+    [DESIRED_CHANGE_HOOK] = "Hook",
     NULL,
 };
+
+static unsigned change_since(const char *text)
+{
+    return strcmp(text, "Hook") == 0 ? SCHEMA_0_5 : 0;
+}
 
 static const struct schema_field file_fields[] = {
     {.name = "path",
@@ -103,9 +111,10 @@ static const struct schema_field file_fields[] = {
     {.name = "onChange",
      .type = SCHEMA_CHOICE,
      .choices = changes,
+     .value_since = change_since,
      .normal = DESIRED_CHANGE_RESTART,
      .offset = offsetof(struct kind_file, change),
-     .help = "what happens to the program when the file changes"},
+     .help = "what happens to the program when the file changes; Hook: preReload applies it"},
     {.name = NULL},
 };
 
@@ -280,6 +289,13 @@ static const struct schema_field process_fields[] = {
      .since = SCHEMA_0_3,
      .offset = offsetof(struct kind_workload, downloads),
      .help = "files or archives to download and verify, on every node that may run it"},
+    {.name = "networkPolicy",
+     .type = SCHEMA_OBJECT,
+     .table = &kind_network_policy_table,
+     .no_restart = true,
+     .since = SCHEMA_0_5,
+     .offset = offsetof(struct kind_workload, network_policy),
+     .help = "which apps may connect to it, and what it may connect to"},
     {.name = NULL},
 };
 

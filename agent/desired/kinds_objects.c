@@ -447,6 +447,8 @@ static const struct schema_table recipient_table = {
     .fields = recipient_fields,
 };
 
+static const char *const scope_choices[] = {"Cluster", "Recipients", NULL}; /* secret_scope */
+
 static const struct schema_field secret_fields[] = {
     {.name = "recipients",
      .type = SCHEMA_LIST,
@@ -465,6 +467,14 @@ static const struct schema_field secret_fields[] = {
      .format = &format_base64,
      .offset = offsetof(struct kind_secret, data),
      .help = "encrypted values by key; use one as ${secret:NAME/KEY} in env and files"},
+    {.name = "scope",
+     .type = SCHEMA_CHOICE,
+     .choices = scope_choices,
+     .low = SECRET_SCOPE_CLUSTER,
+     .since = SCHEMA_0_5,
+     .offset = offsetof(struct kind_secret, scope),
+     .help = "Cluster: nodes that join later get the key from a member; Recipients, or left out: "
+             "they do not"},
     {.name = NULL},
 };
 

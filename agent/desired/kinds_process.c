@@ -1,4 +1,6 @@
 /* How a process of a workload is kept: limits, privileges, hooks, its log. */
+#include <string.h>
+
 #include "agent/desired/yaml/formats.h"
 #include "agent/desired/kinds.h"
 
@@ -257,7 +259,13 @@ const struct schema_table kind_logs_table = {
     .implied = true,
 };
 
-static const char *const order_choices[] = {"StartFirst", "StopFirst", NULL}; /* desired_order */
+/* In the order of enum desired_order. */
+static const char *const order_choices[] = {"StartFirst", "StopFirst", "Recreate", NULL};
+
+static unsigned order_since(const char *text)
+{
+    return strcmp(text, "Recreate") == 0 ? SCHEMA_0_5 : 0;
+}
 
 static const struct schema_field strategy_fields[] = {
     {.name = "maxUnavailable",
@@ -279,9 +287,12 @@ static const struct schema_field strategy_fields[] = {
      .low = DESIRED_ORDER_START_FIRST,
      .no_restart = true,
      .since = SCHEMA_0_3,
+     .value_since = order_since,
      .offset = offsetof(struct kind_strategy, order),
      .help = "overrides defaults.updateOrder of cluster.yaml. StartFirst also applies with "
-             "data, a fixed port or no port; StopFirst never runs two versions of an instance"},
+             "data, a fixed port or no port; StopFirst never runs two versions of an instance; "
+             "Recreate also stops it for a release step, and together with the workloads that "
+             "share its data folder"},
     {.name = NULL},
 };
 

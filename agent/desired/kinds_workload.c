@@ -184,7 +184,13 @@ static const char *const restarts[] = {
     NULL,
 };
 
-static const char *const data_choices[] = {"keep", "scratch", "auto", NULL}; /* desired_data */
+/* In the order of enum desired_data, which KIND_DATA_AUTO follows. */
+static const char *const data_choices[] = {"keep", "scratch", "onceWritten", "auto", NULL};
+
+static unsigned data_since(const char *text)
+{
+    return strcmp(text, "onceWritten") == 0 ? SCHEMA_0_5 : 0;
+}
 static const char *const unsatisfiables[] = {"DoNotSchedule", "ScheduleAnyway", NULL};
 
 static const struct schema_field spread_fields[] = {
@@ -283,10 +289,13 @@ static const struct schema_field workload_spec_fields[] = {
      .low = DESIRED_DATA_KEEP,
      .no_restart = true,
      .since = SCHEMA_0_2,
+     .value_since = data_since,
      .offset = offsetof(struct kind_workload, data),
      .help =
          "keep: an instance runs only on the node that has its data folder; scratch: it moves "
-         "freely and may start with an empty folder; auto: like keep once it has written a file"},
+         "freely and may start with an empty folder; onceWritten: like keep once it has written a "
+         "file; auto: the same, but like keep from the start if it has a backup or shares its "
+         "folder"},
     {.name = "backup",
      .type = SCHEMA_OBJECT,
      .table = &kind_backup_table,

@@ -146,3 +146,17 @@ const struct desired_port *desired_port(const struct desired_workload *workload,
     }
     return found;
 }
+
+static bool is_http_probe_of(const struct desired_probe *probe, const struct desired_port *port)
+{
+    return probe->kind == DESIRED_PROBE_HTTP && strcmp(probe->port, port->name) == 0;
+}
+
+bool desired_speaks_http(const struct desired_workload *workload, const struct desired_port *port)
+{
+    if (port->app_protocol != DESIRED_APP_AUTO)
+        return port->app_protocol == DESIRED_APP_HTTP;
+    return is_http_probe_of(&workload->startup, port) ||
+           is_http_probe_of(&workload->readiness, port) ||
+           is_http_probe_of(&workload->liveness, port);
+}

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/policy/policy.h"
 #include "agent/desired/reference.h"
 #include "proto/base/array.h"
 
@@ -182,12 +183,35 @@ static bool exposes_password(struct change *c)
            (any_path(c, c->next, loses_https) || any_path(c, c->before, loses_https));
 }
 
+static bool loosens_policy(struct change *c)
+{
+    const struct desired_workload *w = c->workload, *old = desired_workload(c->before, w->name);
+    enum policy_closure closure;
+    bool was_closed;
+
+    if (old == NULL || w->apart_from != NULL) /* a backup has the policy of its workload */
+        return false;
+    closure = policy_closure(c->before, old);
+    /* The removal of a Route has a report of its own. */
+    was_closed = closure == POLICY_CLOSED_BY_ROUTE ? policy_ingress(w) != NULL
+                                                   : closure != POLICY_NOT_CLOSED;
+    if (was_closed && w->port_count > 0 && policy_closure(c->next, w) == POLICY_NOT_CLOSED)
+        text_join(c->how, sizeof c->how, "; ", "its ports are now open to every app");
+    if (!policy_egress(old)->home_network && policy_egress(w)->home_network)
+        text_join(c->how, sizeof c->how, "; ", "its policy now allows the home network");
+    if (!policy_egress(old)->internet && policy_egress(w)->internet)
+        text_join(c->how, sizeof c->how, "; ", "its policy now allows the internet");
+    c->file = w->file;
+    c->line = w->line;
+    return c->how[0] != '\0';
+}
+
 void protection_report(const struct desired *before, const struct desired *next, struct text *lines)
 {
     for (size_t i = 0; before != NULL && i < next->workload_count; i++) {
         struct change c = {.before = before, .next = next, .workload = &next->workloads[i]};
 
-        if (opens_workload(&c) || exposes_password(&c))
+        if (opens_workload(&c) || exposes_password(&c) || loosens_policy(&c))
             text_put(lines, "%s:%d: %s loses protection: %s\n", c.file, c.line, c.workload->name,
                      c.how);
     }
@@ -278,6 +302,15 @@ static bool keeps_routes(const struct desired *desired, const struct desired *fa
     c.workload = desired_workload(desired, workload);
     return c.workload != NULL && c.workload->port_count > 0 &&
            (opens_workload(&c) || has_other_users(desired, failed, workload));
+}
+
+bool protection_is_lost(const struct desired *before, const struct desired *next, const char *app)
+{
+    for (size_t i = 0; i < next->workload_count; i++)
+        if (strcmp(next->workloads[i].app, app) == 0 &&
+            keeps_routes(next, before, next->workloads[i].name))
+            return true;
+    return false;
 }
 
 /* Copies to @routes those of @failed that stay, and returns how many. */

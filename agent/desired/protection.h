@@ -19,6 +19,10 @@ void protection_report_closed_ports(const struct desired *before, const struct d
 void protection_report_earlier_users(const struct desired *current, const struct desired *earlier,
                                      struct text *lines);
 
+/* Whether a workload of @app would lose protection, or get other users, if @next replaced @before.
+ */
+bool protection_is_lost(const struct desired *before, const struct desired *next, const char *app);
+
 /* Call it when @desired runs instead of the rolled-back commit @failed. A workload that would lose
  * protection, or get earlier passwords back, keeps its Routes of @failed. Takes over @failed.
  * Errors: ERR_NOMEM, which leaves @desired unchanged. */

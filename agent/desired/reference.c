@@ -84,3 +84,13 @@ int reference_next(const char *text, size_t from, struct reference *reference, s
             start);
     return -1;
 }
+
+struct addr stable_address_make(const char *workload, const char *port)
+{
+    uint64_t hash = hash64_mix(hash64_string(workload), hash64_string(port));
+
+    return (struct addr){
+        .family = 4,
+        .ip = {127, (uint8_t)(128 | hash >> 56), (uint8_t)(hash >> 48), (uint8_t)(1 + hash % 254)},
+        .port = STABLE_ADDRESS_PORT};
+}

@@ -35,4 +35,20 @@ struct reference {
  * Returns 1 and fills @reference; 0 if there is none; -1 and @err for one that is written wrong. */
 int reference_next(const char *text, size_t from, struct reference *reference, struct err *err);
 
+/* The stable address of a port that workloads name in ${service:...}: a loopback address at which
+ * each node's reverse proxy passes connections to a ready replica. It follows from the names of the
+ * workload and the port, so it is the same on all nodes and in all commits. */
+#define STABLE_ADDRESS_NETWORK "127.128.0.0/9"
+#define STABLE_ADDRESS_PORT 15005
+
+/* defaults.serviceAddress of cluster.yaml */
+enum service_address {
+    SERVICE_ADDRESS_REPLICA,
+    SERVICE_ADDRESS_STABLE,
+};
+
+/* Running processes have this address in their environment, so no release may change the formula.
+ * The last byte is neither 0 nor 255. */
+struct addr stable_address_make(const char *workload, const char *port);
+
 #endif

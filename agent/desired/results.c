@@ -42,6 +42,16 @@ const struct desired_result *result_find(const struct desired_workload *workload
     return NULL;
 }
 
+const struct desired_result *result_find_writable(const struct desired_workload *workload)
+{
+    const struct desired_result *build = result_find(workload, NULL);
+    const char *folder = workload->data_from != NULL ? workload->data_from : workload->name;
+
+    if (build == NULL || build->writable == NULL)
+        return NULL;
+    return strcmp(build->owner, folder) == 0 ? build : NULL;
+}
+
 const struct desired_result *result_find_lacking(const struct desired *desired,
                                                  const struct desired_workload *workload,
                                                  const char *node, const char *architecture)

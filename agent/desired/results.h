@@ -38,7 +38,8 @@ struct desired_result {
     const struct desired_result *downloads; /* those that its command and environment name */
     size_t download_count;
     uint32_t timeout_s;
-    uint64_t memory; /* bytes; 0: the default */
+    uint64_t memory;                      /* bytes; 0: the default */
+    const struct kind_writable *writable; /* NULL: it is read-only for every workload */
 };
 
 /* The kind of node that a result is valid for. */
@@ -57,6 +58,10 @@ void result_format_id(const struct desired_result *result, const struct platform
 
 /* The download @name of @workload, or its build for NULL. NULL: it has none. */
 const struct desired_result *result_find(const struct desired_workload *workload, const char *name);
+
+/* The build in whose folder @workload may write, or NULL. It must use the data folder of the
+ * workload that has the build. */
+const struct desired_result *result_find_writable(const struct desired_workload *workload);
 
 /* The first download of @workload that has no file for the node @node, which has @architecture.
  * NULL: there is none, or @desired does not let the workload run there. */

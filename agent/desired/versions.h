@@ -18,8 +18,9 @@ enum {
     SCHEMA_0_1 = 1,   /* release 0041352 */
     SCHEMA_0_2 = 2,   /* release c305fcdb */
     SCHEMA_0_3 = 3,   /* release b39fcf96 */
-    SCHEMA_0_4 = 4,
-    SCHEMA_CURRENT = SCHEMA_0_4,
+    SCHEMA_0_4 = 4,   /* release 27ad2f3c */
+    SCHEMA_0_5 = 5,
+    SCHEMA_CURRENT = SCHEMA_0_5,
 };
 
 #define VERSIONS_MEMBERS_MAX 8 /* outdated members that an error names */

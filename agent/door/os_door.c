@@ -24,6 +24,7 @@
 
 #define PATH_MAX_BYTES 4096
 #define START_MS 20000           /* timeout for a new HAProxy to answer */
+#define RETIRE_MS 5000           /* timeout for a replaced one to stop accepting */
 #define POLL_MS 10               /* interval between checks of a process */
 #define NFT_MS 5000              /* timeout for nft */
 #define DRAIN_MS 3600000         /* how long streams last once their access is revoked */
@@ -516,6 +517,19 @@ static int stop_serving(struct os_door *door, const struct text *rules, struct e
     return rc;
 }
 
+/* A replaced HAProxy admits clients by its old rules until it has handled its signal, which also
+ * closes its runtime socket. One that holds requests has been told to accept none. */
+static void wait_until_retired(const struct os_door *door, uint32_t number)
+{
+    mono_t end = mono_add(os_clock_now(), RETIRE_MS);
+
+    if (os_replaced_has(&door->replaced, number))
+        return;
+    while (os_runtime_send(door->folder, number, "show version\n", NULL, NULL) != ERR_UNREACHABLE &&
+           !mono_reached(os_clock_now(), end))
+        poll(NULL, 0, POLL_MS);
+}
+
 static int apply_tcp(struct os_door *door, const struct door_target *target, struct err *err)
 {
     char folder[PATH_MAX_BYTES + 16];
@@ -531,6 +545,8 @@ static int apply_tcp(struct os_door *door, const struct door_target *target, str
         evict_oldest(door);
         rc = reload_haproxy(door, target, err);
         scan_shims(door, clean_up_shim);
+        if (rc == ERR_NONE)
+            wait_until_retired(door, door->number - 1);
     }
     if (os_replaced_update(&door->replaced, door->folder, &door->slots, &target->slots))
         scan_shims(door, clean_up_shim);

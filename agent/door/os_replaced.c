@@ -1,6 +1,7 @@
 #include "agent/door/os_replaced.h"
 
 #include "agent/door/os_runtime.h"
+#include "agent/door/plan/config.h"
 
 /* "disable frontend" would shut down the sockets, which the next HAProxy shares. */
 static const char stop_accepting[] = "set maxconn frontend names 0\n"
@@ -19,9 +20,13 @@ static bool holds_requests(const struct door_slots *slots)
 void os_replaced_add(struct os_replaced *replaced, const char *door, uint32_t number,
                      const struct door_slots *slots)
 {
-    if (replaced->count < OS_REPLACED_MAX && holds_requests(slots) &&
-        os_runtime_send(door, number, stop_accepting, NULL, NULL) == ERR_NONE)
-        replaced->numbers[replaced->count++] = number;
+    if (replaced->count == OS_REPLACED_MAX || !holds_requests(slots) ||
+        os_runtime_send(door, number, stop_accepting, NULL, NULL) != ERR_NONE)
+        return;
+    /* Not every HAProxy has this frontend. */
+    (void)os_runtime_send(door, number, "set maxconn frontend " DOOR_STABLE_FRONTEND " 0\n", NULL,
+                          NULL);
+    replaced->numbers[replaced->count++] = number;
 }
 
 bool os_replaced_has(const struct os_replaced *replaced, uint32_t number)

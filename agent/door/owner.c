@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "agent/core/node.h"
-#include "agent/k3s/install/owner.h"
+#include "agent/k3s/k3s.h"
 #include "agent/door/os_nat.h"
 #include "agent/door/plan/counts.h"
 #include "agent/door/plan/rules.h"
@@ -193,14 +193,8 @@ void door_cancel_drain(struct door *door, const struct effect_fence *effect)
 static struct addr find_k3s(const struct door *door, const struct desired *desired)
 {
     struct status *status = desired->k3s_count > 0 ? self_status(door->self) : NULL;
-    const struct status_node *server = NULL;
-    struct addr api = {0};
+    struct addr api = k3s_api_address(desired, status);
 
-    for (int alive = 1; alive >= 0 && status != NULL && server == NULL; alive--)
-        server = k3s_server(desired, status, alive == 1);
-    if (server != NULL)
-        api = server->addr;
-    api.port = K3S_PORT;
     status_free(status);
     return api;
 }
@@ -233,6 +227,12 @@ int door_current_plan(const struct door *door, struct replica **replicas, struct
     view.k3s_ports = k3s_ports;
     if (rc == ERR_NONE)
         rc = door_plan_make(&view, plan);
+    for (size_t i = 0; i < plan->service_count; i++) {
+        struct door_service *service = &plan->services[i];
+
+        service->is_down = service->endpoint_count == 0 && door_service_holds(service) &&
+                           node_awaits_node(node, service->workload);
+    }
     free(k3s_ports);
     return rc;
 }
@@ -293,8 +293,6 @@ static int make_target(struct door *door, const struct door_plan *plan, struct d
         update_holds(door, &before);
     door_slots_free(&before);
     if (rc == ERR_NONE)
-        rc = door_slots_copy(&door->slots, &target->slots);
-    if (rc == ERR_NONE)
         rc = door_config_make(plan, &door->slots, &target->config);
     target->interface = door->self->config->interface;
     door->router = os_nat_forwards("all");
@@ -306,23 +304,26 @@ static int make_target(struct door *door, const struct door_plan *plan, struct d
 }
 
 /* Most cluster changes do not affect the target; the hash detects those that do. */
-static uint64_t hash_target(const struct door_target *target)
+static uint64_t hash_target(const struct door_target *target, const struct door_slots *slots)
 {
     uint64_t hash = hash64_mix(target->config.structure, hash64_string(target->rules.data));
 
     hash = hash64_mix(hash, hash64_string(target->udp.rules.data));
-    return hash64_mix(hash,
-                      hash64(target->slots.rows, target->slots.count * sizeof *target->slots.rows));
+    return hash64_mix(hash, door_slots_hash(slots));
 }
 
 static void submit_target(struct door *door, const struct door_plan *plan)
 {
     struct door_target target = {0};
+    int rc = make_target(door, plan, &target);
+    uint64_t hash = rc == ERR_NONE ? hash_target(&target, &door->slots) : door->target_hash;
 
-    if (make_target(door, plan, &target) != ERR_NONE) {
+    if (hash != door->target_hash)
+        rc = door_slots_copy(&door->slots, &target.slots);
+    if (rc != ERR_NONE) {
         uv_timer_start(&door->timer, on_timer, RETRY_MS, 0);
-    } else if (hash_target(&target) != door->target_hash) {
-        door->target_hash = hash_target(&target);
+    } else if (hash != door->target_hash) {
+        door->target_hash = hash;
         door->rule_count = door_rules_count(target.rules.data);
         door->udp_rule_count = door_rules_count(target.udp.rules.data);
         door->applying = true;
@@ -424,6 +425,16 @@ void door_sync(struct door *door)
         uv_timer_start(&door->timer, on_timer, COALESCE_MS, 0);
 }
 
+static bool is_outdated(const struct door *door)
+{
+    return door->applying || (door->open && uv_is_active((const uv_handle_t *)&door->timer));
+}
+
+bool door_is_changing(const struct door *door)
+{
+    return is_outdated(door) || door->draining_count > 0 || door->awaits_requests;
+}
+
 bool door_serve_certificates(void *context, uint64_t digest)
 {
     struct door *door = context;
@@ -431,7 +442,7 @@ bool door_serve_certificates(void *context, uint64_t digest)
     if (door->open && digest != door->entries_digest)
         uv_timer_start(&door->timer, on_timer, 0, 0);
     door->entries_digest = digest;
-    return door->open && !door->applying && !uv_is_active((uv_handle_t *)&door->timer);
+    return door->open && !is_outdated(door);
 }
 
 int door_guard_ports(void *door, const struct desired_workload *workload,

@@ -55,6 +55,8 @@ struct door {
 };
 
 void door_sync(struct door *door); /* call after each step of the node */
+/* Whether HAProxy has yet to follow a change, or a handover waits for open requests. */
+bool door_is_changing(const struct door *door);
 /* Announces that door->entries have @digest. Returns whether they and the present Routes have been
  * applied, or have failed. */
 bool door_serve_certificates(void *door, uint64_t digest);

@@ -111,7 +111,8 @@ int policies_load(struct policies *policies, const struct self *self, const stru
                   const struct entries *entries, uint64_t entries_digest)
 {
     uint64_t digest =
-        hash64_mix(hash64_mix(hash_sources(desired), wanted_digest(desired)), entries_digest);
+        hash64_mix(hash64_mix(hash_sources(desired) + desired->mixture, wanted_digest(desired)),
+                   entries_digest);
     int64_t now = os_clock_wall_ms() / 1000;
 
     if (policies->list != NULL && policies->digest == digest &&

@@ -1,5 +1,5 @@
 /* Notices when another program may have undone the front door's settings in the kernel: a change
- * of nftables rules, or of IPv4 forwarding. */
+ * of nftables rules, of an address, or of IPv4 forwarding. */
 #ifndef COVEY_DOOR_UV_CHANGES_H
 #define COVEY_DOOR_UV_CHANGES_H
 

@@ -1,1 +1,1 @@
-covey_layer(folders LINKS covey_runtime)
+covey_layer(folders LINKS covey_runtime covey_overlay)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/folders/os_marks.h"
+#include "agent/overlay/os_layer.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -78,16 +79,35 @@ static DIR *open_directory(const char *path)
     return dir;
 }
 
+struct search {
+    struct layer_caches caches;
+    size_t entries, layer_entries;
+};
+
+/* A layer has a directory for each one of the build below which a cache was written, so their
+ * number and depth say little. */
+static int search_layer(struct search *search, const struct tree_entry *entry)
+{
+    if (os_layer_is_cache(&search->caches, entry->path))
+        return WALK_SKIP;
+    if (++search->layer_entries > FOLDERS_LAYER_ENTRIES_MAX)
+        return ERR_EXISTS;
+    return S_ISREG(entry->stat.st_mode) || S_ISLNK(entry->stat.st_mode) ? ERR_EXISTS : ERR_NONE;
+}
+
 /* Searches until the first file, so a folder of any size costs a few system calls. */
 static int search_files(void *context, const struct tree_entry *entry, struct err *err)
 {
-    size_t *entries = context, depth = 1;
+    struct search *search = context;
+    size_t depth = 1, layer;
     mode_t mode = entry->stat.st_mode;
 
     (void)err;
+    if (overlay_split_path(entry->path, &layer) != NULL)
+        return search_layer(search, entry);
     for (const char *at = entry->path; *at != '\0'; at++)
         depth += *at == '/';
-    if (++*entries > FOLDERS_ENTRIES_MAX || S_ISREG(mode) || S_ISLNK(mode) ||
+    if (++search->entries > FOLDERS_ENTRIES_MAX || S_ISREG(mode) || S_ISLNK(mode) ||
         (S_ISDIR(mode) && depth == DEPTH_MAX))
         return ERR_EXISTS;
     return ERR_NONE;
@@ -105,12 +125,13 @@ void os_folders_read(const char *state_dir, const char *instance, struct data_fo
         found.exists = dir != NULL || errno == EACCES;
         found.has_files = dir == NULL && found.exists;
         if (dir != NULL) {
-            size_t entries = 0;
+            struct search search = {0};
 
+            os_layer_read_caches(dirfd(dir), &search.caches);
             /* What cannot be read counts as a file. */
             found.has_files =
-                os_folder_walk(dirfd(dir), 0, search_files, &entries, NULL) != ERR_NONE;
-            found.is_empty = entries == 0 && !found.has_files;
+                os_folder_walk(dirfd(dir), 0, search_files, &search, NULL) != ERR_NONE;
+            found.is_empty = search.entries + search.layer_entries == 0 && !found.has_files;
             closedir(dir);
         }
         found.id = read_id(paths.id, &found.was_used);
@@ -220,6 +241,16 @@ static int move_aside(const char *state_dir, const struct data_folder *folder, c
     return rc == ERR_NONE ? move_folder(from, to, err) : rc;
 }
 
+/* Best effort: what stays is set aside. */
+static void remove_layers(const char *folder)
+{
+    char path[PATH_MAX];
+
+    for (size_t i = 0; i < OVERLAY_LAYERS; i++)
+        if (os_path_format(path, NULL, "%s/%s", folder, overlay_layer_name(i)) == ERR_NONE)
+            (void)os_folder_remove(path, NULL);
+}
+
 int os_folders_set_aside(const char *state_dir, const char *instance, struct err *err)
 {
     struct data_folder folder;
@@ -230,6 +261,8 @@ int os_folders_set_aside(const char *state_dir, const char *instance, struct err
     if (rc != ERR_NONE)
         return rc;
     os_folders_read(state_dir, instance, &folder);
+    if (folder.exists && !folder.has_files)
+        remove_layers(paths.folder);
     if (os_lstat(paths.folder, &info) == 0 && rmdir(paths.folder) != 0)
         rc = move_aside(state_dir, &folder, paths.folder, err);
     if (rc == ERR_NONE && unlink(paths.id) != 0 && errno != ENOENT)

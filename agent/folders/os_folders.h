@@ -12,8 +12,9 @@
 
 #include "agent/core/machine/claims.h"
 
-#define FOLDERS_MAX 2048        /* that are listed */
-#define FOLDERS_ENTRIES_MAX 256 /* a folder with more directories counts as having files */
+#define FOLDERS_MAX 2048               /* that are listed */
+#define FOLDERS_ENTRIES_MAX 256        /* a folder with more directories counts as having files */
+#define FOLDERS_LAYER_ENTRIES_MAX 4096 /* the same for the layers of a writable build */
 
 /* Reads the state of the folder of @instance. A directory that may not be read has files. */
 void os_folders_read(const char *state_dir, const char *instance, struct data_folder *folder);

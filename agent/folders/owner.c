@@ -1,11 +1,13 @@
 #include "agent/folders/owner.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/folders/os_folders.h"
 #include "agent/runtime/task.h"
+#include "agent/sys/os_disk_reserve.h"
 
 struct folders_waiter {
     struct folders_waiter *next;
@@ -30,6 +32,7 @@ static void scan_soon(void *context)
 {
     struct folders *folders = context;
 
+    folders->changes++;
     if (uv_is_active((uv_handle_t *)&folders->timer) &&
         uv_timer_get_due_in(&folders->timer) > FOLDERS_URGENT_MS)
         uv_timer_start(&folders->timer, on_timer, FOLDERS_URGENT_MS, 0);
@@ -66,6 +69,7 @@ struct scan {
     bool all; /* the directory is listed, and .list has the folders that existed before */
     struct data_folder *list;
     size_t count;
+    uint32_t changes; /* of struct folders, when the scan began */
 };
 
 static void run_scan(void *value, struct store *store)
@@ -84,6 +88,7 @@ static void on_scanned(void *value)
     struct scan *scan = value;
 
     scan->folders->scanning = false;
+    scan->folders->scanned_changes = scan->changes;
     for (size_t i = 0; i < scan->count; i++)
         report_folder(scan->folders, &scan->list[i]);
     free(scan->list);
@@ -113,6 +118,9 @@ static void on_timer(uv_timer_t *timer)
 
     uv_timer_start(timer, on_timer, watch_folders(folders, all_due_ms), 0);
     scan.list = node_list_folders(folders->self->node, scan.all, &scan.count, &urgent);
+    scan.changes = folders->changes;
+    if (scan.count == 0 && !folders->scanning) /* no folder waits for its first file */
+        folders->scanned_changes = folders->changes;
     if (folders->scanning || (scan.count == 0 && !scan.all) ||
         task_start(*folders->worker, run_scan, on_scanned, &scan, sizeof scan, NULL) != ERR_NONE) {
         free(scan.list);
@@ -121,6 +129,11 @@ static void on_timer(uv_timer_t *timer)
     folders->scanning = true;
     if (scan.all)
         folders->scanned_ms = now;
+}
+
+bool folders_await_scan(const struct folders *folders)
+{
+    return folders->changes != folders->scanned_changes;
 }
 
 bool folders_load_claims(struct folders *folders, struct claims *claims)
@@ -302,7 +315,9 @@ static void run_change(void *value, struct store *store)
     else if (c->kind == CHANGE_INSTALL)
         c->rc = os_folders_install(dir, c->what.instance, c->staged, c->what.id, &c->err);
     else
-        c->rc = os_folders_set_aside(dir, c->what.instance, &c->err);
+        do /* a move from a full card ends with this */
+            c->rc = os_folders_set_aside(dir, c->what.instance, &c->err);
+        while (c->rc == ERR_NOSPACE && os_disk_reserve_take(dir));
     os_folders_scan(dir, c->what.instance, &c->result);
 }
 
@@ -371,9 +386,14 @@ int folders_set_aside(struct folders *folders, const char *instance, folders_don
 void folders_note_exit(struct folders *folders, const char *process)
 {
     char instance[INSTANCE_MAX];
+    const struct desired_workload *w = node_workload_of(folders->self->node, process);
     struct data_folder folder;
 
     (void)effect_base(process, instance);
+    if (w != NULL && w->data_from != NULL)
+        effect_folder_name(w, process, instance);
+    else if (w != NULL && !data_instance_valid(instance)) /* its release step */
+        snprintf(instance, sizeof instance, "%s.0", w->name);
     if (check_instance(folders, instance, NULL) != ERR_NONE ||
         node_folder(folders->self->node, instance).has_files)
         return;

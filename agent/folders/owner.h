@@ -26,7 +26,8 @@ struct folders {
 
     uv_timer_t timer;
     struct uv_empty empty;
-    uint64_t scanned_ms; /* of the last check of all folders, by the loop's clock */
+    uint64_t scanned_ms;               /* of the last check of all folders, by the loop's clock */
+    uint32_t changes, scanned_changes; /* counts of the reasons for an early scan */
     bool scanning;
     bool write_failed;              /* and that was reported */
     struct folders_waiter *waiters; /* for folders_assign */
@@ -37,6 +38,8 @@ struct folders {
 bool folders_load_claims(struct folders *folders, struct claims *claims);
 /* Reports all folders to the node and starts to watch them. Call it before peers are admitted. */
 void folders_open(struct folders *folders);
+/* Whether a folder may have its first file, and the core does not know it yet. */
+bool folders_await_scan(const struct folders *folders);
 void folders_load_mark(struct folders *folders, const char *instance); /* and reports it */
 void folders_close(struct folders *folders); /* waiting callbacks get ERR_BUSY */
 

@@ -1,10 +1,12 @@
-/* Watches empty data folders with inotify, so that nothing polls for their first file. */
+/* Watches data folders without files by inotify, so that nothing polls for their first one. */
 #ifndef COVEY_FOLDERS_UV_EMPTY_H
 #define COVEY_FOLDERS_UV_EMPTY_H
 
 #include <uv.h>
 
 #include "agent/core/machine/claims.h"
+
+#define EMPTY_ENTRIES_MAX 64 /* a folder with more directories is polled */
 
 /* It starts as {0}, with the first four members set. */
 struct uv_empty {
@@ -15,7 +17,7 @@ struct uv_empty {
     struct empty_watch *watches;
 };
 
-/* Watches the empty ones among @folders, and no others. Read them afterwards: what changed before
+/* Watches those of @folders that have no files. Read them afterwards: what changed before
  * this call is not reported. False: some of @folders are not watched and must be polled. */
 bool uv_empty_watch(struct uv_empty *empty, const struct data_folder *folders, size_t count);
 void uv_empty_clear(struct uv_empty *empty); /* ends all watches */

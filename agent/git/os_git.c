@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "agent/git/os_git_leftovers.h"
 #include "agent/git/os_git_run.h"
 #include "agent/sys/os_file.h"
 
@@ -106,9 +107,7 @@ int git_is_ancestor(const struct git_repo *repo, const char *ancestor, const cha
     return ERR_NONE;
 }
 
-/* Copies a line without control characters, which would reach terminals and pages; cut at a whole
- * character where it is too long. Gives the beginning of the next line. */
-static const char *take_line(const char *line, char *text, size_t size)
+const char *git_take_line(const char *line, char *text, size_t size)
 {
     size_t length = strcspn(line, "\n");
     size_t used = length < size ? length : size - 1;
@@ -138,12 +137,12 @@ int git_describe(const struct git_repo *repo, const char *commit, struct git_com
     if (rc != ERR_NONE)
         return rc;
     *info = (struct git_commit){0};
-    at = take_line(result.output, info->parent, sizeof info->parent);
-    at = take_line(at, time_text, sizeof time_text);
+    at = git_take_line(result.output, info->parent, sizeof info->parent);
+    at = git_take_line(at, time_text, sizeof time_text);
     info->time = strtoll(time_text, NULL, 10);
-    at = take_line(at, info->author, sizeof info->author);
-    at = take_line(at, info->canary, sizeof info->canary);
-    (void)take_line(at, info->subject, sizeof info->subject);
+    at = git_take_line(at, info->author, sizeof info->author);
+    at = git_take_line(at, info->canary, sizeof info->canary);
+    (void)git_take_line(at, info->subject, sizeof info->subject);
     child_result_free(&result);
     return ERR_NONE;
 }
@@ -210,7 +209,7 @@ int git_advance(const struct git_repo *repo, const char *old, const char *new, s
     if (rc == ERR_IO && !stands_at(repo, from))
         rc = err_set(err, ERR_CONFLICT, "cannot %s %s: it is not (or no longer) at %s", what,
                      repo->branch, from);
-    return rc;
+    return rc == ERR_NONE ? git_sync_branch(repo, err) : rc;
 }
 
 int git_tidy(const struct git_repo *repo, struct err *err)

@@ -101,6 +101,10 @@ int git_admit(const struct git_repo *repo, const char *before, const char *commi
               const struct outdated_members *outdated, char **warnings, char **report,
               struct err *err);
 
+/* Reads and parses @commit (desired_free). Errors: those of git_read_tree and desired_parse. */
+int git_parse_commit(const struct git_repo *repo, const char *commit, struct desired **desired,
+                     struct err *err);
+
 /* Parses @commit (desired_free). NULL: it is "", cannot be read or is not valid. */
 struct desired *git_load_desired(const struct git_repo *repo, const char *commit);
 
@@ -133,6 +137,7 @@ struct git_change {      /* with neither content nor tree, it removes the path *
     const char *path;    /* "apps/web/web.yaml" */
     const char *content; /* of a file */
     const char *tree;    /* the id of a folder */
+    const char *kind;    /* if .tree is the id of something else: "100755 blob" */
 };
 
 /* Writes the @tree that @base, a commit or a tree ("": an empty one), has after @count changes.

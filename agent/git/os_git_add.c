@@ -73,6 +73,8 @@ static int apply_change(const struct git_repo *repo, const char *base,
     int rc = n > 0 && (size_t)n < sizeof path ? ERR_NONE
                                               : err_set(err, ERR_LIMIT, "the path is too long");
 
+    if (change->kind != NULL)
+        mode = change->kind;
     snprintf(id, COMMIT_TEXT, "%s", change->tree != NULL ? change->tree : "");
     if (rc == ERR_NONE && change->content != NULL) {
         call.input_size = strlen(change->content);

@@ -29,18 +29,28 @@ static bool has_allow_empty(const struct git_repo *repo, const char *before, con
     return allowed;
 }
 
-struct desired *git_load_desired(const struct git_repo *repo, const char *commit)
+int git_parse_commit(const struct git_repo *repo, const char *commit, struct desired **desired,
+                     struct err *err)
 {
-    struct desired *desired = NULL;
     const struct desired_file *files;
     struct git_tree *tree;
     size_t count;
+    int rc = git_read_tree(repo, commit, &tree, err);
 
-    if (commit[0] == '\0' || git_read_tree(repo, commit, &tree, NULL) != ERR_NONE)
-        return NULL;
+    if (rc != ERR_NONE)
+        return rc;
     files = git_tree_files(tree, &count);
-    (void)desired_parse(commit, files, count, &desired, NULL, NULL);
+    rc = desired_parse(commit, files, count, desired, NULL, err);
     git_tree_free(tree);
+    return rc;
+}
+
+struct desired *git_load_desired(const struct git_repo *repo, const char *commit)
+{
+    struct desired *desired = NULL;
+
+    if (commit[0] != '\0')
+        (void)git_parse_commit(repo, commit, &desired, NULL);
     return desired;
 }
 

@@ -7,9 +7,10 @@
 #define ENV_MAX 16
 #define ENV_TEXT_MAX 4200
 
-/* What Git hands to a pre-receive hook so that it sees the objects that were pushed. */
+/* What Git hands to a pre-receive hook so that it sees the objects that were pushed, and where
+ * the history of a shallow clone ends. */
 static const char *const quarantine[] = {"GIT_QUARANTINE_PATH", "GIT_OBJECT_DIRECTORY",
-                                         "GIT_ALTERNATE_OBJECT_DIRECTORIES"};
+                                         "GIT_ALTERNATE_OBJECT_DIRECTORIES", "GIT_SHALLOW_FILE"};
 #define QUARANTINE (sizeof quarantine / sizeof quarantine[0])
 
 struct environment {
@@ -115,6 +116,19 @@ int git_read(const struct git_repo *repo, const struct git_call *call, struct ch
     return rc;
 }
 
+int git_finds_any(const struct git_repo *repo, const struct git_call *call, bool *found,
+                  struct err *err)
+{
+    struct child_result result = {0};
+    int rc = git_read(repo, call, &result, err, "search the history");
+
+    if (rc != ERR_NONE)
+        return rc;
+    *found = result.output_size > 0;
+    child_result_free(&result);
+    return ERR_NONE;
+}
+
 int git_do(const struct git_repo *repo, const struct git_call *call, int code, struct err *err,
            const char *what)
 {
@@ -134,7 +148,7 @@ int git_do(const struct git_repo *repo, const struct git_call *call, int code, s
 int git_do_for_id(const struct git_repo *repo, const struct git_call *call, char id[COMMIT_TEXT],
                   int code, struct err *err, const char *what)
 {
-    struct child_result result;
+    struct child_result result = {0};
     int rc = git_run(repo, call, &result, err);
 
     if (rc != ERR_NONE)

@@ -35,6 +35,10 @@ int git_failed(const struct child_result *result, int code, struct err *err, con
 int git_read(const struct git_repo *repo, const struct git_call *call, struct child_result *result,
              struct err *err, const char *what);
 
+/* git_read for a search of the history: sets *@found to whether it prints anything. */
+int git_finds_any(const struct git_repo *repo, const struct git_call *call, bool *found,
+                  struct err *err);
+
 /* git_run for commands that must exit with 0 and whose output nobody needs. */
 int git_do(const struct git_repo *repo, const struct git_call *call, int code, struct err *err,
            const char *what);
@@ -42,6 +46,10 @@ int git_do(const struct git_repo *repo, const struct git_call *call, int code, s
 /* Runs a command that prints the id of one object. @code is the error if it does not. */
 int git_do_for_id(const struct git_repo *repo, const struct git_call *call, char id[COMMIT_TEXT],
                   int code, struct err *err, const char *what);
+
+/* Copies a line without control characters, which would reach terminals and pages; cut at a whole
+ * character where it is too long. Gives the beginning of the next line. */
+const char *git_take_line(const char *line, char *text, size_t size);
 
 /* ERR_INVALID unless @commit is 40 lower-case hexadecimal digits. */
 int git_check_commit(const char *commit, struct err *err);

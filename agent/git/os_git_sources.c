@@ -7,6 +7,7 @@
 #include "proto/base/text.h"
 
 #define NAMES_MAX ((size_t)DESIRED_FILES_MAX * (DESIRED_PATH_MAX + COMMIT_TEXT))
+#define APP_DEPTH 2 /* of the files in apps/APP/ */
 #define WHAT "find the commit's source folders"
 
 /* Lists "COMMIT:PATH\0" for each YAML file that has the words covey and build. The patterns also
@@ -73,9 +74,58 @@ static int scan_files(const struct git_repo *repo, struct text *list, struct sou
     return rc;
 }
 
+static int find_push(const struct git_repo *repo, const char *commit, const char *folder,
+                     bool *was_pushed, struct err *err)
+{
+    const struct git_call call = {.args = {SOURCES_FIND_PUSH, commit, "--", folder},
+                                  .commits = {commit}};
+    struct child_result push;
+    int rc = git_read(repo, &call, &push, err, WHAT);
+
+    if (rc != ERR_NONE)
+        return rc;
+    *was_pushed = push.output_size > 0;
+    child_result_free(&push);
+    return ERR_NONE;
+}
+
+static bool is_unclaimed(const void *sources, const char *folder)
+{
+    return sources_is_unclaimed(sources, folder);
+}
+
+/* Adds the pushed folders that no manifest has named. */
+static int add_pushed(const struct git_repo *repo, const char *commit, struct sources *sources,
+                      struct err *err)
+{
+    const struct git_call call = {
+        .args = {"ls-tree", "-rdz", "--name-only", "--full-tree", commit, "--", "apps"},
+        .commits = {commit},
+        .keep = is_unclaimed,
+        .context = sources,
+        .output_max = NAMES_MAX};
+    struct child_result folders;
+    int rc = git_read(repo, &call, &folders, err, WHAT);
+
+    if (rc != ERR_NONE)
+        return rc;
+    for (size_t at = 0; rc == ERR_NONE && at < folders.output_size;) {
+        const char *folder = folders.output + at;
+        bool was_pushed = false;
+
+        rc = find_push(repo, commit, folder, &was_pushed, err);
+        if (was_pushed)
+            rc = sources_add_pushed(sources, folder, err);
+        at += strlen(folder) + 1;
+    }
+    child_result_free(&folders);
+    return rc;
+}
+
 /* Goes down level by level, so that no file in a source folder is read. */
-static int scan_candidates(const struct git_repo *repo, const struct child_result *names,
-                           struct sources *sources, struct err *err)
+static int scan_candidates(const struct git_repo *repo, const char *commit,
+                           const struct child_result *names, struct sources *sources,
+                           struct err *err)
 {
     bool deeper = true;
     int rc = ERR_NONE;
@@ -83,7 +133,7 @@ static int scan_candidates(const struct git_repo *repo, const struct child_resul
     for (size_t depth = 0; rc == ERR_NONE && deeper; depth++) {
         struct text list = {0};
 
-        deeper = false;
+        deeper = depth < APP_DEPTH;
         for (size_t at = 0; at < names->output_size; at += strlen(names->output + at) + 1) {
             const char *name = names->output + at;
 
@@ -99,6 +149,8 @@ static int scan_candidates(const struct git_repo *repo, const struct child_resul
         else if (list.size > 0)
             rc = scan_files(repo, &list, sources, err);
         text_free(&list);
+        if (rc == ERR_NONE && depth == APP_DEPTH)
+            rc = add_pushed(repo, commit, sources, err);
     }
     return rc;
 }
@@ -138,7 +190,7 @@ int git_find_sources(const struct git_repo *repo, const char *commit, struct sou
 
     if (rc != ERR_NONE)
         return rc;
-    rc = scan_candidates(repo, &names, sources, err);
+    rc = scan_candidates(repo, commit, &names, sources, err);
     child_result_free(&names);
     return rc;
 }

@@ -297,6 +297,10 @@ int git_read_tree(const struct git_repo *repo, const char *commit, struct git_tr
         rc = read_files(repo, commit, NULL, &found, err);
     if (found != NULL) {
         rc = sources_scan_all(&sources, found->files, found->count, err);
+        if (sources.needs_history) {
+            sources_free(&sources);
+            rc = git_find_sources(repo, commit, &sources, err);
+        }
     } else if (rc == ERR_INVALID || rc == ERR_LIMIT) {
         rc = git_find_sources(repo, commit, &sources, err);
         if (rc == ERR_NONE)

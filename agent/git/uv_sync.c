@@ -1,5 +1,6 @@
 #include "agent/git/uv_sync.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,13 @@ static void next(struct uv_sync *sync)
         start(sync, PHASE_STORE);
         return;
     }
+    if (sync->next_recipe != NULL && !sync->closing) {
+        sync->recipe = sync->next_recipe;
+        sync->next_recipe = NULL;
+        memcpy(sync->commit, sync->recipe->commit, sizeof sync->commit);
+        start(sync, PHASE_MIX);
+        return;
+    }
     if (sync->remote_waits) {
         sync->remote_waits = false;
         start(sync, PHASE_REMOTE);
@@ -36,7 +44,7 @@ static void next(struct uv_sync *sync)
     sync->waiting_count--;
     memmove(&sync->waiting[0], &sync->waiting[1], sync->waiting_count * sizeof sync->waiting[0]);
     snprintf(sync->commit, sizeof sync->commit, "%s", sync->load.commit);
-    start(sync, node_id_equal(sync->load.from, NODE_NONE) ? PHASE_OWN : PHASE_CHECK);
+    start(sync, PHASE_CHECK);
 }
 
 static void post_result(struct uv_sync *sync, enum node_commit_result result)
@@ -45,6 +53,7 @@ static void post_result(struct uv_sync *sync, enum node_commit_result result)
 
     snprintf(event.commit.commit, sizeof event.commit.commit, "%s", sync->commit);
     event.commit.remote = sync->phase == PHASE_REMOTE;
+    event.commit.recipe = sync->recipe != NULL ? sync->recipe->key : 0;
     event.commit.result = result;
     event.commit.reason = sync->err.text;
     sync->config.post.event(sync->config.post.context, &event);
@@ -55,6 +64,9 @@ static void post_loaded(struct uv_sync *sync)
     struct node_event event = {.type = NODE_DESIRED, .desired = sync->loaded};
 
     if (!sync->loaded.is_older) {
+        if (strcmp(sync->since, sync->next_since) != 0) /* the node wants other changes by now */
+            return;
+        memcpy(sync->next_since, sync->commit, sizeof sync->next_since);
         memcpy(sync->loaded_head, sync->commit, sizeof sync->loaded_head);
         sync->remote_failed[0] = '\0'; /* it may follow this one, or be of another history now */
         sync->branch_failed = false;
@@ -62,16 +74,20 @@ static void post_loaded(struct uv_sync *sync)
     event.desired.parent = sync->info.parent;
     event.desired.subject = sync->info.subject;
     event.desired.canary = sync->info.canary;
-    sync->loaded.desired = sync->loaded.pushed = NULL;
+    sync->loaded.desired = NULL;
+    sync->loaded.changes = NULL;
     sync->config.post.event(sync->config.post.context, &event);
 }
 
 static void drop_work(struct uv_sync *sync)
 {
     desired_free(sync->loaded.desired);
-    desired_free(sync->loaded.pushed);
+    changes_free(sync->loaded.changes);
     desired_free(sync->store.desired);
-    sync->loaded.desired = sync->loaded.pushed = sync->store.desired = NULL;
+    sync->loaded.desired = sync->store.desired = NULL;
+    sync->loaded.changes = NULL;
+    free(sync->recipe);
+    sync->recipe = NULL;
     free(sync->bundle); /* no worker took it */
     sync->bundle = NULL;
 }
@@ -80,11 +96,16 @@ static void finish(struct uv_sync *sync)
 {
     switch (sync->outcome) {
     case OUTCOME_LOADED:
+        uv_sync_report_conflicts(sync);
         post_loaded(sync);
         break;
     case OUTCOME_STORED:
         memcpy(sync->applied, sync->commit, sizeof sync->applied);
         post_result(sync, NODE_COMMIT_STORED);
+        break;
+    case OUTCOME_MERGED: /* the merge is loaded as a push is */
+        sync->branch_waits = !sync->closing;
+        post_result(sync, NODE_COMMIT_OLDER);
         break;
     case OUTCOME_OLDER:
         post_result(sync, NODE_COMMIT_OLDER);
@@ -156,7 +177,8 @@ static void git_done(struct worker_job *job)
                          sync->commit);
         return;
     }
-    if (sync->outcome == OUTCOME_LOADED || sync->outcome == OUTCOME_FAILED)
+    if (sync->phase != PHASE_MIX &&
+        (sync->outcome == OUTCOME_LOADED || sync->outcome == OUTCOME_FAILED))
         submit(sync, true);
     else
         finish(sync);
@@ -175,7 +197,10 @@ static void submit(struct uv_sync *sync, bool to_store)
 
 static void start(struct uv_sync *sync, enum phase phase)
 {
-    sync->holds = sync->next_holds;
+    if (sync->must_reload)
+        sync->loaded_head[0] = '\0';
+    sync->must_reload = false;
+    memcpy(sync->since, sync->next_since, sizeof sync->since);
     if (phase == PHASE_REMOTE && sync->config.outdated != NULL)
         sync->config.outdated(sync->config.context, &sync->outdated);
     sync->busy = true;
@@ -194,9 +219,33 @@ void uv_sync_branch(struct uv_sync *sync)
     start(sync, PHASE_BRANCH);
 }
 
-void uv_sync_holds(struct uv_sync *sync, const struct holds *holds)
+void uv_sync_follow(struct uv_sync *sync, const struct effect_follow *effect)
 {
-    sync->next_holds = *holds;
+    memcpy(sync->next_since, effect->since, sizeof sync->next_since);
+    sync->must_reload = effect->reload || sync->busy;
+    if (sync->must_reload)
+        uv_sync_branch(sync);
+}
+
+void uv_sync_mix(struct uv_sync *sync, const struct recipe *recipe)
+{
+    struct node_event failed = {.type = NODE_COMMIT,
+                                .commit = {.recipe = recipe->key,
+                                           .result = NODE_COMMIT_BLOCKED,
+                                           .reason = err_text(ERR_NOMEM)}};
+
+    if (sync->closing)
+        return;
+    assert(sync->next_recipe == NULL);
+    sync->next_recipe = malloc(recipe_size(recipe->count));
+    if (sync->next_recipe == NULL) {
+        memcpy(failed.commit.commit, recipe->commit, COMMIT_TEXT);
+        sync->config.post.event(sync->config.post.context, &failed);
+        return;
+    }
+    memcpy(sync->next_recipe, recipe, recipe_size(recipe->count));
+    if (!sync->busy)
+        next(sync);
 }
 
 void uv_sync_store(struct uv_sync *sync, const struct effect_store *effect)
@@ -279,6 +328,7 @@ void uv_sync_free(struct uv_sync *sync)
         return;
     drop_work(sync);
     desired_free(sync->next_store.desired);
+    free(sync->next_recipe);
     free(sync);
 }
 

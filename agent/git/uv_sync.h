@@ -4,10 +4,9 @@
 #ifndef COVEY_GIT_UV_SYNC_H
 #define COVEY_GIT_UV_SYNC_H
 
-#include "agent/core/commit/standing.h"
 #include "agent/core/effect.h"
 #include "agent/git/os_git.h"
-#include "agent/git/os_git_frozen.h"
+#include "agent/git/os_git_mixed.h"
 #include "agent/core/post.h"
 #include "agent/runtime/uv_worker.h"
 #include "proto/base/err.h"
@@ -54,7 +53,8 @@ void uv_sync_free(struct uv_sync *sync);
  * the other requests do nothing after uv_sync_close. */
 void uv_sync_branch(struct uv_sync *sync);
 
-void uv_sync_holds(struct uv_sync *sync, const struct holds *holds);         /* EFFECT_HOLDS */
+void uv_sync_follow(struct uv_sync *sync, const struct effect_follow *effect);
+void uv_sync_mix(struct uv_sync *sync, const struct recipe *recipe);         /* one at a time */
 void uv_sync_load(struct uv_sync *sync, const struct effect_load *effect);   /* EFFECT_LOAD */
 void uv_sync_store(struct uv_sync *sync, const struct effect_store *effect); /* EFFECT_STORE */
 

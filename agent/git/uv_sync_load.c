@@ -4,75 +4,68 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/git/os_git_changes.h"
 #include "agent/git/uv_sync_inside.h"
 
-static enum outcome parse_commit(const struct uv_sync *sync, const struct app_source *apps,
-                                 size_t app_count, struct desired **desired, struct err *err)
+static enum outcome parse_recipe(struct uv_sync *sync, const struct recipe *recipe)
 {
-    struct git_frozen frozen[SUSPEND_MAX + HOLDS_MAX];
     struct git_mixed tree;
-    int rc;
+    int rc = git_mixed_read(sync->config.repo, recipe, &tree, &sync->err);
 
-    for (size_t i = 0; i < app_count; i++) {
-        memcpy(frozen[i].app, apps[i].app, sizeof frozen[i].app);
-        memcpy(frozen[i].commit, apps[i].commit, sizeof frozen[i].commit);
-    }
-    rc = git_mixed_read(sync->config.repo, sync->commit, frozen, app_count, &tree, err);
     if (rc == ERR_NONE)
-        rc = desired_parse(sync->commit, tree.files, tree.count, desired, NULL, err);
+        rc = desired_parse(sync->commit, tree.files, tree.count, &sync->loaded.desired, NULL,
+                           &sync->err);
     git_mixed_free(&tree);
     if (rc == ERR_NONE)
         return OUTCOME_LOADED;
     return rc == ERR_INVALID || rc == ERR_LIMIT ? OUTCOME_FAILED : OUTCOME_BLOCKED;
 }
 
-static struct desired *parse_mixture(void *context, const struct app_source *apps, size_t count)
+static enum outcome load_mixture(struct uv_sync *sync)
 {
-    struct desired *mixed = NULL;
-    struct err err;
-
-    (void)parse_commit(context, apps, count, &mixed, &err);
-    return mixed;
+    sync->loaded.recipe = sync->recipe->key;
+    sync->loaded.is_older = true;
+    if (git_describe(sync->config.repo, sync->commit, &sync->info, NULL) != ERR_NONE)
+        sync->info = (struct git_commit){0}; /* the files decide whether it can run */
+    return parse_recipe(sync, sync->recipe);
 }
 
-static void hold_back(struct uv_sync *sync)
+/* Without a list, the node takes all apps as changed. */
+static enum outcome list_changes(struct uv_sync *sync)
 {
     struct node_event_desired *loaded = &sync->loaded;
-    struct holds_loader loader = {
-        parse_mixture, sync, loaded->place,
-        sync->holds.count > 0 && git_is_empty(sync->config.repo, sync->commit, sync->info.parent)};
-    struct desired *mixed = holds_apply(&sync->holds, &loader, loaded->desired, &loaded->held);
+    int rc = git_list_changes(sync->config.repo, sync->since, loaded->desired,
+                              (uint32_t)loaded->place, &loaded->changes, &sync->err);
+    bool has_no_list = rc == ERR_NOTFOUND || rc == ERR_LIMIT || rc == ERR_TIMEOUT;
 
-    if (mixed == NULL)
-        return;
-    loaded->pushed = loaded->desired;
-    loaded->desired = mixed;
+    return rc == ERR_NONE || has_no_list ? OUTCOME_LOADED : OUTCOME_BLOCKED;
 }
 
 /* Reads, parses and validates sync->commit. */
 static enum outcome load(struct uv_sync *sync)
 {
+    struct recipe whole = {0};
+    enum outcome outcome;
+
     if (git_describe(sync->config.repo, sync->commit, &sync->info, &sync->err) != ERR_NONE ||
         git_count(sync->config.repo, sync->commit, &sync->loaded.place, &sync->err) != ERR_NONE)
         return OUTCOME_BLOCKED;
-    return parse_commit(sync, sync->holds.suspended, sync->holds.suspended_count,
-                        &sync->loaded.desired, &sync->err);
+    memcpy(whole.head, sync->commit, sizeof whole.head);
+    outcome = parse_recipe(sync, &whole);
+    return outcome == OUTCOME_LOADED && !sync->loaded.is_older ? list_changes(sync) : outcome;
 }
 
-/* The head of the branch, or with PHASE_OWN any commit of it. */
+/* The head of the branch. */
 static enum outcome load_own(struct uv_sync *sync)
 {
     char head[COMMIT_TEXT] = "";
     int rc = git_head(sync->config.repo, head, &sync->err);
+    bool is_known = strcmp(head, sync->loaded_head) == 0;
 
-    if (sync->phase == PHASE_BRANCH)
-        memcpy(sync->commit, head, sizeof sync->commit);
+    memcpy(sync->commit, head, sizeof sync->commit);
     if (rc != ERR_NONE && rc != ERR_NOTFOUND)
         return OUTCOME_BLOCKED;
-    if (sync->phase == PHASE_BRANCH && (rc == ERR_NOTFOUND || strcmp(head, sync->loaded_head) == 0))
-        return OUTCOME_NOTHING;
-    sync->loaded.is_older = strcmp(head, sync->commit) != 0;
-    return load(sync);
+    return rc == ERR_NOTFOUND || is_known ? OUTCOME_NOTHING : load(sync);
 }
 
 /* What a remote has is people's push. What a peer has was judged there, perhaps by an older agent.
@@ -111,13 +104,8 @@ static enum outcome load_foreign(struct uv_sync *sync)
     }
     if (older && (sync->phase == PHASE_REMOTE || !sync->load.even_older))
         return OUTCOME_OLDER;
-    if (!newer && !older) {
-        err_set(&sync->err, ERR_CONFLICT,
-                "it is not a descendant of %.10s, which this node has accepted. Merge both and "
-                "push the merge",
-                head);
-        return OUTCOME_DIVERGED;
-    }
+    if (!newer && !older)
+        return uv_sync_merge(sync, head);
     if (git_is_strict(repo)) {
         char signer[GIT_AUTHOR_MAX];
         rc = git_verify(repo, sync->commit, signer, &sync->err);
@@ -131,6 +119,8 @@ static enum outcome load_foreign(struct uv_sync *sync)
     if (outcome != OUTCOME_LOADED || older)
         return outcome;
     rc = git_advance(repo, head, sync->commit, &sync->err);
+    if (rc == ERR_CONFLICT && sync->phase != PHASE_REMOTE && sync->load.merge != LOAD_MERGE_NEVER)
+        return OUTCOME_UNREACHABLE; /* a push has just moved the branch; the next try merges */
     return rc == ERR_NONE ? OUTCOME_LOADED : OUTCOME_BLOCKED;
 }
 
@@ -191,11 +181,13 @@ static enum outcome take_bundle(struct uv_sync *sync)
 static enum outcome look(struct uv_sync *sync)
 {
     desired_free(sync->loaded.desired); /* of a first try */
+    changes_free(sync->loaded.changes);
     sync->loaded = (struct node_event_desired){0};
     switch (sync->phase) {
     case PHASE_BRANCH:
-    case PHASE_OWN:
         return load_own(sync);
+    case PHASE_MIX:
+        return load_mixture(sync);
     case PHASE_REMOTE:
         return look_at_remotes(sync);
     case PHASE_CHECK:
@@ -219,11 +211,12 @@ void uv_sync_run_git(struct worker_job *job, struct store *store)
             sync->outcome = look(sync);
         else if (rc == ERR_CORRUPT)
             sync->outcome = sync->phase == PHASE_CHECK ? OUTCOME_NEED_BUNDLE
-                            : sync->phase == PHASE_OWN ? OUTCOME_UNREACHABLE
+                            : sync->phase == PHASE_MIX ? OUTCOME_UNREACHABLE
                                                        : OUTCOME_NOTHING;
     }
     if (sync->outcome != OUTCOME_LOADED)
         return;
-    hold_back(sync);
     sync->emptied = sync->mend_tried = false;
+    if (!sync->loaded.is_older) /* after an error, the next load reads these commits too */
+        (void)git_update_conflicts(sync->config.repo, sync->commit, &sync->conflicts, NULL);
 }

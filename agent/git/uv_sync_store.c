@@ -6,6 +6,31 @@
 
 #include "agent/git/uv_sync_inside.h"
 
+static int compare_places(const void *left, const void *right)
+{
+    const struct store_object *a = left, *b = right;
+    int order = strcmp(a->file, b->file);
+
+    if (order == 0)
+        order = (a->line > b->line) - (a->line < b->line);
+    if (order == 0)
+        order = strcmp(a->kind, b->kind);
+    return order != 0 ? order : strcmp(a->name, b->name);
+}
+
+/* The store's key is the file and the line, but one line of a settings file can stand for several
+ * objects: its "env" goes to every workload of the app. The later ones get the next lines. */
+static void separate_places(struct store_object *objects, size_t count)
+{
+    qsort(objects, count, sizeof *objects, compare_places);
+    for (size_t i = 1; i < count; i++) {
+        const struct store_object *previous = &objects[i - 1];
+
+        if (strcmp(objects[i].file, previous->file) == 0 && objects[i].line <= previous->line)
+            objects[i].line = previous->line + 1;
+    }
+}
+
 static size_t inventory(const struct desired *desired, struct store_object *objects)
 {
     size_t n = 0;
@@ -62,6 +87,7 @@ static size_t inventory(const struct desired *desired, struct store_object *obje
                                              .line = f->line,
                                              .digest = f->digest};
     }
+    separate_places(objects, n);
     return n;
 }
 

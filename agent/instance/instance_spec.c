@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/desired/kinds_build.h"
+#include "agent/desired/results.h"
 #include "agent/sys/os_child.h"
 #include "agent/process/os_users.h"
 #include "agent/sys/os_file.h"
@@ -20,12 +22,6 @@
 #define SECCOMP_MS 10000
 
 /* ---- what this node can do ---- */
-
-static void report(const struct uv_instances_config *config, const char *text)
-{
-    if (config->report != NULL)
-        config->report(config->report_context, text);
-}
 
 /* Made since the program that makes it was installed: an agent that restarts need not wait for it.
  */
@@ -44,7 +40,6 @@ static void make_filter(struct instance_keeper *keeper)
     const char *argv[] = {config->seccomp, keeper->seccomp, NULL};
     const struct child_spec spec = {.argv = argv, .output_max = 4096, .timeout_ms = SECCOMP_MS};
     struct child_result result;
-    char text[ERR_TEXT_MAX];
     struct err err;
     int n = snprintf(keeper->seccomp, sizeof keeper->seccomp, "%s/seccomp.bpf", config->run_dir);
     int rc;
@@ -64,14 +59,13 @@ static void make_filter(struct instance_keeper *keeper)
     if (rc == ERR_NONE)
         return;
     keeper->seccomp[0] = '\0';
-    shorten_format(text, sizeof text, "workloads run without a system call filter: %s", err.text);
-    report(config, text);
+    shorten_format(keeper->lacks_filter, sizeof keeper->lacks_filter,
+                   "workloads run without a system call filter: %s", err.text);
 }
 
 int instance_keeper_open(const struct uv_instances_config *config, struct instance_keeper *keeper,
                          struct err *err)
 {
-    char missing[ERR_TEXT_MAX];
     char base[OS_CGROUP_BASE_MAX];
     int rc;
 
@@ -79,13 +73,9 @@ int instance_keeper_open(const struct uv_instances_config *config, struct instan
     keeper->config = *config;
     keeper->root = geteuid() == 0;
     os_cgroup_base_name(config->run_dir, base);
-    rc = os_cgroup_open(base, &keeper->cgroup, missing, err);
+    rc = os_cgroup_open(base, &keeper->cgroup, keeper->lacks_limits, err);
     if (rc != ERR_NONE)
         return rc;
-    if (missing[0] != '\0')
-        report(config, missing);
-    if (!keeper->root)
-        report(config, "agentd is not root: workloads run as its own user, with its privileges");
     make_filter(keeper);
     return ERR_NONE;
 }
@@ -270,18 +260,128 @@ static int set_privileges(const struct instance_keeper *keeper,
     return sandbox->private_tmp ? add_covered(keeper, spec, err) : ERR_NONE;
 }
 
-static struct os_cgroup_limits limits_of(const struct desired_workload *workload)
+static int show_result(const struct instance_keeper *keeper, const struct desired_result *result,
+                       struct instance_spec *spec, struct err *err)
 {
-    return (struct os_cgroup_limits){.memory = workload->memory_limit,
+    char id[RESULT_ID_MAX];
+
+    result_format_id(result, keeper->config.platform, id);
+    return os_neighbours_show_result(&spec->neighbours, keeper->config.state_dir, id, &spec->shim,
+                                     err);
+}
+
+static const char *name_folder_owner(const struct desired_workload *w)
+{
+    return w->data_from != NULL ? w->data_from : w->name;
+}
+
+/* Workloads of one app may open their folders to each other, as a database does for its backup job.
+ * Those folders come and go while it runs, so they cannot be shown one by one. */
+static bool has_sibling_folder(const struct desired *desired, const struct desired_workload *w)
+{
+    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++) {
+        const struct desired_workload *other = &desired->workloads[i];
+
+        if (text_equals(other->app, w->app) &&
+            !text_equals(name_folder_owner(other), name_folder_owner(w)))
+            return true;
+    }
+    return false;
+}
+
+static int hide_neighbours(const struct instance_keeper *keeper, const struct effect_start *effect,
+                           struct instance_spec *spec, struct err *err)
+{
+    const struct desired_workload *workload = effect->workload;
+    int rc = os_neighbours_hide(&spec->neighbours, keeper->config.state_dir,
+                                has_sibling_folder(effect->desired, workload), &spec->shim, err);
+
+    for (size_t i = 0; rc == ERR_NONE && i < workload->result_count; i++) {
+        const struct desired_result *result = &workload->results[i];
+
+        rc = show_result(keeper, result, spec, err);
+        /* A build may link to the toolchain that made it. */
+        for (size_t k = 0; rc == ERR_NONE && k < result->download_count; k++)
+            rc = show_result(keeper, &result->downloads[k], spec, err);
+    }
+    return rc;
+}
+
+static const char *join_patterns(const char *const *patterns, char list[OVERLAY_PATTERNS_MAX])
+{
+    _Static_assert(KIND_PATTERNS_MAX * (KIND_PATTERN_MAX + 1) <= OVERLAY_PATTERNS_MAX,
+                   "no pattern is cut");
+
+    for (size_t i = 0; i < text_list_count(patterns); i++)
+        text_join(list, OVERLAY_PATTERNS_MAX, " ", "%s", patterns[i]);
+    return list;
+}
+
+/* A workload that shares the folder but not the build would write past the overlay's locks. */
+static int lock_layer(const struct effect_start *effect, struct instance_spec *spec,
+                      struct err *err)
+{
+    const char *name = effect->workload->data_from;
+    const struct desired_workload *owner =
+        name != NULL ? desired_workload(effect->desired, name) : NULL;
+
+    if (owner == NULL || result_find_writable(owner) == NULL)
+        return ERR_NONE;
+    spec->shim.sandbox.locked = spec->layer;
+    return os_path_format(spec->layer, err, "%s/" OVERLAY_MAIN, spec->folder);
+}
+
+static int set_overlay(const struct instance_keeper *keeper, const struct effect_start *effect,
+                       struct instance_spec *spec, struct err *err)
+{
+    const struct desired_result *build = result_find_writable(effect->workload);
+    char id[RESULT_ID_MAX];
+
+    if (!keeper->root || effect->home != NULL) /* the hooks of a restore get plain files */
+        return ERR_NONE;
+    if (build == NULL)
+        return lock_layer(effect, spec, err);
+    spec->shim.sandbox.overlay =
+        (struct overlay_spec){.build = spec->build,
+                              .home = spec->folder,
+                              .caches = join_patterns(build->writable->caches, spec->caches),
+                              .code = join_patterns(build->writable->code, spec->code)};
+    result_format_id(build, keeper->config.platform, id);
+    return os_path_format(spec->build, err, "%s/builds/results/%s", keeper->config.state_dir, id);
+}
+
+static bool has_default_memory(const struct effect_start *effect)
+{
+    return effect->desired != NULL && effect->desired->default_memory != 0;
+}
+
+uint64_t instance_memory_limit(const struct effect_start *effect)
+{
+    const struct desired_workload *workload = effect->workload;
+    uint64_t limit;
+
+    if (workload->memory_limit != 0 || !has_default_memory(effect))
+        return workload->memory_limit;
+    limit = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE) / 2;
+    if (limit > effect->desired->default_memory)
+        limit = effect->desired->default_memory;
+    return limit > workload->memory_request ? limit : workload->memory_request;
+}
+
+static struct os_cgroup_limits limits_of(const struct effect_start *effect)
+{
+    const struct desired_workload *workload = effect->workload;
+
+    return (struct os_cgroup_limits){.memory = instance_memory_limit(effect),
                                      .cpu_milli = workload->cpu_limit_milli,
                                      .pids = workload->pids_limit != 0 ? workload->pids_limit
                                                                        : INSTANCE_PIDS};
 }
 
-int instance_limit(const struct instance_keeper *keeper, const struct desired_workload *workload,
+int instance_limit(const struct instance_keeper *keeper, const struct effect_start *effect,
                    const char *instance, struct err *err)
 {
-    const struct os_cgroup_limits limits = limits_of(workload);
+    const struct os_cgroup_limits limits = limits_of(effect);
 
     return os_cgroup_make(keeper->cgroup, instance, &limits, err);
 }
@@ -290,7 +390,7 @@ int instance_spec_make(const struct instance_keeper *keeper, const struct effect
                        struct instance_spec *spec, struct err *err)
 {
     const struct desired_workload *workload = effect->workload;
-    const struct os_cgroup_limits limits = limits_of(workload);
+    const struct os_cgroup_limits limits = limits_of(effect);
     uint64_t log_bytes = workload->log_bytes != 0 ? workload->log_bytes : INSTANCE_LOG_BYTES;
     struct shim_spec *shim = &spec->shim;
     struct os_files_owner owner;
@@ -304,6 +404,8 @@ int instance_spec_make(const struct instance_keeper *keeper, const struct effect
     shim->log_files = INSTANCE_LOG_FILES;
     shim->log_age_s = workload->log_age_s;
     shim->nofile = workload->open_files_limit;
+    if (has_default_memory(effect)) /* this holds without a memory controller too */
+        shim->sandbox.tmp_bytes = limits.memory;
     shim->oom_score = workload->oom_score_adjust;
     shim->stop_signal = workload->stop_signal != 0 ? workload->stop_signal : SIGTERM;
     shim->stop_timeout_ms = (int64_t)workload->stop_grace_s * 1000;
@@ -332,10 +434,14 @@ int instance_spec_make(const struct instance_keeper *keeper, const struct effect
     os_cgroup_place(keeper->cgroup, effect->instance, &limits, &spec->cgroups);
     memcpy(shim->cgroups, spec->cgroups.cgroups, sizeof shim->cgroups);
     shim->working_dir = workload->working_dir != NULL ? workload->working_dir : spec->folder;
-    return set_privileges(keeper, workload, spec, err);
+    rc = set_privileges(keeper, workload, spec, err);
+    if (rc == ERR_NONE)
+        rc = set_overlay(keeper, effect, spec, err);
+    return rc == ERR_NONE ? hide_neighbours(keeper, effect, spec, err) : rc;
 }
 
 void instance_spec_free(struct instance_spec *spec)
 {
     free(spec->tmp_paths);
+    os_neighbours_free(&spec->neighbours);
 }

@@ -7,6 +7,7 @@
 #include "agent/core/effect.h"
 #include "agent/process/os_cgroup.h"
 #include "agent/process/os_files.h"
+#include "agent/process/os_neighbours.h"
 #include "agent/instance/uv_instances.h"
 #include "agent/shim/shim.h"
 
@@ -24,6 +25,7 @@ struct instance_keeper {
     struct os_cgroup *cgroup;
     bool root;                       /* only then users, file systems and capabilities */
     char seccomp[INSTANCE_PATH_MAX]; /* the default filter; "": there is none */
+    char lacks_limits[ERR_TEXT_MAX], lacks_filter[ERR_TEXT_MAX]; /* what is missing, or "" */
 };
 
 struct instance_spec {
@@ -31,6 +33,9 @@ struct instance_spec {
     char folder[INSTANCE_PATH_MAX];
     char note[SHIM_NOTE_MAX];
     struct os_cgroup_place cgroups;
+    struct os_neighbours neighbours;
+    char build[INSTANCE_PATH_MAX], layer[INSTANCE_PATH_MAX]; /* of a writable build */
+    char caches[OVERLAY_PATTERNS_MAX], code[OVERLAY_PATTERNS_MAX];
     char files[INSTANCE_PATH_MAX]; /* CONFIG_DIR */
     char passwd_line[INSTANCE_PATH_MAX], group_line[INSTANCE_MAX];
     char *tmp_paths;               /* PATH, cut into what lies in a private /tmp */
@@ -46,8 +51,11 @@ void instance_keeper_close(struct instance_keeper *keeper);
 int instance_user(const struct instance_keeper *keeper, const struct desired_workload *workload,
                   struct os_files_owner *owner, struct err *err);
 
+/* In bytes: the workload's own limit, or else the cluster's default on this node; 0: none. */
+uint64_t instance_memory_limit(const struct effect_start *effect);
+
 /* Makes its control groups, or sets the limits of those that are there. Errors: ERR_IO. */
-int instance_limit(const struct instance_keeper *keeper, const struct desired_workload *workload,
+int instance_limit(const struct instance_keeper *keeper, const struct effect_start *effect,
                    const char *instance, struct err *err);
 
 /* Fills all but commands, environment and note, and makes the folder. Freed by

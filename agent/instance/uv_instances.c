@@ -8,6 +8,7 @@
 
 #include "agent/core/node.h"
 #include "agent/instance/instance_env.h"
+#include "agent/instance/instance_secret.h"
 #include "agent/process/os_files.h"
 #include "agent/instance/uv_probe.h"
 
@@ -63,6 +64,7 @@ static void run_closed(uv_handle_t *handle)
             break;
         }
     os_shim_close(run->shim);
+    instance_secret_free(run->secrets);
     free(run);
     finish_close(instances);
 }
@@ -194,6 +196,25 @@ static void begin_sweep(struct run *run)
     uv_timer_start(&run->sweep, on_sweep, 0, 0);
 }
 
+static void report_files(const struct run *run, const char *sentence, const char *files)
+{
+    const struct uv_instances_config *config = &run->owner->config;
+    char text[EFFECT_TEXT_MAX] = "";
+
+    if (files[0] == '\0' || run->folder[0] == '\0' || config->report_conflict == NULL)
+        return;
+    text_join(text, sizeof text, "", "%s%s", sentence, files);
+    config->report_conflict(config->report_context, run->folder, text);
+}
+
+static void report_conflicts(const struct run *run, const struct shim_record *record)
+{
+    report_files(run, OVERLAY_KEPT_TEXT, record->conflicts.kept);
+    report_files(run, OVERLAY_REPLACED_TEXT, record->conflicts.replaced);
+    report_files(run, OVERLAY_RETURNED_TEXT, record->conflicts.returned);
+    report_files(run, OVERLAY_EDITED_TEXT, record->conflicts.edited);
+}
+
 static void take_status(struct run *run, const struct shim_record *record)
 {
     struct supervise_exit none = {.kind = SUPERVISE_EXIT_NONE};
@@ -201,6 +222,7 @@ static void take_status(struct run *run, const struct shim_record *record)
     if (run->started || record->pid == 0)
         return;
     run->started = true;
+    report_conflicts(run, record);
     post_instance(run, run->found ? NODE_FOUND : NODE_STARTED, record, none, NULL);
 }
 
@@ -223,6 +245,7 @@ static void on_event(uv_poll_t *poll, int status, int events)
             break;
         case OS_SHIM_FAILED:
             os_shim_acknowledge(&run->owner->where, run->name, run->shim);
+            report_conflicts(run, &event.record);
             if (run->follows)
                 instance_explain_follow(run, &event.record);
             if (run->found && !run->wanted)
@@ -254,6 +277,43 @@ void uv_instances_stop(struct uv_instances *instances, const struct effect_stop 
     if (run != NULL && run->shim != NULL)
         (void)os_shim_stop(run->shim, effect->signal, effect->signal == 0 ? 0 : effect->timeout_ms,
                            &err);
+}
+
+/* The stop signal of @run if it uses a data folder of the workload @owner; else 0. */
+static int find_writer_signal(const struct run *run, const struct desired *desired,
+                              const char *owner)
+{
+    char name[INSTANCE_MAX];
+    const struct desired_workload *w;
+
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(run->name, "."), run->name);
+    w = desired_workload(desired, name);
+    if (run->over || run->shim == NULL ||
+        strcmp(w != NULL && w->data_from != NULL ? w->data_from : name, owner) != 0)
+        return 0;
+    return w != NULL && w->stop_signal != 0 ? w->stop_signal : SIGTERM;
+}
+
+void uv_instances_stop_writers(struct uv_instances *instances, const struct desired *desired,
+                               const char *owner, int64_t timeout_ms)
+{
+    for (struct run *run = instances->runs; run != NULL; run = run->next) {
+        int signal = find_writer_signal(run, desired, owner);
+
+        if (signal == 0)
+            continue;
+        run->fills_disk = true;
+        (void)os_shim_stop(run->shim, signal, timeout_ms, NULL);
+    }
+}
+
+bool uv_instances_have_writer(const struct uv_instances *instances, const struct desired *desired,
+                              const char *owner)
+{
+    for (const struct run *run = instances->runs; run != NULL; run = run->next)
+        if (find_writer_signal(run, desired, owner) != 0)
+            return true;
+    return false;
 }
 
 void uv_instances_extend(struct uv_instances *instances, const struct effect_stop *effect)

@@ -3,6 +3,7 @@
 #define COVEY_INSTANCE_UV_INSTANCES_H
 
 #include "agent/core/effect.h"
+#include "agent/core/machine/replica.h"
 #include "agent/process/os_cgroup.h"
 #include "agent/core/post.h"
 #include "proto/wire/keys.h"
@@ -24,18 +25,30 @@ struct uv_instances_config { /* strings are borrowed for the life of the object 
                             its own (os_users.h) */
     const struct platform *platform; /* whose results the placeholders name */
     const char *seccomp; /* path of agent-seccomp; NULL: no filter of system calls */
-    void (*report)(void *context, const char *text); /* what this node cannot do for workloads */
     void *report_context;
+    /* Gets the report_context, and a sentence about the data @folder. May be NULL. */
+    void (*report_conflict)(void *context, const char *folder, const char *text);
+    /* The applied state or NULL, whose secrets are masked in quoted output. It gets the
+     * report_context. May be NULL. */
+    const struct desired *(*find_desired)(void *context);
     /* Gets the ports of a process, one for each of @workload's, before anything listens on them.
      * An error fails the start. May be NULL. */
     int (*guard)(void *context, const struct desired_workload *workload,
                  const struct value_port *ports, struct err *err);
     void *guard_context;
+    /* Called when a process has its user and uv_instances_visit_ports lists it, before it runs.
+     * @desired may be NULL. An error fails the start. May be NULL. */
+    int (*admit)(void *context, const struct desired *desired,
+                 const struct desired_workload *workload, struct err *err);
+    void *admit_context;
 };
 
 /* Errors: ERR_NOMEM, ERR_IO. */
 int uv_instances_create(struct uv_loop_s *loop, const struct uv_instances_config *config,
                         struct post post, struct uv_instances **instances, struct err *err);
+
+/* Posts NODE_TROUBLE for each means of isolation that this node lacks. */
+void uv_instances_report_lacks(struct uv_instances *instances);
 
 /* Finds the shims of an earlier life and posts NODE_FOUND for those that live, and NODE_FOUND
  * followed by NODE_EXITED for workloads that ended meanwhile. Before any effect. */
@@ -46,6 +59,10 @@ int uv_instances_scan(struct uv_instances *instances, struct err *err);
  * CONFIG_DIR where there are files, then the effect's), starts a shim; posts NODE_STARTED with pid
  * and ports, or NODE_EXITED with SUPERVISE_EXIT_FAILED and a reason; later NODE_EXITED. */
 void uv_instances_start(struct uv_instances *instances, const struct effect_start *effect);
+/* The same for a one-off command, which gets copies of the three pipes in @streams as its standard
+ * streams. Its arguments are passed as they are. */
+void uv_instances_start_attached(struct uv_instances *instances, const struct effect_start *effect,
+                                 const int *streams);
 /* EFFECT_FILES: writes those that differ, and sends the document's signal if one of them wants it.
  */
 void uv_instances_files(struct uv_instances *instances, const struct effect_files *effect);
@@ -54,6 +71,13 @@ void uv_instances_port(struct uv_instances *instances, const struct effect_port 
 void uv_instances_stop(struct uv_instances *instances, const struct effect_stop *effect);
 void uv_instances_extend(struct uv_instances *instances, const struct effect_stop *effect);
 void uv_instances_forget(struct uv_instances *instances, const struct effect_stop *effect);
+
+/* The writers of the workload @owner are all processes that use one of its data folders. They get
+ * their stop signal, and are killed after @timeout_ms. */
+void uv_instances_stop_writers(struct uv_instances *instances, const struct desired *desired,
+                               const char *owner, int64_t timeout_ms);
+bool uv_instances_have_writer(const struct uv_instances *instances, const struct desired *desired,
+                              const char *owner);
 
 /* EFFECT_PROBE: HTTP (GET, 200 to 399 is success, redirects are not followed), TCP or exec (run as
  * the workload's user: the owner of the instance's folder); bounded in time; posts NODE_PROBE with
@@ -81,6 +105,12 @@ struct instance_stats {
  */
 void uv_instances_stats(struct uv_instances *instances, struct instance_stats **stats,
                         size_t *count);
+
+/* Visits each process, and each set of sockets that is kept for the next one. @process has only its
+ * ports, .here and .running. A process may be visited twice. */
+typedef void uv_instances_visitor(void *context, const char *name, struct replica *process);
+void uv_instances_visit_ports(const struct uv_instances *instances, uv_instances_visitor *visit,
+                              void *context);
 
 /* The node's own address has changed: HOST of workloads that start from now on. */
 void uv_instances_address(struct uv_instances *instances, const struct addr *address);

@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "agent/instance/uv_instances_quote.h"
 #include "agent/instance/instance_secret.h"
 #include "agent/instance/uv_instances_inside.h"
 #include "agent/process/os_files.h"
@@ -79,6 +80,8 @@ static void on_exit_of_check(void *context, const struct uv_job_result *result)
     read_output(check, text);
     if (result->timed_out || text[0] == '\0')
         snprintf(text, sizeof text, "it %s", result->timed_out ? "took too long" : result->why);
+    else
+        instance_quote(check->instances, check->process, text, text, sizeof text);
     post_result(check->instances, check->process, check->ticket,
                 result->status == 0 && result->signal == 0 ? NULL : text);
     free_check(check);

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/instance/uv_instances_quote.h"
 #include "agent/instance/uv_instances_inside.h"
 #include "agent/process/os_enter.h"
 #include "agent/runtime/uv_job.h"
@@ -92,7 +93,7 @@ void instance_explain_follow(const struct run *run, struct shim_record *record)
     text = strchr(pop_line(tail), ' ');
     if (text != NULL && strncmp(text, " std", strlen(" std")) == 0 &&
         strlen(text) > strlen(" stderr F "))
-        snprintf(reason, size, "%s", text + strlen(" stderr F "));
+        instance_quote(run->owner, run->name, text + strlen(" stderr F "), reason, size);
 }
 
 /* ---- the end of a hook ---- */
@@ -109,6 +110,7 @@ static void on_exit_of_hook(void *context, const struct uv_job_result *result)
     struct hook **at = &hook->instances->hooks;
     bool killed = result->signal != 0;
     char tail[TAIL_MAX], fallback[32];
+    char *masked = NULL;
     const char *line;
 
     (void)kill(-hook->pid, SIGKILL); /* whatever it has left behind */
@@ -117,10 +119,15 @@ static void on_exit_of_hook(void *context, const struct uv_job_result *result)
     *at = hook->next;
     read_tail(hook->output, tail);
     line = result->timed_out ? "it took too long" : pop_line(tail);
+    if (killed || result->status != 0) {
+        masked = instance_mask(hook->instances, hook->instance, line);
+        line = masked != NULL ? masked : "";
+    }
     snprintf(fallback, sizeof fallback, killed ? "signal %d" : "exit code %d",
              killed ? result->signal : result->status);
     post_result(hook->instances, hook->instance, killed ? -1 : result->status,
                 line[0] == '\0' && (killed || result->status > 1) ? fallback : line);
+    free(masked);
     free_hook(hook);
 }
 

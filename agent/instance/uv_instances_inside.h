@@ -17,6 +17,7 @@
 struct run { /* one instance with a shim, or with what a killed shim left */
     struct uv_instances *owner;
     char name[INSTANCE_MAX];
+    char folder[INSTANCE_MAX]; /* whose data folder it uses; "" if an earlier agent started it */
     struct os_shim *shim;
     uv_poll_t poll;
     uv_timer_t sweep;
@@ -24,6 +25,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     bool started;                  /* NODE_STARTED or NODE_FOUND was posted */
     bool over;                     /* NODE_EXITED was posted */
     bool starved;                  /* the kernel ended some of it for want of memory */
+    bool fills_disk;               /* it was stopped for that reason */
     pid_t pid, shim_pid;           /* 0: not known */
     struct instance_note known;    /* and to be known by the next agent too */
     struct os_files_owner user;    /* of its process; not set for an earlier agent's */
@@ -31,6 +33,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     bool found;                    /* by a scan, while it had no main process yet */
     bool follows;                  /* it is a pair's standby, whose hook "follow" runs first */
     bool shows_error;              /* a dump, a restore or a pair: its error is quoted */
+    char *secrets;                 /* of a release step, whose commit is not applied; or NULL */
     bool wanted;                   /* found so, and its start was asked for since */
     struct os_cgroup_usage before; /* at its start */
     uint64_t memory_limit;         /* as it was started with; 0: none, or not known */
@@ -132,6 +135,9 @@ void uv_instances_failed(struct run *run, int errnum, const char *reason);
  * ERR_FULL, ERR_EXISTS, ERR_IO, ERR_NOMEM. */
 int uv_instances_ports(struct run *run, const struct desired_workload *workload,
                        struct shim_spec *spec, struct err *err);
+/* Calls the .admit of the configuration. */
+int uv_instances_admit(const struct run *run, const struct desired *desired,
+                       const struct desired_workload *workload, struct err *err);
 void uv_instances_keep_sockets(struct run *run); /* that its shim has sent */
 void uv_instances_forget_sockets(struct uv_instances *instances, const char *process);
 void uv_instances_close_sockets(struct uv_instances *instances);

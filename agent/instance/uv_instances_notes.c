@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/core/work/exit_reason.h"
+#include "agent/instance/uv_instances_quote.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -23,6 +24,8 @@
 #define FOLDER_FILES_MAX 20000     /* looked at, to find who has filled it */
 #define FOLDER_LEAST (16ull << 20) /* bytes: less is not worth a word */
 #define TAIL_BYTES 8192            /* of a log, in which the cause of an exit is looked for */
+
+#define RAISE_LIMIT "raise resources.limits.memory"
 
 /* Reads the end of the log of @run; "" if that run has written nothing. */
 static void read_log_tail(const struct run *run, const struct shim_record *record,
@@ -48,13 +51,16 @@ static bool quote_error(const struct run *run, const struct shim_record *record,
                         size_t size)
 {
     const size_t used = strlen(EXIT_REASON_QUOTED);
-    char tail[TAIL_BYTES];
+    char tail[TAIL_BYTES], line[TAIL_BYTES];
 
     if (!run->shows_error || record->exit != SHIM_EXIT_CODE || record->exit_value == 0)
         return false;
     read_log_tail(run, record, tail);
+    if (!run_output_error(tail, line, sizeof line))
+        return false;
     snprintf(text, size, EXIT_REASON_QUOTED);
-    return run_output_error(tail, text + used, size - used);
+    instance_quote(run->owner, run->name, line, text + used, size - used);
+    return true;
 }
 
 const char *instance_explain_end(const struct run *run, const struct shim_record *record,
@@ -65,10 +71,14 @@ const char *instance_explain_end(const struct run *run, const struct shim_record
 
     os_cgroup_refused(run->owner->keeper.cgroup, run->name, &now);
     *starved = now.oom_kills > run->before.oom_kills;
-    if (*starved && limit > 0)
-        snprintf(text, size, "out of memory, at its limit of %" PRIu64 " MiB", limit);
+    if (run->fills_disk)
+        snprintf(text, size, "because it was filling the disk");
+    else if (*starved && now.limit_hits == run->before.limit_hits)
+        snprintf(text, size, "out of memory, because its node had none left: see agentctl top");
+    else if (*starved && limit > 0)
+        snprintf(text, size, "out of memory, at its limit of %" PRIu64 " MiB: " RAISE_LIMIT, limit);
     else if (*starved)
-        snprintf(text, size, "out of memory");
+        snprintf(text, size, "out of memory, at its limit: " RAISE_LIMIT);
     else if (record->killed) /* before the forks: the shim refuses those while it kills */
         snprintf(text, size, "because it did not stop within its grace period");
     else if (now.pids_refused > run->before.pids_refused)
@@ -165,7 +175,7 @@ static void note_limits(const struct run *run, struct notes *notes)
         add(notes, "%" PRIu64 " forks were refused, at its limit of processes",
             now.pids_refused - run->before.pids_refused);
     if (now.oom_kills > run->before.oom_kills)
-        add(notes, "%" PRIu64 " of its processes were killed at its memory limit",
+        add(notes, "%" PRIu64 " of its processes were killed at its memory limit: " RAISE_LIMIT,
             now.oom_kills - run->before.oom_kills);
 }
 
@@ -337,4 +347,21 @@ void instance_notes_begin(struct uv_instances *instances)
     instances->look.data = instances;
     instances->handles++;
     uv_timer_start(&instances->look, on_look, LOOK_MS, LOOK_MS);
+}
+
+static void report_lack(struct uv_instances *instances, const char *subject, const char *what)
+{
+    const struct node_event event = {.type = NODE_TROUBLE, .trouble = {subject, what}};
+
+    if (what[0] != '\0')
+        instances->post.event(instances->post.context, &event);
+}
+
+void uv_instances_report_lacks(struct uv_instances *instances)
+{
+    report_lack(instances, "unenforced/limits", instances->keeper.lacks_limits);
+    report_lack(instances, "unenforced/system-calls", instances->keeper.lacks_filter);
+    if (!instances->keeper.root)
+        report_lack(instances, "unenforced/users",
+                    "agentd is not root: workloads run as its own user, with its privileges");
 }

@@ -4,11 +4,13 @@
 #include <sys/stat.h>
 
 #include "agent/process/os_enter.h"
+#include "agent/process/os_port.h"
 #include "agent/instance/uv_instances_inside.h"
 #include "agent/instance/uv_probe.h"
 #include "agent/sys/os_file.h"
 
-static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason)
+static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason,
+                       uint16_t refusal)
 {
     struct node_event event = {.type = NODE_PROBE};
 
@@ -22,11 +24,12 @@ static void post_probe(const struct probe_ticket *ticket, bool success, const ch
     event.probe.ticket = ticket->ticket;
     event.probe.success = success;
     event.probe.reason = reason;
+    event.probe.refusal = refusal;
     if (ticket->instances->closed == NULL)
         ticket->instances->post.event(ticket->instances->post.context, &event);
 }
 
-static void probe_done(void *context, bool success, const char *reason)
+static void probe_done(void *context, bool success, const char *reason, uint16_t refusal)
 {
     struct probe_ticket *ticket = context;
 
@@ -35,8 +38,46 @@ static void probe_done(void *context, bool success, const char *reason)
             *at = ticket->next;
             break;
         }
-    post_probe(ticket, success, reason);
+    post_probe(ticket, success, reason, refusal);
     free(ticket);
+}
+
+/* Whether the program of @run has opened another port instead of its only one. @advice then says
+ * what to do. */
+static bool explain_other_port(const struct run *run, char advice[PROBE_REASON_MAX])
+{
+    const struct value_port *given = &run->known.ports[0];
+    struct os_listener found = os_port_find_listener(run->pid, given->port);
+
+    if (found.port == 0 || found.port == given->port || os_port_served(given->port))
+        return false;
+    if (found.is_loopback)
+        snprintf(advice, PROBE_REASON_MAX,
+                 "it opened localhost:%u. Give it $HOST and $PORT in its command, Procfile or "
+                 "variables",
+                 (unsigned)found.port);
+    else
+        snprintf(advice, PROBE_REASON_MAX,
+                 "it opened port %u. Use $PORT, or the setting ports: [{name: %.20s, port: %u}]",
+                 (unsigned)found.port, given->name, (unsigned)found.port);
+    return true;
+}
+
+static void port_probe_done(void *context, bool success, const char *reason, uint16_t refusal)
+{
+    const struct probe_ticket *ticket = context;
+    const struct run *run = uv_instances_run(ticket->instances, ticket->name);
+    char advice[PROBE_REASON_MAX];
+    bool has_advice = !success && run != NULL && run->pid > 0 && explain_other_port(run, advice);
+
+    probe_done(context, success, has_advice ? advice : reason, refusal);
+}
+
+/* A program with several ports opens them one by one, so a missing one proves nothing. */
+static bool probes_only_port(const struct run *run, const struct effect_probe *effect)
+{
+    return effect->probe->kind != DESIRED_PROBE_EXEC && run != NULL && run->known.port_count == 1 &&
+           run->known.ports[0].port == effect->target.port;
 }
 
 /* Who owns the instance's folder is its user (instance_spec.c), also after a restart of the agent.
@@ -77,7 +118,7 @@ static int start_exec(struct uv_instances *instances, struct probe_ticket *ticke
         spec->env = enter.env;
         rc = uv_probe_start(instances->loop, spec, &ticket->probe);
     } else {
-        post_probe(ticket, false, err.text);
+        post_probe(ticket, false, err.text, 0);
     }
     os_enter_free(&enter);
     return rc;
@@ -106,6 +147,8 @@ void uv_instances_probe(struct uv_instances *instances, const struct effect_prob
     ticket->began_ms = uv_now(instances->loop);
     snprintf(ticket->name, sizeof ticket->name, "%s", effect->instance);
     spec.context = ticket;
+    if (probes_only_port(run, effect))
+        spec.done = port_probe_done;
     if (run != NULL && effect->probe->kind == DESIRED_PROBE_EXEC) {
         uv_instances_placeholders(run, effect->workload, &placeholders);
         spec.argv = placeholders_fill_words(&placeholders, effect->probe->command);

@@ -140,6 +140,40 @@ static int pick_ports(struct run *run, const struct desired_workload *workload,
     return config->guard(config->guard_context, workload, run->known.ports, err);
 }
 
+int uv_instances_admit(const struct run *run, const struct desired *desired,
+                       const struct desired_workload *workload, struct err *err)
+{
+    const struct uv_instances_config *config = &run->owner->config;
+
+    return config->admit != NULL ? config->admit(config->admit_context, desired, workload, err)
+                                 : ERR_NONE;
+}
+
+void uv_instances_visit_ports(const struct uv_instances *instances, uv_instances_visitor *visit,
+                              void *context)
+{
+    struct replica process = {.here = true, .running = true};
+
+    if (instances == NULL)
+        return;
+    for (const struct socket_set *set = instances->sockets; set != NULL; set = set->next) {
+        process.port_count = set->count;
+        memcpy(process.ports, set->ports, sizeof process.ports);
+        visit(context, set->name, &process);
+    }
+    for (const struct run *run = instances->runs; run != NULL; run = run->next) {
+        process.running = !run->over;
+        process.port_count = run->known.port_count;
+        memcpy(process.ports, run->known.ports, sizeof process.ports);
+        visit(context, run->name, &process);
+        if (run->known.probe_port == 0)
+            continue;
+        process.port_count = 1;
+        process.ports[0].port = run->known.probe_port;
+        visit(context, run->name, &process);
+    }
+}
+
 /* ---- sockets ---- */
 
 static struct socket_set **find_set(struct uv_instances *instances, const char *process)
@@ -201,10 +235,13 @@ static int open_set(struct run *run, const struct desired_workload *workload,
                     const struct addr *address, struct err *err)
 {
     int rc = pick_ports(run, workload, address, err);
-    struct socket_set *set = rc == ERR_NONE ? add_set(run) : NULL;
+    struct socket_set *set;
 
+    if (rc == ERR_NONE) /* these sockets take connections before the process runs */
+        rc = uv_instances_admit(run, NULL, workload, err);
     if (rc != ERR_NONE)
         return rc;
+    set = add_set(run);
     if (set == NULL)
         return err_set(err, ERR_NOMEM, "open sockets: %s", err_text(ERR_NOMEM));
     set->address = *address;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/instance/instance_env.h"
+#include "agent/instance/uv_instances_quote.h"
 #include "agent/instance/instance_secret.h"
 #include "agent/process/os_files.h"
 #include "agent/instance/uv_instances_inside.h"
@@ -29,15 +30,6 @@ void uv_instances_placeholders(const struct run *run, const struct desired_workl
     p->values.platform = config->platform;
 }
 
-/* A private /tmp would hide the results of an agent whose state_dir is there. They stay root's. */
-static void show_results(const struct placeholders *p, struct shim_sandbox *sandbox)
-{
-    size_t count = text_list_count(sandbox->paths);
-
-    if (count < SHIM_PATHS_MAX && strstr(p->results, "/tmp/") != NULL)
-        sandbox->paths[count] = p->results;
-}
-
 static void set_hook(struct placeholders *p, const struct desired_hook *from, struct shim_hook *to)
 {
     const char *const *command = placeholders_fill_words(p, from->command);
@@ -54,11 +46,10 @@ static int fill_placeholders(const struct run *run, struct effect_start *effect,
     uv_instances_placeholders(run, effect->workload, p);
     if (effect->home != NULL)
         snprintf(p->home, sizeof p->home, "%s", effect->home);
-    if (effect->workload->result_count > 0) {
+    if (effect->workload->result_count > 0)
         shim->working_dir = placeholders_fill_text(p, shim->working_dir);
-        show_results(p, &shim->sandbox);
-    }
-    effect->args = placeholders_fill_words(p, effect->args);
+    if (!shim->is_attached)
+        effect->args = placeholders_fill_words(p, effect->args);
     effect->env = placeholders_fill_env(p, effect->env);
     effect->files = placeholders_fill_files(p, effect->files, effect->file_count);
     set_hook(p,
@@ -108,11 +99,12 @@ static int fill_words(const struct run *run, const struct effect_start *effect,
 static void note_limits(struct run *run, const struct effect_start *effect)
 {
     os_cgroup_refused(run->owner->keeper.cgroup, run->name, &run->before);
-    run->memory_limit = effect->workload->memory_limit;
+    run->memory_limit = instance_memory_limit(effect);
     run->open_files = effect->workload->open_files_limit;
 }
 
-static int start_shim(struct run *run, const struct effect_start *effect, struct err *err)
+static int start_shim(struct run *run, const struct effect_start *effect, const int *streams,
+                      struct err *err)
 {
     struct uv_instances *instances = run->owner;
     struct instance_spec *spec = calloc(1, sizeof *spec);
@@ -124,16 +116,26 @@ static int start_shim(struct run *run, const struct effect_start *effect, struct
     if (spec == NULL)
         return err_set(err, ERR_NOMEM, "start %s: %s", run->name, err_text(ERR_NOMEM));
     rc = instance_spec_make(&instances->keeper, effect, spec, err);
+    spec->shim.is_attached = streams != NULL;
+    spec->shim.sandbox.overlay.is_job = effect->workload->cron || spec->shim.is_attached;
+    if (streams != NULL)
+        memcpy(spec->shim.streams, streams, sizeof spec->shim.streams);
     if (rc == ERR_NONE)
-        rc = instance_limit(&instances->keeper, effect->workload, run->name, err);
+        rc = instance_limit(&instances->keeper, effect, run->name, err);
     if (rc == ERR_NONE)
         rc = uv_instances_ports(run, effect->workload, &spec->shim, err);
+    if (rc == ERR_NONE)
+        rc = uv_instances_admit(run, effect->desired, effect->workload, err);
     if (rc == ERR_NONE)
         rc = fill_placeholders(run, &filled, &spec->shim, &placeholders, err);
     if (rc == ERR_NONE)
         rc = fill_files(run, &filled, spec, err);
     if (rc == ERR_NONE)
         rc = fill_words(run, &filled, spec, &env, err);
+    /* A damaged value that it does not use must not fail the start. */
+    if (rc == ERR_NONE && effect->quotes_error)
+        (void)instance_open_secrets(instances, effect->desired, effect->workload, &run->secrets,
+                                    err);
     if (rc == ERR_NONE) {
         note_limits(run, effect);
         rc = os_shim_start(&instances->where, &spec->shim, &run->shim, err);
@@ -156,6 +158,12 @@ static int start_shim(struct run *run, const struct effect_start *effect, struct
 
 void uv_instances_start(struct uv_instances *instances, const struct effect_start *effect)
 {
+    uv_instances_start_attached(instances, effect, NULL);
+}
+
+void uv_instances_start_attached(struct uv_instances *instances, const struct effect_start *effect,
+                                 const int *streams)
+{
     struct run *run = uv_instances_run(instances, effect->instance);
     struct err err = {0};
 
@@ -172,11 +180,12 @@ void uv_instances_start(struct uv_instances *instances, const struct effect_star
         instances->post.event(instances->post.context, &event);
         return;
     }
+    effect_folder_name(effect->workload, effect->instance, run->folder);
     run->known.endpoints = effect->endpoints;
     run->follows = effect->pair.standby;
     run->shows_error = effect->quotes_error || effect->workload->apart_from != NULL ||
                        effect->home != NULL || effect->pair.copy != 0;
-    if (start_shim(run, effect, &err) != ERR_NONE)
+    if (start_shim(run, effect, streams, &err) != ERR_NONE)
         uv_instances_failed(run, 0, err.text);
 }
 

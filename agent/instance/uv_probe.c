@@ -7,11 +7,12 @@
 #include <string.h>
 #include <uv.h>
 
+#include "agent/instance/probe_http.h"
 #include "agent/runtime/uv_job.h"
 #include "agent/sys/os_socket.h"
 
-#define REQUEST_MAX 2048
-#define ANSWER_MAX 1024 /* bytes of an answer that are looked at */
+#define ORIGIN_MAX 272  /* holds a scheme and any host name */
+#define ANSWER_MAX 2048 /* bytes of an answer that are looked at */
 
 struct uv_probe {
     uv_tcp_t tcp;
@@ -20,15 +21,18 @@ struct uv_probe {
     uv_connect_t connect;
     uv_write_t write;
     enum desired_probe_kind kind;
-    uint16_t port;
-    bool names; /* the answer has a name, and is read to its end */
+    struct addr target;
+    char origin[ORIGIN_MAX]; /* of the request under way; "": it names the address */
+    char path[PROBE_PATH_MAX + 1];
+    uint16_t refusal; /* the status of the answer for the origin, if that was a refusal */
+    bool names;       /* the answer has a name, and is read to its end */
     bool client_errors;
     bool done;
     int handles;
-    char request[REQUEST_MAX];
+    char request[PROBE_REQUEST_MAX];
     char answer[ANSWER_MAX];
     size_t used;
-    void (*report)(void *context, bool success, const char *reason);
+    void (*report)(void *context, bool success, const char *reason, uint16_t refusal);
     void *context;
 };
 
@@ -43,16 +47,19 @@ static void closed(uv_handle_t *handle)
 static void close_all(struct uv_probe *probe)
 {
     uv_close((uv_handle_t *)&probe->timer, closed);
-    if (probe->kind != DESIRED_PROBE_EXEC)
+    if (probe->kind != DESIRED_PROBE_EXEC && !uv_is_closing((uv_handle_t *)&probe->tcp))
         uv_close((uv_handle_t *)&probe->tcp, closed);
 }
 
 static void finish(struct uv_probe *probe, bool success, const char *reason)
 {
+    /* A page for health checks that fails under both names only says that it is not ready. */
+    bool is_about_visitors = success || probe->client_errors;
+
     if (probe->done)
         return;
     probe->done = true;
-    probe->report(probe->context, success, reason);
+    probe->report(probe->context, success, reason, is_about_visitors ? probe->refusal : 0);
     /* A child that is being killed keeps the probe until it is reaped. */
     if (probe->job == NULL)
         close_all(probe);
@@ -91,26 +98,53 @@ static void read_name(const char *answer, char url[PROBE_REASON_MAX])
     snprintf(url, PROBE_REASON_MAX, "%s%s", strncmp(name, scheme, 8) == 0 ? "" : scheme, name);
 }
 
-static void judge_status(struct uv_probe *probe)
+static const char *current_origin(const struct uv_probe *probe)
 {
-    char reason[PROBE_REASON_MAX];
-    long status = 0;
+    return probe->origin[0] != '\0' ? probe->origin : NULL;
+}
 
-    probe->answer[probe->used] = '\0';
-    if (strncmp(probe->answer, "HTTP/1.", 7) == 0 && probe->used > 9)
-        status = strtol(probe->answer + 9, NULL, 10);
-    if (status >= 200 && status <= (probe->client_errors ? 499 : 399)) {
-        reason[0] = '\0';
-        if (probe->names)
-            read_name(probe->answer, reason);
-        finish(probe, true, reason);
+static int connect_to_target(struct uv_probe *probe);
+
+/* The first connection is closed, so its handle is free for the second. */
+static void ask_by_address(uv_handle_t *handle)
+{
+    struct uv_probe *probe = handle->data;
+    int rc;
+
+    if (probe->done) {
+        closed(handle);
         return;
     }
-    if (status == 0)
+    probe->origin[0] = '\0';
+    probe->used = 0;
+    rc = connect_to_target(probe);
+    if (rc != 0)
+        finish(probe, false, uv_strerror(rc));
+}
+
+static void judge_status(struct uv_probe *probe)
+{
+    const char *origin = current_origin(probe);
+    struct probe_answer answer = probe_http_read_answer(origin, probe->path, probe->answer);
+    bool passes = !answer.is_refusal && answer.status >= 200 &&
+                  answer.status <= (probe->client_errors ? 499 : 399);
+    char reason[PROBE_REASON_MAX] = "";
+
+    if (!passes && origin != NULL) {
+        probe->refusal = answer.is_refusal ? answer.status : 0;
+        uv_close((uv_handle_t *)&probe->tcp, ask_by_address);
+        return;
+    }
+    if (answer.status == 0)
         snprintf(reason, sizeof reason, "the answer is not HTTP");
-    else
-        snprintf(reason, sizeof reason, "HTTP status %ld", status);
-    finish(probe, false, reason);
+    else if (!passes)
+        snprintf(reason, sizeof reason, "HTTP status %u", (unsigned)answer.status);
+    else if (probe->refusal != 0)
+        snprintf(reason, sizeof reason, "HTTP status %u for the host of its Route",
+                 (unsigned)probe->refusal);
+    else if (probe->names)
+        read_name(probe->answer, reason);
+    finish(probe, passes, reason);
 }
 
 static void give_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
@@ -129,8 +163,9 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
     (void)buffer;
     if (n > 0)
         probe->used += (size_t)n;
+    probe->answer[probe->used] = '\0';
     if (n < 0 || probe->used == sizeof probe->answer - 1 ||
-        (!probe->names && (probe->used >= 12 || memchr(probe->answer, '\n', probe->used) != NULL)))
+        (!probe->names && probe_http_is_complete(current_origin(probe), probe->answer)))
         judge_status(probe);
 }
 
@@ -144,7 +179,8 @@ static void on_connect(uv_connect_t *connect, int status)
         return;
     if (status != 0) {
         if (status == UV_ECONNREFUSED)
-            snprintf(reason, sizeof reason, "nothing listens on port %u", (unsigned)probe->port);
+            snprintf(reason, sizeof reason, "nothing listens on port %u",
+                     (unsigned)probe->target.port);
         else
             snprintf(reason, sizeof reason, "connect: %s", uv_strerror(status));
         finish(probe, false, reason);
@@ -162,22 +198,28 @@ static void on_connect(uv_connect_t *connect, int status)
         finish(probe, false, uv_strerror(status));
 }
 
-static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spec)
+static int connect_to_target(struct uv_probe *probe)
 {
     union os_sockaddr address;
-    char text[ADDR_TEXT];
 
-    os_sockaddr_set(&address, &spec->target, spec->target.port);
-    addr_format(&spec->target, text);
-    /* HTTP/1.0: the answer ends with the connection, and no chunks need to be understood. */
-    snprintf(probe->request, sizeof probe->request,
-             "GET %.1500s HTTP/1.0\r\nHost: %s\r\nUser-Agent: covey-probe\r\n\r\n",
-             spec->probe->path != NULL ? spec->probe->path : "/", text);
-    probe->client_errors = spec->probe->client_errors;
-    probe->names = spec->probe->path != NULL && strcmp(spec->probe->path, DESIRED_TUNNEL_PATH) == 0;
-    probe->port = spec->target.port;
-    probe->connect.data = probe;
+    os_sockaddr_set(&address, &probe->target, probe->target.port);
+    probe_http_format_request(current_origin(probe), &probe->target, probe->path, probe->request);
+    uv_tcp_init(probe->timer.loop, &probe->tcp);
+    probe->tcp.data = probe->connect.data = probe;
     return uv_tcp_connect(&probe->connect, &probe->tcp, &address.any, on_connect);
+}
+
+static int start_connect(struct uv_probe *probe, const struct uv_probe_spec *spec)
+{
+    const struct desired_probe *wanted = spec->probe;
+
+    snprintf(probe->path, sizeof probe->path, "%s", wanted->path != NULL ? wanted->path : "/");
+    if (wanted->origin != NULL)
+        snprintf(probe->origin, sizeof probe->origin, "%s", wanted->origin);
+    probe->client_errors = wanted->client_errors;
+    probe->names = strcmp(probe->path, DESIRED_TUNNEL_PATH) == 0;
+    probe->target = spec->target;
+    return connect_to_target(probe);
 }
 
 /* ---- exec ---- */
@@ -230,11 +272,10 @@ int uv_probe_start(uv_loop_t *loop, const struct uv_probe_spec *spec, struct uv_
     probe->context = spec->context;
     probe->handles = probe->kind == DESIRED_PROBE_EXEC ? 1 : 2;
     uv_timer_init(loop, &probe->timer);
-    probe->timer.data = probe->tcp.data = probe;
+    probe->timer.data = probe;
     if (probe->kind == DESIRED_PROBE_EXEC) {
         rc = start_exec(probe, loop, spec, &err);
     } else {
-        uv_tcp_init(loop, &probe->tcp);
         rc = start_connect(probe, spec);
     }
     if (rc != 0) {

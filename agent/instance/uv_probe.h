@@ -1,4 +1,8 @@
-/* One health probe: HTTP, TCP or exec, bounded in time, answered exactly once. */
+/* One health probe: HTTP, TCP or exec, bounded in time, answered exactly once.
+ *
+ * An HTTP probe with an origin asks as a visitor of that Route does. If that answer does not pass,
+ * it asks again with the replica's address as the host, and the second answer decides: a page for
+ * health checks may exist only there. */
 #ifndef COVEY_INSTANCE_UV_PROBE_H
 #define COVEY_INSTANCE_UV_PROBE_H
 
@@ -19,8 +23,8 @@ struct uv_probe_spec { /* borrowed for the call */
     int64_t timeout_ms;
     const char *const *argv; /* exec: in the place of the probe's command; NULL: that */
     const char *const *env;  /* exec; NULL-terminated */
-    /* @reason of a failure, else "". */
-    void (*done)(void *context, bool success, const char *reason);
+    /* @reason of a failure or a refusal, else "". @refusal: see struct node_event_probe. */
+    void (*done)(void *context, bool success, const char *reason, uint16_t refusal);
     void *context; /* freed by the caller in done, if at all */
 };
 

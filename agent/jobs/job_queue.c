@@ -10,8 +10,12 @@
 #define K3S (KIND(K3S_NOW) | KIND(K3S_COPY))
 #define COPIES (KIND(COPY_NOW) | KIND(COPY) | KIND(K3S_COPY))
 
+#define NO_SLOT JOB_SLOTS
+#define START_SHARE 4 /* a further build starts while a quarter of the memory is available, */
+#define STOP_SHARE 8  /* and is stopped when less than an eighth is */
+
 /* Only running jobs hold others up, so no two jobs can wait for each other. Kinds that a row does
- * not name run beside it. */
+ * not name run beside it. Downloads and builds also need a slot: see find_slot. */
 static const struct {
     unsigned waits_for; /* until they have ended */
     unsigned yields_to; /* until their turn has, so that they do not share the network */
@@ -23,8 +27,8 @@ static const struct {
     [JOB_SURVEY] = {.waits_for = KIND(SURVEY) | KIND(PRUNE)},
     [JOB_CHECK] = {.waits_for = APT},
     [JOB_INSTALL] = {.waits_for = APT},
-    [JOB_DOWNLOAD] = {.waits_for = KIND(DOWNLOAD) | KIND(PRUNE)},
-    [JOB_BUILD] = {.waits_for = KIND(BUILD) | KIND(PRUNE)},
+    [JOB_DOWNLOAD] = {.waits_for = KIND(PRUNE)},
+    [JOB_BUILD] = {.waits_for = KIND(PRUNE)},
     [JOB_PRUNE] = {.waits_for = KIND(SURVEY) | KIND(DOWNLOAD) | KIND(BUILD) | KIND(PRUNE)},
     [JOB_COPY] = {.yields_to = COPIES},
     [JOB_K3S_COPY] = {.waits_for = K3S, .yields_to = COPIES},
@@ -53,14 +57,87 @@ void job_queue_add(struct job_queue *queue, struct queued_job *job)
     *at = job;
 }
 
+/* ---- slots ---- */
+
+static enum job_kind kind_of_slot(size_t slot)
+{
+    if (slot < JOB_KINDS)
+        return (enum job_kind)slot;
+    return slot % 2 == 0 ? JOB_DOWNLOAD : JOB_BUILD;
+}
+
+static size_t count_build_processes(const struct job_queue *queue)
+{
+    size_t count = 0;
+
+    for (size_t slot = 0; slot < JOB_SLOTS; slot++)
+        count += queue->has_process[slot] && kind_of_slot(slot) == JOB_BUILD;
+    return count;
+}
+
+/* The slot in which @job can start, or NO_SLOT. An app gets one slot of a kind at a time, because
+ * its builds share a cache, and so that it cannot keep the other apps waiting. */
+static size_t find_slot(const struct job_queue *queue, const struct queued_job *job)
+{
+    bool has_room = queue->memory.available >= queue->memory.total / START_SHARE;
+    size_t found = NO_SLOT;
+
+    if (job->kind != JOB_DOWNLOAD && job->kind != JOB_BUILD)
+        return job->kind;
+    if (job->kind == JOB_BUILD && !has_room && count_build_processes(queue) > 0)
+        return NO_SLOT;
+    for (size_t slot = JOB_SLOTS; slot-- > 0;) {
+        if (kind_of_slot(slot) != job->kind)
+            continue;
+        if (!queue->has_process[slot])
+            found = slot;
+        else if (queue->apps[slot] == job->app)
+            return NO_SLOT;
+    }
+    return found;
+}
+
+bool job_queue_has_rival_builds(const struct job_queue *queue)
+{
+    size_t processes = count_build_processes(queue), waiting = 0;
+
+    for (const struct queued_job *job = queue->first; job != NULL; job = job->next)
+        waiting += job->kind == JOB_BUILD && job->is_pending && !job->is_running;
+    return processes > 0 && processes + waiting > 1;
+}
+
+struct queued_job *job_queue_relieve_memory(struct job_queue *queue, mono_t now)
+{
+    struct queued_job *last = NULL;
+    size_t running = 0;
+
+    if (queue->memory.available >= queue->memory.total / STOP_SHARE)
+        return NULL;
+    for (struct queued_job *job = queue->first; job != NULL; job = job->next) {
+        if (job->kind != JOB_BUILD || !job->is_running)
+            continue;
+        running++;
+        if (last == NULL || mono_reached(job->turn_ends, last->turn_ends))
+            last = job;
+    }
+    /* A process that has not exited yet is about to free its memory. */
+    if (running < 2 || running < count_build_processes(queue))
+        return NULL;
+    last->is_running = false;
+    last->due = mono_add(now, JOB_RETRY_BUILD_MS);
+    return last;
+}
+
+/* ---- the order ---- */
+
 /* When the running jobs let one of @kind start at the latest; MONO_NEVER: one must end first. */
 static mono_t find_opening(const struct job_queue *queue, enum job_kind kind)
 {
     mono_t opening = MONO_ZERO;
     unsigned running = 0;
 
-    for (unsigned other = 0; other < JOB_KINDS; other++)
-        running |= queue->has_process[other] ? 1U << other : 0;
+    for (size_t slot = 0; slot < JOB_SLOTS; slot++)
+        running |= queue->has_process[slot] ? 1U << kind_of_slot(slot) : 0;
     for (const struct queued_job *job = queue->first; job != NULL; job = job->next) {
         unsigned bit = job->is_running ? 1U << job->kind : 0;
 
@@ -87,7 +164,7 @@ struct queued_job *job_queue_next(const struct job_queue *queue, mono_t now, mon
     for (struct queued_job *job = queue->first; job != NULL; job = job->next) {
         mono_t at = mono_max(job->due, openings[job->kind]);
 
-        if (!job->is_pending || job->is_running)
+        if (!job->is_pending || job->is_running || find_slot(queue, job) == NO_SLOT)
             continue;
         if (!mono_reached(now, at))
             *deadline = mono_min(*deadline, at);
@@ -105,6 +182,8 @@ void job_queue_begin(struct job_queue *queue, struct queued_job *job, enum job_k
     if (!job->is_pending)
         job_queue_add(queue, job);
     job->kind = kind;
+    job->slot = find_slot(queue, job);
+    assert(job->slot != NO_SLOT);
     job->is_running = true;
     job->turn_ends = mono_add(now, JOB_TURN_MS);
 }
@@ -112,7 +191,8 @@ void job_queue_begin(struct job_queue *queue, struct queued_job *job, enum job_k
 void job_queue_start(struct job_queue *queue, struct queued_job *job, mono_t now)
 {
     job_queue_begin(queue, job, job->kind, now);
-    queue->has_process[job->kind] = true;
+    queue->has_process[job->slot] = true;
+    queue->apps[job->slot] = job->app;
 }
 
 static void note_change(struct job_queue *queue)
@@ -146,11 +226,11 @@ void job_queue_set_due(struct job_queue *queue, struct queued_job *job, enum job
     note_change(queue);
 }
 
-struct queued_job *job_queue_find_running(const struct job_queue *queue, enum job_kind kind)
+struct queued_job *job_queue_find_running(const struct job_queue *queue, size_t slot)
 {
     struct queued_job *job = queue->first;
 
-    while (job != NULL && !(job->is_running && job->kind == kind))
+    while (job != NULL && !(job->is_running && job->slot == slot))
         job = job->next;
     return job;
 }
@@ -169,11 +249,11 @@ static void end_job(struct queued_job *job, enum job_word word, mono_t now)
     }
 }
 
-struct job_report job_queue_take_line(struct job_queue *queue, enum job_kind kind, mono_t now,
+struct job_report job_queue_take_line(struct job_queue *queue, size_t slot, mono_t now,
                                       const char *line)
 {
     static const char *const words[] = {"progress ", "ready", "missing", "blocked ", "failed "};
-    struct queued_job *job = job_queue_find_running(queue, kind);
+    struct queued_job *job = job_queue_find_running(queue, slot);
 
     for (enum job_word word = 0; job != NULL && word < JOB_WORDS; word++) {
         if (strncmp(line, words[word], strlen(words[word])) != 0)

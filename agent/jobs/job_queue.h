@@ -3,6 +3,8 @@
 #ifndef COVEY_JOBS_JOB_QUEUE_H
 #define COVEY_JOBS_JOB_QUEUE_H
 
+#include <stddef.h>
+
 #include "proto/base/mono.h"
 
 #define JOB_RETRY_MS 5000        /* before the first retry; it doubles with each one */
@@ -10,6 +12,8 @@
 #define JOB_BLOCKED_MAX_MS 300000
 #define JOB_FAILED_MAX_MS 3600000
 #define JOB_TURN_MS 600000 /* the longest that one backup delays another */
+#define JOB_PARALLEL_MAX 4 /* builds at a time, each of another app; and as many downloads */
+#define JOB_MEMORY_MS 250  /* between two looks at the memory, while builds compete for it */
 
 /* The most urgent first. The table in job_queue.c says what each kind waits for. */
 enum job_kind {
@@ -30,6 +34,14 @@ enum job_kind {
     JOB_KINDS
 };
 
+/* A process runs in a slot. Each kind has the slot of its own number, and the slots after those are
+ * for further downloads and builds. */
+#define JOB_SLOTS ((size_t)JOB_KINDS + (size_t)2 * (JOB_PARALLEL_MAX - 1))
+
+struct job_memory { /* of this node, in bytes; all 0: unknown */
+    uint64_t total, available;
+};
+
 struct queued_job { /* starts as {0}; the first member of an item of which there are several */
     struct queued_job *next;
     enum job_kind kind;
@@ -38,11 +50,15 @@ struct queued_job { /* starts as {0}; the first member of an item of which there
     mono_t due;       /* the earliest goes first, and first tries are due at MONO_ZERO */
     mono_t turn_ends; /* JOB_TURN_MS after its start */
     int64_t retry_ms; /* the last delay; 0: it has not failed */
+    size_t slot;      /* while it is running */
+    uint64_t app;     /* of a download or a build: a hash of the app's name */
 };
 
 struct job_queue { /* starts as {0} */
     struct queued_job *first;
-    bool has_process[JOB_KINDS]; /* the caller clears it when the process has exited */
+    bool has_process[JOB_SLOTS]; /* the caller clears it when the process has exited */
+    uint64_t apps[JOB_SLOTS];    /* of those processes */
+    struct job_memory memory;    /* the caller measures it while job_queue_has_rival_builds */
     /* Another job may be able to start, after job_queue_set_due or job_queue_end. May be NULL. */
     void (*changed)(struct job_queue *queue);
 };
@@ -70,12 +86,21 @@ bool job_queue_may_start(const struct job_queue *queue, enum job_kind kind, mono
 /* @job, which may start, has a process from now on. */
 void job_queue_start(struct job_queue *queue, struct queued_job *job, mono_t now);
 
-/* NULL: a process of @kind is of no use, because its job has a result or was removed. */
-struct queued_job *job_queue_find_running(const struct job_queue *queue, enum job_kind kind);
+/* NULL: a process in @slot is of no use, because its job has a result or was removed. */
+struct queued_job *job_queue_find_running(const struct job_queue *queue, size_t slot);
 
-/* Takes a line that the process of @kind has printed. */
-struct job_report job_queue_take_line(struct job_queue *queue, enum job_kind kind, mono_t now,
+/* Takes a line that the process in @slot has printed. */
+struct job_report job_queue_take_line(struct job_queue *queue, size_t slot, mono_t now,
                                       const char *line);
+
+/* ---- builds that share the memory ---- */
+
+/* Whether a build runs while another one runs or is pending. */
+bool job_queue_has_rival_builds(const struct job_queue *queue);
+
+/* If several builds run and the memory is nearly used up, the one that has started last is pending
+ * again, and is returned; its process is then of no use. The first one always goes on. */
+struct queued_job *job_queue_relieve_memory(struct job_queue *queue, mono_t now);
 
 /* ---- jobs whose owner has a schedule of its own, with its own retries ---- */
 

@@ -4,17 +4,41 @@
 #include <string.h>
 
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_host.h"
 #include "proto/base/shorten.h"
+
+static void report_to_owner(const struct uv_jobs *jobs, const struct job_report *report)
+{
+    const struct job_owner *owner = report->job != NULL ? &jobs->owners[report->job->kind] : NULL;
+
+    if (owner != NULL)
+        owner->report(owner->context, report);
+}
+
+/* Returns when to look again. */
+static mono_t watch_memory(struct uv_jobs *jobs, mono_t now)
+{
+    struct job_report stopped = {NULL, JOB_PROGRESS, "waiting for memory to build"};
+
+    if (!job_queue_has_rival_builds(&jobs->queue))
+        return MONO_NEVER;
+    os_host_read_memory(&jobs->queue.memory.total, &jobs->queue.memory.available);
+    stopped.job = job_queue_relieve_memory(&jobs->queue, now);
+    report_to_owner(jobs, &stopped);
+    return mono_add(now, JOB_MEMORY_MS);
+}
 
 static void on_timer(uv_timer_t *timer)
 {
     struct uv_jobs *jobs = timer->data;
     mono_t now = os_clock_now(), deadline;
+    mono_t next_look = watch_memory(jobs, now);
     struct queued_job *job = job_queue_next(&jobs->queue, now, &deadline);
 
-    for (enum job_kind kind = 0; kind < JOB_KINDS; kind++)
-        if (jobs->slots[kind].process != NULL && job_queue_find_running(&jobs->queue, kind) == NULL)
-            uv_job_kill(jobs->slots[kind].process, SIGTERM);
+    deadline = mono_min(deadline, next_look);
+    for (size_t slot = 0; slot < JOB_SLOTS; slot++)
+        if (jobs->slots[slot].process != NULL && job_queue_find_running(&jobs->queue, slot) == NULL)
+            uv_job_kill(jobs->slots[slot].process, SIGTERM);
     if (*jobs->stopping)
         return;
     if (job != NULL) {
@@ -54,15 +78,19 @@ static void on_done(void *context, const struct uv_job_result *result)
     slot->done(slot->context, result);
 }
 
-struct uv_job *uv_jobs_run(struct uv_jobs *jobs, struct queued_job *job,
-                           const struct uv_job_spec *spec)
+static struct job_slot *take_slot(struct uv_jobs *jobs, struct queued_job *job)
 {
-    struct job_slot *slot = &jobs->slots[job->kind];
+    job_queue_start(&jobs->queue, job, os_clock_now());
+    return &jobs->slots[job->slot];
+}
+
+static struct uv_job *start_process(struct uv_jobs *jobs, struct job_slot *slot,
+                                    const struct uv_job_spec *spec)
+{
     struct uv_job_result failure = {.status = -1};
     struct uv_job_spec own = *spec;
     struct err err;
 
-    job_queue_start(&jobs->queue, job, os_clock_now());
     *slot = (struct job_slot){jobs, spec->args[0], NULL, spec->line, spec->done, spec->context};
     own.line = spec->line != NULL ? on_line : NULL;
     own.done = on_done;
@@ -74,18 +102,23 @@ struct uv_job *uv_jobs_run(struct uv_jobs *jobs, struct queued_job *job,
     return NULL;
 }
 
+struct uv_job *uv_jobs_run(struct uv_jobs *jobs, struct queued_job *job,
+                           const struct uv_job_spec *spec)
+{
+    return start_process(jobs, take_slot(jobs, job), spec);
+}
+
 /* ---- processes that print the queue's words ---- */
 
 static void take_line(void *context, const char *line)
 {
     const struct job_slot *slot = context;
     struct uv_jobs *jobs = slot->jobs;
-    enum job_kind kind = (enum job_kind)(slot - jobs->slots);
-    const struct job_report report = job_queue_take_line(&jobs->queue, kind, os_clock_now(), line);
+    size_t index = (size_t)(slot - jobs->slots);
+    const struct job_report report = job_queue_take_line(&jobs->queue, index, os_clock_now(), line);
 
     uv_jobs_wake(jobs);
-    if (report.job != NULL)
-        jobs->owners[kind].report(jobs->owners[kind].context, &report);
+    report_to_owner(jobs, &report);
 }
 
 /* The line that this adds means nothing if the job has a result. */
@@ -102,10 +135,11 @@ static void take_exit(void *context, const struct uv_job_result *result)
 
 struct uv_job *uv_jobs_spawn(struct uv_jobs *jobs, struct queued_job *job, const char *const *args)
 {
+    struct job_slot *slot = take_slot(jobs, job);
     const struct uv_job_spec spec = {
-        .args = args, .line = take_line, .done = take_exit, .context = &jobs->slots[job->kind]};
+        .args = args, .line = take_line, .done = take_exit, .context = slot};
 
-    return uv_jobs_run(jobs, job, &spec);
+    return start_process(jobs, slot, &spec);
 }
 
 void uv_jobs_open(struct uv_jobs *jobs, uv_loop_t *loop, const bool *stopping)
@@ -118,7 +152,7 @@ void uv_jobs_open(struct uv_jobs *jobs, uv_loop_t *loop, const bool *stopping)
 
 void uv_jobs_close(struct uv_jobs *jobs)
 {
-    for (size_t kind = 0; kind < JOB_KINDS; kind++)
-        uv_job_close(jobs->slots[kind].process, SIGTERM);
+    for (size_t slot = 0; slot < JOB_SLOTS; slot++)
+        uv_job_close(jobs->slots[slot].process, SIGTERM);
     uv_close((uv_handle_t *)&jobs->timer, NULL);
 }

@@ -28,7 +28,7 @@ struct uv_jobs {
         void (*line)(void *context, const char *line);
         void (*done)(void *context, const struct uv_job_result *result);
         void *context;
-    } slots[JOB_KINDS];
+    } slots[JOB_SLOTS];
     uv_timer_t timer;
 };
 

@@ -40,9 +40,9 @@ static bool ignore_elements(int fd)
 int os_changes_open(enum os_changes_source source)
 {
     bool rules = source == OS_CHANGES_RULES;
-    struct sockaddr_nl address = {
-        .nl_family = AF_NETLINK,
-        .nl_groups = 1U << ((rules ? (int)NFNLGRP_NFTABLES : (int)RTNLGRP_IPV4_NETCONF) - 1)};
+    uint32_t settings = 1U << (RTNLGRP_IPV4_NETCONF - 1) | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
+    struct sockaddr_nl address = {.nl_family = AF_NETLINK,
+                                  .nl_groups = rules ? 1U << (NFNLGRP_NFTABLES - 1) : settings};
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC,
                     rules ? NETLINK_NETFILTER : NETLINK_ROUTE);
 

@@ -1,5 +1,5 @@
-/* Netlink sockets that become readable when nftables rules or IPv4 forwarding change. Changes of
- * set elements, such as the renewal of a fence, do not count. */
+/* Netlink sockets that become readable when nftables rules, addresses or IPv4 forwarding change.
+ * Changes of set elements, such as the renewal of a fence, do not count. */
 #ifndef COVEY_NET_OS_CHANGES_H
 #define COVEY_NET_OS_CHANGES_H
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/text.h"
 #include "proto/record/value_codec.h"
 #include "proto/wire/codec_io.h"
 
@@ -50,6 +51,46 @@ static int encode_standing(const void *value, uint8_t *bytes, size_t *len)
     const struct standing *standing = value;
 
     return value_standing_encode(&standing->value, bytes, RECORD_VALUE_MAX, len);
+}
+
+static int load_revision(struct known *known, const char *name, const struct store_meta *meta)
+{
+    struct value_revision value;
+    struct app *app;
+
+    if (fields_decode(value_revision_codec.fields, NULL, meta->value, meta->size, &value,
+                      sizeof value) != ERR_NONE)
+        return ERR_INVALID;
+    app = revisions_add(&known->revisions, name);
+    if (app == NULL)
+        return known->revisions.no_memory ? ERR_NOMEM : ERR_INVALID;
+    app->value = value;
+    return ERR_NONE;
+}
+
+static int encode_revision(const void *value, uint8_t *bytes, size_t *len)
+{
+    const struct app *app = value;
+
+    return fields_encode(value_revision_codec.fields, NULL, &app->value, bytes, RECORD_VALUE_MAX,
+                         len);
+}
+
+static int load_head(struct known *known, const char *name, const struct store_meta *meta)
+{
+    struct value_revisions value;
+    int rc = fields_decode(value_revisions_codec.fields, NULL, meta->value, meta->size, &value,
+                           sizeof value);
+
+    (void)name;
+    if (rc == ERR_NONE)
+        known->revisions.summary = value;
+    return rc;
+}
+
+static int encode_head(const void *value, uint8_t *bytes, size_t *len)
+{
+    return fields_encode(value_revisions_codec.fields, NULL, value, bytes, RECORD_VALUE_MAX, len);
 }
 
 static int load_pool(struct known *known, const char *name, const struct store_meta *meta)
@@ -120,6 +161,34 @@ static int encode_release(const void *value, uint8_t *bytes, size_t *len)
     return value_release_encode(&release->value, bytes, RECORD_VALUE_MAX, len);
 }
 
+static int load_copy_before(struct known *known, const char *instance,
+                            const struct store_meta *meta)
+{
+    struct node_copy_before one = {0}, *all;
+
+    if (fields_decode(value_copy_before_codec.fields, NULL, meta->value, meta->size, &one.value,
+                      sizeof one.value) != ERR_NONE)
+        return ERR_INVALID;
+    snprintf(one.instance, sizeof one.instance, "%s", instance);
+    all = realloc(known->copies_before, (known->copy_before_count + 1) * sizeof *all);
+    if (all == NULL)
+        return ERR_NOMEM;
+    all[known->copy_before_count++] = one;
+    known->copies_before = all;
+    return ERR_NONE;
+}
+
+static int encode_copy_before(const void *value, uint8_t *bytes, size_t *len)
+{
+    const struct node_copy_before *one = value;
+
+    *len = 0;
+    if (one->value.good == 0)
+        return ERR_NONE;
+    return fields_encode(value_copy_before_codec.fields, NULL, &one->value, bytes, RECORD_VALUE_MAX,
+                         len);
+}
+
 static int load_version(struct known *known, const char *id, const struct store_meta *meta)
 {
     struct peer_version *grown =
@@ -183,6 +252,13 @@ static const struct {
     [FACT_STANDING] = {"standing/", sizeof(struct standing),
                        .name = offsetof(struct standing, name), .load = load_standing,
                        .encode = encode_standing},
+    [FACT_REVISION] = {"revision/", sizeof(struct app), .name = offsetof(struct app, name),
+                       .whole = true, .load = load_revision, .encode = encode_revision},
+    [FACT_HEAD] = {"rollout/head", sizeof(struct value_revisions), .load = load_head,
+                   .encode = encode_head},
+    [FACT_COPY_BEFORE] = {"copy-before/", sizeof(struct node_copy_before),
+                          .name = offsetof(struct node_copy_before, instance),
+                          .load = load_copy_before, .encode = encode_copy_before},
 };
 
 size_t fact_size(enum fact fact)
@@ -192,7 +268,7 @@ size_t fact_size(enum fact fact)
 
 static bool is_list(enum fact fact)
 {
-    return facts[fact].load != NULL;
+    return text_ends_with(facts[fact].key, "/");
 }
 
 static int load_fact(struct store *store, enum fact fact, struct known *known, struct err *err)
@@ -202,7 +278,7 @@ static int load_fact(struct store *store, enum fact fact, struct known *known, s
     int rc = store_meta_list(store, facts[fact].key, &list, &count, err);
 
     for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
-        if (!is_list(fact)) {
+        if (facts[fact].load == NULL) {
             if (list[i].size <= facts[fact].size) /* an older release may have written less */
                 memcpy((char *)known + facts[fact].known, list[i].value, list[i].size);
         } else if (facts[fact].load(known, list[i].key + strlen(facts[fact].key), &list[i]) ==
@@ -226,6 +302,13 @@ int facts_load(struct store *store, struct known *known, struct err *err)
 static const char *name_of(enum fact fact, const void *values, size_t i)
 {
     return is_list(fact) ? (const char *)values + i * facts[fact].size + facts[fact].name : "";
+}
+
+const char *fact_subject(enum fact fact, const void *value)
+{
+    bool is_written_singly = fact == FACT_CRON || fact == FACT_RELEASE || fact == FACT_COPY_BEFORE;
+
+    return is_written_singly ? name_of(fact, value, 0) : "";
 }
 
 /* Deletes the stored names that are not among @values. */

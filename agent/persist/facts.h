@@ -3,8 +3,10 @@
 #ifndef COVEY_PERSIST_FACTS_H
 #define COVEY_PERSIST_FACTS_H
 
-#include "agent/core/commit/standing.h"
+#include "agent/core/commit/migration.h"
+#include "agent/core/machine/suspend.h"
 #include "agent/core/node.h"
+#include "agent/core/revision/revisions.h"
 #include "store/store.h"
 
 enum fact {                /* each with the type of its value */
@@ -16,10 +18,13 @@ enum fact {                /* each with the type of its value */
             FACT_SUSPEND,  /* struct suspension, one for each app */
             /* struct pool_entry, one for each name; names that are not listed are deleted */
             FACT_POOL,
-            FACT_CRON,     /* struct effect_cron, one for each workload; answered by NODE_CRON */
-            FACT_VERSION,  /* struct peer_version, one for each peer */
-            FACT_STANDING, /* struct standing, one for each app */
-            FACT_RELEASE,  /* struct node_release, one for each workload */
+            FACT_CRON,        /* struct effect_cron, one for each workload; answered by NODE_CRON */
+            FACT_VERSION,     /* struct peer_version, one for each peer */
+            FACT_STANDING,    /* struct standing, one for each app */
+            FACT_RELEASE,     /* struct node_release, one for each workload */
+            FACT_REVISION,    /* struct app, one for each app; others are deleted */
+            FACT_HEAD,        /* struct value_revisions */
+            FACT_COPY_BEFORE, /* struct node_copy_before, one for each data folder */
             FACTS
 };
 
@@ -36,11 +41,14 @@ struct known { /* the state that was loaded at the start */
     struct suspension suspended[SUSPEND_MAX];
     size_t suspended_count;
     struct standings standings;
+    struct revisions revisions;
     struct pool pool;
     struct node_cron *crons; /* malloc */
     size_t cron_count;
     struct node_release *releases; /* malloc */
     size_t release_count;
+    struct node_copy_before *copies_before; /* malloc */
+    size_t copy_before_count;
     struct peer_version *versions; /* malloc */
     size_t version_count;
     /* The remaining members are not in the table of facts. */
@@ -59,5 +67,7 @@ int fact_write(struct store *store, enum fact fact, const void *values, size_t c
                struct err *err);
 
 size_t fact_size(enum fact fact); /* of one value in memory */
+/* The name of @value, if the values of @fact are written one by one; else "". */
+const char *fact_subject(enum fact fact, const void *value);
 
 #endif

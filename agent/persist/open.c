@@ -5,7 +5,10 @@
 
 #include "agent/persist/persist.h"
 #include "agent/sys/os_clock.h"
+#include "agent/persist/os_next_keys.h"
 #include "agent/persist/os_start.h"
+#include "agent/sys/os_file.h"
+#include "proto/base/rfc3339.h"
 
 /* An earlier agent in this boot may have cast votes whose record is lost. Only the first agent of a
  * boot knows that there are none (docs/design/leases.md, rule 8), so the boot id is stored before
@@ -66,6 +69,22 @@ static int choose_start_number(struct persist *persist, struct store *store, str
     return rc;
 }
 
+/* For agentctl bugreport: new events soon displace these, and the system may keep no journal. */
+static void keep_events_before_boot(const char *run_dir, const struct store_event *events,
+                                    size_t count)
+{
+    char path[PATH_MAX], when[RFC3339_TEXT];
+    struct text text = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        rfc3339_format(events[i].time_ms * 1000, 0, when);
+        text_put(&text, "%s %s: %s\n", when, events[i].subject, events[i].text);
+    }
+    if (text.size > 0 && os_path_format(path, NULL, "%s/events-before-boot", run_dir) == ERR_NONE)
+        (void)os_file_replace(AT_FDCWD, path, text.data, text.size, 0600, OS_VOLATILE, NULL);
+    text_free(&text);
+}
+
 /* Opens and reads the store, then hands it to its worker. */
 static int open_store(struct persist *persist, bool rolled_back, struct err *err)
 {
@@ -98,6 +117,8 @@ static int open_store(struct persist *persist, bool rolled_back, struct err *err
     if (rc == ERR_NONE &&
         store_events_newest(store, JOURNAL_EVENTS_MAX / 2, &events, &count, NULL) == ERR_NONE)
         journal_load(persist->journal, events, count);
+    if (!persist->restarted)
+        keep_events_before_boot(persist->self->config->run_dir, events, count);
     free(events);
     if (rc == ERR_NONE)
         rc = worker_create(persist->self->loop, store, &persist->store, err);
@@ -144,6 +165,9 @@ static int add_kept_peers(struct known *known, const struct kept_peer *peers, si
             at++;
         if (at == known->peer_count)
             grown[known->peer_count++] = persist_stored_peer(&peers[i]);
+        else if (grown[at].serial ==
+                 peers[i].admission.serial) /* a new cluster key signs the file */
+            memcpy(grown[at].admission, peers[i].admission.signature, sizeof grown[at].admission);
     }
     return ERR_NONE;
 }
@@ -182,8 +206,10 @@ static int open_keys(struct persist *persist, struct err *err)
 
 int persist_open(struct persist *persist, bool rolled_back, struct err *err)
 {
-    int rc = open_keys(persist, err);
+    int rc = next_keys_install(persist->self->config->state_dir, err);
 
+    if (rc == ERR_NONE)
+        rc = open_keys(persist, err);
     if (rc == ERR_NONE)
         rc = open_store(persist, rolled_back, err);
     return rc == ERR_NONE ? open_kept(persist, err) : rc;
@@ -218,11 +244,14 @@ void persist_written(void *context, int rc)
 void persist_free(struct persist *persist)
 {
     persist_close_leases(persist);
+    persist_free_backlog(persist);
     keystore_close(persist->keys);
     kept_close(persist->kept);
     free(persist->known.peers);
     standings_free(&persist->known.standings);
+    revisions_free(&persist->known.revisions);
     free(persist->known.crons);
     free(persist->known.releases);
+    free(persist->known.copies_before);
     free(persist->known.versions);
 }

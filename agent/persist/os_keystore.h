@@ -3,7 +3,7 @@
  *
  *   identity.key   this node's key pair; made at the first start
  *   cluster.pub    the cluster's public key, pinned at init or join
- *   cluster.key    the cluster's key pair: only where `agentctl init` ran
+ *   cluster.key    the cluster's key pair: only where it was created or restored
  *   admission      this node's admission, signed by the cluster's key
  *   epoch.keys     the newest key epochs, signed by the cluster's key
  *

@@ -1,6 +1,6 @@
 /* The agent's persistent state: the store, which has its own worker, and the files beside it. It is
  * read at the start, and all changes are written through this module. A failed write is reported
- * and does not stop workloads. Loop thread only. */
+ * and repeated, and does not stop workloads. Loop thread only, unless noted. */
 #ifndef COVEY_PERSIST_PERSIST_H
 #define COVEY_PERSIST_PERSIST_H
 
@@ -21,6 +21,7 @@ struct persist {
     struct worker *store;
     struct keystore *keys;
     struct kept *kept;
+    struct write *backlog;   /* failed writes, oldest first, one per subject; the store's thread */
     struct os_saved *leases; /* NULL until this node is in a cluster */
     bool leases_due;         /* the leases have changes that are not written yet */
     struct known known;      /* as loaded at the start; only .drain is kept up to date */
@@ -61,8 +62,16 @@ void persist_boot(struct persist *persist, uint32_t at_least);
 void persist_epochs(struct persist *persist, const struct keys_epoch *epochs, size_t count);
 void persist_revocation(struct persist *persist, const struct keys_revocation *revocation);
 void persist_marks(struct persist *persist, const struct effect_marks *marks);
+void persist_revisions(struct persist *persist, const struct revisions *revisions);
+
+/* Repeats the writes that have failed. Call it periodically, and before the worker stops. */
+void persist_retry(struct persist *persist);
+/* The same on the store's thread. Errors: that of a write that has failed again. */
+int persist_write_backlog(struct persist *persist, struct store *store, struct err *err);
 
 /* ---- private to persist/ ---- */
+
+void persist_free_backlog(struct persist *persist);
 
 /* Converts an admitted peer to its form in the store. */
 struct store_peer persist_stored_peer(const struct kept_peer *peer);

@@ -1,15 +1,18 @@
 /* Writes the persistent state. Each write is a job for the store's thread with a copy of its
  * value. While the disk stalls, batches of events and API requests fill that thread's queue. A
- * write is still taken then, and replaces a waiting write of the same subject. */
+ * write is still taken then, and replaces a waiting write of the same subject. A write that fails
+ * stays in a backlog and is repeated, unless the node is told and repeats it itself. */
 #include <assert.h>
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "agent/persist/good_revisions.h"
 #include "agent/persist/persist.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_disk_reserve.h"
 #include "agent/persist/os_start.h"
 #include "proto/record/value_codec.h"
 
@@ -18,17 +21,102 @@ struct write {
     int (*write)(struct write *write, const void *value, struct store *store);
     void (*answer)(struct persist *persist, const void *value, bool failed); /* or NULL */
     enum fact fact;
+    uint64_t subject;
+    struct write *next; /* in the backlog */
     int rc;
     struct err err;
     size_t size;
     alignas(max_align_t) char value[];
 };
 
+static int try_write(struct write *write, struct store *store)
+{
+    int rc = write->write(write, write->value, store);
+
+    if (rc == ERR_NOSPACE && os_disk_reserve_take(write->persist->self->config->state_dir))
+        rc = write->write(write, write->value, store);
+    return rc;
+}
+
+/* ---- the backlog, on the store's thread ---- */
+
+static bool may_succeed_later(int rc)
+{
+    return rc == ERR_NOSPACE || rc == ERR_IO || rc == ERR_NOMEM;
+}
+
+static void remove_from_backlog(struct write **link)
+{
+    struct write *write = *link;
+
+    *link = write->next;
+    keys_wipe(write, sizeof *write + write->size);
+    free(write);
+}
+
+/* The link to the write of @subject, or the end of the backlog. */
+static struct write **find_in_backlog(struct persist *persist, uint64_t subject)
+{
+    struct write **link = &persist->backlog;
+
+    while (*link != NULL && (*link)->subject != subject)
+        link = &(*link)->next;
+    return link;
+}
+
+int persist_write_backlog(struct persist *persist, struct store *store, struct err *err)
+{
+    struct write **link = &persist->backlog;
+    int failure = ERR_NONE;
+
+    /* A full disk keeps the order. Other failures may concern one file, and hold up no other. */
+    while (*link != NULL && failure != ERR_NOSPACE) {
+        int rc = try_write(*link, store);
+
+        if (may_succeed_later(rc)) {
+            failure = err_set(err, rc, "%s", (*link)->err.text);
+            link = &(*link)->next;
+        } else {
+            remove_from_backlog(link);
+        }
+    }
+    return failure;
+}
+
+void persist_free_backlog(struct persist *persist)
+{
+    while (persist->backlog != NULL)
+        remove_from_backlog(&persist->backlog);
+}
+
 static void run_write(void *value, struct store *store)
 {
     struct write *write = value;
+    struct write **link = find_in_backlog(write->persist, write->subject);
 
-    write->rc = write->write(write, write->value, store);
+    if (*link != NULL)
+        remove_from_backlog(link);
+    write->rc = persist_write_backlog(write->persist, store, &write->err);
+    if (write->rc != ERR_NOSPACE)
+        write->rc = try_write(write, store);
+    if (write->answer != NULL || !may_succeed_later(write->rc))
+        return;
+    link = find_in_backlog(write->persist, write->subject);
+    *link = malloc(sizeof *write + write->size);
+    if (*link != NULL)
+        memcpy(*link, write, sizeof *write + write->size);
+}
+
+static void run_backlog(void *value, struct store *store)
+{
+    (void)persist_write_backlog(*(struct persist **)value, store, NULL);
+}
+
+/* ---- queueing ---- */
+
+void persist_retry(struct persist *persist)
+{
+    (void)task_start(persist->store, run_backlog, NULL, &persist, sizeof(struct persist *), NULL);
 }
 
 static void on_written(void *value)
@@ -54,6 +142,7 @@ static void submit_write(struct persist *persist, const struct write *how, uint6
     if (write != NULL) {
         *write = *how;
         write->persist = persist;
+        write->subject = subject;
         write->size = size;
         if (size > 0)
             memcpy(write->value, value, size);
@@ -94,11 +183,7 @@ static void answer_cron(struct persist *persist, const void *value, bool failed)
 /* The facts of workloads are written one by one, and all others as a whole. */
 static uint64_t hash_fact(enum fact fact, const void *values)
 {
-    const char *workload = fact == FACT_CRON      ? ((const struct effect_cron *)values)->workload
-                           : fact == FACT_RELEASE ? ((const struct node_release *)values)->workload
-                                                  : "";
-
-    return hash_subject("fact", hash64_mix(hash64_string(workload), fact));
+    return hash_subject("fact", hash64_mix(hash64_string(fact_subject(fact, values)), fact));
 }
 
 void persist_fact(struct persist *persist, enum fact fact, const void *values, size_t count)
@@ -107,10 +192,46 @@ void persist_fact(struct persist *persist, enum fact fact, const void *values, s
         .write = write_fact, .fact = fact, .answer = fact == FACT_CRON ? answer_cron : NULL};
 
     assert(fact != FACT_VERSION); /* it is written with its peer */
-    assert(count == 1 || (fact != FACT_CRON && fact != FACT_RELEASE));
+    assert(count == 1 || fact_subject(fact, values)[0] == '\0');
     if (fact == FACT_DRAIN)
         persist->known.drain = *(const bool *)values;
     submit_write(persist, &write, hash_fact(fact, values), values, count * fact_size(fact));
+}
+
+struct stored_revisions {
+    struct value_revisions summary;
+    size_t count;
+    struct app apps[];
+};
+
+/* The head follows the apps: a commit can be taken in twice, but must not be skipped. */
+static int write_revisions(struct write *write, const void *value, struct store *store)
+{
+    const struct stored_revisions *all = value;
+    int rc = fact_write(store, FACT_REVISION, all->apps, all->count, &write->err);
+
+    if (rc == ERR_NONE)
+        rc = fact_write(store, FACT_HEAD, &all->summary, 1, &write->err);
+    return rc == ERR_NONE ? good_revisions_update(store, all->apps, all->count, &write->err) : rc;
+}
+
+void persist_revisions(struct persist *persist, const struct revisions *revisions)
+{
+    size_t size = sizeof(struct stored_revisions) + revisions->count * sizeof(struct app);
+    struct stored_revisions *all = malloc(size);
+
+    if (all == NULL) {
+        journal_report(persist->journal, EFFECT_ERROR, "store", "not stored: %s",
+                       err_text(ERR_NOMEM));
+        return;
+    }
+    all->summary = revisions->summary;
+    all->count = revisions->count;
+    for (size_t i = 0; i < all->count; i++)
+        all->apps[i] = revisions->apps[i];
+    submit_write(persist, &(struct write){.write = write_revisions}, hash_subject("revisions", 0),
+                 all, size);
+    free(all);
 }
 
 /* Records in the commit history why a commit was rolled back. */

@@ -7,6 +7,8 @@
 #       blocked TEXT    the node is at fault: no network, apt is busy, the disk is full
 #       failed TEXT     the list is at fault: an unknown package, a conflict, a failing script
 #
+# vendor-NAME is the program NAME of "agentctl software install".
+#
 # apt runs in a process of its own that outlives this script and agentd, so that
 # dpkg is never killed. Under systemd that is a transient unit, because /usr and /etc are read-only
 # in agentd's. apt's output of the last attempt is in STATE_DIR/packages/apt.log.
@@ -23,7 +25,11 @@ if (($# != 3)); then
     exit 2
 fi
 list=$3
-read -ra names <<<"$list"
+read -ra words <<<"$list"
+names=() programs=() # of Debian's packages, and of what comes from a vendor
+for word in "${words[@]}"; do
+    if [[ $word == vendor-* ]]; then programs+=("${word#vendor-}"); else names+=("$word"); fi
+done
 folder=$2/packages
 log=$folder/apt.log
 unfinished=$folder/unfinished # holds the list from before dpkg starts until all is on the disk
@@ -41,9 +47,13 @@ finish() {
 
 # A name counts as installed also if an installed package provides it.
 is_ready() {
+    local program
+    for program in "${programs[@]}"; do
+        command -v "$program" >/dev/null || return 1
+    done
     [[ $(cat "$unfinished" 2>/dev/null) != "$list" ]] || return 1
     dpkg-query -W -f '${db:Status-Status} ${Package} ${Provides}\n' 2>/dev/null |
-        awk -F '[ ,]+' -v list="$list" '
+        awk -F '[ ,]+' -v list="${names[*]}" '
             $1 == "installed" || $1 ~ /^triggers-/ { for (i = 2; i <= NF; i++) have[$i] }
             END { for (i = split(list, names, " "); i > 0; i--) if (!(names[i] in have)) exit 1 }'
 }
@@ -170,6 +180,20 @@ repair_dpkg() {
     ((${#halves[@]} == 0)) || apt_get install -y --reinstall -- "${halves[@]}"
 }
 
+install_programs() {
+    local program software
+    software=$(dirname "$(realpath "$0")")/agent-software
+    for program in "${programs[@]}"; do
+        ! command -v "$program" >/dev/null || continue
+        say progress "installing $program from its vendor" || :
+        "$software" install "$program" </dev/null >>"$log" 2>&1 9>&- && continue
+        finish_if_blocked
+        grep -q 'software: expected install' "$log" &&
+            finish failed "unknown package vendor-$program: agentctl help software lists the programs"
+        finish blocked "$program cannot be installed from its vendor: check the internet connection, and see $log"
+    done
+}
+
 install_list() {
     local repaired=false culprit
     trap : PIPE
@@ -212,6 +236,7 @@ install_list() {
         culprit=$(from_log '^dpkg: error processing [a-z]+ ([^ ]*) .*')
         finish failed "dpkg failed${culprit:+ on ${culprit##*/}}: see $log"
     fi
+    install_programs
     sync -f /usr /etc /var
     rm -f "$unfinished"
     is_ready || finish failed "apt has not installed all of $list: see $log"

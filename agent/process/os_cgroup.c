@@ -142,9 +142,8 @@ static void describe_missing(const struct os_cgroup *c, char missing[ERR_TEXT_MA
                  "and process limits. Mount cgroup2 at /sys/fs/cgroup, writable for agentd");
     else if (c->folder[OS_CGROUP_MEMORY][0] == '\0')
         snprintf(missing, ERR_TEXT_MAX,
-                 "workloads run without memory limits: the kernel's memory controller is off. On a "
-                 "Raspberry Pi add cgroup_enable=memory to the line in /boot/firmware/cmdline.txt "
-                 "and reboot");
+                 "workloads run without memory limits: the memory controller is off. Add "
+                 "cgroup_enable=memory to the line in /boot/firmware/cmdline.txt and reboot");
     else if (c->folder[OS_CGROUP_CPU][0] == '\0' || c->folder[OS_CGROUP_PIDS][0] == '\0')
         snprintf(missing, ERR_TEXT_MAX,
                  "workloads run without %s limits: the kernel lacks that cgroup controller, or it "
@@ -381,6 +380,10 @@ void os_cgroup_refused(const struct os_cgroup *c, const char *instance,
 
     memset(usage, 0, sizeof *usage);
     (void)read_count(c, OS_CGROUP_MEMORY, instance, oom, "oom_kill", &usage->oom_kills);
+    if (usage->oom_kills > 0 && c->version == 2)
+        (void)read_count(c, OS_CGROUP_MEMORY, instance, oom, "oom", &usage->limit_hits);
+    else if (usage->oom_kills > 0)
+        (void)read_count(c, OS_CGROUP_MEMORY, instance, "memory.failcnt", NULL, &usage->limit_hits);
     (void)read_count(c, OS_CGROUP_PIDS, instance, "pids.events", "max", &usage->pids_refused);
 }
 

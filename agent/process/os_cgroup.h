@@ -35,6 +35,7 @@ struct os_cgroup_usage {
     uint64_t cpu_us;       /* since the group was made */
     uint64_t pids;         /* now */
     uint64_t oom_kills;    /* processes killed at the memory limit, since the group was made */
+    uint64_t limit_hits;   /* times that it met its own memory limit; read only after a kill */
     uint64_t pids_refused; /* forks refused, since the group was made */
 };
 

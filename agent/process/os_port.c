@@ -1,7 +1,9 @@
 #include "agent/process/os_port.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +11,10 @@
 #include <unistd.h>
 
 #include "agent/sys/os_socket.h"
+#include "proto/base/text.h"
+
+#define SESSION_SOCKETS_MAX 256 /* further sockets of a session are not looked at */
+#define SOCKET_LINK "socket:["  /* a link in /proc/PID/fd; the inode follows */
 
 /* Connections of a former listener, in TIME_WAIT, do not matter: servers set SO_REUSEADDR. With it
  * two may bind, but only one can listen. The socket, or -1 and errno. */
@@ -127,6 +133,101 @@ bool os_port_loopback_only(uint16_t port)
 {
     return !is_served(port, true) && is_served(port, false);
 }
+
+/* ---- the listeners of a program ---- */
+
+struct session_sockets {
+    unsigned long inodes[SESSION_SOCKETS_MAX];
+    size_t count;
+};
+
+static void add_sockets(struct session_sockets *sockets, pid_t pid)
+{
+    const struct dirent *entry;
+    char path[32];
+    DIR *fds;
+
+    snprintf(path, sizeof path, "/proc/%d/fd", (int)pid);
+    fds = opendir(path);
+    if (fds == NULL)
+        return;
+    while (sockets->count < SESSION_SOCKETS_MAX && (entry = readdir(fds)) != NULL) {
+        char link[32] = "";
+
+        if (readlinkat(dirfd(fds), entry->d_name, link, sizeof link - 1) > 0 &&
+            text_starts_with(link, SOCKET_LINK))
+            sockets->inodes[sockets->count++] = strtoul(link + strlen(SOCKET_LINK), NULL, 10);
+    }
+    closedir(fds);
+}
+
+static void list_sockets(struct session_sockets *sockets, pid_t session)
+{
+    DIR *proc = opendir("/proc");
+    const struct dirent *entry;
+
+    if (proc == NULL)
+        return;
+    while ((entry = readdir(proc)) != NULL) {
+        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+
+        if (pid > 0 && getsid(pid) == session)
+            add_sockets(sockets, pid);
+    }
+    closedir(proc);
+}
+
+static bool has_socket(const struct session_sockets *sockets, unsigned long inode)
+{
+    for (size_t i = 0; i < sockets->count; i++)
+        if (sockets->inodes[i] == inode)
+            return true;
+    return false;
+}
+
+static bool is_preferred(struct os_listener a, struct os_listener b, uint16_t wanted)
+{
+    if (b.port == 0 || a.port == wanted || b.port == wanted)
+        return b.port != wanted;
+    return a.is_loopback != b.is_loopback ? b.is_loopback : a.port < b.port;
+}
+
+/* @path is as in is_listed, and its tenth column is the inode. */
+static void choose_listener(const char *path, const struct session_sockets *sockets,
+                            uint16_t wanted, struct os_listener *best)
+{
+    FILE *file = sockets->count > 0 ? fopen(path, "re") : NULL;
+    char line[256], address[33], port[5], state[3], inode[21];
+
+    if (file == NULL)
+        return;
+    while (fgets(line, sizeof line, file) != NULL) {
+        struct os_listener found;
+
+        if (sscanf(line, "%*s %32[0-9A-F]:%4s %*s %2s %*s %*s %*s %*s %*s %20s", address, port,
+                   state, inode) != 4)
+            continue;
+        if (strtoul(state, NULL, 16) != TCP_LISTEN)
+            break; /* the listeners come first */
+        found = (struct os_listener){(uint16_t)strtoul(port, NULL, 16), is_loopback(address)};
+        if (has_socket(sockets, strtoul(inode, NULL, 10)) && is_preferred(found, *best, wanted))
+            *best = found;
+    }
+    (void)fclose(file);
+}
+
+struct os_listener os_port_find_listener(pid_t session, uint16_t wanted)
+{
+    struct session_sockets sockets = {0};
+    struct os_listener best = {0};
+
+    list_sockets(&sockets, session);
+    choose_listener("/proc/net/tcp", &sockets, wanted, &best);
+    choose_listener("/proc/net/tcp6", &sockets, wanted, &best);
+    return best;
+}
+
+/* ---- giving out ports ---- */
 
 int os_port_pick(uint16_t declared, unsigned protocols, const struct addr *address,
                  const char *instance, const uint16_t *exclude, size_t exclude_count,

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -31,6 +32,15 @@ bool os_port_free(uint16_t port, unsigned protocols, const struct addr *address,
  * os_port_free, it cannot disturb a program that is about to bind. */
 bool os_port_served(uint16_t port);
 bool os_port_loopback_only(uint16_t port); /* it is served, but only at loopback addresses */
+
+struct os_listener {
+    uint16_t port; /* 0: there is none */
+    bool is_loopback;
+};
+
+/* Where the processes of @session listen for TCP: on @wanted if they do, and otherwise on the
+ * lowest port, preferably one that other machines can reach. */
+struct os_listener os_port_find_listener(pid_t session, uint16_t wanted);
 
 /* A socket that listens at @address, port @port (0: the kernel chooses). *fd is the caller's and is
  * closed by execve. Errors: ERR_EXISTS somebody else listens there, ERR_IO. */

@@ -37,9 +37,10 @@ static int write_spec(const struct shim_spec *spec, int *fd, struct err *err)
 }
 
 /* Runs the program with @fds on the descriptors from SHIM_FD_SPEC on. Returns an errno. */
-static int spawn(const char *program, const char *instance, const int *fds, int count, pid_t *pid)
+static int spawn(const char *program, const struct shim_spec *spec, const int *fds, int count,
+                 pid_t *pid)
 {
-    char *const argv[] = {(char *)"agent-shim", (char *)instance, NULL};
+    char *const argv[] = {(char *)"agent-shim", (char *)spec->instance, NULL};
     char *const env[] = {NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
@@ -59,6 +60,8 @@ static int spawn(const char *program, const char *instance, const int *fds, int 
                              POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     posix_spawnattr_setsigmask(&attributes, &none);
     posix_spawnattr_setsigdefault(&attributes, &all);
+    for (int i = 0; spec->is_attached && i <= STDERR_FILENO && rc == 0; i++)
+        rc = posix_spawn_file_actions_adddup2(&actions, spec->streams[i], i);
     for (int i = 0; i < count && rc == 0; i++)
         rc = posix_spawn_file_actions_adddup2(&actions, fds[i], SHIM_FD_SPEC + i);
     if (rc == 0)
@@ -87,7 +90,7 @@ static int spawn_with_copies(const char *program, const struct shim_spec *spec, 
             count++;
     }
     if (errnum == 0)
-        errnum = spawn(program, spec->instance, fds, count, pid);
+        errnum = spawn(program, spec, fds, count, pid);
     while (count > 0)
         close(fds[--count]);
     return errnum;

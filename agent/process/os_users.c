@@ -8,29 +8,57 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/base/id.h"
+#include "proto/base/array.h"
 
 #define PATH_BYTES 4096
+#define BUILDER "covey.build" /* no workload can have this name */
 
-/* Reads "<workload> <uid>" lines. @taken: a bit per number; true: @workload has one. */
-static bool read_users(FILE *file, const char *workload, uint8_t taken[OS_USERS_COUNT / 8],
-                       uid_t *uid)
+void os_users_name_builder(const char *app, char name[OS_USERS_NAME_MAX])
 {
-    char name[INSTANCE_MAX];
-    unsigned long number;
-    bool found = false;
+    snprintf(name, OS_USERS_NAME_MAX, BUILDER "%s%s", app != NULL ? "." : "",
+             app != NULL ? app : "");
+}
 
-    while (file != NULL && fscanf(file, "%127s %lu", name, &number) == 2) {
+/* The file has lines of the form "<workload> <uid>". */
+int os_users_read(const char *state_dir, struct os_users *users, struct err *err)
+{
+    char path[PATH_BYTES];
+    struct os_user user;
+    char digits[24];
+    size_t capacity = 0;
+    FILE *file;
+
+    *users = (struct os_users){0};
+    if (snprintf(path, sizeof path, "%s/users", state_dir) >= (int)sizeof path)
+        return err_set(err, ERR_LIMIT, "state_dir is too long");
+    file = fopen(path, "re");
+    if (file == NULL)
+        return errno == ENOENT ? ERR_NONE : err_errno(err, ERR_IO, errno, "open %s", path);
+    while (fscanf(file, "%127s %23[0-9]", user.name, digits) == 2) {
+        unsigned long number = strtoul(digits, NULL, 10);
+        struct os_user *items;
+
         if (number < OS_USERS_FIRST || number - OS_USERS_FIRST >= OS_USERS_COUNT)
             continue;
-        number -= OS_USERS_FIRST;
-        taken[number / 8] |= (uint8_t)(1u << number % 8);
-        if (strcmp(name, workload) == 0) {
-            *uid = (uid_t)(OS_USERS_FIRST + number);
-            found = true;
+        items = array_grow(users->items, users->count, &capacity, sizeof user);
+        if (items == NULL) {
+            fclose(file);
+            return err_errno(err, ERR_NOMEM, ENOMEM, "read %s", path);
         }
+        user.uid = (uid_t)number;
+        users->items = items;
+        items[users->count++] = user;
     }
-    return found;
+    fclose(file);
+    return ERR_NONE;
+}
+
+uid_t os_users_find(const struct os_users *users, const char *name)
+{
+    for (size_t i = users->count; i-- > 0;)
+        if (strcmp(users->items[i].name, name) == 0)
+            return users->items[i].uid;
+    return 0;
 }
 
 static int append(const char *path, const char *workload, uid_t uid, struct err *err)
@@ -52,19 +80,21 @@ int os_users_get(const char *state_dir, const char *workload, uid_t *uid, struct
     uint8_t taken[OS_USERS_COUNT / 8] = {0};
     uint32_t first = (uint32_t)(hash64_string(workload) % OS_USERS_COUNT);
     char path[PATH_BYTES];
-    FILE *file;
-    bool found;
+    struct os_users users;
+    int rc = os_users_read(state_dir, &users, err);
+    uid_t known = os_users_find(&users, workload);
 
-    if (snprintf(path, sizeof path, "%s/users", state_dir) >= (int)sizeof path)
-        return err_set(err, ERR_LIMIT, "state_dir is too long");
-    file = fopen(path, "re");
-    if (file == NULL && errno != ENOENT)
-        return err_errno(err, ERR_IO, errno, "open %s", path);
-    found = read_users(file, workload, taken, uid);
-    if (file != NULL)
-        fclose(file);
-    if (found)
-        return ERR_NONE;
+    for (size_t i = 0; i < users.count; i++) {
+        uint32_t n = users.items[i].uid - OS_USERS_FIRST;
+
+        taken[n / 8] |= (uint8_t)(1u << n % 8);
+    }
+    free(users.items);
+    if (known != 0)
+        *uid = known;
+    if (rc != ERR_NONE || known != 0)
+        return rc;
+    snprintf(path, sizeof path, "%s/users", state_dir);
     for (uint32_t i = 0; i < OS_USERS_COUNT; i++) {
         uint32_t n = (first + i) % OS_USERS_COUNT;
         if ((taken[n / 8] & 1u << n % 8) != 0)

@@ -9,6 +9,7 @@
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
+#include "proto/base/unicode.h"
 
 #define BATCH_DELAY_MS 2000 /* events are written in batches to limit flash wear */
 #define REPEAT_MS 60000     /* a repeated report is dropped within this time, */
@@ -173,7 +174,7 @@ void journal_note(struct journal *journal, enum effect_severity severity, const 
     snprintf(event->subject, sizeof event->subject, "%s", subject);
     snprintf(event->text, sizeof event->text, "%s", text);
     replace_controls(event->subject);
-    replace_controls(event->text);
+    replace_controls(utf8_repair(event->text));
     if (getenv("JOURNAL_STREAM") != NULL)
         fprintf(stderr, "<%d>%s: %s\n", priorities[severity], event->subject, event->text);
     else

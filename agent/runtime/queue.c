@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/revision/changes.h"
 #include "agent/sys/os_clock.h"
 
 #define TEXTS_MAX 3
@@ -75,7 +76,7 @@ static void discard_event(const struct node_event *event)
     if (event->type != NODE_DESIRED)
         return;
     desired_free(event->desired.desired);
-    desired_free(event->desired.pushed);
+    changes_free(event->desired.changes);
 }
 
 static _Noreturn void out_of_memory(void)

@@ -25,6 +25,7 @@ struct self {
     struct addr broadcast; /* of its subnet, with port 0; family 0: unknown */
     unsigned prefix;       /* prefix length of that subnet */
     bool revoked;          /* the cluster has revoked this node */
+    bool replaced;         /* a member says so, under a cluster key that this node lacks */
     bool stopping;         /* shutting down: no new work may start */
     char notice[SELF_NOTICE_MAX]; /* status note on a feature that this node lacks, or "" */
     char backup[SELF_NOTICE_MAX]; /* status note on the backup of the cluster key, or "" */

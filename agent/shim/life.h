@@ -32,7 +32,9 @@ struct shim {
     size_t spec_size;
     pid_t hook; /* the hook's process while it lives; else 0 */
     int hook_status;
-    struct err *giving; /* while the hook is the process that changes the owner of spec->give */
+    int preparing;     /* while the hook is the child of os_prepare.c, its socket; else -1 */
+    int overlay_locks; /* agent/overlay/os_locks.h; -1: it has no overlay */
+    int outer_mounts;  /* the mount namespace that it has left for the overlay's; -1: none */
     bool asked_to_stop;
     int stop_signal;
     int64_t stop_timeout_ms;
@@ -46,7 +48,7 @@ struct shim {
 
 #define LIFE_KILL_AGAIN_MIN_MS 20 /* between one SIGKILL to everything and the next: doubles */
 
-/* Starts the first of: the change of the folder's owner, the pre-start hook, the program. @s is
+/* Starts the first of: the preparation of the folder, the pre-start hook, the program. @s is
  * prepared; its spec stays borrowed until it is forgotten. Errors: as shim_process_start. */
 int life_begin(struct shim *s, struct err *err);
 
@@ -63,7 +65,18 @@ void life_fail(struct shim *s, int code, const struct err *err);
 int life_start_hook(struct shim *s, enum life_phase phase, const struct shim_hook *hook,
                     struct err *err);
 int life_start_main(struct shim *s, struct err *err);
-int life_end_giving(struct shim *s, struct err *err); /* then it starts what follows */
+int life_start_prepared(struct shim *s, struct err *err); /* when the preparing child has ended */
 void life_forget_spec(struct shim *s);
+
+/* ---- os_prepare.c ---- */
+
+/* Errors of both: as os_folder_give and os_overlay_acquire. */
+int life_start_preparing(struct shim *s, struct err *err);
+int life_end_preparing(struct shim *s, struct err *err);
+
+/* Call the first before the end of the run is reported, so that the next run does not take this one
+ * for a running version. The second may unmount the overlay, which syncs the card. */
+void life_withdraw_overlay(const struct shim *s);
+void life_leave_overlay(struct shim *s);
 
 #endif

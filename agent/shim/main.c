@@ -124,7 +124,7 @@ static int begin(struct shim *s, const struct shim_spec *spec, struct err *err)
 }
 
 /* Away from whoever started it: no terminal, no parent, no descriptor but those it was given. */
-static void detach(uint32_t sockets)
+static void detach(uint32_t sockets, bool keeps_streams)
 {
     int null;
     pid_t pid = fork();
@@ -134,7 +134,7 @@ static void detach(uint32_t sockets)
     setsid();
     umask(077);
     close_range(SHIM_FD_LISTEN + sockets, ~0U, 0);
-    null = open("/dev/null", O_RDWR);
+    null = keeps_streams ? -1 : open("/dev/null", O_RDWR);
     if (null >= 0) {
         dup2(null, STDIN_FILENO);
         dup2(null, STDOUT_FILENO);
@@ -166,11 +166,14 @@ int main(int argc, char **argv)
     text = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, SHIM_FD_SPEC, 0);
     rc = text == MAP_FAILED ? err_errno(&err, ERR_IO, errno, "read the specification")
                             : shim_spec_decode(text, (size_t)st.st_size, &spec, &err);
-    detach(rc == ERR_NONE ? spec.listen : 0);
+    detach(rc == ERR_NONE ? spec.listen : 0, rc == ERR_NONE && spec.is_attached);
     fcntl(SHIM_FD_SPEC, F_SETFD, FD_CLOEXEC); /* stays open: agent/process/os_environment.h */
     fcntl(SHIM_FD_CLIENT, F_SETFD, FD_CLOEXEC);
     shim.lock = -1;
     shim.walls = -1;
+    shim.preparing = -1;
+    shim.overlay_locks = -1;
+    shim.outer_mounts = -1;
     shim.clients.listener = -1;
     shim.output.fd = -1;
     shim.error.fd = -1;

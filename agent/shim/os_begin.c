@@ -1,16 +1,13 @@
 /* How a run of the workload begins. */
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "agent/shim/life.h"
 #include "agent/sys/os_clock.h"
-#include "agent/sys/os_folder.h"
 
 /* The environment may hold secrets, which stay out of the shim's address space from here on. */
 void life_forget_spec(struct shim *s)
@@ -114,45 +111,16 @@ static int start_first(struct shim *s, struct err *err)
     return life_start_main(s, err);
 }
 
-/* A large folder takes minutes on an SD card. A child does the work, so that the shim can answer a
- * stop and extend its lease meanwhile. The child's result comes back in shared memory. */
-static int start_giving(struct shim *s, struct err *err)
+int life_start_prepared(struct shim *s, struct err *err)
 {
-    const struct shim_spec *spec = s->spec;
-    struct err *result =
-        mmap(NULL, sizeof *result, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    sigset_t none;
+    int rc = life_end_preparing(s, err);
 
-    if (result == MAP_FAILED)
-        return err_errno(err, ERR_NOMEM, errno, "give the folder %s to its user", spec->give);
-    err_set(result, ERR_IO, "the change of its owner was interrupted");
-    s->hook = fork();
-    if (s->hook < 0)
-        return err_errno(err, ERR_IO, errno, "fork for %s", spec->instance);
-    if (s->hook == 0) {
-        sigemptyset(&none);
-        sigprocmask(SIG_SETMASK, &none, NULL);
-        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-        close_range(3, ~0U, 0);
-        result->code = os_folder_give(spec->give, spec->uid, spec->gid, NULL, result);
-        _exit(0);
-    }
-    s->giving = result;
-    s->phase = LIFE_PRE_START;
-    return ERR_NONE;
-}
-
-int life_end_giving(struct shim *s, struct err *err)
-{
-    *err = *s->giving;
-    munmap(s->giving, sizeof *s->giving);
-    s->giving = NULL;
-    if (err->code != ERR_NONE)
-        return err_wrap(err, "give the folder %s to its user", s->spec->give);
-    return start_first(s, err);
+    return rc == ERR_NONE ? start_first(s, err) : rc;
 }
 
 int life_begin(struct shim *s, struct err *err)
 {
-    return s->spec->give != NULL ? start_giving(s, err) : start_first(s, err);
+    if (s->spec->give != NULL || s->spec->sandbox.overlay.build != NULL)
+        return life_start_preparing(s, err);
+    return start_first(s, err);
 }

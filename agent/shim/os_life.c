@@ -146,6 +146,7 @@ static void log_end(struct shim *s)
  * may start the next run at once. */
 static void finish(struct shim *s)
 {
+    life_withdraw_overlay(s);
     life_forget_spec(s);
     shim_log_finish(&s->log, &s->output);
     shim_log_finish(&s->log, &s->error);
@@ -173,6 +174,7 @@ static void leave(struct shim *s)
 
 void life_fail(struct shim *s, int code, const struct err *err)
 {
+    life_withdraw_overlay(s);
     s->done = true;
     s->record.state = SHIM_FAILED;
     s->record.code = code;
@@ -210,8 +212,8 @@ static void after_pre_start(struct shim *s)
 
     if (s->asked_to_stop)
         err_set(&err, ERR_BUSY, "was asked to stop while its preStart hook ran");
-    else if (s->giving != NULL
-                 ? life_end_giving(s, &err) == ERR_NONE
+    else if (s->preparing >= 0
+                 ? life_start_prepared(s, &err) == ERR_NONE
                  : !hook_failure(s, "preStart", &err) && life_start_main(s, &err) == ERR_NONE) {
         shim_file_write(s->dir, SHIM_STATUS, &s->record, false, NULL);
         shim_clients_push(&s->clients, &s->record);
@@ -427,4 +429,5 @@ void life_run(struct shim *s)
         serve(s);
     if (s->record.state != SHIM_FAILED)
         leave(s);
+    life_leave_overlay(s);
 }

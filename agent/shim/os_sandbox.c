@@ -6,6 +6,7 @@
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sched.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
@@ -18,6 +19,7 @@
 
 #define CAPABILITIES 64 /* more than there are: those that the kernel does not know are skipped */
 #define TMP_OPTIONS "mode=1777"
+#define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
 /* ---- the file systems ---- */
 
@@ -32,13 +34,16 @@ static int set_read_only(const char *path, bool on, unsigned flags)
     return mount_setattr(AT_FDCWD, path, flags, &attributes, sizeof attributes);
 }
 
-static int mount_tmp(void)
+static int mount_tmp(uint64_t bytes)
 {
     static const char *const places[] = {"/tmp", "/var/tmp", "/dev/shm"};
+    char options[64] = TMP_OPTIONS;
 
+    if (bytes > 0)
+        snprintf(options, sizeof options, TMP_OPTIONS ",size=%llu", (unsigned long long)bytes);
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
         /* A small system may lack one of them; a workload will not find it either. */
-        if (mount("tmpfs", places[i], "tmpfs", MS_NOSUID | MS_NODEV, TMP_OPTIONS) != 0 &&
+        if (mount("tmpfs", places[i], "tmpfs", MS_NOSUID | MS_NODEV, options) != 0 &&
             errno != ENOENT)
             return -1;
     }
@@ -102,11 +107,100 @@ static void allow_execution(const char *path)
         (void)mount_setattr(AT_FDCWD, path, 0, &attributes, sizeof attributes);
 }
 
+/* Folders that are taken out before what lies around them is covered or locked. */
+struct trees {
+    const char *const *paths;
+    int fds[SHIM_PATHS_MAX]; /* -1: that path is missing */
+    size_t count;
+};
+
+static int detach_trees(const char *const *paths, struct trees *trees)
+{
+    *trees = (struct trees){.paths = paths};
+    while (trees->count < SHIM_PATHS_MAX && paths[trees->count] != NULL) {
+        int fd = open_tree(AT_FDCWD, paths[trees->count],
+                           OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
+
+        if (fd < 0 && errno != ENOENT)
+            return -1;
+        trees->fds[trees->count++] = fd;
+    }
+    return 0;
+}
+
+/* A path that a new tmpfs covers needs a folder there. */
+static void make_mount_points(const struct trees *trees, bool also_missing)
+{
+    for (size_t i = 0; i < trees->count; i++)
+        if (trees->fds[i] >= 0 || also_missing)
+            (void)os_folder_make(trees->paths[i], 0755, 0755, NULL);
+}
+
+static int attach_trees(const struct trees *trees)
+{
+    for (size_t i = 0; i < trees->count; i++) {
+        if (trees->fds[i] < 0)
+            continue;
+        if (move_mount(trees->fds[i], "", AT_FDCWD, trees->paths[i], MOVE_MOUNT_F_EMPTY_PATH) != 0)
+            return -1;
+        close(trees->fds[i]);
+    }
+    return 0;
+}
+
+static int hide_neighbours(const struct shim_sandbox *s)
+{
+    for (const char *const *folder = s->hidden; *folder != NULL; folder++)
+        if (mount("tmpfs", *folder, "tmpfs", INERT, "mode=0755") != 0 && errno != ENOENT)
+            return -1;
+    return s->hide_processes ? mount("proc", "/proc", "proc", INERT, "hidepid=invisible") : 0;
+}
+
+/* Whether the shim has mounted the overlay, which is then at the build's path and at @path. */
+static bool find_overlay(const struct overlay_spec *overlay, char path[PATH_MAX])
+{
+    struct stat at_build, at_home;
+
+    return overlay->build != NULL &&
+           os_path_format(path, NULL, "%s/" OVERLAY_MAIN, overlay->home) == ERR_NONE &&
+           os_stat(overlay->build, &at_build) == 0 && os_lstat(path, &at_home) == 0 &&
+           at_build.st_dev == at_home.st_dev && at_build.st_ino == at_home.st_ino;
+}
+
+/* Programs store the absolute paths of their files, and a build's path changes with each push. So
+ * that path becomes a link to @overlay, where the folder of all builds is covered. */
+static int link_build(const char *build, const char *overlay, struct trees *readable)
+{
+    for (size_t i = 0; i < readable->count; i++) {
+        if (strcmp(readable->paths[i], build) == 0) {
+            close(readable->fds[i]);
+            readable->fds[i] = -1;
+        }
+    }
+    (void)os_folder_make_parents(build, 0755, false, NULL);
+    return symlink(overlay, build);
+}
+
+static int lock_folder(const char *path)
+{
+    struct mount_attr attributes = {.attr_set = MOUNT_ATTR_RDONLY};
+    int tree = open_tree(AT_FDCWD, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_SYMLINK_NOFOLLOW);
+
+    if (tree < 0)
+        return errno == ENOENT ? 0 : -1;
+    if (mount_setattr(tree, "", AT_EMPTY_PATH, &attributes, sizeof attributes) != 0 ||
+        move_mount(tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH) != 0)
+        return -1;
+    return close(tree);
+}
+
 int sandbox_mount(const struct shim_sandbox *s)
 {
-    int trees[SHIM_PATHS_MAX];
-    size_t count = 0;
+    struct trees writable, readable;
     bool needed = s->private_tmp || s->read_only;
+    char overlay[PATH_MAX];
+    bool has_overlay = find_overlay(&s->overlay, overlay);
+    bool has_link = has_overlay && s->hidden[0] != NULL;
     bool noexec = is_noexec(s->executable);
 
     if (!needed && !noexec)
@@ -117,31 +211,28 @@ int sandbox_mount(const struct shim_sandbox *s)
         allow_execution(s->executable);
     if (!needed)
         return 0;
-    /* The writable folders are taken out before what lies around them is covered or locked. */
-    for (; count < SHIM_PATHS_MAX && s->paths[count] != NULL; count++) {
-        trees[count] = open_tree(AT_FDCWD, s->paths[count],
-                                 OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
-        if (trees[count] < 0 && errno != ENOENT)
-            return -1;
-    }
-    if (s->private_tmp && mount_tmp() != 0)
+    if (detach_trees(s->paths, &writable) != 0 || detach_trees(s->readable, &readable) != 0 ||
+        hide_neighbours(s) != 0)
+        return -1;
+    if (s->private_tmp && mount_tmp(s->tmp_bytes) != 0)
         return -1;
     if (s->private_tmp) {
         add_line("/etc/passwd", s->passwd_line);
         add_line("/etc/group", s->group_line);
     }
-    for (size_t i = 0; s->private_tmp && i < count; i++)
-        (void)os_folder_make(s->paths[i], 0755, 0755, NULL); /* in a new tmpfs */
+    if (has_link && link_build(s->overlay.build, overlay, &readable) != 0)
+        return -1;
+    make_mount_points(&writable, s->private_tmp);
+    make_mount_points(&readable, false);
+    if (attach_trees(&readable) != 0)
+        return -1;
     if (s->read_only && lock_root(s->private_tmp) != 0)
         return -1;
-    for (size_t i = 0; i < count; i++) {
-        if (trees[i] < 0)
-            continue;
-        if (move_mount(trees[i], "", AT_FDCWD, s->paths[i], MOVE_MOUNT_F_EMPTY_PATH) != 0)
-            return -1;
-        close(trees[i]);
-    }
-    return 0;
+    if (has_overlay && !has_link && set_read_only(s->overlay.build, false, 0) != 0)
+        return -1;
+    if (attach_trees(&writable) != 0)
+        return -1;
+    return s->locked != NULL ? lock_folder(s->locked) : 0;
 }
 
 /* ---- capabilities ---- */

@@ -57,6 +57,8 @@ static int switch_user(const struct shim_spec *s)
     /* Opening /dev/stdout opens the pipe again, which only its owner may do. */
     if (fchown(STDOUT_FILENO, s->uid, s->gid) != 0 || fchown(STDERR_FILENO, s->uid, s->gid) != 0)
         return -1;
+    if (s->is_attached && fchown(STDIN_FILENO, s->uid, s->gid) != 0)
+        return -1;
     for (size_t i = 0; i < s->group_count; i++)
         groups[i] = s->groups[i];
     if (setgroups(s->group_count, groups) != 0 || setresgid(s->gid, s->gid, s->gid) != 0)
@@ -204,7 +206,8 @@ static struct failure become(const struct shim_spec *s, const char *const *argv,
     char mark[4096];
     size_t n = 1;
 
-    if (setsid() < 0 || reset_signals() != 0 || redirect(birth->output, birth->error) != 0)
+    if (setsid() < 0 || reset_signals() != 0 ||
+        (!s->is_attached && redirect(birth->output, birth->error) != 0))
         return (struct failure){STAGE_SETUP, errno};
     failure = restrict_self(s);
     if (failure.errnum != 0)

@@ -57,6 +57,10 @@ static const struct shim_field record_fields[] = {
     {RECORD(code), .type = SHIM_INT, .min = INT32_MIN},
     {RECORD(errnum), .type = SHIM_INT, .min = INT32_MIN},
     {RECORD(text), .type = SHIM_CHARS, .max = SHIM_TEXT_MAX},
+    {RECORD(conflicts.kept), .type = SHIM_CHARS, .max = OVERLAY_NAMES_MAX},
+    {RECORD(conflicts.replaced), .type = SHIM_CHARS, .max = OVERLAY_NAMES_MAX},
+    {RECORD(conflicts.returned), .type = SHIM_CHARS, .max = OVERLAY_NAMES_MAX},
+    {RECORD(conflicts.edited), .type = SHIM_CHARS, .max = OVERLAY_NAMES_MAX},
     {0},
 };
 

@@ -34,6 +34,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/overlay/spec.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
@@ -47,6 +48,7 @@
 #define SHIM_GROUPS_MAX 64           /* supplementary groups */
 #define SHIM_CGROUPS_MAX 4           /* one with cgroup v2, one per controller with v1 */
 #define SHIM_PATHS_MAX 20            /* writable paths */
+#define SHIM_HIDDEN_MAX 2            /* hidden folders */
 #define SHIM_HOOK_ARGS_MAX 32        /* entries of a hook's argv */
 #define SHIM_LISTEN_MAX 8            /* listening sockets */
 #define SHIM_RECORD_MAX 2048         /* bytes of a record */
@@ -80,13 +82,20 @@ struct shim_sandbox {
     bool private_tmp;    /* /tmp, /var/tmp and /dev/shm of its own, in memory */
     bool read_only;      /* every file system, but for @paths and its private tmp */
     bool bound;          /* gives up all capabilities but @capabilities, for ever */
+    uint64_t tmp_bytes;  /* size of each private tmp folder; 0: half of the memory */
     uint64_t capability; /* bit n: it keeps Linux' capability n */
     const char *paths[SHIM_PATHS_MAX + 1]; /* writable all the same; those that are missing are not
                                               made */
+    /* These three apply only together with a private tmp or read-only file systems. */
+    bool hide_processes;                      /* /proc shows only those of its own user */
+    const char *hidden[SHIM_HIDDEN_MAX + 1];  /* folders that show only @paths and @readable */
+    const char *readable[SHIM_PATHS_MAX + 1]; /* as @paths, but @read_only applies to them */
     const char *executable; /* a folder whose files may run despite noexec, or NULL */
     const char *seccomp;                   /* file of a filter of system calls (BPF), or NULL */
     const char *passwd_line, *group_line;  /* added to its view of /etc/passwd and /etc/group, if it
                                               has a private tmp; or NULL */
+    struct overlay_spec overlay; /* the shim mounts it, and the sandbox leaves it writable */
+    const char *locked; /* a folder inside @paths that is read-only all the same, or NULL */
 };
 
 /* What to run. Pointers are borrowed. */
@@ -107,6 +116,8 @@ struct shim_spec {
     bool switch_user; /* to uid, gid and groups; needs root */
     bool no_new_privileges;
     bool leaves; /* a process that has lost its parent is no longer the workload's, and lives on */
+    bool is_attached; /* the workload has the shim's own standard streams, and writes no log */
+    int streams[3];   /* the agent's descriptors for those; not part of the text */
     uint32_t uid;
     uint32_t gid;
     uint32_t groups[SHIM_GROUPS_MAX];
@@ -185,6 +196,7 @@ struct shim_record {
     int code;                 /* enum err_code, of SHIM_FAILED */
     int errnum;               /* errno, of SHIM_FAILED; 0: unknown */
     char text[SHIM_TEXT_MAX]; /* of SHIM_FAILED */
+    struct overlay_conflicts conflicts; /* that its start has found */
 };
 
 /* Returns the length; a record always fits into SHIM_RECORD_MAX. */

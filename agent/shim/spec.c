@@ -24,19 +24,30 @@ static const struct shim_field fields[] = {
     {"give", SHIM_STRING, .offset = AT(give)},
     {"cgroup", SHIM_STRINGS, .offset = AT(cgroups), .max = SHIM_CGROUPS_MAX},
     {"private_tmp", SHIM_BOOL, .offset = AT(sandbox.private_tmp)},
+    {"tmp_bytes", SHIM_U64, .offset = AT(sandbox.tmp_bytes)},
     {"read_only", SHIM_BOOL, .offset = AT(sandbox.read_only)},
     {"bound", SHIM_BOOL, .offset = AT(sandbox.bound)},
     {"capability", SHIM_U64, .offset = AT(sandbox.capability)},
     {"writable", SHIM_STRINGS, .offset = AT(sandbox.paths), .max = SHIM_PATHS_MAX},
+    {"hide_processes", SHIM_BOOL, .offset = AT(sandbox.hide_processes)},
+    {"hidden", SHIM_STRINGS, .offset = AT(sandbox.hidden), .max = SHIM_HIDDEN_MAX},
+    {"readable", SHIM_STRINGS, .offset = AT(sandbox.readable), .max = SHIM_PATHS_MAX},
     {"executable", SHIM_STRING, .offset = AT(sandbox.executable)},
     {"seccomp", SHIM_STRING, .offset = AT(sandbox.seccomp)},
     {"passwd_line", SHIM_STRING, .offset = AT(sandbox.passwd_line)},
     {"group_line", SHIM_STRING, .offset = AT(sandbox.group_line)},
+    {"overlay_build", SHIM_STRING, .offset = AT(sandbox.overlay.build)},
+    {"overlay_home", SHIM_STRING, .offset = AT(sandbox.overlay.home)},
+    {"overlay_caches", SHIM_STRING, .offset = AT(sandbox.overlay.caches)},
+    {"overlay_code", SHIM_STRING, .offset = AT(sandbox.overlay.code)},
+    {"overlay_job", SHIM_BOOL, .offset = AT(sandbox.overlay.is_job)},
+    {"locked", SHIM_STRING, .offset = AT(sandbox.locked)},
     {"uid", SHIM_U32, .offset = AT(uid)},
     {"gid", SHIM_U32, .offset = AT(gid)},
     {"group", SHIM_U32, .offset = AT(groups)},
     {"no_new_privileges", SHIM_BOOL, .offset = AT(no_new_privileges)},
     {"leaves", SHIM_BOOL, .offset = AT(leaves)},
+    {"attached", SHIM_BOOL, .offset = AT(is_attached)},
     {"nofile", SHIM_U64, .offset = AT(nofile), .max = INT32_MAX},
     {"oom_score", SHIM_INT, .offset = AT(oom_score), .max = 2000, .bias = OOM_SCORE_OFFSET},
     {"listen", SHIM_U32, .offset = AT(listen)},
@@ -70,6 +81,11 @@ void shim_instance_file(const char *instance, char name[INSTANCE_MAX])
     name[i] = '\0';
 }
 
+static bool is_complete(const struct overlay_spec *overlay)
+{
+    return overlay->home != NULL && overlay->caches != NULL && overlay->code != NULL;
+}
+
 static int check(const struct shim_spec *s, struct err *err)
 {
     if (s->instance == NULL || !shim_instance_valid(s->instance))
@@ -83,6 +99,8 @@ static int check(const struct shim_spec *s, struct err *err)
     if (s->note != NULL && (strlen(s->note) >= SHIM_NOTE_MAX || strchr(s->note, '\n') != NULL))
         return err_set(err, ERR_INVALID, "instance %s: its note is no line shorter than %d bytes",
                        s->instance, SHIM_NOTE_MAX);
+    if (s->sandbox.overlay.build != NULL && !is_complete(&s->sandbox.overlay))
+        return err_set(err, ERR_INVALID, "instance %s: its overlay is incomplete", s->instance);
     if (s->argv[0] == NULL || s->argv[0][0] == '\0')
         return err_set(err, ERR_INVALID, "instance %s has no command", s->instance);
     if (s->stop_signal < 1 || s->stop_signal > 64)
@@ -138,6 +156,14 @@ static size_t count_values(const struct shim_spec *s, const struct shim_field *f
         return s->switch_user;
     case AT(groups):
         return s->group_count;
+    case AT(sandbox.hide_processes):
+        return s->sandbox.hide_processes;
+    case AT(sandbox.tmp_bytes):
+        return s->sandbox.tmp_bytes != 0;
+    case AT(is_attached):
+        return s->is_attached;
+    case AT(sandbox.overlay.is_job):
+        return s->sandbox.overlay.is_job;
     case AT(leaves):
         return s->leaves;
     case AT(pre_start.timeout_ms):

@@ -162,6 +162,17 @@ static void read_self(struct os_host *host)
     host->self_files = count_files();
 }
 
+void os_host_read_memory(uint64_t *total, uint64_t *available)
+{
+    char text[4096];
+
+    *total = *available = 0;
+    if (!read_text("/proc/meminfo", text, sizeof text) || isnan(memory(text, "MemAvailable:")))
+        return;
+    *total = (uint64_t)memory(text, "MemTotal:");
+    *available = (uint64_t)memory(text, "MemAvailable:");
+}
+
 void os_host_read(const char *root, const char *folder, struct os_host *host)
 {
     struct os_supply supply;

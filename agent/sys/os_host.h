@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdint.h>
 
 struct os_host { /* NAN: this machine does not say */
     double temperature_c;
@@ -29,6 +30,9 @@ struct os_host { /* NAN: this machine does not say */
 /* @root: "", or a folder whose "sys" is read instead of /sys. @folder: whose file system disk_* is
  * about. */
 void os_host_read(const char *root, const char *folder, struct os_host *host);
+
+/* Only the memory, in bytes. Both are 0 if it is unknown. */
+void os_host_read_memory(uint64_t *total, uint64_t *available);
 
 /* The block device that "/" lies on: "mmcblk0" of mmcblk0p2. False: it is not known. */
 bool os_host_root_device(const char *root, char name[64]);

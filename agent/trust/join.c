@@ -36,17 +36,17 @@ static uint8_t own_role(const struct trust *trust)
 }
 
 /* Saves the public key last, because its presence means that the cluster exists. */
-static int save_membership(struct trust *trust, const struct keys_epoch *epoch,
-                           const struct keys_admission *admission,
-                           const uint8_t cluster_key[KEYS_PUBLIC], struct err *err)
+int trust_save_membership(struct keystore *keys, const struct keys_epoch *epoch,
+                          const struct keys_admission *admission,
+                          const uint8_t cluster_key[KEYS_PUBLIC], struct err *err)
 {
     struct keystore_epochs epochs = {.count = 1, .epochs = {*epoch}};
-    int rc = keystore_save_epochs(trust->persist->keys, &epochs, err);
+    int rc = keystore_save_epochs(keys, &epochs, err);
 
     if (rc == ERR_NONE)
-        rc = keystore_save_admission(trust->persist->keys, admission, err);
+        rc = keystore_save_admission(keys, admission, err);
     if (rc == ERR_NONE)
-        rc = keystore_save_cluster_key(trust->persist->keys, cluster_key, err);
+        rc = keystore_save_cluster_key(keys, cluster_key, err);
     keys_wipe(&epochs, sizeof epochs);
     return rc;
 }
@@ -80,7 +80,8 @@ int trust_create_cluster(struct trust *trust, struct err *err)
     keys_sign_epoch(&cluster, &epoch);
     rc = keystore_save_cluster(trust->persist->keys, &cluster, err);
     if (rc == ERR_NONE)
-        rc = save_membership(trust, &epoch, &admission, cluster.public_key, err);
+        rc = trust_save_membership(trust->persist->keys, &epoch, &admission, cluster.public_key,
+                                   err);
     keys_wipe(&cluster, sizeof cluster);
     keys_wipe(&epoch, sizeof epoch);
     if (rc == ERR_NONE)
@@ -257,25 +258,44 @@ static int begin_joining(struct trust *trust, const struct joining *what, struct
     return ERR_NONE;
 }
 
-int trust_join(struct trust *trust, const char *text,
+/* A join by approval would pin the key of whoever answers first. */
+static int check_new_key(const struct trust *trust, const struct joining *joining, struct err *err)
+{
+    if (trust->self->node == NULL || trust->self->revoked || joining->knocking)
+        return err_set(err, ERR_INVALID,
+                       "--new-key is for a member of a cluster, and needs a token");
+    if (memcmp(joining->token.cluster_key, trust->cluster_key, KEYS_PUBLIC) == 0)
+        return err_set(err, ERR_EXISTS, "this node uses the token's cluster key already");
+    return ERR_NONE;
+}
+
+int trust_join(struct trust *trust, const char *text, bool new_key,
                void (*done)(void *context, int code, const char *text), void *context,
                struct err *err)
 {
     struct joining joining = {.done = done, .context = context};
     int rc;
 
-    if (trust->self->node != NULL)
+    if (trust->self->replaced && !new_key)
         return err_set(err, ERR_EXISTS,
-                       "this node is in a cluster already, as %s. To move it to another one, run "
-                       "sudo apt purge covey, which deletes its keys and data, and then setup.sh "
-                       "without --first",
+                       "this card was replaced, and may have newer data than any copy. Save that "
+                       "with agentctl data export. Then stop agentd, rename its state directory, "
+                       "start it and join again");
+    if (trust->self->node != NULL && !new_key)
+        return err_set(err, ERR_EXISTS,
+                       "this node is in a cluster already, as %s. To bring a new card into that "
+                       "cluster, run agentctl node replace NAME here. To leave it, run sudo apt "
+                       "purge covey, which stops the workloads and sets their data aside, and then "
+                       "setup.sh without --first",
                        trust->self->name);
     if (trust->joining != NULL)
         return err_set(err, ERR_BUSY, "this node is joining already");
-    rc = check_no_cluster(trust, err);
+    rc = new_key ? ERR_NONE : check_no_cluster(trust, err);
     if (rc != ERR_NONE)
         return rc;
     rc = parse_target(text, &joining, err);
+    if (rc == ERR_NONE && new_key)
+        rc = check_new_key(trust, &joining, err);
     if (rc == ERR_NONE)
         rc = begin_joining(trust, &joining, err);
     keys_wipe(&joining, sizeof joining);
@@ -316,7 +336,15 @@ void trust_handle_join_reply(struct trust *trust, const struct os_udp_datagram *
         end_joining(joining, rc, err.text);
         return;
     }
-    rc = save_membership(trust, &welcome.epoch, &welcome.admission, welcome.cluster_key, &err);
+    if (trust->self->node != NULL) {
+        rc = trust_accept_new_key(trust, &welcome, &datagram->from, &err);
+        keys_wipe(&welcome, sizeof welcome);
+        end_joining(joining, rc,
+                    rc == ERR_NONE ? "this node has accepted the new cluster key" : err.text);
+        return;
+    }
+    rc = trust_save_membership(trust->persist->keys, &welcome.epoch, &welcome.admission,
+                               welcome.cluster_key, &err);
     if (rc == ERR_NONE)
         rc = trust->activate(trust->context, &err);
     if (rc == ERR_NONE) {

@@ -116,7 +116,7 @@ static void forget_revoked(struct trust *trust, const struct keys_revocation *re
     struct keymsg msg = {.type = KEYMSG_REVOKED};
     node_id id = keys_node_id(revocation->public_key);
 
-    if (node_id_equal(id, trust->self->identity.id))
+    if (node_id_equal(id, trust->self->identity.id) || trust_is_first_key(revocation))
         return;
     msg.revoked.count = 1;
     msg.revoked.list[0] = *revocation;
@@ -162,11 +162,8 @@ static void execute_effects(struct trust *trust, node_id from)
     for (size_t i = 0; i < out->send_count; i++)
         send_message(trust, out->sends[i].to, &out->sends[i].msg);
     if (out->cloned_changed) {
-        bool cloned = keyring_cloned(trust->ring);
-        set_quarantine(trust, trust->self->identity.id, cloned);
-        queue_submit(trust->queue,
-                     &(struct node_event){.type = NODE_DRAIN,
-                                          .drain = cloned || trust->persist->known.drain});
+        set_quarantine(trust, trust->self->identity.id, keyring_cloned(trust->ring));
+        trust_update_drain(trust);
     }
     /* A revoked node releases what it holds and ignores the cluster from now on. */
     if (out->self_revoked) {
@@ -238,7 +235,8 @@ static void handle_message(struct trust *trust, const struct channel_in *in)
         channel_count(trust->wire->channel, WIRE_AUTHENTICATION);
         journal_report(trust->journal, EFFECT_ERROR, "keys",
                        "%s sends keys or revocations that the cluster's key has not signed: its SD "
-                       "card may be compromised",
+                       "card may be compromised. Only if you have replaced that key yourself, use "
+                       "agentctl join --new-key",
                        head != NULL ? head->name : "a node");
     }
     keys_wipe(&msg, sizeof msg);
@@ -251,6 +249,8 @@ void trust_handle_result(struct trust *trust, const struct channel_in *in)
 
     if (!node_id_none(in->foreign))
         report_version_mismatch(trust, in);
+    if (!node_id_none(in->from))
+        trust_set_replaced(trust, NULL);
     if (in->cloned)
         set_quarantine(trust, in->clone, true);
     if (in->whole)
@@ -283,20 +283,22 @@ void trust_handle_revocation(struct trust *trust, const struct keys_revocation *
 
 int trust_check_holder(struct trust *trust, const char *what, struct err *err)
 {
+    const struct status_node *holder;
     struct status *status;
     int rc = ERR_CONFLICT;
 
     if (keyring_is_holder(trust->ring))
         return ERR_NONE;
-    err_set(
-        err, rc,
-        "only the holder of the cluster key can %s: run it on the node that created the cluster",
-        what);
     status = self_status(trust->self);
-    for (size_t i = 0; status != NULL && i < status->node_count; i++)
-        if (status->nodes[i].keys.holder)
-            err_set(err, rc, "only the holder of the cluster key can %s: run it on %s", what,
-                    status->nodes[i].name);
+    holder = trust_find_holder(status);
+    if (holder != NULL && trust_is_responding(holder))
+        err_set(err, rc, "only the holder of the cluster key can %s: run it on %s", what,
+                holder->name);
+    else
+        err_set(err, rc,
+                "only the holder of the cluster key can %s, and it is not responding. Switch it "
+                "on. Only if its card has failed, run here: sudo agentctl node replace %s",
+                what, holder != NULL ? holder->name : "NAME");
     status_free(status);
     return rc;
 }
@@ -326,10 +328,12 @@ int trust_revoke(struct trust *trust, const uint8_t public_key[KEYS_PUBLIC], con
     snprintf(event.revocation.name, sizeof event.revocation.name, "%s", name);
     event.revocation.time = os_clock_wall_ms() / 1000;
     step_keyring(trust, &event, err);
+    if (err->code == ERR_NONE)
+        trust_set_replaced(trust, NULL); /* the member that said so may be the revoked one */
     if (err->code == ERR_DENIED)
         return err_set(err, ERR_DENIED,
                        "%s holds the cluster key and cannot be revoked by itself. If its card was "
-                       "stolen, create a new cluster: docs/design/keys.md",
+                       "copied, switch it off and run this command on another node",
                        name);
     if (err->code == ERR_EXISTS)
         return err_set(err, ERR_EXISTS, "%s was revoked before", name);

@@ -1,15 +1,18 @@
-/* Reseals secrets after a card was replaced. The new node has the old node's name, but the secrets
- * in Git are sealed to the old key. If a user has allowed it (agentctl node replace), the holder of
- * the cluster key seals the data keys to the new node on request. The new node stores them and uses
- * them for every commit. Only secrets that name the old node are resealed, and only for the first
- * node that asks under that name. */
+/* Reseals secrets for a node whose key is not in Git. It asks for their data keys, stores them, and
+ * uses them for every commit. It gets a key in two cases:
+ *
+ * - The secret has "scope: Cluster". Any member that can open it answers any but a witness.
+ * - The secret names the node, whose card was replaced, and a user has allowed it (agentctl node
+ *   replace). The holder of the cluster key answers the first node that asks under that name. */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include "agent/trust/trust.h"
+#include "agent/desired/kinds.h"
+#include "agent/trust/inside.h"
 #include "agent/sys/os_file.h"
 #include "proto/keys/seal.h"
 
@@ -75,23 +78,42 @@ static const struct desired_recipient *recipient_of(const struct desired_secret 
     return NULL;
 }
 
+static bool is_for_cluster(const struct desired_secret *secret)
+{
+    return secret->spec->scope == SECRET_SCOPE_CLUSTER;
+}
+
 static bool needs_reseal(const struct self *self, const struct desired_secret *secret)
 {
     const struct desired_recipient *own = recipient_of(secret, self->name);
 
-    return own != NULL && !opens_with(self, secret, own->key);
+    return own != NULL ? !opens_with(self, secret, own->key) : is_for_cluster(secret);
 }
 
-/* Replaces the key that was sealed to the old card with @text. All sealed keys have one length. */
-static bool replace_key(const struct self *self, const struct desired_secret *secret,
-                        const char *text)
+/* Whether @text is the key that this node lacks. All sealed keys have one length. */
+static bool is_missing_key(const struct self *self, const struct desired_secret *secret,
+                           const char *text)
 {
     const struct desired_recipient *own = recipient_of(secret, self->name);
 
-    if (own == NULL || strlen(own->key) != strlen(text) || !opens_with(self, secret, text))
-        return false;
-    memcpy((char *)own->key, text, strlen(text));
-    return true;
+    return strlen(text) == (own != NULL ? strlen(own->key) : SEAL_KEY_TEXT - 1) &&
+           needs_reseal(self, secret) && opens_with(self, secret, text);
+}
+
+/* Puts @text in the place of the old card's key, or else into the blank recipient that the parser
+ * has left after the others. */
+static void insert_key(const struct self *self, const struct desired_secret *secret,
+                       const char *text)
+{
+    struct desired_recipient *own = (struct desired_recipient *)recipient_of(secret, self->name);
+
+    if (own == NULL) {
+        assert(is_for_cluster(secret) && secret->recipient_count == secret->spec->recipients.count);
+        own = (struct desired_recipient *)&secret->recipients[secret->recipient_count];
+        own->node = self->name;
+        ((struct desired_secret *)secret)->recipient_count++;
+    }
+    memcpy((char *)own->key, text, strlen(text) + 1);
 }
 
 void reseal_open(const struct self *self, struct desired *desired)
@@ -100,8 +122,8 @@ void reseal_open(const struct self *self, struct desired *desired)
         const struct desired_secret *secret = &desired->secrets[i];
         char text[SEAL_KEY_TEXT];
         if (read_entry(self->config->state_dir, KEYS, secret->name, text, sizeof text) &&
-            needs_reseal(self, secret))
-            replace_key(self, secret, text);
+            is_missing_key(self, secret, text))
+            insert_key(self, secret, text);
     }
 }
 
@@ -112,6 +134,19 @@ struct key_request {
     char secret[NODE_NAME_MAX + 1];
 };
 
+/* A key counts only when it is stored, because the node that has sent it may die. */
+static void take_key(struct trust *trust, const struct desired_secret *secret, const char *text)
+{
+    struct err err;
+
+    if (write_entry(trust->self->config->state_dir, KEYS, secret->name, text, &err) != ERR_NONE) {
+        journal_report(trust->journal, EFFECT_WARNING, "secret", "%s", err.text);
+        return;
+    }
+    insert_key(trust->self, secret, text);
+    queue_submit(trust->queue, &(struct node_event){.type = NODE_SEALED});
+}
+
 static void on_key_reply(void *context, int code, uint8_t *data, size_t size, const char *reason)
 {
     struct key_request *a = context;
@@ -120,20 +155,50 @@ static void on_key_reply(void *context, int code, uint8_t *data, size_t size, co
     const struct desired_secret *secret =
         desired != NULL ? desired_secret(desired, a->secret) : NULL;
     char text[SEAL_KEY_TEXT];
-    struct err err;
 
     (void)reason;
     if (code == ERR_NONE && size < sizeof text && secret != NULL && !self->stopping) {
         memcpy(text, data, size);
         text[size] = '\0';
-        if (replace_key(self, secret, text)) {
-            if (write_entry(self->config->state_dir, KEYS, a->secret, text, &err) != ERR_NONE)
-                journal_report(a->trust->journal, EFFECT_WARNING, "secret", "%s", err.text);
-            queue_submit(a->trust->queue, &(struct node_event){.type = NODE_SEALED});
-        }
+        if (is_missing_key(self, secret, text))
+            take_key(a->trust, secret, text);
     }
     free(data);
     free(a);
+}
+
+/* A responding member other than a holder of the cluster key, chosen at random; or NULL. */
+static const struct status_node *choose_member(const struct status *status)
+{
+    size_t first;
+
+    keys_random(&first, sizeof first);
+    for (size_t i = 0; i < status->node_count; i++) {
+        const struct status_node *node = &status->nodes[(first + i) % status->node_count];
+
+        if (!node->self && !node->keys.holder && node->role != VALUE_ROLE_WITNESS &&
+            trust_is_responding(node))
+            return node;
+    }
+    return NULL;
+}
+
+static void request_key(struct trust *trust, const struct status *status,
+                        const struct desired_secret *secret)
+{
+    const struct status_node *member = is_for_cluster(secret) ? choose_member(status) : NULL;
+
+    for (size_t i = 0; i < status->node_count; i++) {
+        const struct status_node *node = &status->nodes[i];
+        bool is_asked = (node->keys.holder && !node->self) || node == member;
+        struct key_request *request = is_asked ? calloc(1, sizeof *request) : NULL;
+
+        if (request == NULL)
+            continue;
+        request->trust = trust;
+        snprintf(request->secret, sizeof request->secret, "%s", secret->name);
+        wire_seal(trust->wire, node->id, request->secret, on_key_reply, request);
+    }
 }
 
 void trust_request_keys(struct trust *trust)
@@ -142,26 +207,20 @@ void trust_request_keys(struct trust *trust)
     const struct desired *desired = self->node != NULL ? node_desired(self->node) : NULL;
     struct status *status = NULL;
 
+    if (trust->admission.role == VALUE_ROLE_WITNESS)
+        return;
     for (size_t i = 0; desired != NULL && i < desired->secret_count; i++) {
         if (!needs_reseal(self, &desired->secrets[i]))
             continue;
         if (status == NULL)
             status = self_status(self);
-        for (size_t k = 0; status != NULL && k < status->node_count; k++) {
-            struct key_request *a = calloc(1, sizeof *a);
-            if (a == NULL || !status->nodes[k].keys.holder || status->nodes[k].self) {
-                free(a);
-                continue;
-            }
-            a->trust = trust;
-            snprintf(a->secret, sizeof a->secret, "%s", desired->secrets[i].name);
-            wire_seal(trust->wire, status->nodes[k].id, a->secret, on_key_reply, a);
-        }
+        if (status != NULL)
+            request_key(trust, status, &desired->secrets[i]);
     }
     status_free(status);
 }
 
-/* ---- the holder of the cluster key answers ---- */
+/* ---- the answers ---- */
 
 int trust_allow_keys(struct trust *trust, const char *name, struct err *err)
 {
@@ -180,6 +239,15 @@ static bool is_allowed(const struct trust *trust, const char *name, node_id peer
             (known[0] == '\0' && write_entry(state_dir, ALLOWED, name, id, NULL) == ERR_NONE));
 }
 
+static bool may_open(const struct trust *trust, const struct desired_secret *secret,
+                     const struct value_head *head, node_id peer)
+{
+    /* This comes first, because it also uses up the permission for that name. */
+    if (recipient_of(secret, head->name) != NULL && is_allowed(trust, head->name, peer))
+        return true;
+    return is_for_cluster(secret) && head->role != VALUE_ROLE_WITNESS;
+}
+
 char *trust_reseal(void *context, node_id peer, const char *name, struct err *err)
 {
     const struct trust *trust = context;
@@ -190,8 +258,7 @@ char *trust_reseal(void *context, node_id peer, const char *name, struct err *er
     char text[SEAL_KEY_TEXT] = "";
     uint8_t key[SEAL_KEY];
 
-    if (secret == NULL || recipient_of(secret, head->name) == NULL ||
-        !is_allowed(trust, head->name, peer)) {
+    if (secret == NULL || !may_open(trust, secret, head, peer)) {
         err_set(err, ERR_DENIED, "nobody has allowed that");
         return NULL;
     }

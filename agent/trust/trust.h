@@ -12,6 +12,10 @@
 #define TRUST_REVOKED_TEXT                                                                         \
     "this node was revoked by its cluster. To make it a member again, stop agentd, rename its "    \
     "state directory (it may hold workloads' data), start agentd, and join with a new token"
+#define TRUST_NO_CLUSTER_ADVICE                                                                    \
+    "agentctl init creates one, agentctl join TOKEN joins one. If this card replaces a failed "    \
+    "one, "                                                                                        \
+    "get the token on the other Pi: sudo agentctl node replace NAME"
 
 struct pending_join { /* a node that wants to join without a token */
     struct knock knock;
@@ -39,6 +43,8 @@ struct trust {
     mono_t rotated_at;   /* last key rotation, by a user or for a revocation */
     node_id last_author; /* the node whose head record was verified last */
     uint8_t last_author_key[KEYS_PUBLIC];
+
+    bool may_be_replaced; /* a machine that this node does not know has said so */
 
     struct joining *joining; /* NULL unless this node is joining */
     struct pending_join pending[TRUST_PENDING_MAX];
@@ -68,6 +74,9 @@ void trust_save_peer(struct trust *trust, const struct effect_peer *peer);
 /* ---- keys ---- */
 
 void trust_announce_epoch(struct trust *trust); /* announces this node's key epoch to its peers */
+/* Fails with ERR_CONFLICT unless this node holds the cluster key. The message says that @what needs
+ * the key, and names its holder. */
+int trust_check_holder(struct trust *trust, const char *what, struct err *err);
 /* Rotates the keys for a user. Errors: ERR_CONFLICT (this node lacks the cluster key), ERR_BUSY. */
 int trust_rotate(struct trust *trust, struct err *err);
 /* Revokes a node. The write is queued and precedes any later job of the store's worker. Errors:
@@ -75,13 +84,25 @@ int trust_rotate(struct trust *trust, struct err *err);
 int trust_revoke(struct trust *trust, const uint8_t public_key[KEYS_PUBLIC], const char *name,
                  struct err *err);
 
+/* ---- a cluster key that was lost: new_key.c ---- */
+
+/* Whether this node may replace the key of the member @lost. With further members that needs
+ * @force. Errors: ERR_CONFLICT, ERR_EXISTS (it has the key), ERR_DENIED, ERR_NOMEM. */
+int trust_check_new_key(struct trust *trust, node_id lost, bool force, struct err *err);
+/* Creates the cluster key of the next start. On the store's thread. Errors: of next_keys_open. */
+int trust_write_new_key(const struct trust *trust, uint32_t epoch_number, struct err *err);
+/* The cluster's first public key, borrowed until the next step. NULL: it is still in use. */
+const uint8_t *trust_find_first_key(const struct trust *trust);
+bool trust_is_first_key(const struct keys_revocation *revocation);
+
 /* ---- creating or joining a cluster ---- */
 
 int trust_create_cluster(struct trust *trust, struct err *err); /* agentctl init */
 /* agentctl join, with a token or with the address of the cluster key's holder. If this returns
  * ERR_NONE, @done is called once. With an address, that happens as soon as this node is waiting for
- * approval, and the join continues in the background. */
-int trust_join(struct trust *trust, const char *token_or_address,
+ * approval, and the join continues in the background. With @new_key, a member takes the token's
+ * cluster key at its next start. */
+int trust_join(struct trust *trust, const char *token_or_address, bool new_key,
                void (*done)(void *context, int code, const char *text), void *context,
                struct err *err);
 void trust_join_configured(struct trust *trust); /* asks to join at the addresses in agent.yaml */
@@ -89,7 +110,7 @@ void trust_join_cancel(struct trust *trust);     /* cancels a join and calls its
 /* Writes the message for users while this node waits for approval. False: it is not waiting. */
 bool trust_join_waits(const struct trust *trust, char *text, size_t size);
 
-/* ---- secrets after a card was replaced: reseal.c ---- */
+/* ---- secrets for a new node or a new card: reseal.c ---- */
 
 /* Allows the next node called @name to get the secrets that were sealed to its predecessor. */
 int trust_allow_keys(struct trust *trust, const char *name, struct err *err);

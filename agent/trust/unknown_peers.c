@@ -44,6 +44,7 @@ static void answer_revoked(struct trust *trust, node_id id, const struct addr *t
         return;
     notice_revoked(revocation, datagram);
     wire_send_raw(trust->wire, to, datagram, sizeof datagram);
+    trust_send_own_notice(trust, revocation, to);
 }
 
 static void on_opened(void *context, const struct os_udp_datagram *datagram,
@@ -91,6 +92,8 @@ static enum wire_reason handle_notice(struct trust *trust, const struct os_udp_d
     reason = notice_open_revoked(trust->cluster_key, datagram->data, datagram->len, &revocation);
     if (reason == WIRE_OK)
         trust_handle_revocation(trust, &revocation);
+    else if (reason == WIRE_AUTHENTICATION)
+        trust_handle_member_notice(trust, datagram);
     return reason;
 }
 

@@ -34,6 +34,8 @@ static const char tables[] =
 static const char rules[] =
     "add rule inet covey prerouting iifname \"%s\" ip daddr @vips ip daddr != @leased drop\n"
     "add rule inet covey input ip daddr @vips ip daddr != @leased drop\n"
+    /* A network policy refuses a local connection with a reset from the address that it wanted. */
+    "add rule inet covey output oif lo tcp flags & rst == rst accept\n"
     "add rule inet covey output ip saddr @vips ip saddr != @leased drop\n"
     "add rule inet covey postrouting oifname \"%s\" ip saddr @vips ip saddr != @leased drop\n"
     "add rule arp covey input arp daddr ip @vips arp daddr ip != @leased drop\n"

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "agent/net/os_disconnect.h"
 #include "agent/sys/os_clock.h"
 #include "agent/vip/uv_vip_inside.h"
 
@@ -256,6 +257,7 @@ void uv_vip_open(struct uv_vip *vip, const struct effect_fence *effect)
     if (!a->held || effect->fresh)
         a->probe_at = os_clock_now();
     a->held = true;
+    a->was_last_here = true;
     a->until = effect->until;
     if (mono_is_never(vip->clients_at))
         vip->clients_at = os_clock_now();
@@ -280,9 +282,14 @@ void uv_vip_shut(struct uv_vip *vip, const struct effect_fence *effect)
 void uv_vip_announce(struct uv_vip *vip, const struct effect_fence *effect)
 {
     struct vip_address *a = vip_find_addr(vip, &effect->address);
+    bool has_arrived;
 
-    if (a != NULL && a->held)
-        vip_announce(vip, a);
+    if (a == NULL || !a->held)
+        return;
+    has_arrived = !a->announced;
+    vip_announce(vip, a);
+    if (has_arrived)
+        os_disconnect_clients(a->ip, OS_ADDRESS_ARRIVED);
 }
 
 void uv_vip_promiscuous(struct uv_vip *vip, bool on)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/net/os_disconnect.h"
 #include "agent/sys/os_clock.h"
 #include "agent/vip/uv_vip_inside.h"
 
@@ -293,6 +294,11 @@ static void take_claim(struct uv_vip *vip, struct vip_address *a, struct mac mac
     struct os_neighbour list[VIP_NEIGHBOURS_MAX];
     mono_t now = os_clock_now();
 
+    /* Until now the address might have come back, and its connections with it. */
+    if (a->was_last_here && !a->held) {
+        a->was_last_here = false;
+        os_disconnect_clients(a->ip, OS_ADDRESS_LEFT);
+    }
     if (!a->watched && !a->held)
         return;
     if (a->conflict && mono_diff(now, a->conflict_at) < CONFLICT_REPEAT_MS)

@@ -31,6 +31,7 @@ struct vip_address {
     bool held;
     bool own; /* this machine has it anyway: it is neither fenced nor held */
     bool watched;
+    bool was_last_here; /* no other machine has claimed it since this one held it */
     bool announced;     /* @announce has begun */
     bool present;       /* on the interface, as far as the kernel has told */
     bool leave;         /* it stays away if somebody removes it, */
@@ -119,7 +120,7 @@ struct uv_vip {
     bool own_known;
     struct vip_member gateway;
     bool gateway_known;
-    bool gateway_silent; /* since uv_vip_poll_gateway asked it last */
+    unsigned gateway_unanswered; /* requests of uv_vip_poll_gateway in a row */
     struct reach reach;
     uint64_t echo_nonce; /* 0: none yet */
     uint16_t echo_sequence;

@@ -6,6 +6,7 @@
 #include "agent/vip/uv_vip_inside.h"
 
 #define ADDRESSES_MAX 512 /* of all interfaces */
+#define UNANSWERED_MAX 2  /* polls of the router in a row, before it counts as silent */
 
 bool vip_is_host_address(const struct os_address *address)
 {
@@ -108,7 +109,7 @@ void uv_vip_report_host(struct uv_vip *vip)
 
 void vip_note_router(struct uv_vip *vip)
 {
-    vip->gateway_silent = false;
+    vip->gateway_unanswered = 0;
     if (!vip->gateway.known ||
         memcmp(vip->own.router, vip->gateway.mac.byte, sizeof vip->own.router) == 0)
         return;
@@ -122,8 +123,8 @@ static void ask_router(struct uv_vip *vip)
 {
     if (vip->link.index == 0 || !vip->gateway_known || !vip->gateway.known || !vip->own_known)
         return;
-    vip_ask(vip, vip->gateway.ip, vip->gateway_silent ? NULL : &vip->gateway.mac);
-    vip->gateway_silent = true;
+    vip_ask(vip, vip->gateway.ip, vip->gateway_unanswered > 0 ? NULL : &vip->gateway.mac);
+    vip->gateway_unanswered++;
 }
 
 void uv_vip_poll_gateway(struct uv_vip *vip)
@@ -133,8 +134,8 @@ void uv_vip_poll_gateway(struct uv_vip *vip)
     if (vip == NULL)
         return;
     vip_gateway_meet(vip);
+    answered = vip->gateway_known && vip->gateway.known && vip->gateway_unanswered < UNANSWERED_MAX;
     ask_router(vip);
-    answered = vip->gateway_known && vip->gateway.known;
     if (answered == vip->own.gateway)
         return;
     vip->own.gateway = answered;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/quote.h"
 #include "proto/base/rfc3339.h"
 #include "proto/base/unicode.h"
 
@@ -39,12 +40,10 @@ static const char *entity(char c)
     }
 }
 
-static void put_text(struct html *html, const char *text, size_t max)
+static void put_escaped(struct html *html, const char *text, size_t max)
 {
     const char *from = text;
 
-    if (text == NULL)
-        return;
     for (size_t left = strnlen(text, max); left > 0;) {
         bool turns = utf8_direction_control(text, left) != 0; /* it would reorder what follows */
         const char *escaped = turns ? "&#xfffd;" : entity(*text);
@@ -59,6 +58,23 @@ static void put_text(struct html *html, const char *text, size_t max)
         left -= len;
     }
     append(html, from, (size_t)(text - from));
+}
+
+/* Everybody in the network can read a page, so it shows no quoted output. */
+static void put_text(struct html *html, const char *text, size_t max)
+{
+    struct text filtered = {0};
+
+    if (text == NULL)
+        return;
+    if (!quote_has_marks(text, strnlen(text, max))) {
+        put_escaped(html, text, max);
+        return;
+    }
+    quote_filter(text, strnlen(text, max), QUOTE_HIDE, &filtered);
+    if (filtered.size > 0)
+        put_escaped(html, filtered.data, filtered.size);
+    text_free(&filtered);
 }
 
 void html_put(struct html *html, const char *format, ...)

@@ -6,7 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/health/summary.h"
 #include "agent/web/page_parts.h"
+#include "proto/base/advice.h"
+#include "proto/base/quote.h"
 
 /* Symbols, drawn once and used by reference. Shapes differ, so that colour is never needed. */
 static const char sprite[] =
@@ -22,9 +25,11 @@ static const char sprite[] =
     "<path d=\"M8 1.8a6.2 6.2 0 1 0 .1 0M8 7.4v4M8 4.7v.2\"/></symbol>"
     "</defs></svg>";
 
-static const struct page_look looks[] = {[STATUS_OK] = {"ok", "ok", "Healthy"},
-                                         [STATUS_DEGRADED] = {"warn", "warn", "Degraded"},
-                                         [STATUS_FAILED] = {"bad", "bad", "Failed"}};
+static const struct page_look looks[] = {[SUMMARY_OK] = {"ok", "ok", "Healthy"},
+                                         [SUMMARY_DEPLOYING] = {"busy", "busy", "Deploying"},
+                                         [SUMMARY_WARNING] = {"warn", "warn", "Warning"},
+                                         [SUMMARY_DEGRADED] = {"warn", "warn", "Degraded"},
+                                         [SUMMARY_FAILED] = {"bad", "bad", "Failed"}};
 
 const struct page_asset *page_asset(const char *path)
 {
@@ -54,6 +59,34 @@ const struct status_node *page_find_node(const struct status *status, node_id id
         if (node_id_equal(status->nodes[i].id, id))
             return &status->nodes[i];
     return NULL;
+}
+
+/* This node, unless it is a witness, which takes no ssh commands. */
+static const char *find_login_node(const struct status *status)
+{
+    const char *name = NULL;
+
+    for (const struct status_node *n = status->nodes; n < status->nodes + status->node_count; n++)
+        if (n->state == STATUS_ALIVE && n->role != VALUE_ROLE_WITNESS && (n->self || name == NULL))
+            name = n->name;
+    return name != NULL ? name : status->self_name;
+}
+
+void page_advice(struct html *html, const struct status *status, const char *advice)
+{
+    char text[ADVICE_MAX], part[ADVICE_MAX];
+    const char *rest = text, *command;
+    size_t length;
+
+    advice_for_ssh(advice, find_login_node(status), text);
+    while ((command = advice_find_command(rest, &length)) != NULL) {
+        snprintf(part, sizeof part, "%.*s", (int)(command - rest), rest);
+        html_put(html, "%s", part);
+        snprintf(part, sizeof part, "%.*s", (int)length, command);
+        html_put(html, "<code class=\"command\">%s</code>", part);
+        rest = command + length;
+    }
+    html_put(html, "%s", rest);
 }
 
 /* ---- the frame ---- */
@@ -172,14 +205,29 @@ static void put_foot(struct html *html, const struct page *page)
                    "href=\"/v1/status\">/v1/status</a>.</p></footer></body></html>\n");
 }
 
-static void put_headline(struct html *html, const struct page_look *look, const char *sentence)
+static void put_summary_line(struct html *html, const struct page *page, const char *label,
+                             const char *text)
+{
+    if (text[0] == '\0')
+        return;
+    html_put(html, "<p class=\"summary\"><b>%s</b> <span>", label);
+    page_advice(html, page->status, text);
+    html_raw(html, "</span></p>");
+}
+
+static void put_headline(struct html *html, const struct page *page, const struct page_look *look,
+                         const struct summary *summary)
 {
     html_put(
         html,
         "<section class=\"headline %s\" id=\"headline\" role=\"status\" aria-live=\"polite\">"
         "<span class=\"seal\"><svg class=\"i\" aria-hidden=\"true\"><use href=\"#i-%s\"/></svg>"
-        "</span><div><p class=\"health\">%s</p><h1>%s</h1></div></section>\n",
-        look->tone, look->symbol, look->word, sentence);
+        "</span><div><p class=\"health\">%s</p><h1>%s</h1>",
+        look->tone, look->symbol, look->word, summary->cause);
+    put_summary_line(html, page, "Affected:", summary->affected);
+    put_summary_line(html, page, "Next:", summary->next);
+    put_summary_line(html, page, "Also:", summary->also);
+    html_raw(html, "</div></section>\n");
 }
 
 static void put_outside(struct html *html, const struct page *page)
@@ -189,7 +237,8 @@ static void put_outside(struct html *html, const struct page *page)
     put_head(html, "Covey: no cluster yet");
     put_brand(html, "", page->self_name);
     html_raw(html, "</header>\n<main id=\"page\">");
-    put_headline(html, &look, "This node is not in a cluster yet");
+    put_headline(html, page, &look,
+                 &(struct summary){.cause = "This node is not in a cluster yet"});
     html_card(html, "begin", "Begin here");
     html_put(html,
              "<dl class=\"steps\"><dt>Create a cluster</dt><dd><code>agentctl init</code> "
@@ -200,27 +249,37 @@ static void put_outside(struct html *html, const struct page *page)
     put_foot(html, page);
 }
 
-/* Some problems, such as a backup that does not restore, leave the cluster's health as it is. */
-static const struct page_look *choose_look(const struct status *status)
+/* The page shows @word before the cause, so the cause need not begin with it. */
+static void drop_first_word(char *cause, const char *word)
 {
-    static const struct page_look warning = {"warn", "warn", "Warning"};
-    bool has_problem = status->trouble_count > 0;
+    size_t length = strlen(word);
 
-    for (size_t i = 0; i < status->app_count; i++)
-        has_problem = has_problem || status->apps[i].backup_overdue != 0;
-    if (status->health == STATUS_OK && has_problem && strstr(status->headline, "; but ") != NULL)
-        return &warning;
-    return &looks[status->health];
+    if (text_starts_with(cause, word) && cause[length] == ' ')
+        memmove(cause, cause + length + 1, strlen(cause + length));
+}
+
+/* The page hides a program's output, so a sentence that ends with it ends before the colon. */
+static void drop_final_quote(char *sentence)
+{
+    char *colon = strstr(sentence, ": " QUOTE_BEGIN);
+    const char *end = colon != NULL ? strstr(colon, QUOTE_END) : NULL;
+
+    if (colon != NULL && (end == NULL || end[QUOTE_MARK_LEN] == '\0'))
+        *colon = '\0';
 }
 
 static void put_inside(struct html *html, const struct page *page, const struct view *view)
 {
     const struct status *status = page->status;
-    const struct page_look *look = choose_look(status);
+    const struct page_look *look;
+    struct summary summary;
     char title[NODE_NAME_MAX + sizeof status->headline];
     char now[24];
 
-    snprintf(title, sizeof title, "%.60s: %s", look->word, status->headline);
+    summary_make(status, &summary);
+    look = &looks[summary.state];
+    drop_first_word(summary.cause, look->word);
+    snprintf(title, sizeof title, "%.60s: %s", look->word, summary.cause);
     snprintf(now, sizeof now, "%" PRId64, status->now);
     put_head(html, title);
     put_top(html, page, view->path);
@@ -232,7 +291,8 @@ static void put_inside(struct html *html, const struct page *page, const struct 
              "</p></header>\n<div class=\"lost\" id=\"lost\" role=\"status\" "
              "hidden></div><noscript><p class=\"lost\">Without JavaScript this page does not "
              "update: <a href=\"\">reload</a> to refresh it.</p></noscript>\n<main id=\"page\">");
-    put_headline(html, look, status->headline);
+    drop_final_quote(summary.cause);
+    put_headline(html, page, look, &summary);
     view->put(html, page);
     put_foot(html, page);
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "agent/core/revision/changes.h"
 #include "proto/base/earlier.h"
 #include "proto/base/rfc3339.h"
 
@@ -191,6 +192,46 @@ static void put_recent(struct html *html, const struct page *page)
     html_raw(html, "</tbody></table></section>\n");
 }
 
+static void put_revision(struct html *html, const char *label, const char *commit)
+{
+    html_put(html, "<td role=\"cell\" data-label=\"%s\"><code title=\"%s\">%.10s</code></td>",
+             label, commit, commit[0] != '\0' ? commit : "none");
+}
+
+/* The apps whose newest revision has not passed. */
+static void put_candidates(struct html *html, const struct status *status)
+{
+    static const struct html_column columns[] = {
+        {"App", ""}, {"Runs", ""}, {"Last good", ""}, {"Candidate", ""}, {"State", ""}, {0}};
+    size_t shown = 0;
+
+    for (size_t i = 0; i < status->revision_count; i++) {
+        const struct status_revision *app = &status->revisions[i];
+        const struct status_candidate *c = &app->candidates[0];
+
+        if (app->count == 0 || strcmp(app->app, PART_OTHER) == 0)
+            continue;
+        if (shown++ == 0) {
+            html_raw(html, "<section class=\"card\" data-key=\"revisions\" "
+                           "aria-labelledby=\"revisions\"><h2 id=\"revisions\">New revisions</h2>");
+            html_table(html, "revisions", columns);
+        }
+        html_put(
+            html,
+            "<tr role=\"row\" data-key=\"revision-%s\"><th role=\"rowheader\" scope=\"row\">%s",
+            app->app, app->app);
+        if (c->cause[0] != '\0')
+            html_put(html, "<p class=\"reason\">%s</p>", c->cause);
+        html_raw(html, "</th>");
+        put_revision(html, "Runs", app->revision);
+        put_revision(html, "Last good", app->good);
+        put_revision(html, "Candidate", c->revision);
+        html_put(html, "<td role=\"cell\" data-label=\"State\">%s</td></tr>\n", c->state);
+    }
+    if (shown > 0)
+        html_raw(html, "</tbody></table></section>\n");
+}
+
 void page_deployments(struct html *html, const struct page *page)
 {
     const struct status_node *self = page_find_node(page->status, page->status->self);
@@ -202,5 +243,6 @@ void page_deployments(struct html *html, const struct page *page)
         put_trial(html, page->status, &self->commit);
     else
         page_commit(html, page->status);
+    put_candidates(html, page->status);
     put_recent(html, page);
 }

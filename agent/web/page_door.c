@@ -27,6 +27,8 @@ bool page_route_url(const struct status *status, const json_t *route, char url[P
     const struct addr *address = find_held_address(status);
     char ip[ADDR_TEXT];
 
+    if (strstr(at, "://*") != NULL || text_starts_with(at, "127."))
+        return false;
     if (strstr(at, "://") != NULL) { /* a host name */
         snprintf(url, PAGE_URL_MAX, "%s", at);
         return true;

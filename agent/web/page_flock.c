@@ -89,7 +89,7 @@ static void put_node(struct html *html, const struct page *page, const struct st
              addr);
     html_raw(html, "<td role=\"cell\" data-label=\"RTT\" class=\"number\" data-calm>");
     html->calm = true;
-    if (n->rtt_ms >= 0)
+    if (n->rtt_ms >= 0 && n->state != STATUS_DEAD)
         html_put(html, "%d ms", (int)n->rtt_ms);
     else
         html_raw(html, n->self ? "<span class=\"quiet\">–</span>" : "–");

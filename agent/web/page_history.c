@@ -164,18 +164,20 @@ void page_availability(struct html *html, const struct page *page, const char *a
     const struct history_series *series = history_find(page->history, HISTORY_AVAILABILITY, app);
     struct availability total = {0};
     const char *tones[POINTS];
-    unsigned permille;
+    unsigned permille, first = 0;
 
     for (size_t i = 0; i < POINTS; i++)
         tones[i] = read_segment(page->history, series, i, &total);
     if (total.samples == 0 || total.down > total.samples)
         return;
+    while (first < POINTS - 1 && tones[first][0] == '\0') /* the bar begins with the first sample */
+        first++;
     permille = (total.samples - total.down) * 1000 / total.samples;
     html->calm = true;
     html_put(html,
-             "<p class=\"uptime\" data-calm><svg viewBox=\"0 0 %d 1\" "
+             "<p class=\"uptime\" data-calm><svg viewBox=\"%u 0 %u 1\" "
              "preserveAspectRatio=\"none\" aria-hidden=\"true\">",
-             POINTS);
+             first, POINTS - first);
     for (unsigned i = 0, end; i < POINTS; i = end) {
         for (end = i + 1; end < POINTS && strcmp(tones[end], tones[i]) == 0; end++)
             ;

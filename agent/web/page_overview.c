@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "agent/core/health/deploying.h"
+
 #define NODES_SHOWN 8
 #define APPS_SHOWN 18
 #define EVENTS_SHOWN 3
@@ -15,8 +17,10 @@ struct tile {
     unsigned ready, desired;
     size_t workloads; /* that are not switched off */
     const struct status_app *cron;
+    const struct status_app *backed_up; /* the workload with the oldest last backup, or NULL */
     bool suspended;
-    enum { HEALTHY, DEGRADED, DOWN } state;
+    bool has_outage; /* a workload has no ready replica, even if only for a deployment */
+    enum { HEALTHY, DEGRADED, DOWN, DEPLOYING } state;
 };
 
 /* Returns the app that follows @previous by name; NULL stands before the first and after the last.
@@ -47,9 +51,15 @@ static struct tile make_tile(const struct status *status, const char *app)
         tile.ready += a->ready < a->desired ? a->ready : a->desired;
         tile.desired += a->desired;
         tile.suspended = tile.suspended || a->suspended != NULL;
+        tile.has_outage = tile.has_outage || (a->ready == 0 && a->desired > 0);
         if (a->schedule != NULL)
             tile.cron = a;
-        if (a->ready == 0 && a->desired > 0)
+        if (a->has_backups &&
+            (tile.backed_up == NULL || a->last_backup < tile.backed_up->last_backup))
+            tile.backed_up = a;
+        if (tile.state == HEALTHY && deploying_is_starting(status, a))
+            tile.state = DEPLOYING;
+        else if (a->ready == 0 && a->desired > 0 && !deploying_is_starting(status, a))
             tile.state = DOWN;
         else if (tile.state == HEALTHY && (a->ready < a->desired || a->suspended != NULL))
             tile.state = DEGRADED;
@@ -63,7 +73,7 @@ static void put_link(struct html *html, const char *url, const char *name)
 }
 
 /* Writes one link per workload: its first route that a browser can open. Routes with host names
- * come first. */
+ * come first, and show their URL. */
 static void put_links(struct html *html, const struct page *page, const char *app)
 {
     const json_t *routes = json_object_get(page->routes, "items");
@@ -73,26 +83,55 @@ static void put_links(struct html *html, const struct page *page, const char *ap
         char url[PAGE_URL_MAX];
         const json_t *route;
         size_t k;
-        if (strcmp(a->app, app) != 0 || a->ready == 0)
+        if (strcmp(a->app, app) != 0 || a->off)
             continue;
-        for (k = a->first; k < a->first + a->count; k++) {
+        for (k = a->first; a->ready > 0 && k < a->first + a->count; k++) {
             const struct status_instance *instance = &page->status->instances[k];
             if (instance->node_alive && strncmp(instance->value.reason, "https://", 8) == 0)
                 put_link(html, instance->value.reason, "From the internet");
         }
-        json_array_foreach(routes, k,
-                           route) if (strcmp(page_json_text(route, "workload"), a->name) == 0 &&
-                                      page_route_url(page->status, route, url))
+        json_array_foreach(routes, k, route)
         {
-            put_link(html, url, a->name);
+            if (strcmp(page_json_text(route, "workload"), a->name) != 0 ||
+                !page_route_url(page->status, route, url))
+                continue;
+            if (a->ready == 0)
+                html_put(html, "<span class=\"quiet what\">%s</span>", url);
+            else
+                put_link(html, url, strcmp(url, page_json_text(route, "at")) == 0 ? url : a->name);
             break;
         }
     }
 }
 
+static void put_release(struct html *html, const struct status *status, const struct tile *tile)
+{
+    for (size_t i = 0; i < status->revision_count; i++) {
+        const struct status_revision *r = &status->revisions[i];
+
+        if (strcmp(r->app, tile->app) != 0 || r->revision[0] == '\0')
+            continue;
+        html_put(html, "<p class=\"quiet\">Release <code>%.10s</code> ", r->revision);
+        if (r->count > 0 && r->candidates[0].has_failed) {
+            html_put(html, "</p><p class=\"quiet\">Last push <code>%.10s</code> ",
+                     r->candidates[0].commit);
+            html_badge(html, "warn", "warn", "failed");
+        } else if (r->count > 0 && r->candidates[0].is_open) {
+            html_badge(html, "busy", "busy", "deploying");
+        }
+        html_raw(html, "</p>");
+    }
+    if (tile->backed_up == NULL)
+        return;
+    html_raw(html, "<p class=\"quiet\">Last backup: ");
+    html_time(html, status->now, tile->backed_up->last_backup, "none yet");
+    html_raw(html, "</p>");
+}
+
 static void put_tile(struct html *html, const struct page *page, const struct tile *tile)
 {
-    static const char *const tones[] = {[HEALTHY] = "ok", [DEGRADED] = "warn", [DOWN] = "bad"};
+    static const char *const tones[] = {
+        [HEALTHY] = "ok", [DEGRADED] = "warn", [DOWN] = "bad", [DEPLOYING] = "busy"};
 
     html_put(html,
              "<li class=\"tile %s\" data-key=\"app-%s\"><h3><a href=\"/apps#app-%s\">%s</a></h3>"
@@ -106,7 +145,9 @@ static void put_tile(struct html *html, const struct page *page, const struct ti
         html_raw(html, "</span>");
     }
     html_raw(html, tile->suspended ? ", suspended</p>" : "</p>");
-    page_availability(html, page, tile->app);
+    if (!tile->has_outage) /* until its next sample, it would still say "100.0 % up" */
+        page_availability(html, page, tile->app);
+    put_release(html, page->status, tile);
     html_raw(html, "<p class=\"links\">");
     put_links(html, page, tile->app);
     html_raw(html, "</p></li>\n");
@@ -143,6 +184,12 @@ static void put_node(struct html *html, const struct page *page, const struct st
 {
     struct page_look style = page_look_node(n->state);
 
+    for (size_t i = 0; n->state == STATUS_ALIVE && i < page->status->trouble_count; i++) {
+        const struct status_trouble *trouble = &page->status->troubles[i];
+
+        if (strcmp(trouble->node_name, n->name) == 0 && strcmp(trouble->subject, "disk") == 0)
+            style = (struct page_look){"warn", "warn", "disk problem"};
+    }
     html_put(
         html,
         "<li class=\"tile %s\" data-key=\"node-%s\"><h3><a href=\"/nodes#node-%s\">%s</a></h3>"

@@ -20,6 +20,8 @@ struct page_look {
 struct page_look page_look_node(enum status_member_state state);
 struct page_look page_look_instance(const struct status_instance *instance);
 const struct status_node *page_find_node(const struct status *status, node_id id); /* or NULL */
+/* Writes @advice with its commands as code, in the form that works on the reader's computer. */
+void page_advice(struct html *html, const struct status *status, const char *advice);
 
 /* page_overview.c */
 void page_overview(struct html *html, const struct page *page);
@@ -33,8 +35,8 @@ void page_availability(struct html *html, const struct page *page, const char *a
 
 /* page_door.c */
 void page_door(struct html *html, const struct page *page);
-/* Where a browser finds what @route leads to; false: it speaks something else, or no address is
- * held. */
+/* Where a browser finds what @route leads to; false: it speaks something else, no address is
+ * held, or it has only a wildcard or a loopback address. */
 bool page_route_url(const struct status *status, const json_t *route, char url[PAGE_URL_MAX]);
 const char *page_json_text(const json_t *object, const char *name); /* or "" */
 

@@ -27,6 +27,23 @@ struct page_look page_look_instance(const struct status_instance *i)
     return looks[i->value.state];
 }
 
+/* Whether a browser in the network can use the ports of @instance. Behind a Route, a program
+ * may expect its host name, so that is the link. */
+static bool is_reachable(const struct status *status, const struct status_app *app,
+                         const struct status_instance *instance)
+{
+    const struct desired *desired = status->desired;
+    const struct desired_workload *w =
+        desired != NULL ? desired_workload(desired, app->name) : NULL;
+    bool is_closed =
+        w != NULL && (w->listen == DESIRED_LISTEN_LOCAL || desired_is_restricted(desired, w));
+
+    for (size_t i = 0; desired != NULL && i < desired->route_count; i++)
+        if (strcmp(desired->routes[i].workload, app->name) == 0)
+            return false;
+    return instance->node_alive && instance->value.state == VALUE_READY && !is_closed;
+}
+
 /* An address to look at, where the name of the port says that it speaks HTTP. */
 static void put_port(struct html *html, const struct status_node *node,
                      const struct value_port *port)
@@ -104,12 +121,13 @@ static void put_since(struct html *html, const struct status *status,
     }
 }
 
-static void put_instance(struct html *html, const struct page *page,
+static void put_instance(struct html *html, const struct page *page, const struct status_app *app,
                          const struct status_instance *i)
 {
     const struct status *status = page->status;
     struct page_look look = page_look_instance(i);
-    const struct status_node *node = i->node_alive ? page_find_node(status, i->node) : NULL;
+    const struct status_node *node =
+        is_reachable(status, app, i) ? page_find_node(status, i->node) : NULL;
 
     html_put(html, "<tr role=\"row\" data-key=\"on-%s-%s\" class=\"%s\">", i->name, i->node_name,
              i->node_alive ? "" : "dim");
@@ -252,7 +270,7 @@ static void put_app(struct html *html, const struct page *page, const struct sta
     }
     html_table(html, key, columns);
     for (size_t i = 0; i < a->count; i++)
-        put_instance(html, page, &status->instances[a->first + i]);
+        put_instance(html, page, a, &status->instances[a->first + i]);
     html_raw(html, "</tbody></table></article>\n");
 }
 
@@ -293,6 +311,17 @@ void page_workloads(struct html *html, const struct page *page)
     html_raw(html, "</section>\n");
 }
 
+/* The index of the first trouble that says the same as trouble @i. */
+static size_t find_first_alike(const struct status *status, size_t i)
+{
+    size_t first = 0;
+
+    while (strcmp(status->troubles[first].value.what, status->troubles[i].value.what) != 0)
+        first++;
+    return first;
+}
+
+/* Nodes that have the same trouble share one entry. */
 static void put_troubles(struct html *html, const struct status *status)
 {
     if (status->trouble_count == 0)
@@ -301,11 +330,18 @@ static void put_troubles(struct html *html, const struct status *status)
     html_raw(html, "<ul class=\"plain\">\n");
     for (size_t i = 0; i < status->trouble_count; i++) {
         const struct status_trouble *t = &status->troubles[i];
+        if (find_first_alike(status, i) != i)
+            continue;
         html_put(html, "<li data-key=\"trouble-%s-%s\">", t->subject, t->node_name);
         html_badge(html, "warn", "warn", "trouble");
-        html_put(html, " <b>%s</b> %s ", t->node_name, t->value.what);
-        html_time(html, status->now, t->value.since, "");
-        html_raw(html, "</li>\n");
+        for (size_t k = i; k < status->trouble_count; k++) {
+            const struct status_trouble *alike = &status->troubles[k];
+            if (strcmp(alike->value.what, t->value.what) != 0)
+                continue;
+            html_put(html, "%s <b>%s</b> ", k > i ? "," : "", alike->node_name);
+            html_time(html, status->now, alike->value.since, "");
+        }
+        html_put(html, "<p class=\"reason\">%s</p></li>\n", t->value.what);
     }
     html_raw(html, "</ul></section>\n");
 }
@@ -324,7 +360,9 @@ static void put_alert(struct html *html, const struct page *page, size_t number,
     html_badge(html, info ? "idle" : tone, info ? "info" : tone, severity);
     html_put(html, " <b>%s</b> ", summary);
     html_time(html, page->status->now, since, "");
-    html_put(html, "<p class=\"reason\">%s</p></li>\n", next);
+    html_raw(html, "<p class=\"reason\">");
+    page_advice(html, page->status, next);
+    html_raw(html, "</p></li>\n");
 }
 
 static bool agents_tell(const struct alerts *alerts, const char *summary)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/health/summary.h"
 #include "agent/core/machine/pair.h"
 #include "proto/base/rfc3339.h"
 
@@ -44,6 +45,11 @@ static json_t *text(const char *value)
             return string;
     }
     return json_string("");
+}
+
+json_t *status_json_text(const char *value)
+{
+    return text(value);
 }
 
 static json_t *optional_int(int64_t value, bool present)
@@ -204,6 +210,8 @@ json_t *status_json_vips(const struct status *status)
             json_object_set_new(item, "pair", json_true());
         if (item != NULL && v->defended)
             json_object_set_new(item, "defended", json_true());
+        if (item != NULL && v->unconfirmed)
+            json_object_set_new(item, "unconfirmed", json_true());
         if (item != NULL && v->unreached[0] != '\0')
             json_object_set_new(item, "unreached", text(v->unreached));
         json_array_append_new(items, item);
@@ -293,14 +301,25 @@ bool status_json_owns(const char *kind, const char *space, const char *name, con
            (strcmp(its, space) == 0 || strcmp(kind, "HelmChart") == 0); /* it installs elsewhere */
 }
 
+static bool has_news(const struct status_app *a)
+{
+    bool is_in_rollout = a->changed || a->waived || a->untried;
+    bool is_held_up = a->suspended != NULL || a->pending != NULL || a->ready < a->desired;
+
+    return is_in_rollout || is_held_up || a->object != NULL; /* k3s' changes are not marked */
+}
+
 json_t *status_json_apps(const struct status *status)
 {
     json_t *items = json_array();
 
     for (size_t k = 0; items != NULL && k < status->app_count; k++) {
         const struct status_app *a = &status->apps[k];
-        json_t *instances = json_array();
-        json_t *item;
+        json_t *instances, *item;
+
+        if (status->is_brief && !has_news(a))
+            continue;
+        instances = json_array();
         for (size_t i = 0; i < a->count; i++)
             json_array_append_new(instances, instance(status, &status->instances[a->first + i]));
         item = json_pack(
@@ -310,10 +329,13 @@ json_t *status_json_apps(const struct status *status)
             a->schedule != NULL ? text(a->schedule) : json_null(), "nextRun",
             status_json_time(a->next_run), "suspended", suspended(a->suspended), "pending",
             a->pending != NULL ? text(a->pending) : json_null(), "instances", instances);
+        status_json_add_app(status, a, item);
         if (a->changed)
             json_object_set_new(item, "changed", json_true());
         if (a->challenged)
             json_object_set_new(item, a->defended ? "defended" : "challenged", json_true());
+        if (a->unconfirmed)
+            json_object_set_new(item, "unconfirmed", json_true());
         if (a->waived)
             json_object_set_new(item, "waived", json_true());
         if (a->untried)
@@ -375,20 +397,20 @@ static json_t *drifts(const struct status *status)
 
 static json_t *data_folders(const struct status *status)
 {
-    static const char *const problems[] = {[STATUS_DATA_WAITS] = "waits",
-                                           [STATUS_DATA_HELD] = "held",
-                                           [STATUS_DATA_GONE] = "gone",
-                                           [STATUS_DATA_UNUSED] = "unusedFolder",
-                                           [STATUS_DATA_MISPLACED] = "misplaced",
-                                           [STATUS_DATA_SAME_CARD] = "copiesOnSameCard",
-                                           [STATUS_DATA_LEFT_BEHIND] = "leftBehind",
-                                           [STATUS_DATA_UNSET] = "noSetting",
-                                           [STATUS_DATA_ORPHAN] = "orphan"};
+    static const char *const problems[] = {
+        [STATUS_DATA_WAITS] = "waits",         [STATUS_DATA_HELD] = "held",
+        [STATUS_DATA_GONE] = "gone",           [STATUS_DATA_UNUSED] = "unusedFolder",
+        [STATUS_DATA_MISPLACED] = "misplaced", [STATUS_DATA_SAME_CARD] = "copiesOnSameCard",
+        [STATUS_DATA_NO_BACKUP] = "noBackup",  [STATUS_DATA_LEFT_BEHIND] = "leftBehind",
+        [STATUS_DATA_UNSET] = "noSetting",     [STATUS_DATA_ORPHAN] = "orphan"};
     json_t *items = json_array();
 
     for (size_t i = 0; items != NULL && i < status->data_count; i++) {
         const struct status_data *d = &status->data[i];
         char folder[DATA_FOLDER_TEXT];
+
+        if (status->is_brief && d->problem == STATUS_DATA_OK)
+            continue;
         data_folder_format(d->claim->folder, folder);
         json_array_append_new(items,
                               json_pack("{s:o, s:o, s:s, s:b, s:s?, s:o}", "instance",
@@ -434,6 +456,16 @@ static json_t *failure(const struct value_failure *f, const struct value_culprit
                      c->commit[0] != '\0' ? culprit(c) : NULL);
 }
 
+static json_t *summary(const struct status *status)
+{
+    struct summary s;
+
+    summary_make(status, &s);
+    return json_pack("{s:s, s:o, s:o, s:o, s:o}", "state", summary_state_name(s.state), "cause",
+                     text(s.cause), "affected", text(s.affected), "next", text(s.next), "also",
+                     text(s.also));
+}
+
 json_t *status_json(const struct status *status)
 {
     char id[NODE_ID_TEXT];
@@ -448,8 +480,12 @@ json_t *status_json(const struct status *status)
         (json_int_t)status->lease_ms, "agreed", (int)status->agreed, "nodes",
         status_json_nodes(status), "vips", status_json_vips(status), "apps",
         status_json_apps(status), "drift", drifts(status), "waitingForK3s", foreign(status));
+    if (document != NULL && !status->is_brief)
+        json_object_set_new(document, "summary", summary(status));
     if (document != NULL && status->failure != NULL)
         json_object_set_new(document, "failure", failure(status->failure, &status->culprit));
+    if (document != NULL && status->revision_count > 0)
+        json_object_set_new(document, "revisions", status_json_revisions(status));
     if (document != NULL && status->trouble_count > 0)
         json_object_set_new(document, "troubles", troubles(status));
     if (document != NULL && status->data_count > 0)

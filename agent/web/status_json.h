@@ -14,6 +14,8 @@
 json_t *status_json(const struct status *status);
 json_t *status_json_nodes(const struct status *status);
 json_t *status_json_vips(const struct status *status);
+void status_json_add_app(const struct status *status, const struct status_app *app, json_t *item);
+json_t *status_json_revisions(const struct status *status);
 json_t *status_json_pairs(const struct status *status);
 json_t *status_json_paths(const struct status *status);
 /* Whether @pod ("owner": "Deployment/web") belongs to that object of k3s. */
@@ -22,6 +24,8 @@ json_t *status_json_apps(const struct status *status);
 
 /* {"apiVersion", "kind", "items"}; steals @items (NULL is passed through). */
 json_t *status_json_list(const char *kind, json_t *items);
+
+json_t *status_json_text(const char *value); /* which may end in the middle of a character */
 
 /* "2026-11-22T17:02:42Z", or null for 0. */
 json_t *status_json_time(int64_t seconds);

@@ -10,9 +10,12 @@
 
 #include "agent/web/uv_gzip.h"
 #include "proto/base/id.h"
+#include "proto/base/quote.h"
 
+#define FILES_BODY_MAX ((size_t)1 << 20) /* bytes of the files of one commit */
 #define MEMORY_PER_CONNECTION 32768 /* request line and headers; more is answered by 431 */
 #define TEXT_MAX 1024
+#define MESSAGE_TYPE "text/plain; charset=utf-8"
 
 struct uv_http {
     struct uv_http_config config;
@@ -27,9 +30,28 @@ struct uv_http {
 
 /* ---- answers ---- */
 
+/* Only a client of the control socket may read every log, and so the quotes from them. */
+static enum quote_view choose_view(const struct http_request *request, bool is_json)
+{
+    if (request->local && http_header(request, QUOTE_HIDE_HEADER) == NULL)
+        return QUOTE_SHOW;
+    return is_json ? QUOTE_HIDE_IN_JSON : QUOTE_HIDE;
+}
+
 void uv_http_reply(struct http_request *request, unsigned status, const char *type, char *body,
                    size_t size, const char *const *headers)
 {
+    bool is_json = text_equals(type, "application/json");
+
+    if ((is_json || text_equals(type, MESSAGE_TYPE)) && quote_has_marks(body, size)) {
+        struct text filtered = {0};
+
+        quote_filter(body, size, choose_view(request, is_json), &filtered);
+        free(body);
+        size = filtered.failed ? 0 : filtered.size;
+        status = filtered.failed ? 500 : status;
+        body = text_take(&filtered);
+    }
     http_reply(request, status, type, headers, body, size, HTTP_BODY_OWNED);
 }
 
@@ -45,7 +67,7 @@ void uv_http_text(struct http_request *request, unsigned status, const char *for
     va_end(args);
     if (n >= TEXT_MAX)
         n = TEXT_MAX - 1;
-    uv_http_reply(request, status, "text/plain; charset=utf-8", text, n > 0 ? (size_t)n : 0, NULL);
+    uv_http_reply(request, status, MESSAGE_TYPE, text, n > 0 ? (size_t)n : 0, NULL);
 }
 
 void uv_http_stream(struct http_request *request, const char *topic, const char *first, bool pack)
@@ -114,15 +136,17 @@ static bool host_allowed(const struct uv_http *http, const char *host)
 
 static void refuse_body(struct http_request *request)
 {
-    uv_http_text(request, 413, "the body is larger than %d bytes\n", HTTP_BODY_MAX);
+    uv_http_text(request, 413, "the body is larger than %zu bytes\n", request->body_max);
 }
 
 /* A body that will not be read to its end can be answered only now. */
 static void begin(void *context, struct http_request *request)
 {
     const char *length = http_header(request, "Content-Length");
+    const struct uv_http *http = context;
 
-    (void)context;
+    if (http->config.unix_socket && strcmp(request->path, "/v1/files") == 0)
+        request->body_max = FILES_BODY_MAX;
     if (length != NULL && strtoull(length, NULL, 10) > HTTP_BODY_MAX + HTTP_DRAIN_MAX)
         refuse_body(request);
 }

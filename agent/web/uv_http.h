@@ -33,7 +33,7 @@ int uv_http_create(struct uv_loop_s *loop, const struct uv_http_config *config,
                    struct uv_http **http, struct err *err);
 
 /* http_reply with a @body from malloc. Every answer has nosniff, no-referrer and, unless @headers
- * say otherwise, "Cache-Control: no-store". */
+ * say otherwise, "Cache-Control: no-store". JSON and messages pass through quote_filter. */
 void uv_http_reply(struct http_request *request, unsigned status, const char *type, char *body,
                    size_t size, const char *const *headers);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/quote.h"
 #include "proto/base/unicode.h"
 
 #define DOTS "..."
@@ -13,16 +14,24 @@ void utf8_shorten(char *out, size_t size, const char *text)
 {
     size_t len = strlen(text), room = size - sizeof DOTS, head;
     const char *tail;
+    bool is_tail_quoted;
+    const char *mark = "";
 
     if (len < size || size < FIELD_MIN) {
         snprintf(out, size, "%.*s", (int)utf8_prefix(text, len, size - 1), text);
         return;
     }
+    if (quote_has_marks(text, len))
+        room -= QUOTE_MARK_LEN;
     head = utf8_prefix(text, len, room / 2);
     tail = text + len - (room - head);
     while (((unsigned char)*tail & 0xc0) == 0x80)
         tail++;
-    snprintf(out, size, "%.*s" DOTS "%s", (int)head, text, tail);
+    /* A mark in the middle is kept, or the end of a quote would pass for Covey's own words. */
+    is_tail_quoted = quote_is_open(text, (size_t)(tail - text));
+    if (is_tail_quoted != quote_is_open(text, head))
+        mark = is_tail_quoted ? QUOTE_BEGIN : QUOTE_END;
+    snprintf(out, size, "%.*s" DOTS "%s%s", (int)head, text, mark, tail);
 }
 
 /* Without memory for the whole text, its end is cut off. */

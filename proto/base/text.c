@@ -111,6 +111,11 @@ void text_join(char *list, size_t size, const char *separator, const char *forma
     va_end(args);
 }
 
+bool text_equals(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
 bool text_ends_with(const char *text, const char *end)
 {
     size_t len = strlen(text), end_len = strlen(end);

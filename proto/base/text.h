@@ -40,6 +40,7 @@ void text_free(struct text *text); /* leaves {0} */
 void text_join(char *list, size_t size, const char *separator, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
+bool text_equals(const char *a, const char *b); /* NULL equals only NULL */
 bool text_ends_with(const char *text, const char *end);
 bool text_starts_with(const char *text, const char *start);
 

@@ -265,6 +265,7 @@ mono_t register_campaign_at(const struct leases *l, const struct claim *c); /* n
 bool register_holds(const struct leases *l); /* a lease here rests on reads */
 bool register_goes_on(const struct leases *l, const struct claim *c);
 bool register_defended(const struct leases *l, const struct claim *c); /* by the silent peer */
+bool register_unconfirmed(const struct leases *l, const struct claim *c);
 void register_work(struct leases *l, mono_t now, struct claim *c);
 void register_wrote(const struct leases *l, mono_t now, struct claim *c);
 void register_lapsed(const struct leases *l, mono_t now, struct claim *c); /* a solo lease has */

@@ -278,6 +278,7 @@ struct lease_view {
     bool wanted;
     bool solo;             /* held on the gateway's word */
     bool defended;         /* the peer is silent, but answers the gateway for the address */
+    bool unconfirmed;      /* only one challenge says so, which a silent gateway fails too */
     uint64_t epoch;        /* of the present, else of the last holding; 0 for none */
     mono_t since;          /* of the last change */
     uint32_t close_number; /* CLOSING: of the LEASE_CLOSE to be answered */

@@ -139,6 +139,11 @@ bool register_defended(const struct leases *l, const struct claim *c)
     return register_rules(l, c) && c->state != LEASE_HELD && c->challenges > 0 && rests(l, c);
 }
 
+bool register_unconfirmed(const struct leases *l, const struct claim *c)
+{
+    return register_defended(l, c) && c->challenges < REGISTER_SURE;
+}
+
 /* In the joint stage a node that hears neither voter gets no lease. Its write would only take the
  * gateway's traffic away from a holder that has left that stage, and does not defend. */
 static bool is_cut_off(const struct leases *l)

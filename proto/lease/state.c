@@ -99,6 +99,7 @@ static void view(const struct leases *l, mono_t now, const struct claim *c, stru
         .wanted = c->wanted,
         .solo = c->solo,
         .defended = register_defended(l, c),
+        .unconfirmed = register_unconfirmed(l, c),
         .epoch = c->epoch,
         .close_number = c->close_number,
         .since = c->since,

@@ -41,6 +41,7 @@ struct membership_config {
     uint64_t incarnation; /* boot number << 32, persisted before it is used here; not 0 */
     uint64_t seed;        /* of the random numbers */
     uint32_t period_ms;   /* 0 is MEMBERSHIP_PERIOD_MS; 100 to 60000 */
+    uint32_t timeout_ms;  /* a member is probed at least so long before this node calls it dead */
     uint32_t member_max;  /* 0 is MEMBERSHIP_MEMBERS_MAX; at most 32000 */
     bool streams;      /* members can be reached over TCP too: sends may ask for that */
 

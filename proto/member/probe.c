@@ -142,9 +142,11 @@ static size_t confirmers(const struct membership *m)
 static unsigned probes_minimum(const struct membership *m, const struct doubt *d)
 {
     uint32_t gap = path_silence(m, &m->slots[d->member]);
-    unsigned by_gap = gap == 0 ? 0 : (GAP_TIMES * gap + GAP_MORE_MS) / d->interval;
+    uint32_t by_gap_ms = gap == 0 ? 0 : GAP_TIMES * gap + GAP_MORE_MS;
+    uint32_t wait_ms = by_gap_ms > m->config.timeout_ms ? by_gap_ms : m->config.timeout_ms;
+    unsigned by_time = wait_ms / d->interval;
 
-    return by_gap > d->needed ? by_gap : d->needed;
+    return by_time > d->needed ? by_time : d->needed;
 }
 
 /* Lifeguard: from twice the minimum, without confirmation, down to the minimum with all of them, by

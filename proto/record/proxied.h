@@ -1,5 +1,6 @@
 /* The TCP endpoints that a node's reverse proxy routes to, or still has a connection to. It is the
- * value of that node's record "proxied": a hash of each endpoint, in any order. Pure. */
+ * value of that node's record "proxied": a hash of each endpoint, in any order. It also lists the
+ * stable addresses that the proxy serves, which only its own node looks for. Pure. */
 #ifndef COVEY_RECORD_PROXIED_H
 #define COVEY_RECORD_PROXIED_H
 

@@ -40,7 +40,7 @@
  *   "installing"      the node is installing packages, or will as soon as it can (no value)
  *   "data", "claims/N", "copies"  where the data folders are: value_data.h
  *
- * value_pair.h, value_release.h, value_standing.h and value_trial.h describe further keys.
+ * The other files value_NAME.h describe further keys.
  * An agent keeps and passes on keys that it does not know. Codec: value_codec.h. */
 #ifndef COVEY_RECORD_VALUE_H
 #define COVEY_RECORD_VALUE_H

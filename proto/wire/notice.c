@@ -99,3 +99,9 @@ enum wire_reason notice_open_revoked(const uint8_t cluster_key[KEYS_PUBLIC],
         return WIRE_AUTHENTICATION;
     return datagram[ROLE_AT] == 0 && name_valid(revocation->name) ? WIRE_OK : WIRE_BODY_VALUE;
 }
+
+bool notice_is_about(const uint8_t public_key[KEYS_PUBLIC], const uint8_t *datagram, size_t len)
+{
+    return check_form(ENVELOPE_NOTICE, datagram, len) == WIRE_OK &&
+           memcmp(datagram + KEY_AT, public_key, KEYS_PUBLIC) == 0;
+}

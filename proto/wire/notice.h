@@ -35,4 +35,7 @@ enum wire_reason notice_open_revoked(const uint8_t cluster_key[KEYS_PUBLIC],
                                      const uint8_t *datagram, size_t len,
                                      struct keys_revocation *revocation);
 
+/* Whether @datagram has the form of a NOTICE about @public_key. Anybody can make such a one. */
+bool notice_is_about(const uint8_t public_key[KEYS_PUBLIC], const uint8_t *datagram, size_t len);
+
 #endif

@@ -8,11 +8,21 @@ spec:
   pool: 10.77.0.210-10.77.0.230
   # logsTo: victorialogs # with logs
   # logsTo: loki # with loki
-  # A workload with one replica stays with its folder once it has written a file there, unless its
-  # spec says "data: scratch". See docs/data-and-backups.md.
-  # The old version of a scratch workload serves until the new one is ready. See docs/updates.md.
-  # A singleton runs while either of two Pis is off. See docs/failures.md.
-  defaults: {data: keep, updateOrder: StartFirst, singletonFailover: true}
+  defaults:
+    # A workload with one replica stays with its folder once it has written a file there, unless its
+    # spec says "data: scratch". See docs/data-and-backups.md.
+    data: keep
+    # The old version of a scratch workload serves until the new one is ready. See docs/updates.md.
+    updateOrder: StartFirst
+    # A singleton runs while either of two Pis is off. See docs/failures.md.
+    singletonFailover: true
+    # A service keeps its address when it moves to another Pi. See docs/service-addresses.md.
+    serviceAddress: Stable
+    # An app connects to another only if it is linked to it. See docs/network-policies.md.
+    networkPolicy: Isolated
+    # The app that uses up the memory or the disk is stopped, not its neighbours. See docs/shortages.md.
+    memoryLimit: 1Gi
+    diskReserve: 1Gi
   # A new version that answers clearly more requests with a server error than the old one did is
   # rolled back. See docs/updates.md.
   sync: {compareRequests: true}

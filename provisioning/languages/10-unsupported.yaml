@@ -2,3 +2,4 @@
 name: Ruby, Java, Clojure, Scala or Elixir
 unsupported: true
 detect: [{files: [config.ru, pom.xml, build.gradle, build.gradle.kts, project.clj, build.sbt, mix.exs]}]
+unless: [declared-site]

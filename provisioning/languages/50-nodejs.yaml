@@ -1,38 +1,157 @@
 name: Node.js
 detect: [{files: [package.json, server.js]}]
+unless: [{all: [declared-site], unless: [node-build]}]
+builds-with-node: [node-build]
 toolchain: node
-debian12: "18.19"
-debian13: "20.19"
+series: major
+debian12: "18.20.4"
+debian13: "20.19.2"
 version:
-  - {files: [package.json], pattern: '"node" *: *"[>=~^v ]*([0-9.]+)', value: '\1'}
-  - {files: [.nvmrc, .node-version], pattern: '^v?([0-9.]+)', value: '\1'}
-  - {files: [package.json], pattern: '"(vite|astro|next)" *:', value: "20.19"}
+  - {files: [package.json], key: engines.node, pattern: '([[:print:]]+)', value: '\1'}
+  - {files: [package.json], key: volta.node, pattern: '([[:print:]]+)', value: '\1'}
+  - {files: [.nvmrc, .node-version], pattern: '^ *([[:alnum:]][[:graph:]]*)', unless: [latest], value: '\1'}
+  - {files: [.tool-versions], pattern: '^node(js)? +([[:graph:]]+)', value: '\2'}
+  - {all: [latest], value: ">=22"}
+  - {uses: vite|next|nuxt|@angular/core, value: ">=20.19"}
+  - {uses: astro, value: ">=22.12"}
+  - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?12', value: ">=20"}
+  - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?1[3-9]|"pnpm@1[1-9]', value: ">=22.13"}
+  - {files: ["*.js", "*.mjs", "src/*.js", "server/*.js"], pattern: '["'']node:sqlite["'']', value: ">=22.13"}
+latest: [{files: [.nvmrc, .node-version], pattern: '^(lts/|node|stable|latest)'}]
+dependencies: [{files: [package.json], pattern: '"(\1)" *: *"([~^<>=*0-9]|latest)'}]
+
 build:
   - - when: pinned
       packages: libatomic1
       value: |
         mkdir .node && ln -s ${download:node}/bin .node/bin
-        PATH=$PWD/.node/bin:$PATH
+        export PATH=$PWD/.node/bin:$PATH npm_config_nodedir=${download:node}
     - {packages: "nodejs, npm"}
-  - - {files: [package-lock.json], value: npm ci --no-audit --no-fund}
-    - {files: [pnpm-lock.yaml], value: npx --yes pnpm@10 install --frozen-lockfile}
-    - {files: [yarn.lock], pattern: '^# yarn lockfile v1', value: npx --yes yarn@1 install --frozen-lockfile}
-    - {files: [package.json], value: npm install --no-audit --no-fund}
-  - - {files: [package.json], pattern: '"(heroku-postbuild)" *:', value: 'npm run \1'}
-    - {files: [package.json], pattern: '"build" *: *"', value: npm run build}
+  - - {value: 'export PATH=$PWD/.tools/bin:$PATH JOBS=${BUILD_JOBS:-1}'}
+  # The package manager stays in the result, because scripts and the Procfile may call it.
+  - - files: [package.json]
+      key: packageManager
+      pattern: '^(pnpm@[0-9.]+|npm@[0-9.]+|yarn@1\.[0-9.]+)'
+      value: npm install --global --prefix .tools \1
+    - files: [package.json]
+      key: packageManager
+      pattern: '^yarn@([0-9.]+)'
+      value: npm install --global --prefix .tools @yarnpkg/cli-dist@\1
+    - {all: [pnpm], files: [pnpm-lock.yaml], pattern: '^lockfileVersion: .?6', value: npm install --global --prefix .tools pnpm@8}
+    - {all: [pnpm], value: npm install --global --prefix .tools pnpm@10}
+    - {all: [yarn], files: [yarn.lock], pattern: '^  version: [56]$', value: npm install --global --prefix .tools @yarnpkg/cli-dist@3}
+    - {all: [yarn, modern-yarn], value: npm install --global --prefix .tools @yarnpkg/cli-dist@4}
+    - {all: [yarn], value: npm install --global --prefix .tools yarn@1}
+  - - {all: [pnpm], value: 'CI=true pnpm install --prod=false --store-dir "$HOME/pnpm"'}
+    - all: [yarn, modern-yarn]
+      env: [YARN_NODE_LINKER=node-modules]
+      value: |
+        export YARN_NODE_LINKER=node-modules
+        yarn install $([ ! -f yarn.lock ] || echo --immutable)
+    - {all: [yarn], value: yarn install --frozen-lockfile --production=false}
+    - {files: [package-lock.json, npm-shrinkwrap.json], value: npm ci --include=dev --no-audit --no-fund}
+    - {files: [package.json], value: npm install --include=dev --no-audit --no-fund}
+  - - all: [node-build]
+      value: touch "$TMPDIR/start"
+      inheritEnv: VITE_*, NEXT_PUBLIC_*, NUXT_PUBLIC_*, PUBLIC_*, REACT_APP_*, VUE_APP_*, GATSBY_*
+  - - {files: [package.json], key: scripts.heroku-postbuild, value: npm run heroku-postbuild}
+    - {files: [package.json], key: scripts.build, value: npm run build}
+pnpm:
+  - {files: [package.json], key: packageManager, pattern: '^pnpm@'}
+  - {files: [pnpm-lock.yaml], unless: [{files: [package.json], key: packageManager}, {files: [package-lock.json]}]}
+yarn:
+  - {files: [package.json], key: packageManager, pattern: '^yarn@'}
+  - {files: [yarn.lock], unless: [{files: [package.json], key: packageManager}, {files: [package-lock.json]}, pnpm]}
+modern-yarn:
+  - {files: [package.json], key: packageManager, pattern: '^yarn@[2-9]'}
+  - {files: [yarn.lock], pattern: '^__metadata:'}
+
 web:
-  # The start script of these is a server for development, so their result is served as files.
+  - {all: [declared-site], build: ln -s \1 .site, then: built-site}
+  - {files: [package.json], unless: [{files: [package.json], key: ""}], refuse: package.json is not valid JSON. Correct it}
+  - {all: [node-start], unless: [development-server], value: npm start}
+  - {uses: "@nestjs/core", all: [node-build], value: node dist/main}
+  - {uses: "@sveltejs/adapter-node", value: node build}
+  - {uses: "@astrojs/node", value: node dist/server/entry.mjs}
+  - {files: [package.json], key: scripts.build, pattern: 'nux[ti] build', value: node .output/server/index.mjs}
   - files: [package.json]
-    pattern: '"start" *: *"react-scripts start'
-    value: busybox httpd -f -p $HOST:$PORT -h build
-    packages: busybox
-    scratch: true
+    key: scripts.build
+    pattern: next build
+    unless: [{files: ["next.config.*"], pattern: 'output: *.export'}]
+    value: next start
+  - files: [server.js, index.js, app.js, main.js, server.mjs, index.mjs, server/index.js, src/server.js, src/index.js]
+    pattern: '\.listen\('
+    unless: [{all: [node-build], unless: [server-library, {files: [server.js]}]}]
+    value: node \p
+  - all: [server-library, node-build]
+    refuse: >-
+      package.json has \1, but no start script that runs it. Add one, or commit a Procfile with the line "web: COMMAND",
+      or with "static: dist" to publish only the built files
+  - all: [other-language, node-build]
+    refuse: >-
+      package.json builds a site, but the app also has \p. Commit a Procfile with the line "web: COMMAND" to run its
+      server, or with "static: dist" to publish only the built files
+  - all: [node-build]
+    build: |
+      for folder in dist dist/*/browser dist/* build out _site .output/public .vitepress/dist docs/.vitepress/dist public ""; do
+        [ -f "$folder/index.html" ] && [ -n "$(find "$folder" -cnewer "$TMPDIR/start" -print -quit)" ] && break
+      done
+      [ -n "$folder" ] || {
+        echo 'error: the build has made no site that Covey knows. Commit a Procfile with "static: FOLDER" or "web: COMMAND"'
+        exit 1
+      }
+      ln -s "$folder" .site
+    note: it has no server for production, so the result of its build script is served as a static site
+    then: built-site
+  - all: [development-server]
+    refuse: >-
+      package.json's start script is a server for development, which would publish the source. Add a build script, or
+      commit a Procfile with the line "web: COMMAND"
+development-server:
   - files: [package.json]
-    pattern: '"(start|dev)" *: *"(vite|astro dev)[" ]'
-    value: busybox httpd -f -p $HOST:$PORT -h dist
-    packages: busybox
-    scratch: true
-  - {files: [package.json], pattern: '"start" *: *"', value: npm start}
-  - {files: [server.js, index.js, app.js], pattern: '\.listen\(', value: node \f.js}
-path: [.node/bin, node_modules/.bin]
+    key: scripts.start
+    pattern: '^((cross-env|npx|[A-Z_]+=[^ ]*) +)*(vite( dev| serve| preview)?|(astro|next|nuxt|nuxi|vitepress) dev|(react-scripts|react-app-rewired|craco|docusaurus|nest)( --[a-z-]+)* start|(ng|vue-cli-service|webpack) serve|webpack-dev-server|gatsby develop|parcel( [^ &]+\.html)?|eleventy --serve)( +-[^&;]*)?$'
+  - files: [package.json]
+    key: scripts.start
+    pattern: '^(npm run|yarn|pnpm|pnpm run) dev$'
+    all: [{files: [package.json], key: scripts.dev, pattern: '^(vite|astro dev|next dev)[^&;]*$'}]
+other-language: [{files: [requirements.txt, pyproject.toml, Pipfile, composer.json]}]
+server-library: [{uses: express|fastify|koa|hono|@hapi/hapi|socket\.io}]
+built-site:
+  # With only one page, it is a single-page app also if it has a 404.html.
+  build: |
+    [ "$(find .site/ -name '*.html' ! -name 404.html)" != .site/index.html ] || ln -s index.html .site/200.html
+  then: site
+
+rules:
+  # These compile themselves where they find no binary to download.
+  - {uses: better-sqlite3|sqlite3|bcrypt|argon2|node-pty, buildPackages: "python3, python3-setuptools, make, g++"}
+  - {when: 32-bit, uses: canvas, buildPackages: "python3, make, g++, pkg-config, libcairo2-dev, libpango1.0-dev"}
+  - files: [package.json]
+    pattern: '"next" *: *"[~^>=]*(1[6-9]|[2-9][0-9]|latest)'
+    unless: [{files: [package.json], key: scripts.build, pattern: --webpack}]
+    needs64: the compiler of Next.js does not exist for 32 bits
+  - files: [package.json]
+    pattern: '"astro" *: *"[~^>=]*([7-9]|[1-9][0-9]|latest)'
+    needs64: the compiler of Astro does not exist for 32 bits; you can build the site on your PC and push the result
+  - when: 32-bit
+    uses: next|prisma|@prisma/client
+    note: 'warning: \1 has no binaries for a 32-bit Pi. If it fails there, use a 64-bit OS (docs/languages.md)'
+  - {all: [other-language], note: 'warning: the packages of \p are not installed, because this is a Node.js app'}
+  - {files: [yarn.lock], unless: [yarn], note: 'warning: \p is not used. To choose Yarn, set packageManager in package.json'}
+  - {files: [pnpm-lock.yaml], unless: [pnpm], note: 'warning: \p is not used. To choose pnpm, set packageManager in package.json'}
+  - files: [package-lock.json]
+    all: [{files: [package.json], key: packageManager, pattern: '^(pnpm|yarn)@'}]
+    note: 'warning: \p is not used, because package.json names another packageManager'
+  - files: ["bun.lock*", deno.lock]
+    note: 'warning: \p is not used: Covey has Node.js with npm, pnpm and Yarn. Commit the lock file of one of those'
+  - files: [package.json]
+    pattern: '"(heroku-prebuild|heroku-cleanup)" *:'
+    note: 'warning: package.json: the script \1 is not run. Call it from the build script'
+  - files: ["vite.config.*"]
+    pattern: 'base: *["''](/[A-Za-z0-9_.-]+)'
+    note: 'warning: \p: the site looks for its files below \1, but is served at /. Remove "base"'
+path: [.tools/bin, .node/bin, node_modules/.bin]
 env: [NODE_ENV=production, npm_config_cache=/tmp/npm, npm_config_update_notifier=false]
+inheritEnv: NPM_*, PNPM_*, YARN_*
+caches: [.next/cache, .next/server, node_modules/.cache, node_modules/.vite, node_modules/.vite-temp, .yarn/install-state.gz]

@@ -1,5 +1,7 @@
 name: C without a Makefile
 detect: [{files: [main.c, server.c]}]
+unless: [declared-site]
 build: [[{buildPackages: "gcc, libc6-dev", value: cc -O2 -pthread -o server ./*.c -lm}]]
 web: [{files: [main.c, server.c], value: ./server}]
 path: [.]
+wrapper: [stdbuf, -oL] # each line reaches the log at once

@@ -1,18 +1,33 @@
 name: static files
 detect:
   - {files: [index.html, public/index.html, docs/index.html, dist/index.html, www/index.html, site/index.html]}
-  - {files: [Procfile], pattern: '^static:'}
+  - declared-site
+unless: [{when: processes, unless: [declared-site]}]
+build:
+  - - value: find . -mindepth 1 -name '.*' ! -name .well-known -prune -exec rm -r {} +
 web:
-  - files: [Procfile]
-    pattern: '^static: *([A-Za-z0-9_./-]+)'
-    value: busybox httpd -f -p $HOST:$PORT -h \1
-    packages: busybox
-    build: find . -mindepth 1 -name '.*' ! -name .well-known -prune -exec rm -r {} +
-    note: it is served as a static site, so every file is public unless its name begins with a dot
-    scratch: true
+  - all: [declared-site]
+    build: ln -s \1 .site
+    note: every file in the folder "\1" is public, unless its name begins with a dot
+    then: site
+  - all: [not-a-site]
+    refuse: >-
+      it has an index.html, but also \p, so it may not be a static site. Commit a Procfile with the line "web: COMMAND"
+      to run a program, or "static: FOLDER" to publish all files of a folder ("." is the top)
   - files: [public/index.html, dist/index.html, index.html, docs/index.html, www/index.html, site/index.html]
-    value: busybox httpd -f -p $HOST:$PORT -h \d
-    packages: busybox
-    build: find . -mindepth 1 -name '.*' ! -name .well-known -prune -exec rm -r {} +
-    note: it is served as a static site, so every file is public unless its name begins with a dot
-    scratch: true
+    build: ln -s \d .site
+    note: it is served as a static site, so every file in the folder "\d" is public, unless its name begins with a dot
+    then: site
+not-a-site:
+  - files: [Dockerfile, Containerfile, "*compose.y*ml", requirements.txt, pyproject.toml, Pipfile, Gemfile, deno.json, _config.yml]
+  - except: libraries
+    files: ["**/*.py", "**/*.php", "**/*.php[0-9]", "**/*.phtml", "**/*.rb", "**/*.pl", "**/*.cgi", "**/*.lua", "**/*.go",
+            "**/*.rs", "**/*.c", "**/*.cpp", "**/*.java", "**/*.kt", "**/*.jsp", "**/*.cs", "**/*.asp", "**/*.aspx",
+            "**/*.ex", "**/*.ts", "**/*.tsx", "**/*.jsx", "**/*.vue", "**/*.svelte", "**/*.sh", "**/*.ps1", "**/*.sql",
+            "**/*.db", "**/*.sqlite*", "**/*.env", "**/*.pem", "**/*.key", "*/package.json"]
+  - files: ["*.js", "*.mjs", "*.cjs", "api/*.js", "server/*.js", "backend/*.js", "src/*.js"]
+    pattern: '(require\(|from )["''](node:[a-z]+|https?|express|fastify|koa|pg|mysql2?)["'']|(Deno|Bun)\.serve'
+  - {files: ["**/.htaccess"], pattern: '^[[:space:]]*([Dd]eny|[Rr]equire|AuthType|Redirect[A-Za-z]* +40)|[[,]F[],]'}
+libraries: ["*node_modules/**", "**/*.d.ts"]
+rules:
+  - {files: ["**/.htaccess"], note: 'warning: \p has no effect on a static site. To obey it, write "php: FOLDER" in a Procfile'}

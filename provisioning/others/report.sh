@@ -8,7 +8,8 @@ export LC_ALL=C
 
 ASKS=20     # for each other Pi
 WRITES=200  # of 4 KiB
-CUT_S=120   # to pull a plug, and for another Pi to take over
+CUT_S=120   # to pull a plug
+BACK_S=30   # for another Pi to take over
 state=${COVEY_STATE:-/var/lib/covey}
 cut="" file=""
 arguments=("$@")
@@ -22,6 +23,7 @@ while [[ $1 != -- ]]; do
 done
 reach_nodes "${@:2}"
 ((EUID == 0)) || exec sudo --preserve-env=COVEY_SOCKET -- "$0" "${arguments[@]}"
+command -v ping >/dev/null || die "the report needs ping: sudo apt install iputils-ping"
 self=${nodes[-1]}
 file=${file:-covey-report-$self-$(date +%Y%m%d-%H%M).txt}
 interface=$(agentctl -o json status | sed -n 's/.*"interface": "\([^"]*\)".*/\1/p' | head -n 1)
@@ -89,20 +91,76 @@ measure_card() {
     rm -f "$scratch"
 }
 
-# The longest time without an answer, until an address is there again.
+# "ADDRESS OWNER" for each virtual IP that somebody holds.
+list_held() {
+    agentctl vip | awk -F '  +' 'NR > 1 && NF > 4 && $2 ~ /^[0-9.]+$/ && $3 != "nobody" { print $2, $3 }'
+}
+
+held_elsewhere() {
+    list_held | awk -v self="$self" '$2 != self && !found++ { print } END { exit !found }'
+}
+
+# This Pi measures, so another one must hold the address. A witness and a pair's address refuse.
+hand_over() {
+    local held node end=$((SECONDS + BACK_S))
+    for held in $(list_held | cut -d ' ' -f 1); do
+        for node in "${nodes[@]}"; do
+            [[ $node != "$self" ]] || continue
+            agentctl vip move "$held" "$node" >/dev/null 2>&1 || continue
+            while ((SECONDS < end)); do
+                held_elsewhere && return
+                sleep 0.2
+            done
+        done
+    done
+    return 1
+}
+
+conclude() {
+    echo "$*"
+    say "$*"
+}
+
+# watch_failover ADDRESS OWNER LOG. A gap alone may be bad WiFi, so the address must also change its holder.
+watch_failover() {
+    local end=$((SECONDS + CUT_S)) heard=$SECONDS answers=0 before holder=""
+    while ((SECONDS - heard < BACK_S && heard < end)); do
+        holder=$(list_held | awk -v held="$1" '$1 == held { print $2 }')
+        before=$(grep -c 'bytes from' "$3")
+        sleep 0.2
+        answers=$(grep -c 'bytes from' "$3")
+        ((answers > before)) || continue
+        heard=$SECONDS
+        if [[ ${holder:-$2} != "$2" ]] && ! ping -c 1 -W 1 "${address[$2]}" >/dev/null 2>&1; then
+            conclude "$(printf '%s was silent for %.2f s after the end of %s' "$1" "$(gap "$3")" "$2")"
+            return 0
+        fi
+    done
+    if ((answers == 0)); then
+        conclude "Not tested: $1 has not answered a single ping. See agentctl vip"
+    elif ((heard < end)); then
+        conclude "FAILED: $1 did not come back within $BACK_S s. Plug $2 in again, and run sudo agentctl doctor"
+    else
+        conclude "Not tested: $2 was not unplugged within $CUT_S s"
+    fi
+    return 1
+}
+
 power_cut() {
-    local held owner log
-    held=$(agentctl vip | awk -F '  +' -v self="$self" 'NR > 1 && NF > 4 && $3 != self && $3 != "nobody" { print $2, $3; exit }')
-    [[ -n $held ]] || { say "No other Pi holds an address: agentctl vip move gives it one" && echo "not done" && return; }
+    local held owner log status
+    if ! held=$(held_elsewhere || hand_over); then
+        conclude "Not tested: no other Pi holds a virtual IP, or can take one. See agentctl status"
+        return 1
+    fi
     owner=${held#* } held=${held% *} log=$(mktemp)
-    ping -D -n -i 0.02 -w "$CUT_S" "$held" >"$log" 2>/dev/null &
+    # With a deadline of its own, ping would end at the first "host unreachable".
+    timeout --foreground $((CUT_S + 2 * BACK_S)) ping -D -n -i 0.02 "$held" >"$log" 2>/dev/null &
     say "Pull $owner's plug now. $held is its address; this Pi counts until it answers again."
-    wait_for_gap "$log"
+    watch_failover "$held" "$owner" "$log"
+    status=$?
     kill $! 2>/dev/null
-    gap "$log" | awk -v held="$held" -v owner="$owner" '
-        { if ($1 > 0.2) printf "%s was silent for %.2f s after the end of %s\n", held, $1, owner
-          else print "nothing happened: " held " answered all the time" }' | tee /dev/fd/3
     rm -f "$log"
+    return $status
 }
 
 gap() {
@@ -110,14 +168,9 @@ gap() {
         awk 'NR > 1 && $1 - last > gap { gap = $1 - last } { last = $1 } END { print gap + 0 }'
 }
 
-wait_for_gap() {
-    local end=$((SECONDS + CUT_S))
-    while ((SECONDS < end)) && ! gap "$1" | awk '{ exit !($1 > 0.2) }'; do sleep 0.2; done
-}
-
 write_report() {
     echo "Covey, report of $self, $(date -Iseconds)"
-    [[ -z $cut ]] || section "Power cut" power_cut
+    [[ -z $cut ]] || section "Power cut" echo "$outcome"
     say "Asking the other Pis, writing to the card: half a minute"
     section "Machine" describe_machine
     section "Radio" describe_radio
@@ -127,8 +180,11 @@ write_report() {
     section "Flock" agentctl bugreport -
 }
 
+status=0
+[[ -z $cut ]] || outcome=$(power_cut </dev/null) || status=3
 if ! write_report | without_secrets >"$file.new" || ! mv "$file.new" "$file"; then
     die "$file cannot be written"
 fi
 [[ -z ${SUDO_UID:-} ]] || chown "$SUDO_UID" "$file"
 say "$file is written. It has names and addresses of your home's network, and no secrets: have a look, and send it."
+((status == 0)) || exit $status

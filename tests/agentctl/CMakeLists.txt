@@ -23,3 +23,19 @@ add_test(NAME unit.agentctl_advice
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_advice.py $<TARGET_FILE:agentctl>)
 set_tests_properties(unit.agentctl_advice unit.agentctl_unsupported PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
 set_tests_properties(unit.agentctl_saved_files unit.agentctl_input unit.agentctl_options unit.agentctl_golden unit.agentctl_push unit.agentctl_hook unit.agentctl_completion unit.agentctl_backup PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.agentctl_settings
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_settings.py $<TARGET_FILE:agentctl>)
+set_tests_properties(unit.agentctl_settings PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.agentctl_waiting
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_waiting.py $<TARGET_FILE:agentctl>)
+set_tests_properties(unit.agentctl_waiting PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.agentctl_progress
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_progress.py $<TARGET_FILE:agentctl>)
+set_tests_properties(unit.agentctl_progress PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.agentctl_catalog
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_catalog.py $<TARGET_FILE:agentctl>)
+set_tests_properties(unit.agentctl_catalog PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.agentctl_languages
+  COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_languages.py $<TARGET_FILE:agentctl>)
+set_tests_properties(unit.agentctl_languages PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+covey_schedule(SLOTS 2 TESTS unit.agentctl_catalog=15)

@@ -179,6 +179,15 @@ class Golden(unittest.TestCase):
             for other in ("not placed", "suspended", "scheduled"):
                 self.assertNotIn(other, said)
 
+    def test_a_dead_node_has_no_round_trip_time(self):
+        nodes = [{"name": "pi2", "state": "alive", "rttMs": 4},
+                 {"name": "pi3", "state": "dead", "rttMs": 9}]
+        documents["/v1/status"] = {"nodes": nodes}
+        documents["/v1/members"] = {"items": nodes}
+        self.addCleanup(documents.clear)
+        for command in ("status", "members"):
+            self.assertEqual(re.findall(r"\d+ ms", self.run_program(command).stdout), ["4 ms"])
+
     def test_cron_says_what_a_run_waits_for(self):
         reason = "waits for a majority of the nodes, because pi2 is not responding"
         instances = [{"name": "slow.0", "nodeAlive": True, "reason": reason},

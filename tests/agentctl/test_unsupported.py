@@ -96,6 +96,22 @@ class Unsupported(unittest.TestCase):
         self.check_output(output)
         self.assertNotIn("example", output)
 
+    def test_a_pushed_folder_without_a_manifest_is_not_searched(self) -> None:
+        (self.work / "clusters/home/own.yaml").write_text(
+            KUSTOMIZATION % ("own", "./apps/own", "flux-system"))
+        (self.work / "apps/own/src").mkdir(parents=True)
+        (self.work / "apps/own/src/release.yaml").write_text(RELEASE.replace("web", "example"))
+        self.run_in_work("git", "init", "-q")
+        self.run_in_work("git", "add", "-A")
+        commit = ("git", "-c", "user.name=a", "-c", "user.email=a@example.org", "commit", "-q")
+        for words, is_read in ((["-m", "By hand"], True),
+                               (["--amend", "-m", "Deploy own\n\nSource-Commit: 0"], False)):
+            self.run_in_work(*commit, *words)
+            head = self.run_in_work("git", "rev-parse", "HEAD").strip()
+            output = self.run_in_work(AGENTCTL.with_name("agent-kube"), "check-commit",
+                                      self.work / ".git", "home", head, self.work / ".git/objects")
+            self.assertEqual("example" in output, is_read, output)
+
     def test_flux_has_them_all(self) -> None:
         (self.work / "cluster.yaml").write_text(
             "apiVersion: covey.dev/v1\nkind: Cluster\nmetadata: {name: home}\n"

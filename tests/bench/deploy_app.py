@@ -12,6 +12,7 @@ import threading
 import time
 from pathlib import Path
 
+import deploy_neighbours
 from flock import ROOT, Failed, await_true
 from report import median
 
@@ -69,10 +70,13 @@ class App:
         self.git(self.flock.disk, "clone", "-q", "covey@pi1:flock.git", self.flock.work)
         return seconds
 
-    def change(self, folder, repository, word):
+    def commit(self, folder, word):
         source = Path(folder, "hello.c")
         source.write_text(re.sub(r"\\n\w+ from", rf"\\n{word} from", source.read_text()))
         self.git(folder, "commit", "-q", "-a", "-m", word)
+
+    def change(self, folder, repository, word):
+        self.commit(folder, word)
         began = time.monotonic()
         self.git(folder, "push", f"covey@pi1:{repository}", "main")
         await_true(60, f"the version that was pushed to {repository}", lambda: word in self.get())
@@ -108,3 +112,4 @@ def measure(report, flock, count):
     report.add("a push of the app (peer: of the cluster's repository)", median(own), "s",
                median(cluster) + 0.5, median(cluster), own)
     report.add(f"  failed HTTPS requests of {len(requests)}", requests.count(False), "", 0)
+    deploy_neighbours.measure(report, app, count)

@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
+import house_database
 from flock import ROOT, Failed, Flock, Pi, await_true
 from lag import document
 from report import PATIENCE, SMOKE, Report, median, parse_options, run_main
@@ -246,20 +247,24 @@ CASES: dict[str, Callable[[House], None]] = {
     "loss": case_loss,
     "address": case_address,
 }
+DATABASE = "database"  # this case starts from bootstrap, and needs no House
 SMOKE_CASES = ("singleton",)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tests/bench/house")
     parser.add_argument("--quick", action="store_true")
-    parser.add_argument("--case", action="append", choices=CASES)
+    parser.add_argument("--case", action="append", choices=[*CASES, DATABASE])
     parser.add_argument("--json", metavar="FILE")
     parser.add_argument("--build", metavar="DIR", required=True)
     parser.add_argument("--keep", action="store_true")
     options = parse_options(parser)
     report = Report("house", ROOT)
-    for name in options.case or (SMOKE_CASES if SMOKE else CASES):
+    for name in options.case or (SMOKE_CASES if SMOKE else [*CASES, DATABASE]):
         with Flock("bench-house", options.build, options.keep) as flock:
+            if name == DATABASE:
+                house_database.measure(flock, report, options.quick)
+                continue
             CASES[name](House(flock, report, options.quick, "node" if name == "address" else "all"))
     return int(report.end("", options.json))
 

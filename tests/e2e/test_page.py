@@ -174,13 +174,16 @@ class PageTest(unittest.TestCase):
         page.until("document.querySelector('.age.live')", "the script")
         page.evaluate("window.kept = document.querySelector('h1'); scrollTo(0, 300);"
                       "document.querySelector('[data-key=about] a').focus({preventScroll: true})")
+        # The headline grows, and what the reader looks at must stay in its place.
+        below_headline = "document.querySelector('#headline').getBoundingClientRect().bottom"
+        before = page.evaluate(below_headline)
         self.server.become("degraded")
         page.until("document.querySelector('.health').textContent === 'Failed'", "the news")
-        self.assertEqual(self.text(page, "h1"), "The address spare is held by nobody")
+        self.assertEqual(self.text(page, "h1"), "pi2 is not responding")
         self.assertIn("dead", self.text(page, "[data-key=node-pi2]"))
         self.assertIn("Failed", page.evaluate("document.title"))
         self.assertTrue(page.evaluate("window.kept === document.querySelector('h1')"))
-        self.assertEqual(page.evaluate("scrollY"), 300)
+        self.assertAlmostEqual(page.evaluate(below_headline), before, delta=1)
         self.assertTrue(page.evaluate("document.activeElement.matches('[data-key=about] a')"))
         self.assertTrue(page.evaluate("document.querySelector('[aria-live=polite] h1') !== null"))
         page.open(self.server.url + "apps")
@@ -248,7 +251,7 @@ class PageTest(unittest.TestCase):
 
     def test_is_complete_without_javascript(self):
         page = self.page("degraded", javascript=False)
-        self.assertEqual(self.text(page, "h1"), "The address spare is held by nobody")
+        self.assertEqual(self.text(page, "h1"), "pi2 is not responding")
         self.assertTrue(page.evaluate("document.querySelector('noscript a').checkVisibility()"))
         for view in VIEWS[1:]:
             link = f"document.querySelector('nav a[href=\"/{view}\"]').href"

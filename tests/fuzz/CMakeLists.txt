@@ -1,6 +1,8 @@
 # covey_fuzz_target(NAME SOURCES file... LINKS target...): fuzz_NAME.c becomes the program fuzz_NAME.
-# With COVEY_FUZZ (preset fuzz, clang) it is a libFuzzer program: run it with corpus/NAME as its
-# argument to search. In every other build it replays the corpus; ctest does that as fuzz.NAME.
+# With COVEY_FUZZ (preset fuzz, clang) it is a libFuzzer program, and fuzz.NAME.search looks for new
+# inputs; it leaves them, and one that fails, in the build folder. In every build, fuzz.NAME replays
+# the corpus.
+set(COVEY_FUZZ_SECONDS 10 CACHE STRING "How long each fuzzer searches")
 function(covey_fuzz_target name)
   cmake_parse_arguments(TARGET "" "" "LINKS;SOURCES" ${ARGN})
   set(corpus ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
@@ -9,6 +11,11 @@ function(covey_fuzz_target name)
   if(COVEY_FUZZ)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     add_test(NAME fuzz.${name} COMMAND fuzz_${name} -runs=0 ${corpus})
+    set(found ${CMAKE_CURRENT_BINARY_DIR}/found/${name})
+    file(MAKE_DIRECTORY ${found})
+    add_test(NAME fuzz.${name}.search COMMAND fuzz_${name} -max_total_time=${COVEY_FUZZ_SECONDS}
+             -timeout=60 -verbosity=0 -artifact_prefix=${found}- ${found} ${corpus})
+    set_tests_properties(fuzz.${name}.search PROPERTIES LABELS "fuzz;long" PROCESSORS 4)
   else()
     target_sources(fuzz_${name} PRIVATE replay_main.c)
     add_test(NAME fuzz.${name} COMMAND fuzz_${name} ${corpus})
@@ -18,6 +25,7 @@ endfunction()
 
 covey_fuzz_target(arp LINKS covey_net)
 covey_fuzz_target(echo LINKS covey_net)
+covey_fuzz_target(probe LINKS covey_instance)
 covey_fuzz_target(codec LINKS covey_wire)
 covey_fuzz_target(value_codec LINKS covey_record)
 covey_fuzz_target(token LINKS covey_join)
@@ -46,6 +54,7 @@ covey_fuzz_target(sops LINKS covey_kube)
 covey_fuzz_target(service LINKS covey_core)
 covey_fuzz_target(env_file LINKS covey_agentctl)
 covey_fuzz_target(app LINKS covey_agentctl)
+covey_fuzz_target(settings LINKS covey_agentctl)
 
 add_test(NAME fuzz.targets COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_targets.sh)
 set_tests_properties(fuzz.targets PROPERTIES LABELS fuzz TIMEOUT 60)

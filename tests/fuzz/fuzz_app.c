@@ -1,16 +1,18 @@
-/* What the owner of a push key chooses: an app's Procfile, an ssh command, and a manifest whose
+/* What the owner of a push key chooses: an app's files, an ssh command, and a manifest whose
  * variables are edited. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
-#include "tools/agentctl/apps/manifest.h"
+#include "tools/agentctl/manifest/manifest.h"
+#include "tools/agentctl/manifest/version_range.h"
 #include "tools/agentctl/apps/words.h"
 
-static void write_manifest(const char *procfile)
+static void write_manifest(const char *path, const uint8_t *data, size_t size)
 {
     const struct recipe_platform platform = {.debian = 12};
-    json_t *files = json_pack("{s:o}", "Procfile", json_string_nocheck(procfile));
+    json_t *files = json_pack("{s:s, s:o}", "server.js", ".listen(", path,
+                              json_stringn_nocheck((const char *)data, size));
     struct recipe_plan plan;
     struct text manifest = {0};
 
@@ -30,7 +32,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (text == NULL)
         return 0;
-    write_manifest(text);
+    write_manifest("Procfile", data, size);
+    write_manifest("package.json", data, size);
+    (void)version_check_range("3.11.2", text, 2);
     text_put(&manifest, "%s", text);
     (void)manifest_set_variable(&manifest, "f", "A", "1", NULL);
     (void)manifest_set_variable(&manifest, "f", "B", NULL, NULL);

@@ -4,8 +4,10 @@
 
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_codec.h"
+#include "proto/record/value_copy_before.h"
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
+#include "proto/record/value_revision.h"
 #include "proto/record/value_standing.h"
 #include "proto/record/value_pair.h"
 #include "proto/record/value_release.h"
@@ -45,6 +47,9 @@ static union {
     struct value_release release;
     struct value_failure failure;
     struct value_standing standing;
+    struct value_revision revision;
+    struct value_revisions revisions;
+    struct value_copy_before copy_before;
     struct value_holdup holdup;
     struct value_culprit culprit;
     struct value_certificates certificates;
@@ -66,6 +71,18 @@ static void check(int encoded, const uint8_t *out, size_t len, const uint8_t *da
         check(rc, out, len, data, size);                                                           \
     }
 #define TRY(NAME) TRY_AS(NAME, NAME)
+
+static void try_codec(const struct value_codec *codec, const uint8_t *data, size_t size)
+{
+    uint8_t out[OUT_MAX];
+    size_t len = 0;
+
+    if (fields_decode(codec->fields, codec->rule, data, size, &value, codec->size) == ERR_NONE) {
+        int rc = fields_encode(codec->fields, codec->rule, &value, out, sizeof out, &len);
+
+        check(rc, out, len, data, size);
+    }
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -176,6 +193,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 40:
         TRY(certificates)
+        break;
+    case 50:
+        try_codec(&value_revision_codec, data, size);
+        break;
+    case 51:
+        try_codec(&value_revisions_codec, data, size);
+        break;
+    case 52:
+        try_codec(&value_copy_before_codec, data, size);
         break;
     default:
         break;

@@ -80,6 +80,9 @@ class Unit:
         if self.process and self.process.poll() is None:
             return
         settings = self.settings()
+        if "ExecStart" not in settings:  # its file was removed while it ran
+            self.stop()
+            return
         environment = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                        "HOME": os.environ.get("HOME", "/root"),
                        "NOTIFY_SOCKET": f"/run/{self.name}.notify"}

@@ -75,7 +75,7 @@ class Addresses(FlockTest):
                                            externalTrafficPolicy="Local")})
         eventually(lambda: all(cls.address(name) for name in ("any", "local")), cls.told, START_S)
         eventually(cls.serves_everywhere, cls.told, START_S)
-        for name in ("any", "local"):  # so that neither is rebalanced while connections are counted
+        for name in ("any", "local"):
             cls.flock.hand_to(cls.pi2, cls.address(name))
 
     @classmethod
@@ -161,8 +161,8 @@ class Addresses(FlockTest):
             eventually(lambda pi=pi: [shared, "shop.local"]
                        == pi.ctl("names", "--hosts").stdout.split()[-2:], self.told)
         self.flock.push(dict.fromkeys(files))
-        eventually(lambda: "shop.local" not in self.pi2.ctl("names", "--hosts").stdout
-                   and shared not in self.pi2.ctl("vip").stdout, self.told, START_S)
+        eventually(lambda: "shop.local" not in self.pi2.text("names", "--hosts")
+                   and shared not in self.pi2.text("vip"), self.told, START_S)
 
     def test_1a_the_sealed_age_key_decrypts_a_secret(self) -> None:
         sops = Path(__file__).parent / "sops"

@@ -39,7 +39,7 @@ class Laptop:
         (self.home / "variables").write_text(f"node={pi.name} unit={unit} version=\n")
 
     def type(self, word: str) -> None:
-        block = next(b for b in re.findall(r"^```\n(.*?)^```", PAGE, re.S | re.M) if word in b)
+        block = next(b for b in re.findall(r"^```\w*\n(.*?)^```", PAGE, re.S | re.M) if word in b)
         for name, command in (("ssh", shlex.join(map(str, self.pi.inside())) + ' sh -c "$*"'),
                               ("kubectl", shlex.join(map(str, self.server.inside())))):
             text = f"shift\nexec {command}" if name == "ssh" else f'exec {command} k3s kubectl "$@"'

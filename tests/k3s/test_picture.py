@@ -11,7 +11,7 @@ from test_objects import IMAGE, deployment
 from flock import CLUSTER, FlockTest, eventually, main
 
 TOLD = 96  # objects
-SYNC = CLUSTER + "  sync: {healthTimeoutSeconds: 0, drift: %s}\n"
+SYNC = CLUSTER + "  sync: {healthTimeoutSeconds: 0, drift: '%s'}\n"
 K3S = """\
 apiVersion: covey.dev/v1
 kind: K3s

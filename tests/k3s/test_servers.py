@@ -1,6 +1,7 @@
 """Two servers of k3s: people are warned of them, the second joins all the same, and one applies at
 a time. A third Pi, without k3s, makes a majority of the flock."""
 
+import glob
 import json
 import signal
 from collections.abc import Callable
@@ -44,7 +45,7 @@ def note(text: str) -> dict[str, str]:
 
 def applies(pi: K3sPi) -> bool:
     """Whether its agent-kube lives."""
-    for file in Path("/proc").glob("[0-9]*/cmdline"):
+    for file in map(Path, glob.glob("/proc/[0-9]*/cmdline")):
         try:
             if f"/agent-kube\0{pi.repository}\0".encode() in file.read_bytes():
                 return True
@@ -118,7 +119,7 @@ class Servers(FlockTest):
             self.flock.push(note("third"), to=self.pi2)
             self.until(lambda: applies(self.pi2))
             self.until(lambda: self.shows("third"))
-            self.until(lambda: "is not responding" not in self.pi2.ctl("apps").stdout
+            self.until(lambda: "is not responding" not in self.pi2.text("apps")
                        and [app["name"] for app in self.pi2.items("apps")] == ["idle"])
         finally:
             self.pi1.process.send_signal(signal.SIGCONT)

@@ -12,7 +12,7 @@ try() {
 
 ip link set lo up
 hostname localhost
-modprobe -a bridge veth tun dummy sch_netem nf_tables nft_ct nft_nat nft_chain_nat nft_limit nft_numgen
+modprobe -a loop bridge veth tun dummy sch_netem nf_tables nft_ct nft_nat nft_chain_nat nft_limit nft_numgen
 mapfile -t names <"$results/tests"
 for name in "${names[@]}"; do
     mkdir "$results/$name" 2>/dev/null || continue

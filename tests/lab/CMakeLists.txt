@@ -31,14 +31,28 @@ covey_schedule(SLOTS 1 TESTS
   lab.isolation=45 lab.join=40 lab.keys=65 lab.leave=55 lab.names=105 lab.network=70
   lab.paths=55 lab.people=45 lab.points=45 lab.pool=40 lab.push=75 lab.remote=65
   lab.remotes=50 lab.replace=55 lab.smartbiz=90)
+covey_schedule(SLOTS 2 TESTS lab.links=150 lab.links_queues=150 lab.links_single=90)
 covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130)
 covey_schedule(SLOTS 1 TESTS lab.dhcp=50 lab.one_pi_off=40 lab.data_default=40)
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
+covey_schedule(SLOTS 1 TESTS lab.power_cut=30 lab.full_card=35 lab.survivor=90 lab.report=130)
+covey_schedule(SLOTS 1 TESTS lab.late_member=90 lab.full_card_data=60 lab.copy_after_move=40)
 covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab.programs=30 lab.main_job=50)
-covey_schedule(SLOTS 1 TESTS lab.apps=80)
+# The longest of the default run, which start first.
+covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data_interrupted=35
+  lab.update=35 lab.state=35 lab.services=30 lab.suspend=30 lab.versions=30 lab.row=30)
+covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=180 lab.summary=150)
+covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=60 lab.releases=240 lab.ssh_commands=120)
+covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.app_upgrade=60)
+covey_schedule(SLOTS 2 TESTS lab.catalog=200)
+covey_schedule(SLOTS 1 TESTS lab.app_files=150 lab.app_offsite=90)
+covey_schedule(SLOTS 1 TESTS lab.recreate=90 lab.safe_app=30 lab.app_mistakes=45)
 covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.good_push=60 lab.acme=55 lab.https=30)
+covey_schedule(SLOTS 1 TESTS lab.languages=90)
 covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
-covey_schedule(SLOTS 1 TESTS lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)
+covey_schedule(SLOTS 1 TESTS lab.isolation=120 lab.ready=80 lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)
+covey_schedule(SLOTS 1 TESTS lab.policy=35 lab.policy_apps=90 lab.policy_k3s=40 lab.unenforced=40)
+covey_schedule(SLOTS 1 TESTS lab.isolation_exceptions=40)
 # They run restic some hundred times, and the S3 server comes from conda-forge.
 set_tests_properties(lab.offsite_faults lab.offsite_servers PROPERTIES LABELS "lab;long")
 set_tests_properties(lab.offsite_faults PROPERTIES TIMEOUT 1200)
@@ -47,15 +61,17 @@ covey_schedule(SLOTS 1 TESTS lab.agent_build=70 lab.data_manual=70 lab.drift=50 
   lab.full=40 lab.hostile=40 lab.lock=50 lab.monitoring=110 lab.verdict=150 lab.serving=45)
 set_tests_properties(lab.notice lab.pair_failover lab.pair_witness PROPERTIES RUN_SERIAL TRUE)
 set_tests_properties(lab.notice lab.pair_witness PROPERTIES LABELS "lab;journey")
-# It needs PHP, MariaDB and more: the package group "recipes".
-set_tests_properties(lab.recipes PROPERTIES LABELS "lab;long" TIMEOUT 1200)
+# They need PHP, MariaDB and more: the package group "recipes".
+set_tests_properties(lab.recipes lab.languages PROPERTIES LABELS "lab;long" TIMEOUT 1200)
 # Its server has to be built with Go first.
 set_tests_properties(lab.victorialogs PROPERTIES LABELS "lab;long")
 # lego 5 is built with Go, and oauth2-proxy comes from conda-forge.
 set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
 # It builds the previous release first, and runs the whole example.
-set_tests_properties(lab.previous_release PROPERTIES LABELS "lab;long" TIMEOUT 1800)
+set_tests_properties(lab.previous_release lab.app_upgrade PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
+set_tests_properties(lab.revisions_upgrade PROPERTIES LABELS "lab;long" TIMEOUT 1800)
+covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70)
 
 # covey_short_form(SUBJECT CASE...): these cases of a journey are also the test lab.SUBJECT.short, so
 # that the default run tries the wiring of that subject.
@@ -69,6 +85,15 @@ endfunction()
 covey_short_form(agent_build Builds.test_a_result_is_built_once_and_belongs_to_root
   Downloads.test_only_a_wrong_url_is_the_commits_fault)
 covey_short_form(good_push GoodPush.test_a_drained_pi_keeps_its_address_for_an_open_request)
+covey_short_form(service_address ServiceAddress.test_a_drain_fails_no_call)
+covey_short_form(catalog Catalog.test_1_alerts_as_the_manual_adds_them)
+covey_short_form(ssh_commands SshCommands.test_a_limited_key SshCommands.test_looking_on_either_pi
+  SshCommands.test_run_is_in_the_sandbox_of_the_app)
+covey_short_form(languages Languages.test_a_static_site)
+covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
+covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)
+covey_short_form(report Report)
+covey_short_form(isolation Isolation.test_1_a_process_a_release_step_and_a_command_see_only_their_app)
 covey_short_form(lock Lock.test_3_networks_and_how_often)
 covey_short_form(data_verify Verify.test_1_the_first_copy_is_verified_and_damage_is_reported
   Verify.test_2_a_hook_checks_a_scratch_folder_when_idle_and_on_its_schedule)

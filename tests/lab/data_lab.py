@@ -1,8 +1,8 @@
 """What the tests of agentctl data share: power cuts, cards, and the example's shop."""
 
 import json
+import re
 import shlex
-import shutil
 import subprocess
 import uuid
 
@@ -20,7 +20,7 @@ def block(heading: str) -> str:
 
 def cluster(*labelled: str) -> str:
     """cluster.yaml with the manual's default, and the label data on these Pis."""
-    text = flock.CLUSTER.replace("spec:\n", block("Keep a workload with its data"))
+    text = flock.CLUSTER + block("Keep a workload with its data").removeprefix("spec:\n")
     for name in labelled:
         text = text.replace(f"{name}, labels: {{", f'{name}, labels: {{data: "true", ')
     return text
@@ -51,13 +51,15 @@ class DataTest(flock.FlockTest):
         return result.stderr
 
     def type(self, lines: str) -> str:
-        """Types lines of the manual, such as "pi1$ sudo agentctl … | ssh pi2 sudo agentctl …", and
-        returns what they print."""
+        """Types lines of the manual, and returns what they print. Each command of a pipe begins
+        with "pi1$", "ssh pi@pi1.local" or "ssh covey@pi1.local"."""
         printed = ""
         for line in lines.replace("sudo ", "").splitlines():
+            line = re.sub(r"^ssh covey@(\w+)\.local ([^#]*).*", r"\1$ agentctl shell -- '\2'", line)
+            line = re.sub(r"ssh (?:pi@)?(pi\d)(?:\.local)? ", r"\1$ ", line)
             piped = ""
-            for command in line.replace("$ ", " ", 1).split(" | ssh "):
-                name, _, *arguments = shlex.split(command)
+            for command in line.split(" | "):
+                name, _, *arguments = shlex.split(command.replace("$ ", " ", 1))
                 result = self.flock.must(self.pi(name), *arguments, input=piped)
                 piped = result.stdout
                 printed += result.stderr + result.stdout
@@ -84,13 +86,10 @@ class DataTest(flock.FlockTest):
         self.assertNotIn(f"{name}.0", dict(p for pi in self.flock.pis for p in pi.processes()))
 
     def power_off(self, pi: flock.Pi) -> None:
-        flock.lab("lab_host_down", self.flock.prefix, pi.name)
-        pi.process.wait(flock.WAIT_S)
-        shutil.rmtree(pi.run, ignore_errors=True)
+        self.flock.power_off(pi)
 
     def power_on(self, pi: flock.Pi) -> None:
-        flock.lab("lab_host_up", self.flock.prefix, pi.name)
-        pi.start()
+        self.flock.power_on(pi)
 
     def see_each_other(self) -> None:
         for pi in self.flock.pis:

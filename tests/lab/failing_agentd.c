@@ -33,6 +33,8 @@ int main(int argc, char **argv)
     char self[512] = "";
     struct os_trial trial;
 
+    if (argc == 2 && strcmp(argv[1], "--version") == 0)
+        return puts("agentd " COVEY_VERSION) < 0;
     for (int i = 1; i < argc; i++)
         if (strcmp(argv[i], "--check") == 0)
             return 0;

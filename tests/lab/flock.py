@@ -6,7 +6,6 @@ The network is that of provisioning/lab.sh under a prefix of this process, so th
 side by side. Nothing waits for a time to pass: conditions are polled, with a bound."""
 
 import atexit
-import contextlib
 import ctypes
 import json
 import os
@@ -21,8 +20,11 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+from cluster_yaml import CLUSTER, OLD_DEFAULTS
 from control_groups import remove_groups
-from polling import WAIT_S, eventually
+from documents import VIP, fixture, http_workload, workload
+from polling import WAIT_S, NoAnswer, eventually
+from proc import find_workloads, kill_all, survives_sigterm
 
 ROOT = Path(__file__).resolve().parents[2]
 LAB = ROOT / "provisioning/lab.sh"
@@ -31,28 +33,13 @@ ADDRESS = {"ap": "10.77.0.1", "pi1": "10.77.0.11", "pi2": "10.77.0.12", "pi3": "
 PORT = 8801
 LIMIT_S = 580  # of a whole program, so that it ends in order before ctest ends it
 LOG_LINES = 40
-
-CLUSTER = """\
-apiVersion: covey.dev/v1
-kind: Cluster
-metadata: {name: lab}
-spec:
-  pool: 10.77.0.210-10.77.0.230
-  holdDownSeconds: 5
-  nodes:
-    - {name: pi1, labels: {disk: ssd}}
-    - {name: pi2, labels: {disk: sd}}
-"""
-
-VIP = """\
-apiVersion: covey.dev/v1
-kind: VirtualIP
-metadata: {name: front}
-spec: {mode: solo}
-"""
+# Below /tmp, a workload's private /tmp would hide what it can see in /var/lib/covey.
+STATE_PARENT = "/srv"
 
 # A lease of the default length ends when an agent gets no processor for a quarter of a second.
 LONG_LEASES = "lease_min: 4s\n"
+# By default, an agent is also called dead after a second. Releases before 0.5 refuse this key.
+SLOW_TIMERS = LONG_LEASES + "member_timeout_seconds: 4\n"
 
 # What these commands of agentctl print as JSON. Tests poll them, and a request costs a tenth of a
 # process.
@@ -67,18 +54,6 @@ programs = None  # the folder of agentd, agentctl and the workloads; set by main
 leases = ""  # for an agent.yaml that sets no length; main() sets it, so benchmarks keep the default
 
 
-def workload(name, command, kind="Workload", **spec):
-    """A document (JSON is YAML)."""
-    return json.dumps({"apiVersion": "covey.dev/v1", "kind": kind, "metadata": {"name": name},
-                       "spec": {"command": command, **spec}}, indent=1)
-
-
-def http_workload(name, program="rest-api", port=5000, **spec):
-    spec.setdefault("readinessProbe", {"httpGet": {"path": "/ready", "port": "http"},
-                                       "periodSeconds": 1, "timeoutSeconds": 2})
-    return workload(name, [program], listen="all", ports=[{"name": "http", "port": port}], **spec)
-
-
 def run(*command, check=True, **options):
     result = subprocess.run([str(word) for word in command], text=True, capture_output=True,
                             **options)
@@ -90,24 +65,6 @@ def run(*command, check=True, **options):
 
 def lab(function, *arguments, pis=("pi1", "pi2")):
     run("bash", "-c", f'. "$0" && LAB_PIS=({" ".join(pis)}) && "$@"', LAB, function, *arguments)
-
-
-def survives_sigterm(pid):
-    """Whether a process catches or ignores SIGTERM by now. An instance without a probe is ready
-    before its program has run a single line."""
-    try:
-        status = Path(f"/proc/{pid}/status").read_text()
-    except OSError:
-        return False
-    return any(int(mask, 16) >> (signal.SIGTERM - 1) & 1
-               for mask in re.findall(r"Sig(?:Ign|Cgt):\s*(\w+)", status))
-
-
-def kill_all(pids):
-    """Some of the processes may have ended since they were listed."""
-    for pid in pids:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGKILL)
 
 
 class Pi:
@@ -177,36 +134,44 @@ class Pi:
         return result
 
     def get(self, path):
-        """A document of the control socket; {} while there is none."""
+        """A document of the control socket. Raises NoAnswer, as do the methods that use it."""
         try:
             with socket.socket(socket.AF_UNIX) as agent, agent.makefile("rb") as answer:
                 agent.settimeout(ANSWER_S)
                 agent.connect(str(self.run / "agent.sock"))
                 agent.sendall(f"GET {path} HTTP/1.0\r\n\r\n".encode())
                 head, _, body = answer.read().partition(b"\r\n\r\n")
-        except OSError:
-            return {}
+        except OSError as error:
+            raise NoAnswer(f"{self.name} does not answer {path}: {error}") from None
         is_whole = f"content-length: {len(body)}".encode() in head.lower().split(b"\r\n")
-        return json.loads(body) if head[9:12] == b"200" and is_whole else {}
+        if head[9:12] != b"200" or not is_whole:
+            raise NoAnswer(f"{self.name} answers {path} with {head[9:12]} {body[:200]}")
+        return json.loads(body)
+
+    def text(self, *arguments):
+        """What a command prints. It may fail, as "status" does, but not without printing."""
+        result = self.ctl(*arguments)
+        if result.status != 0 and not result.stdout:
+            raise NoAnswer(f"agentctl {arguments} on {self.name}: {result.stderr}")
+        return result.stdout
 
     def json(self, *arguments):
-        """The document that a command prints; {} while there is no answer."""
+        """The document that a command prints, also if its exit status reports bad health."""
         if arguments in PATHS:
             return self.get(PATHS[arguments])
-        result = self.ctl("-o", "json", *arguments)
-        return json.loads(result.stdout) if result.stdout.startswith("{") else {}
+        return json.loads(self.text("-o", "json", *arguments))
 
     def status(self):
         return self.json("status")
 
     def headline(self):
-        return f"{self.name} says: {self.status().get('headline', 'nothing')}"
+        return f"{self.name} says: {self.status()['headline']}"
 
     def items(self, command):
-        return self.json(command).get("items", [])
+        return self.json(command)["items"]
 
     def items_of(self, *command):
-        return self.json(*command).get("items", [])
+        return self.json(*command)["items"]
 
     def member(self, name):
         """A node as this one sees it."""
@@ -227,13 +192,22 @@ class Pi:
     def vip(self):
         return next(iter(self.items("vip")), {})
 
+    def pending(self):
+        """The work that this node has not finished: a list of (code, subject). A release before 0.5
+        shows only its health check."""
+        own = next(node for node in self.items("members") if node["self"])
+        if re.match(r"0\.[0-4]\.", own["version"]):
+            return [("commit", own["name"])] if own["commit"]["health"] in ("trying", "ready") else []
+        return [(item["code"], item["subject"])
+                for item in self.get(f"/v1/pending?node={own['name']}")["items"]]
+
     def dropped(self):
-        return self.status().get("wire", {}).get("dropped", {})
+        return self.status()["wire"]["dropped"]
 
     def events(self, count=200):
         """What this node has seen itself."""
         return [f"{e['severity']} {e['subject']}: {e['text']}"
-                for e in self.json("events", "-n", str(count), "--node", self.name).get("items", [])]
+                for e in self.json("events", "-n", str(count), "--node", self.name)["items"]]
 
     def has_event(self, *words):
         return [e for e in self.events() if all(word in e for word in words)]
@@ -248,26 +222,7 @@ class Pi:
         return [a["local"] for a in link["addr_info"] if a["family"] == "inet"]
 
     def processes(self):
-        """The processes of workloads as the kernel knows them: a list of (instance, pid).
-        Exec probes are the agent's own children, and are left out."""
-        home = f"HOME={self.state}/instances/".encode()
-        found = {}
-        for pid in filter(str.isdigit, os.listdir("/proc")):
-            try:
-                with open(f"/proc/{pid}/environ", "rb", buffering=0) as file:
-                    variables = file.read()
-                if home not in variables:  # most processes belong to other tests
-                    continue
-                parent = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[1]
-            except OSError:
-                continue
-            environment = variables.split(b"\0")
-            instance = next((v[9:] for v in environment if v.startswith(b"INSTANCE=")), None)
-            if instance and any(v.startswith(home) for v in environment):
-                found[int(pid)] = (instance.decode(), int(parent))
-        agent = self.process and self.process.pid
-        return sorted((name, pid) for pid, (name, parent) in found.items()
-                      if parent not in found and parent != agent)
+        return find_workloads(self.state, self.process and self.process.pid)
 
     def log_tail(self, lines=LOG_LINES):
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
@@ -284,7 +239,7 @@ class Flock:
 
     def __init__(self, found=True):
         self.prefix = f"covey-lab-{Path(sys.argv[0]).stem.removeprefix('test_')}-{os.getpid()}"
-        self.folder = Path(tempfile.mkdtemp(prefix="covey-lab-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="covey-lab-", dir=STATE_PARENT))
         self.folder.chmod(0o755)  # workloads run as users of their own
         self.desired = self.folder / "desired"
         self.run_folder.mkdir()
@@ -346,18 +301,24 @@ class Flock:
     def other(self, pi):
         return self.pi2 if pi is self.pi1 else self.pi1
 
-    def settle(self, commit=None, pis=None):
-        """Until these Pis (all of them) see both members, the commit applied, and all healthy.
-        Unlike "wait healthy", it does not wait for the end of the commit's health check."""
-        def settled(pi):
+    def settle(self, commit=None, pis=None, despite=()):
+        """Until these Pis (all of them) see all members, the commit applied and all healthy, and
+        have no pending work. @despite has the codes of work that the test itself holds up."""
+        pis = pis or self.pis
+        ignored = {"verification", *despite}  # at idle priority, it may get no processor
+
+        def is_healthy(pi):
             status = pi.status()
-            alive = [node for node in status.get("nodes", []) if node["state"] == "alive"]
-            return status.get("health") == "ok" and len(alive) >= len(self.pis) and all(
+            alive = [node for node in status["nodes"] if node["state"] == "alive"]
+            return status["health"] == "ok" and len(alive) >= len(self.pis) and all(
                 node["role"] == "witness" or node["commit"]["commit"].startswith(commit or "")
                 for node in alive)
 
-        for pi in pis or self.pis:
-            eventually(lambda pi=pi: settled(pi), lambda pi=pi: f"{pi.name}: {pi.headline()}")
+        def is_settled(pi):
+            return is_healthy(pi) and all(code in ignored for code, _ in pi.pending())
+
+        eventually(lambda: all(map(is_settled, pis)),
+                   lambda: [(pi.headline(), pi.pending()) for pi in pis], 2 * WAIT_S)
 
     # ---- the desired state ----
 
@@ -367,18 +328,18 @@ class Flock:
                    check=check,
                    env={**os.environ, "GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1"})
 
-    def write(self, files, message="a change"):
+    def write(self, files, message="a change", folder=None):
         """Commits files (path: text, or None to remove) and returns the commit's id."""
         for path, text in files.items():
-            file = self.desired / path
+            file = (folder or self.desired) / path
             if text is None:
                 file.unlink(missing_ok=True)
             else:
                 file.parent.mkdir(parents=True, exist_ok=True)
                 file.write_text(text)
-        self.git("add", "-A")
-        self.git("commit", "-q", "--allow-empty", "-m", message)
-        return self.git("rev-parse", "HEAD").stdout.strip()
+        self.git("add", "-A", folder=folder)
+        self.git("commit", "-q", "--allow-empty", "-m", message, folder=folder)
+        return self.git("rev-parse", "HEAD", folder=folder).stdout.strip()
 
     def push(self, files, to=None, message="a change"):
         """Writes, pushes and returns the commit's id; fails when the push is refused. What is
@@ -404,6 +365,8 @@ class Flock:
                             check=False).returncode == 0
 
         def is_lost():
+            if pi.process.poll() is not None:  # it fetches nothing
+                return True
             state = (pi.member(source.name) or {}).get("state")
             if source.process.poll() is None and state in ("suspect", "dead"):
                 return run(*pi.inside(*ping), check=False).returncode != 0
@@ -439,10 +402,10 @@ class Flock:
             self.logins[name] = f"{user}:{password}"
         return said
 
-    def apply(self, files, to=None):
-        """Pushes and waits until both Pis run it."""
+    def apply(self, files, to=None, despite=()):
+        """Pushes, and waits until the commit is good and all Pis have settled."""
         commit = self.push(files, to)
-        self.settle(commit)
+        self.settle(commit, despite=despite)
         return commit
 
     # ---- the network ----
@@ -469,6 +432,19 @@ class Flock:
         self.sockets.append(made)
         return made
 
+    def power_off(self, *pis):
+        """A power cut: their processes, links and run folders are gone."""
+        cuts = "".join(f"link set port-{pi.name} down\n" for pi in pis)
+        self.inside("ap", "ip", "-batch", "-", input=cuts)  # together, and with no last packet
+        for pi in pis:
+            lab("lab_host_down", self.prefix, pi.name)
+            pi.process.wait(WAIT_S)
+            shutil.rmtree(pi.run, ignore_errors=True)
+
+    def power_on(self, pi):
+        lab("lab_host_up", self.prefix, pi.name)
+        pi.start()
+
     def cut(self, one=None, others=None):
         """The access point carries nothing between these Pis (pi1 and pi2), but each still reaches
         the gateway."""
@@ -493,14 +469,12 @@ class Flock:
         return eventually(agreed, lambda: [pi.vip() for pi in self.pis])
 
     def hand_to(self, pi, name="front"):
-        """Hands a virtual IP to @pi, through another Pi if it is there already, and returns @pi.
-        One that a Pi has taken by itself may be rebalanced at any time. One that was handed over
-        stays for 30 s at least. balance.py says when it moves, and how to keep it for longer."""
+        """Moves a virtual IP to @pi, and returns @pi. With CLUSTER, it stays there. A move is
+        refused until the address has a holder and @pi may vote."""
         def handed():
-            if pi.ctl("vip", "move", name, pi.name).status == 0:
-                return pi
-            pi.ctl("vip", "move", name, self.other(pi).name)
-            return None
+            is_here = any(vip["here"] and name in (vip["name"], vip["address"])
+                          for vip in pi.items("vip"))
+            return (is_here or pi.ctl("vip", "move", name, pi.name).status == 0) and pi
 
         return eventually(handed, lambda: pi.items("vip"), 2 * WAIT_S)
 
@@ -554,7 +528,12 @@ class FlockTest(unittest.TestCase):
         cls.flock = cls.make(cls.found)
         cls.addClassCleanup(cls.flock.down)
         cls.pi1, cls.pi2 = cls.flock.pis[:2]
+        cls.set_up_cluster()
         cls.prepare()
+
+    @classmethod
+    def set_up_cluster(cls):
+        """For a base class, so that its tests need not call its prepare()."""
 
     @classmethod
     def prepare(cls):
@@ -586,12 +565,12 @@ def out_of_time(_number, _frame):
     raise TimeoutError(f"the tests take longer than {LIMIT_S} s")
 
 
-def main():
+def main(timers=SLOW_TIMERS):
     global programs, leases
     if len(sys.argv) < 2 or not Path(sys.argv[1], "agentd").exists():
         sys.exit(f"usage: {sys.argv[0]} FOLDER-OF-PROGRAMS [TESTS]")
     programs = for_every_user(Path(sys.argv[1]).resolve())
-    leases = LONG_LEASES
+    leases = timers
     lab("lab_possible")
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(1))

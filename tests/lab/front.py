@@ -1,7 +1,6 @@
 """Documents, a workload and a raw HTTP client for tests of the front door."""
 
 import base64
-import glob
 import http.client
 import json
 import socket
@@ -101,20 +100,6 @@ def exchange(
     except (OSError, http.client.HTTPException) as error:
         return Answer(0, repr(error))
     return Answer(response.status, text, *(json.loads(text) if text.startswith("[") else []))
-
-
-def await_reload(pi: flock.Pi) -> None:
-    """Call it when a new HAProxy has answered. The previous one accepts connections too, until it
-    is told to stop, which also closes its runtime socket."""
-
-    def is_open(path: str) -> bool:
-        with socket.socket(socket.AF_UNIX) as probe:
-            return probe.connect_ex(path) == 0
-
-    eventually(
-        lambda: sum(map(is_open, glob.glob(f"{pi.run}/door/*/*.sock"))) == 1,
-        f"the replaced HAProxy of {pi.name} still accepts connections",
-    )
 
 
 class FrontTest(flock.FlockTest):

@@ -75,7 +75,8 @@ class OffsiteTest(data_lab.DataTest):
                  password: str = PASSWORD) -> dict[str, str]:
         """The files of the manual's setup."""
         command, _, path = block("Set it up").splitlines()[1].partition(" > ")
-        secret = cls.flock.must(cls.pi1, *command.split()[1:], *options, input=password + "\r\n")
+        words = command.partition(" agentctl ")[2].split()
+        secret = cls.flock.must(cls.pi1, *words, *options, input=password + "\r\n")
         spec = block("Set it up", 1).replace("/media/usb/covey", repository or f"{cls.disk}/covey")
         spec += "    schedule: '0 0 29 2 *'\n"  # the time of day must not matter
         return {path: secret.stdout, "cluster.yaml": cluster.replace("spec:\n", spec)}

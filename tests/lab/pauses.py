@@ -1,9 +1,10 @@
 """Counts how often an agent stood still. Its peers rightly suspect it then, or call it dead."""
 
+import contextlib
 import threading
 import time
 
-from flock import Pi
+from flock import NoAnswer, Pi
 
 ASK_S = 0.05
 # The shortest pauses that can have these results. A peer probes every 120 ms, suspects after five
@@ -32,7 +33,8 @@ class Pauses:
 
     def ask(self) -> None:
         while not self.ending.wait(ASK_S):
-            if self.pi.get("/v1/upgrade"):  # a short answer
+            with contextlib.suppress(NoAnswer):
+                self.pi.get("/v1/upgrade")  # a short answer
                 self.answers.append(time.monotonic())
 
     def count(self, seconds: float) -> int:

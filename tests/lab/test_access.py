@@ -58,7 +58,7 @@ class Access(FrontTest):
         # A proxy that starts after a hand-over may undo it. The health check waits for all.
         cls.flock.must(cls.pi1, "--timeout", "120", "wait", "healthy")
         cls.hold_address(cls.pi1)
-        cls.hold_address(cls.pi2, "second")  # so that no rebalancing cuts connections
+        cls.hold_address(cls.pi2, "second")
 
     def setUp(self) -> None:
         for at in (None, TUNNEL):

@@ -109,7 +109,7 @@ class Acme(HttpsTest):
     def test_3_it_renews_without_a_commit_and_reports_a_failure(self):
         self.pebble.stop_last()
         self.ca = self.pebble.start(certificateValidityPeriod=15)
-        self.hold_address(self.pi1)  # or it may be rebalanced, 30 s after the restarts
+        self.hold_address(self.pi1)
         self.flock.push({"apps/web/apps.yaml": route("apps", "short.example.com", "web", tls=TLS)})
         first = self.serial("short.example.com")
 

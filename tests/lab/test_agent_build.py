@@ -64,7 +64,8 @@ class Case(unittest.TestCase):
                             self.tree(files or {"empty": ""}), *options, "--", "sh", "-ec", script)
 
     def build(self, *arguments, **files):
-        return run(*self.build_command(*arguments, **files)).stdout.splitlines()[-1]
+        said = run(*self.build_command(*arguments, **files)).stdout.splitlines()[-1]
+        return said.replace("\u206a", "").replace("\u206b", "")  # the marks of a quote
 
     def prune(self, *options):
         run(flock.programs / "agent-build", "prune", "--state", self.state, *options)
@@ -172,7 +173,7 @@ class Builds(Case):
                   'echo "error: $(head -n1 out | tr -d " ") tig"; false')
         command = self.build_command("a", script, "--env", "URL=user:@S@@host", "--secret", "@S@")
         said = run(*command, input=secret + "\0").stdout
-        self.assertEqual(said.splitlines()[-1], "failed error: user:[secret] tig")
+        self.assertEqual(said.splitlines()[-1], "failed \u206aerror: user:[secret] tig\u206b")
         self.assertIn(" user:[secret]\n[secret]@host\n", self.log("a"))
         self.assertNotRegex(self.log("a"), "tiger|lion")
 
@@ -197,8 +198,19 @@ class Faults(Case):
 
     def test_a_build_that_takes_all_memory(self):
         self.assertRegex(self.build("a", "head -c 200M /dev/zero | tail", "--memory", 48 * MIB),
-                         "^failed .*(limit of 48 MiB of memory|memory exhausted)")
+                         "^failed .*limit of 48 MiB of memory")
         self.assert_nothing_left()
+
+    def test_a_killed_build_says_by_what(self):
+        for script, cause in (("ulimit -d 20000; head -c 200M /dev/zero | tail", "out of memory"),
+                              ("kill -KILL $$", "killed by SIGKILL"),
+                              ("echo one; kill -ILL $$", "killed by SIGILL")):
+            self.assertIn(cause, self.build("a", script))
+
+    def test_the_number_of_compilers_follows_the_memory(self):
+        for memory, jobs in ((100, 1), (1000, 1), (1 << 20, len(os.sched_getaffinity(0)))):
+            self.assertIn(f"<{jobs}>", self.build("a", 'echo "<$BUILD_JOBS>"; false',
+                                                  "--memory", memory * MIB))
 
     def test_a_build_that_writes_too_much(self):
         self.assertEqual(self.build("a", "head -c 3M /dev/zero >x", "--disk", 2 * MIB),
@@ -240,7 +252,10 @@ class Faults(Case):
         for name in "abcd":
             self.assertEqual(self.build(name, "head -c 1M /dev/zero >x"), "ready")
         (self.results / "half").mkdir()
+        cache = self.results.with_name("discarded")  # as a cancelled pruning leaves it
+        (cache / "half").mkdir(parents=True)
         self.assertEqual(self.prune(), ["a", "b", "c", "d"])
+        self.assertFalse(cache.exists())
         self.assertEqual(self.prune("--max-bytes", 5 * MIB // 2, "--keep", "ab,a"), ["a", "d"])
         self.assertEqual(self.prune("--max-bytes", 0, "--keep", "a", "--keep", "d"), ["a", "d"])
 

@@ -99,7 +99,7 @@ class Alerts(flock.FlockTest):
         eventually(lambda: "All good" in self.pi2.headline(), self.pi2.headline)
 
     def test_what_is_wrong_is_listed(self) -> None:
-        self.flock.push({"apps/x/ill.yaml": flock.workload("ill", ["/bin/false"])})
+        self.flock.push({"apps/x/ill.yaml": flock.fixture("ill", ["/bin/false"])})
         shown = eventually(lambda: "ill.0" in self.alerts() and self.alerts(), self.alerts)
         self.assertIn("WorkloadCrashes", shown)
         self.assertIn("pending", shown)

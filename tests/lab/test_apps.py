@@ -2,125 +2,52 @@
 lab.readme does the same over a real ssh."""
 
 import contextlib
+import glob
 import os
-import re
-import shlex
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import flock
-from flock import ROOT, eventually, run
-from https_lab import fetch_ca
-from test_secret import Flock
+from app_lab import AppTest, server
+from cluster_yaml import read_settings
+from flock import eventually, run
 
-ADDRESS = "10.77.0.239"
-# What sshd does for the user covey. FORCED is the command of a key in authorized_keys.
-SSH = """#!/bin/sh
-pi=${{1#covey@}}
-shift
-cd {folder}/$pi/state
-export SSH_ORIGINAL_COMMAND="$*"
-exec {programs}/agentctl --socket {run}/$pi/agent.sock shell -- "${{FORCED:-$*}}"
-"""
-# It has no page at /, as many APIs have not.
-SERVER = """import http.server, os
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(404 if self.path == "/" else 200)
-        self.end_headers()
-        self.wfile.write(f"{version} {{os.environ.get(self.path[1:])}}".encode())
-http.server.HTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
-"""
 PROCFILE = """web: MODE=$(cat ~/mode) python3 serve
 release: echo new > ~/mode
 worker: test -e serve && test -e ~/mode && exec sleep 1d
 """
 
 
-def server(version: str) -> dict[str, str]:
-    return {"serve": SERVER.format(version=version)}
-
-
 def find_sleepers(seconds: str) -> list[int]:
     found = []
-    for path in Path("/proc").glob("[0-9]*/cmdline"):
+    for path in map(Path, glob.glob("/proc/[0-9]*/cmdline")):
         with contextlib.suppress(OSError):
             if path.read_bytes() == f"sleep\0{seconds}\0".encode():
                 found.append(int(path.parent.name))
     return found
 
 
-class Apps(flock.FlockTest):
-    make = Flock
-
-    @classmethod
-    def prepare(cls) -> None:
-        cls.ssh = cls.flock.folder / "ssh"
-        cls.ssh.write_text(SSH.format(folder=cls.flock.folder, programs=flock.programs,
-                                      run=cls.flock.run_folder))
-        cls.ssh.chmod(0o755)
-        os.environ.update(GIT_SSH=str(cls.ssh), GIT_SSH_VARIANT="simple")
-        os.environ.pop("GIT_SSH_COMMAND", None)
-
-    def commit(self, app: str, files: dict[str, str]) -> Path:
-        folder = self.flock.folder / "own" / app
-        if not folder.exists():
-            self.flock.git("init", "-q", "-b", "main", folder, folder=self.flock.folder)
-        for path, text in files.items():
-            (folder / path).write_text(text)
-        self.flock.git("add", "-A", folder=folder)
-        self.flock.git("commit", "-q", "--allow-empty", "-m", "a change", folder=folder)
-        return folder
-
-    def push(self, app: str, files: dict[str, str] | None, *words: str, pi: str = "pi1",
-             succeeds: bool = True) -> str:
-        folder = self.flock.folder / "own" / app if files is None else self.commit(app, files)
-        done = self.flock.git("push", f"covey@{pi}:{app}.git", *(words or ["main"]), folder=folder,
-                              check=False)
-        self.assertEqual(done.returncode == 0, succeeds, done.stderr)
-        return done.stderr
-
-    def config(self, *words: str, **options: object) -> subprocess.CompletedProcess[str]:
-        return run(self.ssh, "covey@pi1", "config", *map(shlex.quote, words), **options)
-
-    def get(self, app: str, path: str = "/") -> str:
-        return self.flock.inside(
-            "client", "curl", "-s", "-m", "20", "--noproxy", "*", "--cacert",
-            self.flock.folder / "ca.crt", "--resolve", f"{app}.local:443:{ADDRESS}",
-            f"https://{app}.local{path}", check=False).stdout
-
-    def expect(self, app: str, path: str, text: str) -> None:
-        eventually(lambda: self.get(app, path) == text, lambda: f"{app}: {self.get(app, path)}")
-
-    def in_cluster(self, *words: str) -> str:
-        return self.flock.git(*words, folder=self.pi1.repository).stdout
-
-    def bootstrap(self, *words: str) -> subprocess.CompletedProcess[str]:
-        return run(*self.pi1.inside(flock.programs / "agentctl", "--socket",
-                                    self.pi1.run / "agent.sock", "bootstrap", *words),
-                   check=False, stdin=subprocess.DEVNULL)
+class Apps(AppTest):
+    bootstrapped = False
+    address = "10.77.0.232"  # the client takes bootstrap's first choice
 
     def test_1_the_first_commit(self) -> None:
         said = self.push("site", {"index.html": "one", ".env": "hidden"}, succeeds=False)
         self.assertIn("agentctl bootstrap", said)
         self.flock.inside("client", "ip", "address", "add", "10.77.0.240/24", "dev", "wlan0")
         done = self.bootstrap("--yes")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertRegex(done.stdout, f"(?s){ADDRESS}.*DHCP")
+        self.assertRegex(done.stdout, f"(?s){self.address}-10.77.0.239.*DHCP")
         self.assertIn("https://welcome.local/", done.stderr)
-        (self.flock.folder / "ca.crt").write_text(
-            eventually(lambda: fetch_ca(self.flock, self.pi1), "no CA"))
+        self.trust_ca()
         eventually(lambda: "cluster runs" in self.get("welcome"), "the page does not answer")
-        self.assertIn("has a commit already", self.bootstrap("--yes").stderr)
+        self.assertIn("has a commit already", self.bootstrap("--yes", check=False).stderr)
 
-        self.flock.git("pull", "-q", "covey@pi2:flock.git", "main")
+        self.pull("pi2")
         self.assertTrue((self.flock.desired / "README.md").exists())
-        mine, example = ((top / "cluster.yaml").read_text().partition("  nodes:")
-                         for top in (self.flock.desired, ROOT / "provisioning/example"))
-        self.assertEqual(*([line for line in text[0].splitlines() if "#" not in line
-                            and "pool:" not in line] for text in (mine, example)))
-        self.assertRegex(mine[2], '(?s)"pi1".*"pi2"')
+        written = (self.flock.desired / "cluster.yaml").read_text()
+        self.assertRegex(written, '(?s)"pi1".*"pi2"')
+        self.assertEqual(read_settings(flock.CLUSTER),
+                         read_settings(written) | {"holdDownSeconds": 5, "stickyVirtualIPs": True})
 
     def test_2_a_static_site_on_either_pi(self) -> None:
         self.assertIn("site is at https://site.local/", self.push("site", None))
@@ -168,24 +95,17 @@ class Apps(flock.FlockTest):
 
         said = self.push("shop", {"Procfile": "web: exit 1\n"}, succeeds=False)
         self.assertIn("rolled back", said)
+        self.assertIn("applies to the code that runs", self.config("shop", "unset", "DB").stderr)
         self.assertIn("the change stays in the settings",
-                      self.config("shop", "unset", "DB", check=False).stderr)
+                      self.config("shop", "set", "PYTHONHOME=/none", check=False).stderr)
         # The failure of one app is none of another's.
         self.assertIn("runs these files", self.push("site", None, "HEAD~1:refs/heads/master"))
         self.expect("shop", "/TOKEN", "v1 sesame")
+        self.config("shop", "unset", "PYTHONHOME")
         self.push("shop", {"Procfile": PROCFILE, **server("v2")})
         self.assertEqual(len(self.pi1.instances("shop-worker")), 1)
         self.expect("shop", "/MODE", "v2 new")
         self.expect("shop", "/TOKEN", "v2 sesame")
-
-    def test_5_an_edited_manifest_stays(self) -> None:
-        self.flock.git("pull", "-q", "covey@pi1:flock.git", "main")
-        edited = (self.flock.desired / "apps/shop/shop.yaml").read_text() + "# mine\n"
-        self.flock.apply({"apps/shop/shop.yaml": edited})
-        said = self.push("shop", {"Procfile": PROCFILE.replace("cat", "head")})
-        self.assertRegex(said, r"(?s)stays as it is.*\+ .*head")
-        self.assertEqual(self.in_cluster("show", "main:apps/shop/shop.yaml"), edited)
-        self.assertNotIn("stays as it is", self.push("shop", {"Procfile": PROCFILE}))
 
     def test_5_pushes_at_the_same_time(self) -> None:
         folder = self.commit("slow", {"Makefile": "a: a.c\n\tsleep 1d\n", "a.c": ""})
@@ -209,27 +129,12 @@ class Apps(flock.FlockTest):
         self.assertRegex(first.result().stderr, "(?s)a later push.*failed to build")
         self.assertNotEqual(first.result().returncode, 0)
 
-        self.flock.cut()
-        self.push("left", {"index.html": "left"}, "-o", "no-wait", "main")
-        self.push("right", {"index.html": "right"}, "-o", "no-wait", "main", pi="pi2")
-        self.flock.heal()
-        eventually(lambda: (self.pi1.member("pi2") or {})["commit"]["state"] == "diverged",
-                   self.pi1.headline)
-        said = self.push("left", {"index.html": "two"}, succeeds=False)
-        commands = re.findall(r"covey:   (git .*)", said.replace(".local:", ":"))
-        self.assertEqual(len(commands), 2, said)
-        run("sh", "-ec", "\n".join(commands), cwd=self.flock.folder / "own", env={
-            **os.environ, **{f"GIT_{who}_{what}": "lab" for who in ("AUTHOR", "COMMITTER")
-                             for what in ("NAME", "EMAIL")}})
-        self.expect("left", "/", "two")
-        self.expect("right", "/", "right")
-
     def test_6_submodules_need_an_import(self) -> None:
         theme = self.commit("theme", {"style.css": "blue"})
         self.flock.git("-c", "protocol.file.allow=always", "submodule", "add", theme,
                        folder=self.flock.folder / "own/site")
         self.assertIn("agentctl import", self.push("site", {}, succeeds=False))
-        self.flock.git("pull", "-q", "covey@pi1:flock.git", "main")
+        self.pull()
         self.flock.git("config", "user.name", "lab")
         self.flock.git("config", "user.email", "lab@covey.invalid")
         run(flock.programs / "agentctl", "import", "../own/site", cwd=self.flock.desired)

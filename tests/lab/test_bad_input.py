@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 import flock
+from cluster_yaml import NO_RESERVE
 from flock import eventually, run, workload
 
 CLONE_NEWNS = 0x20000
@@ -71,12 +72,13 @@ class BadInput(flock.FlockTest):
 
     @classmethod
     def prepare(cls):
-        cls.flock.apply({"cluster.yaml": flock.CLUSTER,
-                         "apps/x/talker.yaml": workload("talker", TALKER, **ON_PI1)})
+        cls.flock.apply({"cluster.yaml": NO_RESERVE + "  sync: {rollback: false}\n",
+                         "apps/x/talker.yaml": flock.fixture("talker", TALKER, **ON_PI1)})
         cls.good = eventually(cls.pi1.processes, "the good one runs")
 
     def begin(self, name, command, **spec):
-        self.flock.push({f"apps/x/{name}.yaml": workload(name, command, **spec, **ON_PI1)})
+        self.flock.push({f"apps/x/{name}.yaml": workload(name, command, data="scratch", **spec,
+                                                         **ON_PI1)})
 
     def end(self, name):
         """It goes without a rest when it leaves Git, and the good one was not touched."""

@@ -5,7 +5,6 @@ import functools
 import hashlib
 import http.server
 import os
-import shutil
 import signal
 import socket
 import threading
@@ -238,13 +237,10 @@ class BuildsTest(FlockTest):
                    lambda: self.pi1.app("hello"))
 
     def power_off(self, pi):
-        flock.lab("lab_host_down", self.flock.prefix, pi.name)
-        pi.process.wait(flock.WAIT_S)
-        shutil.rmtree(pi.run, ignore_errors=True)
+        self.flock.power_off(pi)
 
     def power_on(self, pi):
-        flock.lab("lab_host_up", self.flock.prefix, pi.name)
-        pi.start()
+        self.flock.power_on(pi)
 
     def test_a_power_cut_during_a_build_and_then_a_new_card(self):
         commit = self.flock.push({GATE: "", SOURCE: saying("four")})

@@ -4,17 +4,11 @@ import os
 from pathlib import Path
 
 import flock
-from flock import eventually, run, workload
+from flock import eventually, fixture, run
 
-CLUSTER = """\
-apiVersion: covey.dev/v1
-kind: Cluster
-metadata: {name: lab}
-spec:
-  pool: 10.77.0.210-10.77.0.230
-  holdDownSeconds: 100  # no replica moves while an agent is away
-  sync: {healthTimeoutSeconds: 600}  # a trial lasts until the test opens its gate
-"""
+# No replica moves while an agent is away, and a trial lasts until the test opens its gate.
+CLUSTER = (flock.CLUSTER.replace("holdDownSeconds: 5", "holdDownSeconds: 100")
+           + "  sync: {healthTimeoutSeconds: 600}\n")
 
 
 class Canary(flock.FlockTest):
@@ -44,7 +38,7 @@ class Canary(flock.FlockTest):
         if good is False:
             command = f"until {is_open}; do sleep 0.1; done; exit 1"
             gate["updateStrategy"] = {"order": "StopFirst"}  # so exits end the trial early
-        self.flock.write({"cluster.yaml": CLUSTER, "apps/try/each.yaml": workload(
+        self.flock.write({"cluster.yaml": CLUSTER, "apps/try/each.yaml": fixture(
             "each", ["sh", "-c", command], replicas=3,
             env=[{"name": "ROUND", "value": str(self.round)}], **gate)})
 
@@ -55,7 +49,8 @@ class Canary(flock.FlockTest):
 
     def push(self, *arguments, status=0):
         result = run(flock.programs / "agentctl", "--socket", self.pi1.run / "agent.sock", "push",
-                     self.pi1.repository, *arguments, check=False, cwd=self.flock.desired,
+                     self.pi1.repository, "--no-wait", *arguments, check=False,
+                     cwd=self.flock.desired,
                      env={**os.environ, "GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1",
                           **{f"GIT_{who}_{what}": f"lab@{what}.invalid"
                              for who in ("AUTHOR", "COMMITTER") for what in ("NAME", "EMAIL")}})

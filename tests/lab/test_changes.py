@@ -5,7 +5,7 @@ import socket
 from pathlib import Path
 
 import flock
-from flock import ADDRESS, eventually, http_workload, workload
+from flock import ADDRESS, eventually, fixture, http_workload
 
 ON_PI1 = {"nodeSelector": {"disk": "ssd"}}
 ON_PI2 = {"nodeSelector": {"disk": "sd"}}
@@ -54,8 +54,8 @@ class Changes(flock.FlockTest):
 
     def test_only_what_changed_is_restarted(self):
         def documents(word, note):
-            return (workload("one", ["sleep", "1000"], env=[{"name": "WORD", "value": word}],
-                             **ON_PI1), f"# {note}\n" + workload("two", ["sleep", "1000"], **ON_PI1))
+            return (fixture("one", ["sleep", "1000"], env=[{"name": "WORD", "value": word}],
+                            **ON_PI1), f"# {note}\n" + fixture("two", ["sleep", "1000"], **ON_PI1))
 
         self.apply(*documents("a", "first"))
         one, two = self.runs_on(self.pi1, "one"), self.runs_on(self.pi1, "two")
@@ -89,14 +89,14 @@ class Changes(flock.FlockTest):
         eventually(lambda: not self.pids("one"), lambda: self.pids("one"))
 
     def test_labels_choose_the_node(self):
-        self.apply(workload("one", ["sleep", "1000"], **ON_PI1))
+        self.apply(fixture("one", ["sleep", "1000"], **ON_PI1))
         self.runs_on(self.pi1, "one")
-        self.apply(workload("one", ["sleep", "1000"], **ON_PI2))
+        self.apply(fixture("one", ["sleep", "1000"], **ON_PI2))
         self.runs_on(self.pi2, "one")
         # With a health check, a workload that fits no node would be rolled back.
         self.flock.push({"cluster.yaml": flock.CLUSTER + "  sync: {healthTimeoutSeconds: 0}\n",
-                         "apps/try/try.yaml": workload("one", ["sleep", "1000"],
-                                                       nodeSelector={"disk": "tape"})})
+                         "apps/try/try.yaml": fixture("one", ["sleep", "1000"],
+                                                      nodeSelector={"disk": "tape"})})
         eventually(lambda: not self.pids("one"), lambda: self.pids("one"))
         app = self.pi2.app("one")
         self.assertEqual((app["desired"], app["ready"]), (1, 0))
@@ -119,8 +119,8 @@ class Changes(flock.FlockTest):
     def test_endpoints_follow_a_move(self):
         def documents(place):
             return (http_workload("server", port=5200, **place),
-                    workload("asker", ["sleep", "1000"], **ON_PI2,
-                             env=[{"name": "URL", "value": "http://${service:server/http}/"}]))
+                    fixture("asker", ["sleep", "1000"], **ON_PI2,
+                            env=[{"name": "URL", "value": "http://${service:server/http}/"}]))
 
         def url():
             try:
@@ -128,6 +128,7 @@ class Changes(flock.FlockTest):
             except (FileNotFoundError, ProcessLookupError):  # it was replaced meanwhile
                 return None
 
+        self.flock.apply({"cluster.yaml": flock.CLUSTER + "  defaults: {serviceAddress: Replica}\n"})
         self.apply(*documents(ON_PI1))
         self.assertEqual(url(), f"http://{ADDRESS['pi1']}:5200/")
         self.apply(*documents(ON_PI2))
@@ -136,7 +137,7 @@ class Changes(flock.FlockTest):
 
     def test_order_of_dependencies(self):
         """What depends on another starts when that is ready, wherever it runs."""
-        self.apply(workload("after", ["sleep", "1000"], dependsOn=["before"], **ON_PI2),
+        self.apply(fixture("after", ["sleep", "1000"], dependsOn=["before"], **ON_PI2),
                    http_workload("before", port=5300, **ON_PI1))
         since = {name: self.pi1.instances(name)[f"{name}.0"]["since"] for name in ("before", "after")}
         self.assertGreaterEqual(since["after"], since["before"])

@@ -32,7 +32,7 @@ class Clone(flock.FlockTest):
                              "another machine uses the identity.* join it again")
             self.assertEqual(pi.ctl("status").status, 3)
         self.assertIn("Two machines use the identity of pi2", self.pi1.headline())
-        self.assertIn("remove its state directory", self.pi1.headline())
+        self.assertIn("rename its state directory", self.pi1.headline())
         self.assertTrue(self.pi1.has_event("error node/pi2", "was cloned", "node revoke pi2"))
         self.assertIn("quarantined", self.pi1.ctl("members").stdout)
         self.assertIn("quarantined", self.pi1.ctl("node", "list").stdout)

@@ -8,7 +8,8 @@ import signal
 import socket
 
 import flock
-from flock import PORT, eventually, run, workload
+from cluster_yaml import NO_RESERVE
+from flock import PORT, eventually, fixture, run
 
 
 CLONE_NEWNS = 0x20000
@@ -37,8 +38,8 @@ class ComesUp(flock.FlockTest):
     @classmethod
     def prepare(cls) -> None:
         cls.flock.apply({
-            "cluster.yaml": flock.CLUSTER,
-            "apps/web/web.yaml": workload("web", ["sleep", "1000"], replicas=2),
+            "cluster.yaml": NO_RESERVE,
+            "apps/web/web.yaml": fixture("web", ["sleep", "1000"], replicas=2),
         })
 
     def setUp(self) -> None:
@@ -62,9 +63,9 @@ class ComesUp(flock.FlockTest):
     def whole(self) -> None:
         """All is as if nothing had been."""
         self.flock.settle()
-        self.flock.apply({"apps/web/web.yaml": workload("web", ["sleep", "1001"], replicas=2)},
+        self.flock.apply({"apps/web/web.yaml": fixture("web", ["sleep", "1001"], replicas=2)},
                          to=self.pi2)
-        self.flock.apply({"apps/web/web.yaml": workload("web", ["sleep", "1000"], replicas=2)})
+        self.flock.apply({"apps/web/web.yaml": fixture("web", ["sleep", "1000"], replicas=2)})
 
     def occupy(self, kind: socket.SocketKind, port: int) -> socket.socket:
         taken = self.flock.socket("pi2", socket.AF_INET, kind)

@@ -41,13 +41,13 @@ class Cron(flock.FlockTest):
         self.assertFalse([r for r in runs if r["state"] == "unknown" and r["instance"] in found], runs)
         for name, pid in found.items():
             def log(name=name):
-                return pi.ctl("logs", name, "-n", "all", "--raw").stdout
+                return pi.text("logs", name, "-n", "all", "--raw")
 
             # The end that was seen above may be that of an earlier run under this name.
             text = eventually(lambda: f"{name} {pid} ends" in (said := log()) and said, log)
             for word in ("begins", "ends"):
                 self.assertEqual(text.count(f"{name} {pid} {word}"), 1, text)
-        shown = pi.ctl("cron", "beside").stdout
+        shown = pi.text("cron", "beside")
         self.assertRegex(shown, r"beside\.[1-7] +\d{4}-\S+ +pi[12] +(running|failed)")
         eventually(lambda: len(self.running()[1]) >= 4, self.running)
         self.flock.apply({"apps/x/beside.yaml": None})
@@ -110,7 +110,8 @@ class Cron(flock.FlockTest):
                            nodeSelector={"there": "none"})
         self.flock.apply({"cluster.yaml": flock.CLUSTER, "apps/x/resting.yaml": nowhere})
         self.assertTrue(self.pi2.app("resting")["off"])
-        self.assertRegex(self.pi2.ctl("status").stdout, r"(All good|Running).*\(1 off\)[^$]*OFF\nresting")
+        self.assertRegex(self.pi2.headline(), r"(All good|Running).*\(1 off\)")
+        self.assertIn("OFF\nresting", self.pi2.ctl("status").stdout)
         for pi in self.flock.pis:
             self.assertFalse(pi.has_event("warning", "resting", "cannot be placed"))
         self.flock.apply({"apps/x/resting.yaml": nowhere.replace('"suspend": true', '"suspend": false')})

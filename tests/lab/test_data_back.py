@@ -44,7 +44,7 @@ class Back(data_lab.DataTest):
 
     def test_2_the_only_dumps_are_not_offered_for_deletion(self):
         dump = {"command": ["sh", "-c", 'echo rows > "$HOME/db.dump"']}
-        self.flock.apply({"cluster.yaml": flock.CLUSTER, "apps/db/db.yaml": workload(
+        self.flock.apply({"cluster.yaml": flock.OLD_DEFAULTS, "apps/db/db.yaml": workload(
             "db", ["sleep", "1d"], nodeSelector={"disk": "ssd"},
             backup={"schedule": "0 0 29 2 *", "exec": dump})})
         folder = self.pi2.state / "instances/db-backup.0"  # as that release has left it

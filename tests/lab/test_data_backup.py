@@ -4,7 +4,7 @@ import shutil
 
 import flock
 from copy_lab import ON_PI1, CopyTest
-from flock import eventually, run, workload
+from flock import eventually, fixture, run
 
 # It writes "stopped" only when it ends, so a copy shows whether it was running.
 PROGRAM = [
@@ -18,7 +18,7 @@ class Backup(CopyTest):
     def test_1_a_folder_is_copied_to_the_other_pi(self):
         self.flock.apply(
             {
-                "apps/a/notes.yaml": workload(
+                "apps/a/notes.yaml": fixture(
                     "notes", PROGRAM, **ON_PI1, backup={"schedule": "@every 1s", "keep": 2}
                 )
             }
@@ -34,7 +34,7 @@ class Backup(CopyTest):
     def test_2_a_failure_is_shown_and_retried(self):
         self.flock.apply(
             {
-                "apps/a/notes.yaml": workload(
+                "apps/a/notes.yaml": fixture(
                     "notes", PROGRAM, **ON_PI1, backup={"schedule": "@yearly"}
                 )
             }
@@ -45,7 +45,7 @@ class Backup(CopyTest):
         try:
             self.flock.push(
                 {
-                    "apps/a/big.yaml": workload(
+                    "apps/a/big.yaml": fixture(
                         "big",
                         [
                             "sh",
@@ -75,13 +75,13 @@ class Backup(CopyTest):
     def test_3_stop_copies_a_stopped_workload_and_starts_it_again(self):
         self.flock.push(
             {
-                "apps/a/cold.yaml": workload(
+                "apps/a/cold.yaml": fixture(
                     "cold", PROGRAM, **ON_PI1, backup={"stop": True, "schedule": "@every 5s"}
                 )
             }
         )
         self.copy_with("cold", "state", "stopped\n")
-        self.flock.apply({"apps/a/cold.yaml": workload("cold", PROGRAM, **ON_PI1, data="keep")})
+        self.flock.apply({"apps/a/cold.yaml": fixture("cold", PROGRAM, **ON_PI1, data="keep")})
         self.assertEqual(
             {(c / "files/state").read_text() for c in self.copies("cold")}, {"stopped\n"}
         )

@@ -92,6 +92,7 @@ class Commands(data_lab.DataTest):
         advice = self.refused("earlier folder", "data", "restore", "notes")
         command = advice.partition("folder: agentctl ")[2].partition(". ")[0]
         self.assertIn(old, command)
+        self.assertRegex(advice, rf"present one: agentctl data restore notes.0 (?!{old})")
         self.must(*command.split())
         self.assertEqual(self.file().read_text(), "second")
 
@@ -120,7 +121,7 @@ class Commands(data_lab.DataTest):
         commit = self.flock.push({PATH: NOTES.replace("{name: notes}", "{name: notebook}")})
         self.flock.must(self.pi2, "--timeout", "60", "wait", f"commit={commit}")
         self.waits("notebook", "agentctl data restore notebook")
-        self.type("pi2$ " + block("Rename a workload"))
+        self.type(block("Rename a workload").replace("@pi1", "@pi2"))
         self.assertEqual(self.file("notebook").read_text(), "second")
         self.assertEqual(self.item("notes")["state"], "orphaned")
         self.must("data", "remove", "notes", "--yes")
@@ -128,7 +129,7 @@ class Commands(data_lab.DataTest):
         self.flock.settle()
 
     def test_8_run_upgrade_and_revoke(self):
-        self.flock.apply({"cluster.yaml": flock.CLUSTER})
+        self.flock.apply({"cluster.yaml": flock.OLD_DEFAULTS})
         printed = self.must("run", "diary", "--node", "pi2", "--yes", "--", "sh", "-c",
                             "date >> $HOME/days; exec sleep infinity").stdout
         self.assertIn("data: auto", printed)

@@ -5,12 +5,12 @@ from pathlib import Path
 
 import flock
 from copy_lab import ON_PI1, CopyTest
-from flock import eventually, workload
+from flock import eventually, fixture
 
 
 def dumped(instance_folder: Path, restore: str) -> str:
     """A workload whose dump is its file "rows". The lab's Pis share one disk."""
-    return workload(
+    return fixture(
         "db",
         ["sh", "-c", "touch rows; chmod a+rx . rows; exec sleep infinity"],
         **ON_PI1,

@@ -7,7 +7,7 @@ import subprocess
 
 import data_lab
 import flock
-from flock import eventually, workload
+from flock import eventually, fixture
 
 # It prints each row after the commit. While the file "slow" exists it does not end on SIGTERM,
 # which holds an operation in its step "stop".
@@ -31,7 +31,7 @@ READ = "import sqlite3, sys; print(*sqlite3.connect(sys.argv[1], 60).execute('se
 class Interrupted(data_lab.DataTest):
     @classmethod
     def prepare(cls):
-        cls.flock.apply({"cluster.yaml": data_lab.cluster(), "apps/rows/rows.yaml": workload(
+        cls.flock.apply({"cluster.yaml": data_lab.cluster(), "apps/rows/rows.yaml": fixture(
             "rows", ["python3", "-c", PROGRAM], terminationGracePeriodSeconds=120,
             backup={"maxRate": "1Mi", "schedule": "0 0 29 2 *"})})
 

@@ -10,7 +10,7 @@ from typing import Any
 import flock
 from flock import eventually, workload
 
-CLUSTER = flock.CLUSTER.replace("holdDownSeconds: 5", "holdDownSeconds: 1")
+CLUSTER = flock.OLD_DEFAULTS.replace("holdDownSeconds: 5", "holdDownSeconds: 1")
 WITH_DEFAULT = CLUSTER + "  defaults: {data: keep}\n"
 
 
@@ -51,13 +51,10 @@ class DataTest(flock.FlockTest):
         return result.stderr
 
     def power_off(self, pi: flock.Pi) -> None:
-        flock.lab("lab_host_down", self.flock.prefix, pi.name)
-        pi.process.wait(flock.WAIT_S)
-        shutil.rmtree(pi.run, ignore_errors=True)
+        self.flock.power_off(pi)
 
     def power_on(self, pi: flock.Pi) -> None:
-        flock.lab("lab_host_up", self.flock.prefix, pi.name)
-        pi.start()
+        self.flock.power_on(pi)
 
 
 def folder(pi: flock.Pi, name: str) -> Path:
@@ -103,6 +100,7 @@ class Keep(DataTest):
         said = self.push_output({"apps/db/db.yaml": writer("base", data="keep")})
         self.assertIn("db.0 is removed or renamed", said)
         self.expect_headline(other, "base.0 may be db.0 renamed")
+        eventually(lambda: "db.0" not in dict(home.processes()), "db.0 was not stopped")
         self.flock.apply({"apps/db/db.yaml": writer("db", data="keep")})
         self.running("db", home)
         eventually(lambda: self.starts(home, "db") == [home.name] * 4, "not its own folder")
@@ -132,6 +130,7 @@ class NoSetting(DataTest):
         eventually(lambda: "DataLeftBehind" in second.ctl("alerts").stdout, "no alert")
 
         # The default adopts the folder in use without a restart, and lists the other one.
+        eventually(lambda: "data" not in dict(second.pending()), "the new file was not seen")
         self.flock.apply({"cluster.yaml": WITH_DEFAULT})
         self.expect_headline(first, f"its folder on {second.name}, and {first.name} has another")
         self.flock.must(first, "undrain")

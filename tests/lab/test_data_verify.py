@@ -12,7 +12,7 @@ from pathlib import Path
 import flock
 from copy_lab import ON_PI1, CopyTest
 from data_lab import DataTest
-from flock import eventually, workload
+from flock import eventually, fixture
 
 SLEEP = ["sh", "-c", "touch rows; chmod a+rx . rows; exec sleep infinity"]
 DAY_S = 86400
@@ -29,7 +29,7 @@ def backdate(copy: Path, seconds: int) -> Path:
 
 
 def manifest(name: str, **backup) -> dict[str, str]:
-    return {f"apps/{name}/workload.yaml": workload(
+    return {f"apps/{name}/workload.yaml": fixture(
         name, SLEEP, **ON_PI1, backup=backup,
         securityContext={"privateTmp": False})}  # the lab is in /tmp
 

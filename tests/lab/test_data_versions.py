@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 import flock
-from flock import CLUSTER, eventually, run, workload
+from flock import OLD_DEFAULTS, eventually, run, workload
 
-PLAIN = {"cluster.yaml": CLUSTER, "apps/db/db.yaml": workload("db", ["sleep", "1d"])}
+PLAIN = {"cluster.yaml": OLD_DEFAULTS, "apps/db/db.yaml": workload("db", ["sleep", "1d"])}
 NEWER = {"apps/db/db.yaml": workload("db", ["sleep", "1d"], data="scratch")}
 REFUSAL = re.compile(r"pi2 runs an older Covey \(0\.1\.0\S*\) that does not know spec\.data")
 
@@ -31,6 +31,7 @@ class MixedPi(flock.Pi):
 
 class MixedFlock(flock.Flock):
     make_pi = MixedPi
+    configs = {"pi2": flock.LONG_LEASES}
 
     def form(self) -> None:
         self.pi2.old = True

@@ -51,7 +51,8 @@ class Dhcp(pair_lab.PairTest):
         super().prepare()
         cls.router = Router(cls.flock)
         cls.addClassCleanup(cls.router.close)
-        files = {"cluster.yaml": CLUSTER, **pair_lab.ledger(),
+        files = {"cluster.yaml": CLUSTER + "  defaults: {serviceAddress: Replica}\n",
+                 **pair_lab.ledger(),
                  "apps/x/front.yaml": document("VirtualIP", "front", address=FRONT),
                  "apps/x/idle.yaml": workload("idle", ["sleep", "1d"], **ON_PI2)}
         for port, (name, spec) in enumerate(APPS.items(), 5000):

@@ -4,6 +4,7 @@ import ctypes
 import re
 
 import flock
+from cluster_yaml import NO_RESERVE
 from flock import eventually, run
 
 CLONE_NEWNS = 0x20000
@@ -11,7 +12,7 @@ SIZE = "8m"
 
 
 def files(message):
-    return {"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
+    return {"cluster.yaml": NO_RESERVE, "apps/web/vip.yaml": flock.VIP,
             "apps/web/rest-api.yaml": flock.http_workload(
                 "rest-api", replicas=2, env=[{"name": "MESSAGE", "value": message}])}
 

@@ -17,7 +17,6 @@ from unittest import mock
 
 from flock import (ADDRESS, CLUSTER, ROOT, WAIT_S, Pi, Three, eventually, http_workload,
                    kill_all, main, run, workload)
-from front import await_reload
 
 NAMES = ("front", "second", "third", "fourth")
 VIPS = "\n---\n".join("apiVersion: covey.dev/v1\nkind: VirtualIP\n"
@@ -76,9 +75,6 @@ class Door(unittest.TestCase):
                             (route("api", "api", "api.local"),
                              route("lame", "lame", "lame.local")))})
         cls.addresses = eventually(cls.all_held, lambda: cls.flock.pi1.items("vip"))
-        # A proxy that starts after a hand-over may change the preferred Pi, and so undo it.
-        for pi in cls.flock.pis:
-            await_reload(pi)
         # Some Pis have an address and no program.
         for name, pi in zip(NAMES, itertools.cycle(cls.flock.pis)):
             cls.flock.hand_to(pi, name)

@@ -11,13 +11,13 @@ import subprocess
 import flock
 from flock import eventually, workload
 
-CLUSTER = flock.CLUSTER + "  sync: {healthTimeoutSeconds: 0, drift: %s}\n"
+CLUSTER = flock.CLUSTER + "  sync: {healthTimeoutSeconds: 0}\n"
 FILES = [{"path": "plain.conf", "content": "as it should be\n", "template": False}]
 FRONT = "10.77.0.210"
 
 
 def files(mode):
-    return {"cluster.yaml": CLUSTER % mode, "apps/web/vip.yaml": flock.VIP,
+    return {"cluster.yaml": CLUSTER + f"  sync: {{drift: '{mode}'}}\n", "apps/web/vip.yaml": flock.VIP,
             "apps/web/sleeper.yaml": workload("sleeper", ["sleep", "1d"], files=FILES,
                                               nodeSelector={"covey.dev/node": "pi1"}),
             "apps/web/other.yaml": workload("other", ["sleep", "1d"],
@@ -30,7 +30,7 @@ class Drift(flock.FlockTest):
         cls.flock.apply(files("correct"))
 
     def mode(self, mode):
-        self.flock.apply({"cluster.yaml": CLUSTER % mode})
+        self.flock.apply({"cluster.yaml": CLUSTER + f"  sync: {{drift: '{mode}'}}\n"})
 
     def instance(self, name="sleeper.0"):
         return self.pi1.instances(name.split(".")[0]).get(name, {})
@@ -195,7 +195,7 @@ class Drift(flock.FlockTest):
         self.mode("correct")
 
     def test_off_neither_shows_nor_corrects(self):
-        self.flock.apply({"cluster.yaml": CLUSTER % "correct, apps: [{name: web, drift: 'off'}]"})
+        self.flock.apply({"cluster.yaml": CLUSTER + "  sync: {apps: [{name: web, drift: 'off'}]}\n"})
         self.kill("other.0")
         pi = self.flock.hand_to(self.flock.other(self.flock.owner()))
         self.remove_address(pi)

@@ -3,6 +3,7 @@
 import os
 import signal
 import socket
+import tempfile
 
 import flock
 from flock import ADDRESS, eventually, http_workload, workload
@@ -10,7 +11,8 @@ from flock import ADDRESS, eventually, http_workload, workload
 ON_PI1 = {"nodeSelector": {"disk": "ssd"}}
 SHELL = ["/bin/sh", "-c"]
 LATE = {"tcpSocket": {"port": "http"}, "periodSeconds": 1}
-GOOD = {"cluster.yaml": flock.CLUSTER, "apps/x/good.yaml": http_workload("good", **ON_PI1)}
+CLUSTER = flock.CLUSTER + "  sync: {rollback: false}\n"  # the faults stay, to be looked at
+GOOD = {"cluster.yaml": CLUSTER, "apps/x/good.yaml": http_workload("good", **ON_PI1)}
 PROBED = {"readinessProbe": LATE, "ports": [{"name": "http"}], **ON_PI1}
 
 
@@ -70,7 +72,8 @@ class Faults(flock.FlockTest):
         self.shown(["backoff"], "is not executable")
 
     def test_program_in_the_tmp_of_the_machine(self):
-        self.push(workload("bad", [str(self.flock.folder / "not-executable")], **ON_PI1))
+        program = self.enterContext(tempfile.NamedTemporaryFile(dir="/tmp"))
+        self.push(workload("bad", [program.name], **ON_PI1))
         self.shown(["backoff"], "has a private /tmp")
 
     def test_user_that_does_not_exist(self):
@@ -125,7 +128,8 @@ class Faults(flock.FlockTest):
                            securityContext={"privateTmp": False}, **ON_PI1))
         ready.read_text()  # it has written, so its trap is set
         eventually(lambda: self.pi1.instances("bad")["bad.0"]["state"] == "ready", self.pi1.headline)
-        self.flock.apply({"apps/x/bad.yaml": workload("other", ["sleep", "1000"], **ON_PI1)})
+        self.flock.apply({"apps/x/bad.yaml": flock.fixture("other", ["sleep", "1000"],
+                                                           data="scratch", **ON_PI1)})
         eventually(lambda: [n for n, _ in self.pi1.processes()] == ["good.0", "other.0"],
                    self.pi1.processes)
         eventually(lambda: self.pi1.has_event("app/bad.0", "signal 9"), lambda: self.pi1.events(20))
@@ -164,13 +168,14 @@ class Faults(flock.FlockTest):
     def test_a_shim_that_is_killed(self):
         """Its program, and what hides from it, are gone before the next one runs, which is one."""
         script = "setsid env -i sleep 1000 & echo $! >$HOME/hidden; echo $$; exec sleep 1000"
-        self.flock.apply({"apps/x/bad.yaml": workload("bad", SHELL + [script], **ON_PI1)})
+        self.flock.apply({"apps/x/bad.yaml": flock.fixture("bad", SHELL + [script], data="scratch",
+                                                           **ON_PI1)})
         path = self.pi1.state / "instances/bad.0/hidden"
         hidden = int(eventually(lambda: path.exists() and path.read_text(), "it has hidden one"))
         pid = self.pi1.instances("bad")["bad.0"]["pid"]
 
         def lines():
-            return self.pi2.ctl("logs", "bad", "-n", "all", "--raw").stdout.split()
+            return self.pi2.text("logs", "bad", "-n", "all", "--raw").split()
 
         eventually(lambda: str(pid) in lines(), lines)  # what is still in the pipe would be lost
         with open(f"/proc/{pid}/stat", encoding="utf-8") as file:

@@ -8,14 +8,14 @@ import sqlite3
 
 import data_lab
 import flock
-from flock import ROOT, eventually, workload
+from flock import ROOT, eventually, fixture
 
 MANUAL = (ROOT / "docs/backups.md").read_text()
 ODD = "a [b]*/c\\ ä"
 
 
 def notes(size: str) -> dict[str, str]:
-    return {"apps/notes/notes.yaml": workload(
+    return {"apps/notes/notes.yaml": fixture(
         "notes", ["sleep", "1d"], data="keep", nodeSelector={"disk": "ssd"},
         backup={"schedule": "0 0 29 2 *", "maxSize": size, "verify": {"suspend": True}})}
 

@@ -10,10 +10,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import flock
-from balance import hand_to_preferred
 from flock import WAIT_S, eventually, run
 
-CLUSTER = flock.CLUSTER + "  defaults: {data: keep, updateOrder: StartFirst}\n"
+CLUSTER = flock.CLUSTER
 
 # Counts POSTs in memory, and saves the count when it is stopped. /upload reads a body to its end,
 # and /socket answers each byte with the version.
@@ -127,7 +126,6 @@ class GoodPush(flock.FlockTest):
         self.assertIn("covey: ready:", self.push(files))
         for port in ports:
             self.await_version(port, 1)
-        hand_to_preferred(self.flock)  # or it could move at any time
 
     def post_during(self, ports, action):
         """Posts to each port while @action runs. Each post must be answered, and counted once."""

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import flock
-from flock import eventually, http_workload, run, workload
+from flock import eventually, fixture, http_workload, run
 
 LISTEN = ("import socket,sys; s = socket.create_server(('0.0.0.0', int(sys.argv[1]))); "
           "print(flush=True); sys.stdin.read()")
@@ -18,7 +18,7 @@ class Headline(flock.FlockTest):
         cls.origin = cls.flock.folder / "origin.git"
         run("git", "init", "-q", "--bare", "-b", "main", cls.origin)
         cls.good = cls.flock.write({"cluster.yaml": flock.CLUSTER,
-                                    WEB: workload("web", ["sleep", "1d"])})
+                                    WEB: fixture("web", ["sleep", "1d"])})
         cls.publish()
         cls.pi1.kill()
         cls.pi1.write_config("repository:\n  poll_seconds: 5\n  remotes:\n"
@@ -60,7 +60,7 @@ class Headline(flock.FlockTest):
         self.flock.settle(self.good)
 
     def test_2_a_refused_commit_that_is_taken_back(self) -> None:
-        wrong = workload("web", ["sleep", "1d"]).replace("covey.dev/v1", "covey.dev")
+        wrong = fixture("web", ["sleep", "1d"]).replace("covey.dev/v1", "covey.dev")
         for files, words in (({WEB: wrong}, "expected covey.dev/v1"),
                              ({WEB: None, "cluster.yaml": None}, "neither cluster.yaml nor")):
             with self.subTest(words=words):

@@ -1,169 +1,150 @@
-"""Two Pis that reach the gateway and the client, and not each other, as behind an access point that
-isolates its clients: never do both answer for an address. Once the gateway's ARP cache settles it, once
-a witness does; and where neither can, the user is told."""
+"""The claims of docs/isolation.md. "diary" is the owner's app, and "guest" has a limited key."""
 
-import subprocess
-import sys
-import time
-import unittest
+import os
+import re
+from unittest import mock
 
 import flock
-from flock import CLUSTER, ROOT, VIP, Flock, eventually, main, run
+from app_lab import AppTest, Files, server
+from flock import eventually
 
-sys.path.append(str(ROOT / "tests/bench"))
-from vip_watch import Watch  # noqa: E402
-
-ADDRESS = "10.77.0.210"
-
-
-class Network:
-    """As vip_watch wants to see it."""
-
-    def __init__(self, lab):
-        self.flock = lab
-        self.lab = self
-        self.pis = ["pi1", "pi2"]
-
-    def command(self, host, *command):
-        return ["nsenter", f"--net=/run/netns/{self.flock.prefix}-{host}", "--", *command]
-
-    def run(self, host, *command):
-        return run(*self.command(host, *command)).stdout
-
-    def start(self, host, *command, **options):
-        return subprocess.Popen(self.command(host, *command), stdin=subprocess.DEVNULL,
-                                start_new_session=True, **options)
+# Prints what it finds of diary, and of itself, in the builds, the data folders and /proc.
+LOOK = """state=${HOME%%/state/*}/state
+{ cat "$state"/builds/results/*/.env "$state"/instances/diary.0/page /proc/[0-9]*/cmdline
+} 2>/dev/null | grep -ao 'MARK-[a-z]*' | grep -vx MARK- | sort -u | xargs echo "$1 sees:"
+"""
+DIARY = {"Procfile": "web: chmod 755 ~; echo MARK-data >~/page; python3 serve MARK-argument\n",
+         ".env": "MARK-file\n", **server("diary")}
+GUEST = {"Procfile": "web: sh look web; python3 serve\nrelease: sh look release\n",
+         ".env": "MARK-own\n", "look": LOOK, **server("guest")}
+OPEN_PATHS = ("/", "/apps", "/data", "/deployments", "/events", "/metrics", "/v1/alerts",
+              "/v1/status")
+CONFIG_MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: inner}\n"
 
 
-class Witnessed(Flock):
-    names = flock.Three.names
-    configs = {"pi3": "role: witness\n"}
+class Isolation(AppTest):
+    @classmethod
+    def prepare(cls) -> None:
+        cls.flock.must(cls.pi1, "drain", "pi2")  # so that all apps are neighbours on pi1
 
+    def push_limited(self, app: str, files: Files, *words: str, succeeds: bool = True) -> str:
+        with mock.patch.dict(os.environ, FORCED=f"push-only {app}"):
+            return self.push(app, files, *words, succeeds=succeeds)
 
-class Isolated(unittest.TestCase):
-    make = Flock
+    def edit(self, files: Files) -> None:
+        self.pull()
+        self.flock.write(files)
+        self.assertIn("ready", self.flock.git("push", "covey@pi1:flock.git", "main").stderr)
 
-    def setUp(self):
-        self.flock = self.make()
-        self.addCleanup(self.flock.down)
-        self.addCleanup(self.show_logs)
-        self.flock.apply({"cluster.yaml": CLUSTER, "apps/edge/front.yaml": VIP})
-        self.owner = self.flock.owner()
-        self.other = self.flock.other(self.owner)
+    def seen_by(self, log: str, who: str) -> list[str]:
+        def find() -> str:
+            return self.pi1.ctl("--no-color", "logs", log).stdout.partition(f"{who} sees:")[2]
+        return eventually(find, f"{who} has not looked").partition("\n")[0].split()
 
-    def show_logs(self):
-        outcome = self._outcome.result
-        if outcome.failures or outcome.errors:
-            for pi in self.flock.pis:
-                print(f"---- {pi.name}\n{pi.log_tail()}", file=sys.stderr)
+    def test_1_a_process_a_release_step_and_a_command_see_only_their_app(self) -> None:
+        self.assertNotIn("/tmp/", str(self.pi1.state))
+        self.push("diary", DIARY)
+        self.push_limited("guest", GUEST)
+        self.assertEqual(self.seen_by("guest", "web"), ["MARK-own"])
+        self.assertEqual(self.seen_by("guest", "release"), ["MARK-own"])
+        done = self.flock.must(self.pi1, "exec", "guest", "--", "sh", "look", "exec")
+        self.assertEqual(done.stdout, "exec sees: MARK-own\n")
 
-    def silent(self, pi, name):
-        """Neither hears the other: so it is known, and some leases have gone by."""
-        member = pi.member(name)
-        return member and member["state"] == "dead"
+    def test_2_a_build_sees_only_itself_and_root_sees_all(self) -> None:
+        self.edit({"apps/admin/src/look": LOOK, "apps/admin/src/.env": "MARK-own\n",
+                   "apps/admin/admin.yaml": flock.workload(
+                       "admin", ["sh", "-c", "cat built; sh look root; exec sleep 1d"],
+                       user="root", workingDir="${self:buildDir}",
+                       readinessProbe={"exec": {"command": ["true"]}},
+                       build={"command": ["sh", "-c", "sh look build >built"]})})
+        self.assertEqual(self.seen_by("admin", "build"), ["MARK-own"])
+        self.assertEqual(self.seen_by("admin", "root"),
+                         ["MARK-argument", "MARK-data", "MARK-file", "MARK-own"])
 
-    def isolate(self):
-        """Returns what a client sees of it, when it has settled."""
-        self.flock.await_votes()
-        watch = Watch(Network(self.flock), [ADDRESS])
-        since = time.time()
-        self.flock.cut()
-        eventually(lambda: self.settled(since), lambda: [pi.vip() for pi in self.flock.pis], 120)
-        return watch, since
+    def test_3_a_symbolic_link_of_a_site_reaches_no_other_app(self) -> None:
+        folder = self.commit("site", {"index.html": "site", "404.html": "404"})
+        (folder / "own").symlink_to("index.html")
+        (folder / "other").symlink_to(next(
+            path for path in self.pi1.state.glob("builds/results/*/.env")
+            if path.read_text() == DIARY[".env"]))
+        self.push_limited("site", {})
+        self.expect("site", "/own", "site")
+        self.assertIn("404", self.get("site", "/other"))
 
-    def holder(self):
-        """The Pi that has the address, once it answers."""
-        if self.flock.inside("client", "ping", "-c", "1", "-W", "1", ADDRESS,
-                             check=False).returncode != 0:
-            return None
-        return next((pi for pi in (self.owner, self.other) if ADDRESS in pi.addresses()), None)
+    def test_4_a_procfile_names_no_secret(self) -> None:
+        self.config("diary", "seal", "TOKEN", input="MARK-sealed")
+        self.pull()
+        files = "".join(path.read_text() for path in self.flock.desired.glob("apps/diary/*.yaml"))
+        secret = re.search(r"\${secret:.*?}", files)[0]
+        said = self.push_limited("guest", {"Procfile": f"web: echo '{secret}'\n"}, succeeds=False)
+        self.assertIn("refused", said)
+        procfile = f"web: python3 serve\nrelease: echo '{secret}'; false\n"
+        self.assertNotIn("MARK-sealed",
+                         self.push_limited("guest", {"Procfile": procfile}, succeeds=False))
 
-    def held_alone(self, seen, pi):
-        self.assertEqual(seen.overlap(), 0)
-        self.assertTrue(any(pi.name in hosts for hosts in seen.holding[-50:]),
-                        f"{pi.name} does not answer: {seen.holding[-50:]}")
-
-
-class ByRegister(Isolated):
-    def register(self, word):
-        return all(pi.vip().get("gatewayRegister") == word for pi in self.flock.pis)
-
-    def settled(self, _):
-        """Each takes the other for dead, and who does not hold it has found that somebody does."""
-        return self.silent(self.owner, self.other.name) and \
-            self.silent(self.other, self.owner.name) and \
-            any(pi.has_event("held by a node that this node cannot reach") for pi in self.flock.pis)
-
-    def test_the_gateway_names_who_holds_it(self):
-        eventually(lambda: self.register("kept"), lambda: [pi.vip() for pi in self.flock.pis])
-        watch, _ = self.isolate()
-        # It stays with who held it, unless the machine is too busy to read in time: then there is a
-        # holder again, and one alone.
-        holder = eventually(self.holder, "nobody holds it")
-        seen = watch.stop()
-        if holder is not self.owner:
-            self.owner, self.other = self.other, self.owner
-        self.held_alone(seen, self.owner)
-        # The gateway reaches the holder, which is what the challenge had put in doubt.
-        eventually(lambda: self.flock.inside("ap", "ping", "-c", "1", "-W", "1", ADDRESS,
-                                             check=False).returncode == 0, "the gateway is led astray")
-        watch = Watch(Network(self.flock), [ADDRESS])
-        self.flock.heal()
-        eventually(lambda: not self.silent(self.owner, self.other.name) and
-                   not self.silent(self.other, self.owner.name), "they do not meet again")
-        self.flock.settle()
-        self.held_alone(watch.stop(), self.owner)
-
-
-class GatewayThatDoesNotKeep(Isolated):
-    def setUp(self):
-        self.real_up = flock.lab
-
-        def up(function, *arguments, **options):
-            self.real_up(function, *arguments, **options)
-            if function == "lab_up":  # an entry that was set by hand
-                run("ip", "-n", f"{arguments[0]}-ap", "neigh", "replace", ADDRESS, "lladdr",
-                    "02:c0:7e:00:00:11", "nud", "permanent", "dev", "br0")
-
-        flock.lab = up
-        self.addCleanup(setattr, flock, "lab", self.real_up)
-        super().setUp()
-
-    def test_it_is_found_out_and_told(self):
+    def check_only_the_owner_reads(self, quote: str) -> None:
         for pi in self.flock.pis:
-            eventually(lambda: pi.vip().get("gatewayRegister") == "lost", pi.vip)
-            self.assertIn("The router cannot act as tie-breaker", pi.ctl("vip").stdout)
-            doctor = {i["name"]: i for i in pi.json("doctor")["items"]}
-            self.assertEqual(doctor["isolation"]["result"], "warning")
-            self.assertIn("witness", doctor["isolation"]["fix"])
-            self.assertTrue(pi.has_event("warning gateway"))
+            eventually(lambda pi=pi: quote in str(pi.status()), f"{pi.name} does not quote it")
+            pages = [f"http://{pi.address}:8800{path}" for path in OPEN_PATHS]
+            shown = self.flock.inside("client", "curl", "-fsS", "--noproxy", "*", *pages).stdout
+            for stream in ("/v1/stream", "/live?view=/events"):
+                with self.flock.socket("client") as client:
+                    client.settimeout(flock.WAIT_S)
+                    client.connect((pi.address, 8800))
+                    client.sendall(f"GET {stream} HTTP/1.0\r\nHost: localhost\r\n\r\n".encode())
+                    with client.makefile() as lines:
+                        shown += next(line for line in lines if "[output hidden]" in line)
+            self.assertNotIn("MARK", shown)
+        # A push that waits for a failing commit prints the same report as this command.
+        words = ("wait", "healthy", "commit=" + self.in_cluster("rev-parse", "main").strip())
+        self.assertIn("| MARK-output", self.pi1.ctl(*words).stderr)
+        with mock.patch.dict(os.environ, COVEY_ONLY_APP="site"):
+            said = self.pi1.ctl(*words).stderr
+        self.assertIn("[output hidden]", said)
+        self.assertNotIn("MARK", said)
 
+    def test_5_the_output_of_a_release_step(self) -> None:
+        procfile = 'web: python3 serve\nrelease: echo "MARK-output $TOKEN"; false\n'
+        said = self.push_limited("diary", {"Procfile": procfile}, succeeds=False)
+        self.assertIn("[output hidden]", said)
+        self.assertIn("| MARK-output", said)  # the log of its own app
+        self.check_only_the_owner_reads("MARK-output [secret]")
+        self.assertNotIn("MARK", self.push_limited("site", {"index.html": "two"}))
+        # A step runs before its commit is applied, and so can have a secret that nothing else has.
+        self.push("diary", {"Procfile": procfile.replace("$TOKEN\"; false", '$NEW!"; [ -z $NEW ]')})
+        said = self.config("diary", "seal", "NEW", input="MARK-new", check=False).stderr
+        self.assertIn("MARK-output [secret]!", said)
 
-class ByWitness(Isolated):
-    make = Witnessed
+    def test_6_the_output_of_a_build(self) -> None:
+        self.pull()
+        self.flock.push({"apps/broken/src/make": "echo MARK-output of make; false\n",
+                         "apps/broken/broken.yaml": flock.workload(
+                             "broken", ["true"], build={"command": ["sh", "make"]})})
+        self.check_only_the_owner_reads("MARK-output of make")
 
-    def settled(self, since):
-        """The witness tells each that the other lives; but some leases have gone by."""
-        return time.time() - since > 8
+    def test_8_pushed_source_is_no_manifest(self) -> None:
+        inner = flock.workload("inner", ["sleep", "1d"], user="root")
+        self.push_limited("site", {"deploy/covey.yaml": inner, "map.yaml": CONFIG_MAP,
+                                   "broken.yaml": "covey: ["})
+        self.pull()
+        manifests = [f"apps/site/{path.name}"
+                     for path in self.flock.desired.glob("apps/site/*.yaml")]
+        by_hand = flock.workload("by-hand", ["sleep", "1d"], replicas=0)
+        self.edit({**dict.fromkeys(manifests), "apps/mine/src/mine.yaml": by_hand})
+        self.flock.must(self.pi1, "validate", self.flock.desired)
+        for pi in self.flock.pis:
+            self.assertTrue(pi.app("by-hand"))
+            self.assertNotIn("inner", str(pi.status()))
 
-    def test_a_witness_settles_who_holds_it(self):
-        self.assertEqual(self.flock.pis[2].member("pi3")["role"], "witness")
-        eventually(lambda: self.owner.vip().get("gatewayRegister") is None and
-                   len(self.owner.vip()["votes"]) == 3, self.owner.vip, 60)
-        watch, _ = self.isolate()
-        seen = watch.stop()
-        # It stays, unless the machine was too busy for the owner to renew in time: then it moves.
-        if self.other.name in seen.holding[-1]:
-            self.owner, self.other = self.other, self.owner
-        self.held_alone(seen, self.owner)
-        self.assertNotIn(ADDRESS, self.flock.pis[2].addresses())
-        # Its death is no concern of the witness, and the other one takes over, though they never met.
-        watch = Watch(Network(self.flock), [ADDRESS])
-        self.owner.kill()
-        eventually(lambda: self.other.vip().get("owner") == self.other.name, self.other.vip)
-        eventually(lambda: ADDRESS in self.other.addresses(), self.other.addresses)
-        self.assertEqual(watch.stop().overlap(), 0)
+    def test_9_only_the_owner_brings_a_removed_app_back(self) -> None:
+        self.assertIn("was removed", self.push_limited("site", {}, succeeds=False))
+        self.flock.git("rm", "-rq", "apps/site")
+        self.edit({})
+        self.assertIn("was removed", self.push_limited("site", {}, succeeds=False))
+        self.push("site", {})
+        self.push_limited("site", {"index.html": "back"})
+        self.expect("site", "/", "back")
 
 
 if __name__ == "__main__":
-    main()
+    flock.main()

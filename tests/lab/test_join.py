@@ -136,7 +136,7 @@ class Join(flock.FlockTest):
             self.assertIn("in a cluster already", result.stderr)
         result = self.pi2.ctl("token", "create")
         self.assertEqual(result.status, 6)
-        self.assertIn("created", result.stderr)
+        self.assertIn("run it on pi1", result.stderr)
 
     def test_8_of_another_flock(self):
         """A flock takes no node of another one."""

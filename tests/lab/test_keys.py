@@ -3,10 +3,11 @@
 import json
 import shutil
 import signal
-import time
+from contextlib import ExitStack
 
 import flock
 from flock import ADDRESS, eventually, http_workload
+from pauses import SUSPECT_S, Pauses
 
 AWAY = 6  # epochs that are made while a node is away: more than are kept
 
@@ -23,6 +24,7 @@ class Keys(flock.FlockTest):
         cls.commit = cls.flock.push({"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
                                      "apps/web/api.yaml": http_workload("rest-api", replicas=2)})
         cls.meet()
+        cls.flock.settle(cls.commit, cls.all)
 
     @classmethod
     def join(cls, pi, by=None):
@@ -77,7 +79,7 @@ class Keys(flock.FlockTest):
         self.assertEqual((listed[token["id"]]["state"], listed[token["id"]]["usesLeft"]),
                          ("valid", 3))
         self.assertEqual({t["state"] for i, t in listed.items() if i != token["id"]}, {"used"})
-        self.assertNotIn(token["token"], self.pi1.ctl("-o", "json", "token", "list").stdout)
+        self.assertNotIn(token["token"], self.pi1.text("-o", "json", "token", "list"))
         self.flock.must(self.pi1, "token", "revoke", token["id"])
         self.assertIn("revoked", self.pi1.ctl("token", "list").stdout)
         unknown = self.pi1.ctl("token", "revoke", "0" * 16)
@@ -95,33 +97,33 @@ class Keys(flock.FlockTest):
             self.assertEqual(self.pi1.ctl(*wrong).status, status, wrong)
 
     def test_4_rotation_drops_nothing(self):
-        """Leases are renewed five times a second, probes go round, a client pings the address: no
+        """Leases are renewed, probes go round, a client pings the address: no
         datagram is refused, nobody is suspected, no ping is lost."""
         reasons = ("unknown_epoch", "authentication", "unknown_session", "unknown_sender", "replay")
         self.away_from_client()
+        self.flock.settle(self.commit, self.all)
         before = [{r: pi.dropped()[r] for r in reasons} for pi in self.all]
         accepted = [pi.status()["wire"]["accepted"] for pi in self.all]
         epoch, owner = self.epoch(), self.flock.owner()
-        began = time.time()
+        suspicions = [pi.has_event("not responding") for pi in self.all]
 
         def rotations():
             for _ in range(3):
                 self.rotate()
                 eventually(lambda: all(pi.ctl("keys", "status").status == 0 for pi in self.all),
                            lambda: [pi.ctl("keys", "status").stdout for pi in self.all])
+            eventually(lambda: all(pi.status()["wire"]["accepted"] > count + 20
+                                   for pi, count in zip(self.all, accepted)), "the Pis say little")
 
-        sent, lost = self.flock.pings("10.77.0.210", rotations)
+        with ExitStack() as stack:
+            watched = [stack.enter_context(Pauses(pi)) for pi in self.all]
+            sent, lost = self.flock.pings("10.77.0.210", rotations)
+            if not any(pauses.count(SUSPECT_S) for pauses in watched):
+                self.assertEqual([pi.has_event("not responding") for pi in self.all], suspicions)
         self.assertEqual(lost, 0, f"of {sent} pings")
         self.assertEqual([{r: pi.dropped()[r] for r in reasons} for pi in self.all], before)
         self.assertEqual([self.epoch(pi) for pi in self.all], [epoch + 3] * 3)
         self.assertIs(self.flock.owner(), owner)
-        for pi, count in zip(self.all, accepted):
-            self.assertGreater(pi.status()["wire"]["accepted"], count + 20)
-            late = [e for e in pi.json("events", "-n", "200")["items"]
-                    if "not responding" in e["text"] and
-                    time.mktime(time.strptime(e["time"], "%Y-%m-%dT%H:%M:%SZ")) -
-                    time.timezone >= began - 1]
-            self.assertEqual(late, [])
 
     def test_5_away(self):
         """More epochs pass than are kept, and both others start again: it comes back by itself."""
@@ -194,8 +196,9 @@ class Keys(flock.FlockTest):
         self.third.start()
         self.join(self.third)
         self.meet()
-        listed = [(n["name"], n["state"]) for n in self.third.items_of("node", "list")]
-        self.assertIn(("client", "revoked"), listed)
+        eventually(lambda: ("client", "revoked") in [
+            (n["name"], n["state"]) for n in self.third.items_of("node", "list")],
+            "the new member does not learn of the revocation")
         self.assertNotEqual(self.pi1.member("client")["id"], identity)
 
     def deaf_to_notices(self):

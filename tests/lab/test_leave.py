@@ -84,8 +84,8 @@ class Leave(flock.FlockTest):
                         "an address moves for a reason only")
 
         # A workload that no other node can run is named.
-        self.flock.apply({"apps/pinned/w.yaml": flock.workload("pinned", ["sleep", "600"],
-                                                               nodeSelector={"disk": "ssd"})})
+        self.flock.apply({"apps/pinned/w.yaml": flock.fixture("pinned", ["sleep", "600"],
+                                                              nodeSelector={"disk": "ssd"})})
         self.assertRegex(self.flock.must(self.pi1, "drain").stdout, "These stop.*: pinned\n")
         self.flock.must(self.pi1, "undrain")
         self.flock.apply({"apps/pinned/w.yaml": None})

@@ -9,9 +9,8 @@ import ssl
 import time
 
 import flock
-from balance import hand_to_preferred
 from flock import eventually, run, workload
-from front import Answer, await_reload, basic, exchange
+from front import Answer, basic, exchange
 from test_secret import Flock
 
 SECRET = {
@@ -146,8 +145,6 @@ class Lock(flock.FlockTest):
             eventually(
                 lambda: cls.flock.inside(pi.name, *curl, check=False).returncode == 0, pi.headline
             )
-        # An address that was moved by hand is not rebalanced in the middle of a test.
-        hand_to_preferred(cls.flock)
 
     def setUp(self) -> None:
         self.expect(401, "shop.local")
@@ -346,7 +343,6 @@ class Lock(flock.FlockTest):
             {"apps/web/users.yaml": self.seal("users", htpasswd=f"{MD5}ann:{SECRET['bob']}\n")}
         )
         self.expect(401, "shop.local", "-u", "bob:secret")
-        await_reload(self.flock.owner())  # each HAProxy counts the attempts by itself
         self.expect(200, "shop.local", "-u", "ann:secret")
         eventually(
             lambda: "old is neither bcrypt nor SHA-512" in self.pi1.headline(), self.pi1.headline

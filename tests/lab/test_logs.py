@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 import flock
-from flock import WAIT_S, eventually, workload
+from flock import WAIT_S, eventually, fixture
 
 # Numbered lines of JSON from each replica, all the time.
 TICKER = ["/usr/bin/python3", "-u", "-c", """
@@ -51,10 +51,10 @@ class Logs(flock.FlockTest):
 
     @classmethod
     def prepare(cls):
-        cls.files = {"cluster.yaml": flock.CLUSTER,
-                     "apps/a/ticker.yaml": workload("ticker", TICKER, replicas=2),
-                     "apps/a/plain.yaml": workload("plain", PLAIN),
-                     "apps/a/burst.yaml": workload("burst", BURST)}
+        cls.files = {"cluster.yaml": flock.CLUSTER + "  sync: {rollback: false}\n",
+                     "apps/a/ticker.yaml": fixture("ticker", TICKER, replicas=2),
+                     "apps/a/plain.yaml": fixture("plain", PLAIN),
+                     "apps/a/burst.yaml": fixture("burst", BURST)}
         cls.flock.apply(cls.files)
 
     def logs(self, *arguments, pi=None):
@@ -90,7 +90,7 @@ class Logs(flock.FlockTest):
             self.assertEqual(found, list(range(found[0], found[0] + len(found))))
 
     def test_the_run_before(self):
-        self.flock.push({"apps/a/short.yaml": workload(
+        self.flock.push({"apps/a/short.yaml": fixture(
             "short", ["/bin/sh", "-c", "echo in $$; echo out $$; sleep 1; exit 3"])})
         run = eventually(lambda: (lines := self.pi2.ctl(
             "logs", "-p", "short", "--raw").stdout.split("\n")) and lines[0] and lines,
@@ -155,31 +155,31 @@ class Logs(flock.FlockTest):
         self.assertEqual(self.pi1.ctl("logs", "nothing").status, 1)
 
     def test_people_see_text(self):
-        text = eventually(lambda: (t := self.pi1.ctl("logs", "plain").stdout).count("\n") == 3 and t,
+        text = eventually(lambda: (t := self.pi1.text("logs", "plain")).count("\n") == 3 and t,
                           "three lines were logged")
         self.assertNotIn("\033", text)
         self.assertIn("one?[31m ?two\n", text)
         self.assertIn("\N{REPLACEMENT CHARACTER}?binary\n", text)
         self.assertRegex(text, r"(?m)^\d{4}-\d\d-\d\dT\S+Z plain\.0@pi[12] ERROR three$")
         self.assertIn("binary", json.dumps(self.logs("plain", "--raw")))
-        raw = self.pi1.ctl("logs", "plain", "--raw", "--level", "error").stdout
+        raw = self.pi1.text("logs", "plain", "--raw", "--level", "error")
         self.assertEqual(raw, "ERROR three\n")
-        ticks = self.pi1.ctl("logs", "ticker", "-n", "9").stdout
+        ticks = self.pi1.text("logs", "ticker", "-n", "9")
         self.assertRegex(ticks, r"(?m)@pi[12] info    tick number=\d+$")
 
     def test_more_than_a_page(self):
-        lines = eventually(lambda: (t := self.pi1.ctl("logs", "burst", "-n", "all", "--raw").stdout)
+        lines = eventually(lambda: (t := self.pi1.text("logs", "burst", "-n", "all", "--raw"))
                            .count("\n") == MANY and t.split(), "all lines came")
         self.assertEqual(lines, [str(n) for n in range(1, MANY + 1)])
         last = self.pi2.ctl("logs", "burst", "--tail=10000", "--raw").stdout.split()
         self.assertEqual(last, [str(n) for n in range(MANY - 9999, MANY + 1)])
-        since = self.pi2.ctl("logs", "burst", "--since", "1d", "--raw").stdout
+        since = self.pi2.text("logs", "burst", "--since", "1d", "--raw")
         self.assertEqual(since.count("\n"), MANY)
 
     def test_an_old_error_in_a_long_log_is_found(self):
         """An agent searches only the newest 8 MiB for the last lines."""
         script = "echo ERROR one; echo ERROR two; seq -f %0999.0f 10000; echo end; sleep 1000"
-        self.flock.push({"apps/a/long.yaml": workload("long", ["/bin/sh", "-c", script])})
+        self.flock.push({"apps/a/long.yaml": fixture("long", ["/bin/sh", "-c", script])})
         self.addCleanup(self.flock.apply, {"apps/a/long.yaml": None})
         eventually(lambda: self.pi1.ctl("logs", "long", "-n", "1", "--raw").stdout == "end\n",
                    "it has written all")
@@ -190,11 +190,11 @@ class Logs(flock.FlockTest):
     def test_a_reader_that_does_not_read_blocks_nobody(self):
         process, path = self.follow("flood", output="stopped")
         process.wait(WAIT_S)  # there is no such workload yet
-        self.flock.push({"apps/a/flood.yaml": workload("flood", ["/bin/sleep", "1000"])})
+        self.flock.push({"apps/a/flood.yaml": fixture("flood", ["/bin/sleep", "1000"])})
         eventually(lambda: self.pi1.instances("flood"), "flood runs")
         process, path = self.follow("flood", output="stopped")
         process.send_signal(signal.SIGSTOP)
-        self.flock.push({"apps/a/flood.yaml": workload("flood", FLOOD, restartPolicy="Never")})
+        self.flock.push({"apps/a/flood.yaml": fixture("flood", FLOOD, restartPolicy="Never")})
         eventually(lambda: self.pi1.instances("flood").get("flood.0", {}).get("state") == "completed",
                    lambda: self.pi1.instances("flood"), FLOOD_S)
         process.send_signal(signal.SIGCONT)
@@ -204,7 +204,7 @@ class Logs(flock.FlockTest):
 
     def test_all_logs_together_have_a_bound(self):
         """Each of four is within its own bound of 16 MiB; two of them are too much for a Pi."""
-        self.flock.push({"apps/a/fill.yaml": workload(
+        self.flock.push({"apps/a/fill.yaml": fixture(
             "fill", ["/bin/sh", "-c", "seq 1 350000; sleep 1000"], replicas=4)})
         for pi in self.flock.pis:
             eventually(lambda: pi.has_event("warning", f"have reached {ROOM >> 20} MiB together"),
@@ -217,7 +217,7 @@ class Logs(flock.FlockTest):
         self.flock.apply({"apps/a/fill.yaml": None})
 
     def test_a_workload_that_is_gone_can_still_be_read(self):
-        self.flock.push({"apps/a/gone.yaml": workload("gone", ["/bin/sh", "-c",
+        self.flock.push({"apps/a/gone.yaml": fixture("gone", ["/bin/sh", "-c",
                                                                "echo last words; sleep 1000"])})
         eventually(lambda: "last words" in self.pi1.ctl("logs", "gone").stdout, "it has logged")
         self.flock.push({"apps/a/gone.yaml": None})

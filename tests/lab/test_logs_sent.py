@@ -106,7 +106,7 @@ class LogsSent(flock.FlockTest):
         threading.Thread(target=cls.server.serve_forever, args=(0.05,), daemon=True).start()
         to = f"  logsTo: http://{flock.ADDRESS['client']}:{PORT}\n"
         cls.flock.apply({"cluster.yaml": flock.CLUSTER.replace("spec:\n", "spec:\n" + to),
-                         "apps/talk/writer.yaml": flock.workload(
+                         "apps/talk/writer.yaml": flock.fixture(
                              "writer", ["/bin/sh", "-c", WRITER], replicas=2)})
 
     def count(self, pod: str = "writer.0") -> int:
@@ -130,7 +130,7 @@ class LogsSent(flock.FlockTest):
         return found
 
     def test_a_very_long_line_and_binary_ones(self) -> None:
-        self.flock.push({"apps/talk/loud.yaml": flock.workload(
+        self.flock.push({"apps/talk/loud.yaml": flock.fixture(
             "loud", ["/usr/bin/python3", "-c", LOUD])}, message="it says much at once")
         eventually(lambda: "after" in Loki.lines["loud.0"], "what follows", seconds=60)
         self.assertEqual(sum(line.count("x") for line in Loki.lines["loud.0"]), (1 << 20) + 1)

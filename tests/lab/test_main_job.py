@@ -38,7 +38,7 @@ class MainJob(flock.FlockTest):
         self.ca.write_text(eventually(lambda: fetch_ca(self.flock, self.pi1), self.pi1.headline))
         eventually(lambda: self.curl().startswith("Hello from hello."), self.curl)
 
-        self.flock.hand_to(self.pi1)  # or it could be rebalanced during the next request
+        self.flock.hand_to(self.pi1)
         self.push({SOURCE: PROGRAM.replace("Hello", "Good morning")})
         self.assertRegex(self.curl(), "^Good morning from hello")
 

@@ -1,21 +1,16 @@
-"""Runs the manual's commands on programs, networking, access, monitoring and troubleshooting."""
+"""Runs the manual's commands on programs, networking, access and troubleshooting."""
 
-import http.server
 import os
 import re
-import shutil
 
 import flock
 from flock import ADDRESS, ROOT, eventually
-from test_alerts import HTTP, People, serve
 from test_secret import Flock
 
 PORT = 8081
-EXAMPLE = ROOT / "provisioning/example"
-# What a person does: type a password, take away a "#".
+# What a person does: type a password.
 HANDS = {
     "htpasswd": """[ "$*" = "-nB ann" ] && echo "ann:$(openssl passwd -6 'open sesame')" """,
-    "editor": """sed -i 's/# \\(- {name: NTFY_URL\\)/\\1/' "$1" """,
 }
 
 
@@ -53,7 +48,7 @@ class Manual(flock.FlockTest):
                  **documents("running-programs")}
         self.assertIn("apps/hello/files/hello.py", files)
         self.flock.apply(files)
-        self.flock.hand_to(self.pi1)  # or it could be rebalanced during a request
+        self.flock.hand_to(self.pi1)
         self.flock.must(self.pi1, "validate", ".", cwd=self.flock.desired)
         eventually(lambda: self.get() == "Good morning\n", self.get)
         eventually(lambda: "ready" in self.pi1.ctl("logs", "hello").stdout, "it has logged")
@@ -77,9 +72,8 @@ class Manual(flock.FlockTest):
         seen = 0
         for block in blocks("troubleshooting"):
             for line in block.splitlines():
-                words = line.partition("#")[0].split()
-                if words[0] == "sudo":
-                    words = words[1:]
+                command = line.partition("#")[0].replace("ssh covey@pi1.local", "agentctl")
+                words = re.sub(r"^(ssh -t \S+ )?sudo ", "", command).split()
                 if words[0] != "agentctl" or words[1] == "bugreport" or "--report" in words:
                     continue
                 result = self.pi1.ctl(*words[1:])
@@ -108,29 +102,14 @@ class Manual(flock.FlockTest):
 
         # Who may come.
         self.type(next(b for b in blocks("access-control") if b.startswith("htpasswd")))
-        self.type("rm users")
-        self.flock.push({"apps/web/ui.yaml": flock.http_workload("smartbiz-ui", port=8090),
+        seal = next(b for b in blocks("access-control") if " secret seal " in b)
+        self.type(f"mkdir apps/shop\n{seal.removeprefix('ssh pi@pi1.local ')}rm users")
+        self.flock.push({"apps/shop/shop.yaml": flock.http_workload("shop", port=8090),
                          **documents("access-control")})
         eventually(lambda: status("https://shop.local/ready", "-u", "ann:open sesame") == "200",
                    self.pi1.headline)
         self.assertEqual(status("https://shop.local/ready"), "401")
         self.assertRegex(status("http://shop.local/ready"), "^30[1278]$")
-
-    def test_5_be_told(self) -> None:
-        serve(self.flock, HTTP, http.server.ThreadingHTTPServer, People)
-        for app in ("alerts", "monitoring"):
-            shutil.copytree(EXAMPLE / "apps" / app, self.flock.desired / "apps" / app)
-        shutil.copy(EXAMPLE / "switch-on.sh", self.flock.desired)
-        self.type(f"git config user.name ann; git config user.email ann@home; "
-                  f"git config push.pushOption no-wait; "
-                  f"git remote add pi1 {self.pi1.repository}; git push -q -u pi1 main")
-        self.type(f"echo http://{ADDRESS['client']}:{HTTP}/topic > FILE; echo FILE > .gitignore")
-        said = self.type(next(b for b in blocks("monitoring") if "secret seal alerts" in b), "pi1")
-        self.assertIn("a test message was sent", said)
-        self.assertIn("This is a test", People.heard["/topic"][0])
-        # What runs then is lab.monitoring's.
-        self.type(next(b for b in blocks("monitoring") if b.startswith("./switch-on.sh moni")))
-        self.assertIn("replicas: 1", self.type("git show pi1/main:apps/monitoring/prometheus.yaml"))
 
 
 if __name__ == "__main__":

@@ -22,10 +22,10 @@ class Metrics(flock.FlockTest):
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": flock.CLUSTER,
-                         "apps/x/slow.yaml": flock.workload(
+                         "apps/x/slow.yaml": flock.fixture(
                              "slow", ["python3", "-c", SILENT], listen="all",
                              ports=[{"name": "metrics", "port": 5001}]),
-                         "apps/x/slower.yaml": flock.workload(
+                         "apps/x/slower.yaml": flock.fixture(
                              "slower", ["python3", "-c", SILENT.replace("5001", "5002")],
                              listen="all", ports=[{"name": "prometheus", "port": 5002}]),
                          "apps/x/rest-api.yaml": http_workload("rest-api", replicas=2)})

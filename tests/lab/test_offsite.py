@@ -12,11 +12,11 @@ import time
 
 import flock
 import offsite_lab
-from flock import ADDRESS, CLUSTER, eventually, run, workload
+from flock import ADDRESS, CLUSTER, eventually, fixture, run
 from offsite_lab import BACKUP_S, PASSWORD
 
 APPS = {
-    f"apps/{name}/app.yaml": workload(name, ["sleep", "1d"], data="keep", nodeSelector={"disk": on})
+    f"apps/{name}/app.yaml": fixture(name, ["sleep", "1d"], data="keep", nodeSelector={"disk": on})
     for name, on in (("plain", "ssd"), ("books", "ssd"), ("far", "sd"))
 }
 
@@ -155,7 +155,7 @@ class Offsite(offsite_lab.OffsiteTest):
             made = self.must("data", "backup", "cache", "-o", "json")
             return json.loads(made.stdout)["copy"]["id"]
 
-        self.flock.push({"apps/cache/app.yaml": workload(
+        self.flock.push({"apps/cache/app.yaml": fixture(
             "cache", ["sh", "-c", "date > $HOME/file; exec sleep 1d"], data="keep",
             nodeSelector={"disk": "ssd"},
             backup={"stop": True, "schedule": "0 0 29 2 *", "verify": {"suspend": True}})})
@@ -222,7 +222,7 @@ class Offsite(offsite_lab.OffsiteTest):
         self.flock.push({"apps/far/secret.yaml": secret.stdout})
         self.says("cannot open the secret own")
         self.flock.push({"cluster.yaml": CLUSTER})
-        self.says("All good")
+        self.says("but the data of books.0 and of 2 more has no backup")
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import subprocess
 
 import flock
 import offsite_lab
-from flock import CLUSTER, eventually, run, workload
+from flock import CLUSTER, eventually, fixture, run
 from offsite_lab import PASSWORD, flip_file, flip_largest_pack
 
 NEW_PASSWORD = "other plain words now"
@@ -23,7 +23,7 @@ class Faults(offsite_lab.OffsiteTest):
         cls.mount_disk()
         run("mount", "-o", "remount,size=40m", cls.stick)
         cls.repository = cls.disk / "covey"
-        cls.flock.apply({"cluster.yaml": CLUSTER, "apps/cloud/app.yaml": workload(
+        cls.flock.apply({"cluster.yaml": CLUSTER, "apps/cloud/app.yaml": fixture(
             "cloud", ["sleep", "1d"], data="keep", nodeSelector={"disk": "ssd"})})
 
     def restic(self, *arguments, password=PASSWORD):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import flock
 import offsite_lab
-from flock import ADDRESS, CLUSTER, eventually, run, workload
+from flock import ADDRESS, CLUSTER, eventually, fixture, run
 from offsite_lab import PASSWORD, flip, flip_file, flip_largest_pack
 
 MINIO_VERSION = "2025.01.20"
@@ -34,7 +34,7 @@ def fetch_minio() -> None:
 class Servers(offsite_lab.OffsiteTest):
     @classmethod
     def prepare(cls):
-        cls.flock.apply({"cluster.yaml": CLUSTER, "apps/cloud/app.yaml": workload(
+        cls.flock.apply({"cluster.yaml": CLUSTER, "apps/cloud/app.yaml": fixture(
             "cloud", ["sleep", "1d"], data="keep", nodeSelector={"disk": "ssd"})})
 
     def serve(self, *command, **variables) -> subprocess.Popen:

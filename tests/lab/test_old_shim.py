@@ -17,9 +17,9 @@ import flock
 from flock import ROOT, eventually
 
 RELEASE = "b555b41"
-# An existing user, because that shim cannot add one to the workload's /etc/passwd.
-FILES = {"cluster.yaml": flock.CLUSTER,
-         "apps/x/old.yaml": flock.workload("old", ["/bin/sleep", "1000000"], user="nobody",
+# Root, because that shim can neither add a user to /etc/passwd nor hide other workloads.
+FILES = {"cluster.yaml": flock.OLD_DEFAULTS,
+         "apps/x/old.yaml": flock.workload("old", ["/bin/sleep", "1000000"], user="root",
                                            nodeSelector={"disk": "ssd"})}
 
 

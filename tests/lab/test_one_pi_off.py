@@ -5,9 +5,9 @@ import socket
 
 import flock
 from data_lab import DataTest
-from flock import eventually, workload
+from flock import eventually, fixture
 
-CLUSTER = flock.CLUSTER.replace("holdDownSeconds: 5", "defaults: {singletonFailover: true}")
+CLUSTER = flock.CLUSTER.replace("  holdDownSeconds: 5\n", "")
 # The router keeps an unanswered ARP entry for 8 s. The second file appears after that.
 SCRIPT = """until [ -e $HOME/count ]; do sleep 0.1; done
 sleep 10; touch $HOME/counted; exec sleep 1d"""
@@ -41,14 +41,14 @@ class OnePiOff(DataTest):
             eventually(lambda pi=pi: pi.json("members").get("leaseWaitMs") == 0, pi.headline)
 
     def test_1_a_singleton_survives_the_loss_of_either_pi(self):
-        self.flock.apply({"cluster.yaml": CLUSTER, "apps/a/mailer.yaml": workload(
+        self.flock.apply({"cluster.yaml": CLUSTER, "apps/a/mailer.yaml": fixture(
             "mailer", ["sh", "-c", SCRIPT], singleton=True, data="scratch")})
         for pi in self.flock.pis:
             eventually(lambda pi=pi: pi.has_event("the router can act as tie-breaker"), pi.events)
         self.await_votes()
         home = self.home_of("mailer.0")
         other, before = self.flock.other(home), home.processes()
-        eventually(lambda: "peers' commit" not in other.ctl("apps").stdout, other.instances)
+        eventually(lambda: "peers' commit" not in other.text("apps"), other.instances)
         folder = home.state / "instances/mailer.0"
 
         self.power_off(other)
@@ -80,7 +80,7 @@ class OnePiOff(DataTest):
 
     def test_2_a_replica_waits_for_the_hold_down_only_in_doubt(self):
         self.flock.apply({"apps/a/mailer.yaml": None,
-                          "apps/a/web.yaml": workload("web", ["sleep", "1d"], data="scratch")})
+                          "apps/a/web.yaml": fixture("web", ["sleep", "1d"], data="scratch")})
         home = self.home_of("web.0")
         other = self.flock.other(home)
 

@@ -121,7 +121,7 @@ class Orders(flock.FlockTest):
         return (self.pi2.state / "logs/rabbitmq.0/log").read_text()
 
     def shipped(self):
-        text = self.pi2.ctl("logs", "notification-service", "-n", "all").stdout
+        text = self.pi2.text("logs", "notification-service", "-n", "all")
         return text.count("shipment_notification")
 
     def test_one_push_a_lost_pi_and_no_order_lost(self):

@@ -5,6 +5,7 @@ machine is not changed."""
 
 import functools
 import http.server
+import re
 import socket
 import subprocess
 import threading
@@ -165,6 +166,23 @@ class Packages(PackagesTest):
         self.flock.apply({"apps/a/server.yaml": None})
         self.assertEqual(self.pi1.state_of("server"), "installed")
 
+    def test_a_program_of_a_vendor_is_installed_once_its_release_is_there(self):
+        script = (flock.programs / "agent-software").read_text()
+        version = re.search(r"victoria-logs:\*\)\s+version=\$\{version:-(.*?)\}", script)[1]
+        machine = run("dpkg", "--print-architecture").stdout.strip().replace("armhf", "arm")
+        release = f"victoria-logs-linux-{machine}-{version}"
+        folder = f"/var/cache/covey/victoria-logs/{version}"  # in place of the vendor's server
+        self.pi1.sh(f"mkdir -p {folder}; rm -f /usr/local/bin/victoria-logs")
+        self.pi1.sh("ln -s /usr/local/bin/victoria-logs /usr/sbin")  # for the lab's workload_path
+        self.publish("beside")
+        self.push("victoria-logs", ["vendor-victoria-logs"])
+        self.shows("victoria-logs", "cannot be installed from its vendor")
+        self.pi1.sh(f"cd {folder}; printf '#!/bin/sh\\nexec sleep 1d\\n' >victoria-logs-prod; "
+                    f"tar -czf {release}.tar.gz *-prod; sha256sum *.gz >{release}_checksums.txt")
+        self.push("victoria-logs", ["beside", "vendor-victoria-logs"])
+        self.runs("victoria-logs")
+        self.assertEqual(self.pi1.state_of("beside"), "installed")
+
     def test_a_service_of_the_owner_is_left_alone_even_if_it_is_upgraded(self):
         self.publish("owned")
         flock.run(*self.pi1.inside("sh", "-c", "apt-get update && apt-get install -y owned"))
@@ -175,6 +193,21 @@ class Packages(PackagesTest):
         self.runs("plugin")
         self.assertEqual(self.service("owned"), (["restart"], (True, True)))
         self.assertEqual(self.pi2.state_of("plugin"), "")
+
+    def test_a_push_shows_the_installation_on_one_line(self):
+        self.publish("shown")
+        self.pi1.sh("touch /run/pause-shown-postinst")
+        self.flock.write({"apps/a/shown.yaml": workload("shown", ["shown"], packages=["shown"],
+                                                        **ON_PI1)})
+        with subprocess.Popen(["git", "-C", self.flock.desired, "push", self.pi1.repository,
+                               "HEAD:main"], stderr=subprocess.PIPE) as push:
+            said = b""
+            while b"unpacking" not in said and (more := push.stderr.read1()):
+                said += more
+            self.pi1.sh("rm -f /run/pause*")
+            said += push.stderr.read()
+        self.assertRegex(said, rb"(?s)installing Debian packages.*pi1: unpacking.*ready: ")
+        self.assertNotRegex(said, rb"unpacking[^\r]*\n")
 
     def test_dpkg_outlives_the_agent_and_is_repaired_after_a_power_cut(self):
         self.publish("slow")

@@ -11,7 +11,6 @@ from front import (
     MIRROR,
     TUNNEL,
     FrontTest,
-    await_reload,
     basic,
     exchange,
     joined,
@@ -84,13 +83,11 @@ class Passwords(FrontTest):
         for at in (None, TUNNEL):
             self.expect(200, "shop.lan", "/", ANN, at=at)
             self.expect(200, "blog.lan", at=at)
-        await_reload(self.pi1)
 
     def set_proxies(self, setting, unknown):
         """Waits until an unknown host gets the answer @unknown, which shows the client's trust."""
         self.flock.apply({"cluster.yaml": flock.CLUSTER + setting})
         eventually(lambda: unknown in self.ask("none.lan").text, lambda: self.ask("none.lan"))
-        await_reload(self.pi1)
 
     def set_users(self, lines):
         self.addCleanup(self.flock.apply, {"apps/web/users.yaml": self.users()})
@@ -145,7 +142,7 @@ class Passwords(FrontTest):
             self.assertEqual(exchange(other, "blog.lan", "/").status, 200)
             self.set_users(f"ann:{HASH}\nanna:{HASH}\n" + user("fresh"))
             self.expect(200, "too.lan", "/", basic("ann:fresh"))
-            await_reload(self.pi1)
+            self.flock.settle()
             self.assertFalse(is_answered_over_h2(h2, 3, "shop.lan", "ann:secret"))
             self.assertNotEqual(exchange(h1, "shop.lan", "/", ANN).status, 200)
             self.assertEqual(exchange(other, "blog.lan", "/").status, 200)

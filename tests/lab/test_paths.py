@@ -101,4 +101,4 @@ class Paths(flock.FlockTest):
 
 
 if __name__ == "__main__":
-    flock.main()
+    flock.main(timers=flock.LONG_LEASES)  # it tests the default failure detector

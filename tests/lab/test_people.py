@@ -4,7 +4,7 @@ import subprocess
 from typing import Any
 
 import flock
-from flock import eventually, workload
+from flock import eventually, fixture
 
 ON_PI2 = {"covey.dev/node": "pi2"}
 
@@ -14,8 +14,8 @@ class People(flock.FlockTest):
     def prepare(cls) -> None:
         cls.flock.apply(
             {
-                "cluster.yaml": flock.CLUSTER,
-                "apps/web/far.yaml": workload("far", ["sleep", "1d"], nodeSelector=ON_PI2),
+                "cluster.yaml": flock.CLUSTER + "  sync: {rollback: false}\n",
+                "apps/web/far.yaml": fixture("far", ["sleep", "1d"], nodeSelector=ON_PI2),
             }
         )
 
@@ -28,7 +28,7 @@ class People(flock.FlockTest):
 
     def test_numbers_of_events_tell_what_is_new(self) -> None:
         last = max(e["number"] for e in self.seen())
-        self.flock.push({"apps/web/crash.yaml": workload("brief", ["false"], nodeSelector=ON_PI2)})
+        self.flock.push({"apps/web/crash.yaml": fixture("brief", ["false"], nodeSelector=ON_PI2)})
         events = eventually(
             lambda: any("brief.0 exited" in e["text"] for e in self.seen()) and self.seen(),
             self.seen,
@@ -54,7 +54,7 @@ class People(flock.FlockTest):
             self.addCleanup(follower.kill)
             follower.stdout.readline()
             self.flock.push(
-                {"apps/web/crash.yaml": workload("crash", ["false"], nodeSelector=ON_PI2)}
+                {"apps/web/crash.yaml": fixture("crash", ["false"], nodeSelector=ON_PI2)}
             )
             line = next(
                 line for line in follower.stdout if "crash.0 exited with code 1" in line
@@ -121,8 +121,8 @@ class People(flock.FlockTest):
         """A job runs again; the second of a singleton, which waits, is no replica of it."""
         self.flock.push(
             {
-                "apps/jobs/job.yaml": workload("job", ["true"], restartPolicy="Never"),
-                "apps/jobs/one.yaml": workload("one", ["sleep", "1d"], singleton=True),
+                "apps/jobs/job.yaml": fixture("job", ["true"], restartPolicy="Never"),
+                "apps/jobs/one.yaml": fixture("one", ["sleep", "1d"], singleton=True),
             }
         )
         self.addCleanup(self.flock.push, {"apps/jobs/job.yaml": None, "apps/jobs/one.yaml": None})

@@ -8,14 +8,14 @@ import sqlite3
 import subprocess
 
 import flock
-from flock import eventually, workload
+from flock import eventually, fixture
 
-POINTS_MAX = 60
+POINTS_MAX = 80
 
 
 def files(number):
     return {"cluster.yaml": flock.CLUSTER,
-            "apps/web/web.yaml": workload(
+            "apps/web/web.yaml": fixture(
                 "web", ["sh", "-c", "exec sleep 1d"], nodeSelector={"covey.dev/node": "pi1"},
                 env=[{"name": "NUMBER", "value": str(number)}],
                 files=[{"path": "conf", "content": f"number {number}"}])}

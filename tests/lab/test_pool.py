@@ -69,7 +69,7 @@ class Pool(flock.FlockTest):
         for pi in self.flock.pis:
             eventually(lambda: pi.status()["headline"].startswith(
                 "The virtual IP late is pending: the pool"), pi.headline)
-            text = pi.ctl("vip").stdout
+            text = pi.text("vip")
             self.assertRegex(text, r"late +.*pending: the pool has no free address. Enlarge "
                                    r"spec.pool in cluster.yaml")
             self.assertTrue(pi.has_event("1 virtual IP waits for an address",

@@ -20,10 +20,9 @@ sys.path.insert(0, str(ROOT / "tests/postgres"))
 import postgres_lab
 from data_lab import shrink_shop
 
-PREVIOUS = "b39fcf96"
 APPS = ("smartbiz", "monitoring", "rabbitmq", "orders")  # the others need their vendors' packages
 START_S = 300
-# Release 0.3 would run this startup probe again, so the workload is removed before going back.
+# This startup probe passes only once, so an agent that ran it again would restart the workload.
 ONCE = {"apps/once/once.yaml": flock.workload(
     "once", ["sleep", "1d"], replicas=2, data="scratch", startupProbe={
         "exec": {"command": ["mkdir", "started"]}, "timeoutSeconds": 30, "failureThreshold": 100})}
@@ -73,14 +72,15 @@ class PreviousRelease(flock.FlockTest):
             shutil.copytree(source, copy, ignore=shutil.ignore_patterns("test_*", "fuzz_*"))
             flock.run("chmod", "-R", "go=rX", copy)
         flock.programs, postgres_lab.EXAMPLE = cls.old, RELEASE / "example"
+        flock.leases = flock.LONG_LEASES
         super().setUpClass()
 
     @classmethod
     def prepare(cls):
         pis = cls.flock
         cluster = (postgres_lab.EXAMPLE / "cluster.yaml").read_text()
-        pis.apply({"cluster.yaml": cluster.replace("zone: shelf", 'zone: shelf, data: "true"')
-                   + f"  sync: {{healthTimeoutSeconds: {START_S}}}\n"})
+        cluster = cluster.replace("sync: {", f"sync: {{healthTimeoutSeconds: {START_S}, ")
+        pis.apply({"cluster.yaml": cluster.replace("zone: shelf", 'zone: shelf, data: "true"')})
         shutil.copytree(postgres_lab.EXAMPLE, pis.desired, dirs_exist_ok=True,
                         ignore=shutil.ignore_patterns("cluster.yaml"))
         said = pis.type_switch_on("postgres", *APPS, "--pair")
@@ -128,6 +128,7 @@ class PreviousRelease(flock.FlockTest):
 
     def change(self, pi, programs):
         """Has @pi run @programs while it serves requests. Returns the customers that were added."""
+        self.flock.hand_to(self.flock.other(pi))  # only one that was handed over stays in 0.4
         self.flock.hand_to(pi)
         eventually(lambda: self.front in pi.addresses(), pi.addresses)
         visitors = [Visitor(self, self.add_customer),
@@ -138,9 +139,8 @@ class PreviousRelease(flock.FlockTest):
                            "60", "upgrade", programs / "agentd")
         said = result.stdout
         self.assertEqual(Path(f"/proc/{pi.process.pid}/exe").resolve(), programs / "agentd")
-        if programs == self.new:  # release 0.3 calls a process ready only after its next probe
-            self.assertIn("no workload was touched", said)
-            self.assertIn("http://t.local/hook is redirected", result.stderr)
+        self.assertIn("no workload was touched", said)
+        self.assertNotIn("is redirected", result.stderr)  # both releases redirect /hook
         self.assertNotIn("the virtual IP", said)
         for visitor in visitors:
             visitor.goes_on()
@@ -154,21 +154,16 @@ class PreviousRelease(flock.FlockTest):
         primary, standby = self.flock.paired()
         added = []
         for programs in (self.new, self.old):
-            if programs == self.old:
-                commit = self.flock.push(dict.fromkeys(ONCE))
-                self.flock.must(primary, "--timeout", "120", "wait", "healthy", f"commit={commit}")
-                eventually(lambda: not {"once.0", "once.1"} & set(self.pi1.instances()),
-                           self.pi1.instances)
             before = self.facts()
             self.assertGreater(len(before["processes"]), 10)
-            for pi in (primary, standby):  # the order that release 0.3 needs (docs/upgrading.md)
+            for pi in (primary, standby):
                 added += self.change(pi, programs)
                 self.assertEqual(self.facts(), before, f"{pi.name} runs {programs}")
         self.assertEqual(sorted(map(int, self.flock.sql("SELECT id FROM customers"))), added)
 
 
 if __name__ == "__main__":
-    built = subprocess.run([ROOT / "tests/released/build.sh", PREVIOUS], stdout=subprocess.PIPE,
+    built = subprocess.run([ROOT / "tests/released/build.sh"], stdout=subprocess.PIPE,
                            text=True, check=False)
     if built.returncode != 0:
         sys.exit(built.returncode)

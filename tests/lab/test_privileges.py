@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 
 import flock
-from flock import eventually, workload
+from flock import eventually, fixture
 
 ON_PI1 = {"nodeSelector": {"disk": "ssd"}}
 OWN_USERS = 2000000000
@@ -57,8 +57,8 @@ class Privileges(flock.FlockTest):
     def look(self, **specs):
         """What each workload sees of itself, by name."""
         script = LOOK.format(*self.folders, self.seen.name, own=OWN_USERS)
-        self.flock.push({f"apps/x/{name}.yaml": workload(name, ["/usr/bin/python3", "-c", script],
-                                                         **spec, **ON_PI1)
+        self.flock.push({f"apps/x/{name}.yaml": fixture(name, ["/usr/bin/python3", "-c", script],
+                                                        **spec, **ON_PI1)
                          for name, spec in specs.items()})
         seen = {}
         for name in specs:
@@ -97,7 +97,7 @@ class Privileges(flock.FlockTest):
         self.assertEqual(len(set(users)), len(users), "each has a user of its own")
 
     def test_hooks_and_the_signal_of_its_stop(self):
-        document = lambda replicas: {"apps/x/hooked.yaml": workload(
+        document = lambda replicas: {"apps/x/hooked.yaml": fixture(
             "hooked", ["/bin/sh", "-c", HOOKED], replicas=replicas, stopSignal="SIGINT",
             lifecycle={"preStart": step("before"), "postStop": step("after")}, **ON_PI1)}
         steps = self.pi1.state / "instances/hooked.0/steps"

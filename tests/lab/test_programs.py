@@ -8,7 +8,7 @@ import socket
 import flock
 import own_mounts
 from data_lab import DataTest
-from flock import eventually, workload
+from flock import eventually, fixture
 
 ON_PI1 = {"nodeSelector": {"disk": "ssd"}}
 
@@ -26,7 +26,7 @@ class Programs(DataTest):
 
     def logs(self, name: str, line: str):
         def lines() -> list[str]:
-            return self.pi1.ctl("logs", name, "--raw").stdout.splitlines()
+            return self.pi1.text("logs", name, "--raw").splitlines()
 
         eventually(lambda: line in lines(), lambda: f"{lines()} {self.pi1.instances(name)}")
 
@@ -39,7 +39,7 @@ class Programs(DataTest):
         taken.bind(("", 7777))
         taken.listen()
         own = "${self:host}:${port:http}"
-        self.flock.write({"apps/a/port.yaml": workload(
+        self.flock.write({"apps/a/port.yaml": fixture(
             "port", shell('echo "args $1 $2 env $A"; cat $CONFIG_DIR/a $CONFIG_DIR/raw'),
             args=["-", own, "${PORT}"], env=[{"name": "A", "value": own}],
             ports=[{"name": "http", "port": 7777}],
@@ -71,8 +71,8 @@ class Programs(DataTest):
         command = ["${file:sleep}", "1d"]
         no_sandbox = {"privateTmp": False, "readOnlyRootFilesystem": False}
         self.flock.apply({
-            "apps/run/closed.yaml": workload("closed", command, **spec),
-            "apps/run/open.yaml": workload("open", command, securityContext=no_sandbox, **spec)})
+            "apps/run/closed.yaml": fixture("closed", command, **spec),
+            "apps/run/open.yaml": fixture("open", command, securityContext=no_sandbox, **spec)})
         for name in "closed", "open":
             self.assertEqual(self.state(name), ("ready", "pi1"))
             self.logs(name, "ran")
@@ -86,19 +86,19 @@ class Programs(DataTest):
                  'echo $(id -un) $(od -An -tx1 "$CONFIG_DIR/www/images/a b.png")'
         spec = {"files": [{"path": "www", "source": "site"}], **ON_PI1,
                 "securityContext": {"supplementalGroups": ["dialout", 4242]}}
-        self.flock.apply({"apps/a/plain.yaml": workload("plain", shell(script), **spec)})
+        self.flock.apply({"apps/a/plain.yaml": fixture("plain", shell(script), **spec)})
         for line in "out", "error", "path /usr/sbin", "covey-plain 89 00 ff":
             self.logs("plain", line)
         groups = self.flock.must(self.pi1, "exec", "plain", "--", "id", "-G").stdout.split()
         self.assertEqual(groups[1:], [str(grp.getgrnam("dialout").gr_gid), "4242"])
         self.assertNotEqual(groups[0], "0")
         self.flock.push({
-            "apps/a/plain.yaml": workload("plain", shell(script), user="nobody", **spec)})
+            "apps/a/plain.yaml": fixture("plain", shell(script), user="nobody", **spec)})
         self.logs("plain", "nobody 89 00 ff")
 
     def test_it_runs_only_while_its_disk_is_mounted(self):
         self.pi1.sh("mount -t tmpfs tmpfs /mnt; mkdir '/mnt/my disk'")
-        self.flock.push({"apps/a/disk.yaml": workload(
+        self.flock.push({"apps/a/disk.yaml": fixture(
             "disk", shell("echo x >>'/mnt/my disk/starts'"), requiredMounts=["/mnt/my disk"],
             securityContext={"writablePaths": ["/mnt/my disk"]}, **ON_PI1)})
         for _ in range(2):
@@ -118,9 +118,9 @@ class Programs(DataTest):
 
         # The guest's last write, as it stops, must be in what is moved.
         guest = "trap 'sleep 1; echo stop >>notes; exit' TERM; echo start >>notes; sleep 1d & wait"
-        self.flock.push({"apps/b/owner.yaml": workload("owner", shell("touch owned")),
-                         "apps/b/guest.yaml": workload("guest", ["sh", "-c", guest],
-                                                       dataFrom="owner")})
+        self.flock.push({"apps/b/owner.yaml": fixture("owner", shell("touch owned")),
+                         "apps/b/guest.yaml": fixture("guest", ["sh", "-c", guest],
+                                                      dataFrom="owner")})
         first = self.kept("owner")
         second = self.flock.other(first)
         both_run_on(first)

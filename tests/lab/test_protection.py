@@ -2,7 +2,7 @@
 
 import flock
 from flock import eventually, workload
-from front import AUTH, FrontTest, await_reload, basic, mirror, route
+from front import AUTH, FrontTest, basic, mirror, route
 from test_secret import Flock
 
 ROUTE = "apps/web/route.yaml"
@@ -45,8 +45,7 @@ class Protection(FrontTest):
             lambda: self.pi1.has_event("stay in force after its rollback"), self.pi1.events, 120
         )
         self.assertIsNone(self.pi1.app("other"))
-        self.expect(401, "web.lan")  # pi2 can roll the commit back before pi1's proxy has loaded it
-        await_reload(self.pi1)
+        self.flock.must(self.pi1, "--timeout", "60", "wait", "settled")
         self.expect_protected()
         self.pi1.kill()
         self.pi1.start()

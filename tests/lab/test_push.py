@@ -42,7 +42,7 @@ MISTAKES = [
      r"apps/x/a\.yaml:4: .*10\.9\.9\.9"),
     ("cluster.yaml", flock.CLUSTER.replace("10.77.0.230", "10.77.0.200"),
      r"cluster\.yaml:5: .*10\.77\.0\.2"),
-    ("cluster.yaml", flock.CLUSTER.replace("name: pi2", "name: pi1"), r"cluster\.yaml:9: .*pi1"),
+    ("cluster.yaml", flock.OLD_DEFAULTS.replace("name: pi2", "name: pi1"), r"cluster\.yaml:9: .*pi1"),
 ]
 
 
@@ -115,7 +115,8 @@ class Push(flock.FlockTest):
             eventually(lambda: pi.member(self.flock.other(pi).name)["state"] == "dead", pi.headline)
         heads = []
         for pi in self.flock.pis:
-            heads.append(self.flock.push({f"apps/x/{pi.name}.yaml": workload(
+            heads.append(self.flock.push({f"notes/{pi.name}": "no app, so a person must merge",
+                                          f"apps/x/{pi.name}.yaml": workload(
                 f"on-{pi.name}", ["sleep", "1000"], nodeSelector={"disk": "ssd"})}, to=pi))
             eventually(lambda: pi.commit().get("commit") == heads[-1], pi.headline)
             self.flock.git("branch", pi.name)

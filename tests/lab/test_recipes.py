@@ -101,12 +101,12 @@ class Recipes(data_lab.DataTest):
 
     def test_the_compose_page(self):
         page = (ROOT / "docs/compose.md").read_text()
-        _, manifest, seal = re.findall(r"^```\w*\n(.*?)^```", page, re.S | re.M)
+        *_, manifest, seal = re.findall(r"^```\w*\n(.*?)^```", page, re.S | re.M)
         self.flock.write({"apps/visits/src/app.py": VISITS,
                           "apps/visits/src/requirements.txt": "flask\ngunicorn\nredis\n"})
         command, _, sealed = seal.strip().partition(" > ")
-        (self.flock.folder / ".env").write_text("GREETING='Visit number'\n")
-        secret = self.flock.must(self.pi1, *command.split()[1:], cwd=self.flock.folder).stdout
+        secret = self.flock.must(self.pi1, *command.partition(" agentctl ")[2].split(),
+                                 input="GREETING='Visit number'\n").stdout
         commit = self.flock.write({"apps/visits/visits.yaml": manifest, sealed: secret})
         pushed = self.flock.push_head()
         self.assertEqual(pushed.returncode, 0, pushed.stderr)

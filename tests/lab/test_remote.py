@@ -9,7 +9,7 @@ import re
 import subprocess
 
 import flock
-from flock import eventually, run, workload
+from flock import eventually, fixture, run
 
 HOST = flock.ADDRESS["pi1"]
 CLONE_NEWNS = 0x20000
@@ -79,7 +79,7 @@ class Remote(flock.FlockTest):
         cls.flock.apply(
             {
                 "cluster.yaml": flock.CLUSTER,
-                "apps/web/web.yaml": workload("web", ["sh", "-c", "echo hello; exec sleep 1d"]),
+                "apps/web/web.yaml": fixture("web", ["sh", "-c", "echo hello; exec sleep 1d"]),
             }
         )
 
@@ -170,7 +170,7 @@ class Remote(flock.FlockTest):
         }
         page = (flock.ROOT / "docs/remote-access.md").read_text().replace("rest-api", "web")
         typed = 0
-        for block in re.findall(r"^```\n(.*?)^```", page, re.S | re.M):
+        for block in re.findall(r"^```(?:sh)?\n(.*?)^```", page, re.S | re.M):
             lines = [line for line in block.splitlines() if re.match("ssh|agentctl|export", line)]
             if not lines or " sudo " in block or "backup" in block:
                 continue

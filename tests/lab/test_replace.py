@@ -10,7 +10,7 @@ from pathlib import Path
 from unittest import mock
 
 import flock
-from flock import CLUSTER, ROOT, VIP, Flock, Pi, eventually, lab, main, workload
+from flock import CLUSTER, ROOT, VIP, Flock, Pi, eventually, fixture, lab, main
 
 PASSPHRASE = "three small words\n"
 PAGE = (ROOT / "docs/nodes.md").read_text()
@@ -112,7 +112,7 @@ class Replaced(Cards):
         pushers.write_text("ann")
         self.backup()
         self.card_dies(self.pi1)
-        commit = self.flock.push({"apps/more/more.yaml": workload("more", ["sleep", "1d"])},
+        commit = self.flock.push({"apps/more/more.yaml": fixture("more", ["sleep", "1d"])},
                                  to=self.pi2)
         self.new_card(self.pi1)
         fence = next(i for i in self.pi1.items("doctor") if i["name"] == "fence")
@@ -163,7 +163,7 @@ class ComesAndLeaves(Page):
         self.addCleanup(self.flock.down)
         self.follow("## Add a node")
         self.flock.apply({"cluster.yaml": CLUSTER, "apps/web/vip.yaml": VIP,
-                          "apps/x/each.yaml": workload("each", ["sleep", "1d"], replicas=3)})
+                          "apps/x/each.yaml": fixture("each", ["sleep", "1d"], replicas=3)})
         pi1, pi2, pi3 = self.flock.pis
         self.assertEqual({i["node"] for i in pi1.instances("each").values()}, {"pi1", "pi2", "pi3"})
         # The newcomer may have its share already.

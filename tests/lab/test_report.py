@@ -12,7 +12,7 @@ from flock import eventually
 PLANTED = "hunter2hunter2"
 
 
-class Report(flock.FlockTest):
+class ReportTest(flock.FlockTest):
     @classmethod
     def prepare(cls) -> None:
         cls.flock.apply({"cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP})
@@ -31,6 +31,8 @@ class Report(flock.FlockTest):
             return any("bytes from" in log.read_text() for log in self.flock.folder.glob("tmp.*"))
         return False
 
+
+class Report(ReportTest):
     def test_1_whole_and_without_secrets(self) -> None:
         token = self.flock.must(self.pi1, "token", "create").stdout.strip()
         name = f"https://ann:{PLANTED}@git.home/x"  # becomes an event
@@ -50,9 +52,8 @@ class Report(flock.FlockTest):
         self.assertNotIn(token, text)
 
     def test_2_a_power_cut_with_a_stopwatch(self) -> None:
-        # An address that was moved by hand is not rebalanced before the report looks at it.
-        owner = self.flock.hand_to(self.flock.other(self.flock.owner()))
-        self.assertIs(self.flock.owner(), owner)  # the report asks the other Pi, and only once
+        self.flock.await_votes()
+        owner = self.flock.other(self.flock.owner())  # once the report has handed the address over
         began = time.monotonic()
         with self.report(self.flock.other(owner), "--power-cut") as process:
             for line in process.stderr:
@@ -67,6 +68,37 @@ class Report(flock.FlockTest):
         self.assertTrue(silent, said)
         self.assertLess(float(silent[1]), time.monotonic() - began)
         self.assertIn(silent[0], (self.flock.folder / "report").read_text())
+        self.assertEqual(process.returncode, 0)
+
+
+class SilentRouter(ReportTest):
+    def silence_router(self, pi: flock.Pi) -> None:
+        self.flock.inside("ap", "nft", "-f", "-", input=(
+            "add table bridge silent\n"
+            "add chain bridge silent output { type filter hook output priority 0; }\n"
+            f"add rule bridge silent output oifname port-{pi.name} drop\n"))
+
+    def test_it_is_a_condition_and_fails_the_power_cut(self) -> None:
+        self.flock.await_votes()
+        owner = self.flock.hand_to(self.flock.other(self.flock.owner()))
+        other = self.flock.other(owner)
+
+        def is_reported(pi: flock.Pi) -> bool:
+            return any(trouble["subject"] == "tie-breaker"
+                       for trouble in pi.status().get("troubles", []))
+
+        self.silence_router(other)
+        eventually(lambda: f"{other.name}: no router" in owner.headline(), owner.headline, 60)
+        self.assertIn(("isolation", "bad"),
+                      [(item["name"], item["result"]) for item in owner.items("doctor")])
+        with self.report(other, "--power-cut") as process:
+            eventually(self.has_counted, "it counts")
+            self.flock.power_off(owner)
+            self.assertIn("did not come back", process.stderr.read())
+        self.assertEqual(process.returncode, 3)
+        self.assertTrue(is_reported(other))
+        self.flock.inside("ap", "nft", "delete", "table", "bridge", "silent")
+        eventually(lambda: not is_reported(other), other.headline)
 
 
 if __name__ == "__main__":

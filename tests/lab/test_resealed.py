@@ -4,16 +4,17 @@ them."""
 import json
 
 import test_replace
-from flock import eventually, main, workload
+from flock import eventually, fixture, main
 
 
 class Resealed(test_replace.Cards):
     def user(self, **spec: object) -> str:
-        return workload("user", ["sleep", "1d"], replicas=2,
-                        env=[{"name": "WORD", "value": "${secret:db/word}"}], **spec)
+        return fixture("user", ["sleep", "1d"], replicas=2,
+                       env=[{"name": "WORD", "value": "${secret:db/word}"}], **spec)
 
     def push_secret(self) -> None:
-        secret = self.flock.must(self.pi1, "secret", "seal", "db", "word", input="hunter2").stdout
+        secret = self.flock.must(self.pi1, "secret", "seal", "db", "word", "--node", "pi1",
+                                 "--node", "pi2", input="hunter2").stdout
         self.flock.apply({"apps/db/secret.yaml": secret, "apps/db/user.yaml": self.user()})
 
     def runs_on_both(self) -> None:

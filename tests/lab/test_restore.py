@@ -1,7 +1,7 @@
 """pi2 gets a new card, and then pi1 is restored from a backup that is older than that change."""
 
 import test_replace
-from flock import eventually, main, workload
+from flock import eventually, fixture, main
 
 
 class Restored(test_replace.Cards):
@@ -29,9 +29,10 @@ class Restored(test_replace.Cards):
 
     def test_from_before_the_new_card_has_joined(self) -> None:
         """The permission to read the old card's secrets is part of the backup."""
-        secret = self.flock.must(self.pi1, "secret", "seal", "db", "word", input="hunter2").stdout
-        user = workload("user", ["sleep", "1d"], nodeSelector={"disk": "sd"},
-                        env=[{"name": "WORD", "value": "${secret:db/word}"}])
+        secret = self.flock.must(self.pi1, "secret", "seal", "db", "word", "--node", "pi1",
+                                 "--node", "pi2", input="hunter2").stdout
+        user = fixture("user", ["sleep", "1d"], nodeSelector={"disk": "sd"},
+                       env=[{"name": "WORD", "value": "${secret:db/word}"}])
         commit = self.flock.apply({"apps/db/secret.yaml": secret, "apps/db/user.yaml": user})
         self.card_dies(self.pi2)
         token = self.flock.must(self.pi1, "-q", "node", "replace", "pi2").stdout

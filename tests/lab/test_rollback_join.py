@@ -17,7 +17,7 @@ class Joins(unittest.TestCase):
     def push_good_and_bad(self, canary: str) -> str:
         """Returns the good commit. It has no health check, so it cannot be rolled back itself."""
         def cluster(timeout: int) -> str:
-            return f"{CLUSTER}  sync: {{healthTimeoutSeconds: {timeout}{canary}}}\n"
+            return CLUSTER + f"  sync: {{healthTimeoutSeconds: {timeout}{canary}}}\n"
 
         good = self.flock.push({"cluster.yaml": cluster(0),
                                 "apps/a/a.yaml": workload("a", ["sleep", "1d"], replicas=2)})

@@ -13,7 +13,8 @@ SLEEP = ["sleep", "1d"]
 
 
 def cluster(timeout):
-    return f"{flock.CLUSTER}  sync: {{healthTimeoutSeconds: {timeout}}}\n"
+    """Without an update order, a crash loop lasts until the timeout, so it can be looked at."""
+    return flock.OLD_DEFAULTS + f"  sync: {{healthTimeoutSeconds: {timeout}}}\n"
 
 
 def on_terminal(pi, *words):
@@ -52,8 +53,8 @@ class Report(flock.FlockTest):
             lines = on_terminal(self.pi1, *command.split())
             self.assertIn(max(map(len, lines)), range(40, 81), "\n".join(lines))
 
-        self.flock.push({"cluster.yaml": cluster(5)})
-        undone = "undid the last 2 pushes and removed nginx, php, wiki"
+        self.flock.push({"cluster.yaml": cluster(5), "apps/blog/README": "a second push\n"})
+        undone = "The rollback removed nginx, php, wiki"
         eventually(lambda: undone in self.pi1.headline(), self.pi1.headline, 120)
 
         def states():
@@ -71,7 +72,7 @@ class Report(flock.FlockTest):
 
     def test_flux_is_not_rolled_back(self):
         def beside_flux(timeout):
-            return cluster(timeout).replace("sync: {", "sync: {applier: flux, ")
+            return cluster(timeout) + "  sync: {applier: flux}\n"
 
         good = self.flock.push({"cluster.yaml": beside_flux(600), **dict.fromkeys(
             self.flock.git("ls-files", "apps/blog").stdout.split())})

@@ -5,7 +5,6 @@ import contextlib
 import socket
 
 import flock
-from balance import hand_to_preferred
 from flock import eventually
 from front import AUTH, FrontTest, basic, document, exchange, joined, mirror, route, server
 from test_secret import Flock
@@ -58,7 +57,7 @@ class Routes(FrontTest):
                 ),
             }
         )
-        cls.holder = hand_to_preferred(cls.flock)  # a move cuts the streams
+        cls.holder = cls.flock.owner()
         cls.vip = cls.holder.vip()["address"]
 
     def setUp(self) -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import flock
 
-COUNTS = flock.workload("counts", ["/bin/sh", "-c", "while :; do sleep 1; done"], replicas=2)
+COUNTS = flock.fixture("counts", ["/bin/sh", "-c", "while :; do sleep 1; done"], replicas=2)
 # In the place of ssh: a login of its own on each Pi.
 LOGIN = """#!/bin/sh
 case $2 in *reboot*) exit 1 ;; esac
@@ -25,6 +25,9 @@ class Row(flock.FlockTest):
         login.chmod(0o755)
         cls.environment = {**os.environ, "COVEY_SSH": str(login),
                            "PATH": f"{flock.programs}:{os.environ['PATH']}"}
+
+    def setUp(self) -> None:
+        self.flock.settle()  # an upgrade compares processes and virtual IPs, and needs all members
 
     def upgrade_all(self, *options: str) -> object:
         return self.pi1.ctl("upgrade", "--all", *options, env=self.environment)
@@ -97,11 +100,11 @@ class Row(flock.FlockTest):
         self.flock.settle()
 
     def test_4_begins_nothing_that_cannot_end(self) -> None:
-        other = self.flock.folder / "covey_1~deb99u1_m68k.deb"
+        other = self.flock.folder / "covey_99.0.0~deb99u1_m68k.deb"
         other.touch()
         self.assertIn("no package fits pi2", self.upgrade_all(str(other)).stderr)
         self.pi2.kill()
-        flock.eventually(lambda: self.pi1.member("pi2")["state"] != "alive", "pi2 is seen dead")
+        flock.eventually(lambda: self.pi1.member("pi2")["state"] == "dead", self.pi1.headline)
         self.assertIn("pi2 is not responding, so nothing was started", self.upgrade_all().stderr)
         self.assertIn("warning: pi2 is not responding", self.pi1.ctl("token", "create").stderr)
         self.assertIn("without --all", self.pi1.ctl("ssh-key", "remove", "--all", "bob").stderr)
@@ -133,7 +136,7 @@ class Row(flock.FlockTest):
 
     def test_5_software_where_an_app_is(self) -> None:
         """The agentctl that the logins find installs nothing: it says what it is asked."""
-        self.flock.apply({"apps/x/one.yaml": flock.workload("one", ["sleep", "1d"])})
+        self.flock.apply({"apps/x/one.yaml": flock.fixture("one", ["sleep", "1d"])})
         stand_in = self.flock.folder / "stand-in/agentctl"
         stand_in.parent.mkdir()
         stand_in.write_text('#!/bin/sh\necho "$COVEY_SOCKET $*"\n')

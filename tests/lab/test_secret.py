@@ -11,13 +11,14 @@ import subprocess
 from pathlib import Path
 
 import flock
-from flock import eventually, run, workload
+from flock import eventually, fixture, run
 
 USER = """apiVersion: covey.dev/v1
 kind: Workload
 metadata: {name: user}
 spec:
   command: [sh, -c, 'printf %s "$PASSWORD" | sha256sum; sha256sum < $CONFIG_DIR/conf; exec sleep 1d']
+  startupProbe: {exec: {command: ["true"]}, timeoutSeconds: 30}
   env:
     - {name: PASSWORD, value: "${secret:db/password}"}
   files:
@@ -90,7 +91,7 @@ class Secret(flock.FlockTest):
             for command in (["get"], ["get", "sealedsecret", "db"], ["events"], ["history"],
                             ["apps", "user"], ["diff", self.flock.desired], ["explain"],
                             ["logs", "user"], ["secret", "keys"]):
-                places[f"{pi.name}: {command}"] = pi.ctl("-o", "json", *command).stdout.encode()
+                places[f"{pi.name}: {command}"] = pi.text("-o", "json", *command).encode()
         for folder in Path("/proc").iterdir():
             if folder.name.isdigit():
                 try:
@@ -146,8 +147,8 @@ class Secret(flock.FlockTest):
         sealed = run(flock.programs / "agentctl", "--socket", "/nowhere", "secret", "seal", "one",
                      "key", "--keys", self.keys, "--node", "pi2", input=self.password).stdout
         self.assertEqual(re.findall(r'node: "(.*)"', sealed), ["pi2"])
-        program = workload("one", ["sh", "-c", 'printf %s "$KEY" | sha256sum; exec sleep 1d'],
-                           env=[{"name": "KEY", "value": "${secret:one/key}"}], replicas=2)
+        program = fixture("one", ["sh", "-c", 'printf %s "$KEY" | sha256sum; exec sleep 1d'],
+                          env=[{"name": "KEY", "value": "${secret:one/key}"}], replicas=2)
         self.flock.push({"apps/one/secret.yaml": sealed, "apps/one/one.yaml": program})
         eventually(lambda: len([i for i in self.pi1.instances("one").values()
                                 if i["state"] == "ready"]) == 2, self.pi1.events)
@@ -160,7 +161,7 @@ class Secret(flock.FlockTest):
 
     def test_4_a_value_moved_elsewhere_does_not_open(self):
         moved = self.file.read_text().replace('name: "db"', 'name: "mine"')
-        self.flock.push({"apps/mine/secret.yaml": moved, "apps/mine/mine.yaml": workload(
+        self.flock.push({"apps/mine/secret.yaml": moved, "apps/mine/mine.yaml": fixture(
             "mine", ["sleep", "1d"], env=[{"name": "A", "value": "${secret:mine/password}"}])})
         event = eventually(lambda: next(iter(self.pi1.has_event("mine.0", "be decrypted") +
                                              self.pi2.has_event("mine.0", "be decrypted")), None),

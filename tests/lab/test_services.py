@@ -37,6 +37,7 @@ while True:
     client.sendall(sys.argv[1].encode())
     client.close()
 """
+UNJUDGED = ["commit"]  # the script never says that it has applied a commit
 PODS = "pods\tweb\tsite\ttcp/80\t10.77.0.11:8080@pi1,10.77.0.12:8080@pi2"
 
 
@@ -86,7 +87,7 @@ class Services(flock.FlockTest):
     @classmethod
     def prepare(cls) -> None:
         cls.flock.apply({"cluster.yaml": flock.CLUSTER.replace("10.77.0.230", "10.77.0.212"),
-                         "apps/edge/vip.yaml": flock.VIP})
+                         "apps/edge/vip.yaml": flock.VIP}, despite=UNJUDGED)
         for pi in cls.flock.pis:
             cls.flock.start_pod(pi)
 
@@ -140,7 +141,7 @@ class Services(flock.FlockTest):
         self.say(PODS.rpartition("\t")[0] + "\t")
         eventually(lambda: "web/site has no backend" in self.pi2.headline(), self.pi2.headline)
         self.say(PODS)
-        self.flock.settle()
+        self.flock.settle(despite=UNJUDGED)
 
     def test_2_each_that_gets_none_says_why(self) -> None:
         self.say("service\tweb\tmine\t10.77.0.210\tcluster\ttcp/80",
@@ -259,7 +260,7 @@ class Services(flock.FlockTest):
         eventually(lambda: "another node also applies commits" in self.pi1.ctl("status").stdout,
                    self.pi1.headline)
         self.flock.push({"apps/home/k3s.yaml": K3S})
-        eventually(lambda: "also applies" not in self.pi1.ctl("status").stdout, self.pi1.headline)
+        eventually(lambda: "also applies" not in self.pi1.text("status"), self.pi1.headline)
 
     def test_7d_kubectl_is_never_led_to_a_services_address(self) -> None:
         def names(address: str) -> None:

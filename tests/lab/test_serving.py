@@ -5,10 +5,9 @@ import subprocess
 import sys
 
 import flock
-from balance import hand_to_preferred
 from flock import eventually
 
-CLUSTER = flock.CLUSTER + "  sync: {compareRequests: true}\n"
+CLUSTER = flock.CLUSTER
 WEB = "apps/web/web.yaml"
 TEMPORARY = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
 
@@ -55,7 +54,7 @@ class Serving(flock.FlockTest):
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": CLUSTER, "apps/front/vip.yaml": flock.VIP})
-        cls.holder = hand_to_preferred(cls.flock)  # each Pi counts only what it proxies
+        cls.holder = cls.flock.owner()  # each Pi counts only what it proxies
         cls.host = cls.flock.other(cls.holder)  # so that the counts must travel
         cls.url = f"http://{cls.pi1.vip()['address'].partition('/')[0]}:8081"
 

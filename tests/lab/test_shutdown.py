@@ -4,7 +4,7 @@ tests/systemd/shutdown shows the same under systemd."""
 import signal
 
 import flock
-from flock import eventually, workload
+from flock import eventually, fixture
 from pair_lab import PairTest, ledger
 
 # It ends when the test has seen it stopping, so the order does not depend on any timing.
@@ -14,8 +14,8 @@ CHAIN = ("shop", "queue", "database")
 
 
 def chained(name, *needs):
-    return workload(name, ["sh", "-c", SCRIPT], dependsOn=needs, data="scratch",
-                    nodeSelector={"disk": "ssd"}, terminationGracePeriodSeconds=300)
+    return fixture(name, ["sh", "-c", SCRIPT], dependsOn=needs, data="scratch",
+                   nodeSelector={"disk": "ssd"}, terminationGracePeriodSeconds=300)
 
 
 class Shutdown(PairTest):
@@ -25,7 +25,7 @@ class Shutdown(PairTest):
     def test_a_node_hands_over_and_stops_dependents_first(self):
         self.flock.apply({
             "cluster.yaml": flock.CLUSTER, "apps/a/vip.yaml": flock.VIP, **ledger(),
-            "apps/a/web.yaml": workload("web", ["sleep", "1d"], replicas=2, data="scratch"),
+            "apps/a/web.yaml": fixture("web", ["sleep", "1d"], replicas=2, data="scratch"),
             "apps/a/shop.yaml": chained("shop", "queue"),
             "apps/a/queue.yaml": chained("queue", "database"),
             "apps/a/database.yaml": chained("database")})

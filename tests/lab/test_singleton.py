@@ -3,15 +3,15 @@
 import re
 
 import flock
-from flock import eventually, workload
+from flock import eventually, fixture
 
 # Each run writes down when it was there; a run of which nothing is heard any more has left.
 BEAT = 'while :; do echo "$$ $ROUND $(date +%s%N)" >>"$HOME/beats"; sleep 0.02; done'
 
 
 def only(number):
-    return workload("only", ["/bin/sh", "-c", BEAT], singleton=True,
-                    env=[{"name": "ROUND", "value": str(number)}])
+    return fixture("only", ["/bin/sh", "-c", BEAT], singleton=True, data="scratch",
+                   env=[{"name": "ROUND", "value": str(number)}])
 
 
 class Singleton(flock.FlockTest):

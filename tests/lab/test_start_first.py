@@ -9,9 +9,8 @@ import sys
 from pathlib import Path
 
 import flock
-from balance import hand_to_preferred
 
-CLUSTER = flock.CLUSTER + "  defaults: {data: keep, updateOrder: StartFirst}\n"
+CLUSTER = flock.CLUSTER
 
 # Answers with its version and its file. What else it does is in its environment.
 SERVER = """
@@ -83,7 +82,6 @@ class StartFirst(flock.FlockTest):
     @classmethod
     def prepare(cls):
         cls.flock.apply({"cluster.yaml": CLUSTER, "apps/web/vip.yaml": flock.VIP})
-        hand_to_preferred(cls.flock)  # a move cuts a slow request of the clients
         cls.address = cls.pi1.vip()["address"].partition("/")[0]
 
     def good(self, files):

@@ -25,7 +25,8 @@ spec:
   service: {name: rest-api}
 """
 CONFIG_MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: old}\n"
-FILES = {"cluster.yaml": flock.CLUSTER, API: http_workload("rest-api", replicas=1),
+FILES = {"cluster.yaml": flock.CLUSTER + "  defaults: {serviceAddress: Replica}\n",
+         API: http_workload("rest-api", replicas=1),
          "apps/web/vip.yaml": flock.VIP, "apps/web/route.yaml": ROUTE,
          "apps/web/reader.yaml": READER, "apps/web/files/plain.conf": "${node:regex}\n",
          "apps/old/map.yaml": CONFIG_MAP}
@@ -48,7 +49,7 @@ class State(flock.FlockTest):
                   "apps/k/app.py": "print(1)\n", "lib/common/cm.yaml": CONFIG_MAP,
                   "lib/common/kustomization.yaml": "resources: [cm.yaml]\n", "README": "one\n"}
         self.flock.settle(self.flock.push(before))
-        self.assertEqual(self.pi1.ctl("diff", folder).stdout, "")
+        self.assertEqual(self.pi1.text("diff", folder), "")
         for path, seen in (("apps/k/app.py", True), ("lib/common/cm.yaml", True), ("README", False)):
             (folder / path).write_text("other\n")
             differs = self.pi1.ctl("diff", folder)

@@ -5,7 +5,7 @@ import re
 import socket
 
 import flock
-from flock import eventually, workload
+from flock import eventually, fixture
 
 ROUTE = """apiVersion: covey.dev/v1
 kind: Route
@@ -15,7 +15,7 @@ spec: {hosts: [silent.local], service: {name: silent}}
 
 
 def program(name, number):
-    return workload(name, ["sleep", "1d"], env=[{"name": "NUMBER", "value": str(number)}])
+    return fixture(name, ["sleep", "1d"], env=[{"name": "NUMBER", "value": str(number)}])
 
 
 def files(number):
@@ -125,7 +125,7 @@ class Suspend(flock.FlockTest):
             "apps/rest/front.yaml": flock.VIP,
             "apps/rest/off.yaml": flock.http_workload("silent", replicas=0),
             "apps/rest/route.yaml": ROUTE,
-            "apps/rest/lost.yaml": workload("lost", ["sleep", "1d"], nodeSelector={"disk": "sd"})}))
+            "apps/rest/lost.yaml": fixture("lost", ["sleep", "1d"], nodeSelector={"disk": "sd"})}))
         self.flock.must(self.pi1, "suspend", "job", "--reason", "a test")
         self.pi2.kill()
         eventually(lambda: self.pi1.app("lost")["pending"], lambda: self.pi1.app("lost"))
@@ -133,7 +133,7 @@ class Suspend(flock.FlockTest):
                           for a in self.pi1.items("apps") if a["name"] != "web"],
                          [("job", False, False, True), ("lost", False, True, False),
                           ("silent", True, False, False)])
-        apps, status = (self.pi1.ctl(command).stdout for command in ("apps", "status"))
+        apps, status = (self.pi1.text(command) for command in ("apps", "status"))
         self.assertRegex(apps, r"(?m)^silent .*\boff\b")
         self.assertRegex(status, r"(?m)^OFF\nsilent$")
         for text in (apps, status):

@@ -32,7 +32,8 @@ class ThirdPi(unittest.TestCase):
             self.assertRegex(refused.stderr, "(?s)is still running.*--force", command)
         self.assertEqual(pi1.member("pi2")["state"], "dead")
         self.assertIn("warning: pi2 is not responding", self.join(lab, pi3).stderr)
-        eventually(lambda: "Only if pi2 is switched off" in pi3.headline(), pi3.headline, 60)
+        advice = "Only if it is gone for good: agentctl node revoke pi2"
+        eventually(lambda: advice in pi3.headline(), pi3.headline, 60)
 
 
 if __name__ == "__main__":

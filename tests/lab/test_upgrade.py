@@ -14,8 +14,8 @@ from pauses import DEAD_S, Pauses
 
 COUNTS = ["/bin/sh", "-c", "n=0; while :; do n=$((n + 1)); echo $n; sleep 0.02; done"]
 # Its startup probe succeeds only once. Its readiness probe answers when the file "hold" is gone.
-PROBED = flock.workload(
-    "probed", ["/bin/sleep", "1000000"], nodeSelector={"disk": "ssd"},
+PROBED = flock.fixture(
+    "probed", ["/bin/sleep", "1000000"], nodeSelector={"disk": "ssd"}, data="scratch",
     startupProbe={"exec": {"command": ["/bin/sh", "-c", 'mkdir "$HOME/started"']},
                   "failureThreshold": 1, "timeoutSeconds": 60},
     readinessProbe={"exec": {"command": ["/bin/sh", "-c", """cd "$HOME"
@@ -23,7 +23,7 @@ PROBED = flock.workload(
                     "failureThreshold": 1, "periodSeconds": 1, "timeoutSeconds": 120})
 FILES = {"apps/x/probed.yaml": PROBED,
          "cluster.yaml": flock.CLUSTER, "apps/web/vip.yaml": flock.VIP,
-         "apps/x/counts.yaml": flock.workload("counts", COUNTS, nodeSelector={"disk": "ssd"}),
+         "apps/x/counts.yaml": flock.fixture("counts", COUNTS, nodeSelector={"disk": "ssd"}),
          "apps/web/rest-api.yaml": flock.http_workload("rest-api", replicas=2)}
 
 
@@ -71,7 +71,7 @@ class Upgrade(flock.FlockTest):
         type(self).lines = len(lines)
 
     def test_to_another_program_and_on(self):
-        self.flock.hand_to(self.pi1)  # an upgrade also reports a virtual IP that is rebalanced
+        self.flock.hand_to(self.pi1)
         before, on_pi2 = self.pi1.processes(), self.pi2.processes()
         for number in range(2):
             with Pauses(self.pi2) as pauses:
@@ -235,4 +235,4 @@ class Upgrade(flock.FlockTest):
 
 
 if __name__ == "__main__":
-    flock.main()
+    flock.main(timers=flock.LONG_LEASES)  # it tests the default failure detector

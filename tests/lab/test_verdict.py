@@ -7,7 +7,7 @@ import subprocess
 import flock
 from flock import eventually, run, workload
 
-CLUSTER = flock.CLUSTER + "  defaults: {updateOrder: StopFirst}\n"
+CLUSTER = flock.CLUSTER + "  defaults: {data: scratch, updateOrder: StopFirst}\n"
 WORKER = "apps/a/worker.yaml"
 ON_PI1 = {"nodeSelector": {"covey.dev/node": "pi1"}}
 GIT = {**os.environ, "GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1"}
@@ -237,14 +237,36 @@ class Apps(Verdict):
         commit = self.flock.write({WORKER: worker(CRASH), **self.other(3)})
         self.assertIn("untried: worker gets no change while", self.git_push())
         self.flock.must(self.pi2, "resume", "a")
-        eventually(lambda: "but worker is held back" in self.pi1.headline(), self.pi1.headline)
-        self.flock.must(self.pi2, "--timeout", "100", "wait", "healthy", f"commit={commit}")
+        eventually(lambda: "but a is held back" in self.pi1.headline(), self.pi1.headline)
+        waited = self.pi2.ctl("--timeout", "100", "wait", "healthy", f"commit={commit}")
+        self.assertEqual(waited.status, 3, waited.stderr)
 
     def test_3_a_listener_on_loopback_fails(self):
         server = "exec python3 -m http.server --bind 127.0.0.1 $PORT"
         ports = [{"name": "http", "port": 8081}]
         self.flock.write({WORKER: worker(server, probe=None, listen="all", ports=ports)})
         self.assertRegex(self.git_push(), r"failed: worker.0 listens on port \d+ only at loopback")
+
+
+class NotFinal(Verdict):
+    def test_1_a_commit_that_stays_applied_has_not_failed(self):
+        self.good({"cluster.yaml": CLUSTER + "  sync: {rollback: false}\n", WORKER: worker(GOOD)})
+        self.flock.write({WORKER: worker(CRASH)})
+        done = self.agentctl_push()
+        self.assertIn("covey: no verdict yet: unhealthy: worker", done.stderr)
+        self.assertNotIn("covey: failed", done.stderr)
+        self.assertEqual(done.returncode, 3)
+
+    def test_2_a_pi_that_is_cut_off_may_come_to_another_verdict(self):
+        self.good({WORKER: worker(GOOD)})
+        script = "until test -e ~/crash; do sleep 0.2; done; exit 7"
+        commit = self.flock.push({WORKER: worker(script, probe="false")})
+        eventually(lambda: self.pi1.member("pi2")["commit"]["commit"] == commit, self.pi1.headline)
+        self.flock.cut()
+        eventually(lambda: self.pi1.member("pi2")["state"] == "dead", self.pi1.headline)
+        (self.pi1.state / "instances/worker.0/crash").touch()
+        said = self.pi1.ctl("--timeout", "120", "wait", "healthy", f"commit={commit}").stderr
+        self.assertIn("pi2 got this commit and does not respond", said)
 
 
 class Missed(Verdict):

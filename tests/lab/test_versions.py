@@ -75,4 +75,4 @@ class Versions(flock.FlockTest):
 
 
 if __name__ == "__main__":
-    flock.main()
+    flock.main(timers=flock.LONG_LEASES)  # it tests the default failure detector

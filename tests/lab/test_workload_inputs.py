@@ -59,7 +59,7 @@ class Inputs(flock.FlockTest):
 
     def test_binary_files_do_not_make_an_unchanged_tree_differ(self):
         self.assertEqual(self.diff(), (0, ""))
-        self.assertNotIn("logo.png", self.pi1.ctl("doctor").stdout)
+        self.assertNotIn("logo.png", self.pi1.text("doctor"))
 
     def test_env_from_gives_every_key_of_a_secret(self):
         def push(password):

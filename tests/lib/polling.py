@@ -17,10 +17,22 @@ class Timeout(AssertionError):
     """A condition did not become true before its deadline."""
 
 
+class NoAnswer(AssertionError):
+    """A question got an error or no reply, which is no evidence for anything."""
+
+
+def describe(what: str | Callable[[], object]) -> object:
+    try:
+        return what() if callable(what) else what
+    except NoAnswer as error:
+        return error
+
+
 def eventually(condition: Callable[[], Any], what: str | Callable[[], object],
                seconds: float = WAIT_S, pause: float | None = None) -> Any:
     """Polls condition() until it is true and returns its value. Raises Timeout after @seconds, with
-    @what, which may be a function that describes the current state.
+    @what, which may be a function that describes the current state. A condition that raises
+    NoAnswer is not true yet.
 
     The pauses grow, because most conditions start a process and tests run side by side. A benchmark
     that times the wait passes a fixed @pause."""
@@ -28,10 +40,14 @@ def eventually(condition: Callable[[], Any], what: str | Callable[[], object],
     while True:
         # Read the clock first: only a check that began after the deadline may fail the test.
         waited = time.monotonic() - began
-        if value := condition():
-            break
+        unanswered = None
+        try:
+            if value := condition():
+                break
+        except NoAnswer as error:
+            unanswered = error
         if waited > seconds:
-            raise Timeout(f"after {seconds} s: {what() if callable(what) else what}")
+            raise Timeout(f"after {seconds} s: {describe(what)}") from unanswered
         time.sleep(pause or min(max(waited * PAUSE_SHARE, PAUSE_MIN_S), PAUSE_MAX_S))
     if waited > SLOW_S and pause is None:
         caller = sys._getframe(1)

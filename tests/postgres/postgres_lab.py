@@ -52,18 +52,6 @@ class Cluster(test_secret.Flock):
     def named(self, name: str) -> Pi:
         return next(pi for pi in self.pis if pi.name == name)
 
-    def power_off(self, *pis: Pi) -> None:
-        cuts = "".join(f"link set port-{pi.name} down\n" for pi in pis)
-        self.inside("ap", "ip", "-batch", "-", input=cuts)  # together, and with no last packet
-        for pi in pis:
-            flock.lab("lab_host_down", self.prefix, pi.name)
-            pi.process.wait(flock.WAIT_S)
-            shutil.rmtree(pi.run, ignore_errors=True)
-
-    def power_on(self, pi: Pi) -> None:
-        flock.lab("lab_host_up", self.prefix, pi.name)
-        pi.start()
-
     def erase_card(self, pi: Pi) -> None:
         shutil.rmtree(pi.state)
 

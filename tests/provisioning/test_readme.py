@@ -106,6 +106,14 @@ class Readme(unittest.TestCase):
         for command in ("push covey@pi2.local:other.git main", "fetch covey@pi2.local:flock.git"):
             self.assertIn("may only push to shop.git",
                           self.type(f"{as_carl} ! git {command} 2>&1", app))
+        run_as_carl = as_carl + "echo hello | $GIT_SSH_COMMAND covey@pi2.local run shop cat 2>&1"
+        self.assertIn("may only push", self.type(run_as_carl + " || true"))
+        grant = blocks("docs/ssh-commands.md", "What a key may do")[0]
+        self.type("ssh-add\n" + grant.replace("pi@pi1.local", "pi1"), agent=True)
+        keys = self.type("ssh pi2 agentctl ssh-key list")
+        self.assertRegex(keys, "carl .* only shop  allow view,logs,run")
+        self.assertEqual(keys.count("carl"), 1)
+        self.assertIn("hello", self.type(run_as_carl))
 
     def test_1_on_real_pis(self) -> None:
         cards, join, push, upgrade = blocks("README.md", "Install on Raspberry Pis")

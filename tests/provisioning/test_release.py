@@ -23,7 +23,7 @@ SOURCES = Path("/etc/apt/sources.list.d/covey.sources")
 RELEASE = re.search(r'VERSION_ID="(\d+)"', Path("/etc/os-release").read_text())[1]
 OTHER_RELEASE = {"12": "13", "13": "12"}[RELEASE]
 ARCHITECTURE = run("dpkg", "--print-architecture").stdout.strip()
-_, INSTALL, UPGRADE = re.findall(r"^```\n(.*?)^```", (ROOT / "docs/releasing.md").read_text(),
+_, INSTALL, UPGRADE = re.findall(r"^```\w*\n(.*?)^```", (ROOT / "docs/releasing.md").read_text(),
                                  re.S | re.M)
 
 

@@ -2,11 +2,13 @@
 # Prints a folder with the programs (bin/) and the example (example/) of an earlier commit. They are
 # built from this repository's history, once for each system, and kept outside of the checkout.
 #
-#   tests/released/build.sh COMMIT      exit status 77 (skipped) if the clone lacks COMMIT
+#   tests/released/build.sh [COMMIT]
+#
+# The default is the previous release. The exit status is 77 (skipped) if the clone lacks the commit.
 set -euo pipefail
 export LC_ALL=C
 
-commit=$1
+commit=${1:-27ad2f3c}
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 # shellcheck source=/dev/null
 system=$(. /etc/os-release && echo "$ID${VERSION_ID:-}-$(cc -dumpmachine)")

@@ -10,3 +10,8 @@ foreach(name IN ITEMS life kill log sandbox hook)
   add_test(NAME shim.${name} COMMAND test_shim_${name})
   set_tests_properties(shim.${name} PROPERTIES LABELS shim TIMEOUT 300)
 endforeach()
+
+add_executable(test_overlay test_overlay.c)
+target_link_libraries(test_overlay PRIVATE covey_overlay PkgConfig::CMOCKA)
+add_test(NAME shim.overlay COMMAND test_overlay)
+set_tests_properties(shim.overlay PROPERTIES LABELS shim TIMEOUT 300)

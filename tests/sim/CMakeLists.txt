@@ -2,7 +2,7 @@
 # error.
 
 # covey_simulation(NAME SHORT LONG command...): sim.NAME runs the seeds 1 to SHORT, and sim.NAME.long
-# the further ones up to LONG. More seeds are a matter of the same command.
+# the further ones up to LONG. sim.NAME.new runs SHORT seeds that are drawn for each run.
 function(covey_simulation name short long)
   add_test(NAME sim.${name} COMMAND ${ARGN} --seeds 1-${short})
   set_tests_properties(sim.${name} PROPERTIES LABELS sim TIMEOUT 300)
@@ -10,10 +10,14 @@ function(covey_simulation name short long)
   if(long GREATER short)
     math(EXPR next "${short} + 1")
     covey_long_simulation(${name} ${ARGN} --seeds ${next}-${long})
+    list(POP_FRONT ARGN program)
+    add_test(NAME sim.${name}.new COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/new_seeds.sh ${short}
+                                          $<TARGET_FILE:${program}> ${ARGN})
+    set_tests_properties(sim.${name}.new PROPERTIES LABELS "sim;long" TIMEOUT 300)
+    covey_schedule(SLOTS 4 TESTS sim.${name}.new=2)
   endif()
 endfunction()
 
-# tests/run.sh --all gives these only the processor time that other tests leave.
 function(covey_long_simulation name)
   add_test(NAME sim.${name}.long COMMAND ${ARGN})
   set_tests_properties(sim.${name}.long PROPERTIES LABELS "sim;long" TIMEOUT 3600)
@@ -56,7 +60,9 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   cluster_data_io.c cluster_copies.c cluster_operator.c
   cluster_pair.c scenarios_pair.c scenarios_applier.c scenarios_growth.c scenarios_restore.c scenarios_everything.c cluster_headline.c
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
-  scenarios_house.c cluster_house.c
+  scenarios_revisions.c cluster_revisions.c cluster_manifests.c scenarios_house.c cluster_house.c
+  scenarios_merges.c cluster_merge.c ${CMAKE_SOURCE_DIR}/agent/git/merge.c
+  scenarios_revision_rules.c
   figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c
   ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
@@ -86,6 +92,7 @@ covey_simulation(data-trio 4 100 covey-sim --scenario data --nodes 3)
 covey_scenario(data-rules 4 40)
 covey_scenario(data-return 10 100)
 covey_scenario(data-unsaved 40 400)
+covey_scenario(data-router 20 400)
 covey_scenario(everything 4 60)
 covey_scenario(house 20 500)
 covey_simulation(house-trio 5 100 covey-sim --scenario house --nodes 3)
@@ -120,6 +127,8 @@ covey_scenario(growth 1 1 --loss 0 --nodes 18)
 covey_long_simulation(growth covey-sim --scenario growth --loss 0)
 covey_scenario(thief 2 20)
 covey_scenario(divergence 3 60)
+covey_scenario(merges 20 500)
+covey_simulation(merges-trio 10 200 covey-sim --scenario merges --nodes 3)
 covey_scenario(vip-outage 2 60)
 covey_scenario(vip-isolated 2 60)
 covey_scenario(vip-gaps 1 4)
@@ -129,7 +138,16 @@ covey_scenario(rollout 2 20)
 covey_scenario(pushes 4 40)
 covey_scenario(builds 4 40)
 covey_scenario(apps 4 40)
+covey_scenario(revisions 100 2000)
+covey_simulation(revisions-trio 30 500 covey-sim --scenario revisions --nodes 3)
 covey_scenario(canary 2 20)
 covey_scenario(reloads 3 40)
+covey_scenario(revision-rules 2 40)
+
+# The label "script" keeps it out of the sanitizer run, which has no use for faulty programs.
+add_test(NAME sim.old_bugs
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/old_bugs.py ${CMAKE_BINARY_DIR})
+set_tests_properties(sim.old_bugs PROPERTIES LABELS "sim;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
+covey_schedule(SLOTS 4 TESTS sim.old_bugs=6)
 
 covey_schedule(SLOTS 4 TESTS sim.flock.long=200 sim.pair.long=30 sim.many.long=22)

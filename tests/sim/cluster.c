@@ -223,7 +223,7 @@ static void make_head(struct machine *m, size_t serial, struct value_head *head)
     head->role = VALUE_ROLE_AGENT;
     head->serial = (uint32_t)serial + 1;
     head->addr = world_addr(m);
-    snprintf(head->version, sizeof head->version, "0.4.0");
+    snprintf(head->version, sizeof head->version, COVEY_VERSION);
 }
 
 static void make_machine(struct cluster *c, size_t index)
@@ -282,12 +282,15 @@ void cluster_destroy(struct cluster *c)
         struct machine *m = &c->machines[i];
         agent_end(m);
         card_free(m);
-        standings_free(&m->standings);
+        revisions_free(&m->revisions);
+        free(m->sync.recipe);
         free(m->known);
         free(m->heads);
         free(m->addrs);
         free(m->heard);
     }
+    for (int i = 0; i < c->commit_count; i++)
+        free(c->commits[i].tree);
     desired_free(c->desired);
     simnet_destroy(c->net);
     free(c->cuts);

@@ -38,6 +38,7 @@ struct cluster_chances {
     double job_fails;   /* of a cron job's run */
     double fetch_fails; /* of a transfer of commits */
     double store_fails; /* of a write of a voter set */
+    int build_ms;       /* how long a build takes; 0: a random time */
 };
 
 /* The workloads that write files: db, and notes, which has no data setting. */
@@ -55,7 +56,8 @@ struct cluster_data {
 
 enum cluster_shop { CLUSTER_NO_SHOP, CLUSTER_SHOP_SINGLE, CLUSTER_SHOP_PAIR };
 
-#define CLUSTER_APPS 4 /* "a" runs anywhere, "b" on pi2, "c" on pi1, and "d" on pi1 in b's app */
+#define CLUSTER_APPS 4    /* "a" runs anywhere, "b" on pi2, "c" on pi1, and "d" on pi1 in b's app */
+#define CLUSTER_FOLDERS 3 /* of those apps */
 
 enum cluster_fault {
     APP_WORKS,
@@ -106,8 +108,8 @@ struct cluster_spec {
     struct cluster_data data;
     enum cluster_shop shop; /* a replicated database; .fails applies to it too */
     unsigned shop_revision;
-    bool dumps;                            /* of the shop */
-    struct cluster_app apps[CLUSTER_APPS]; /* only these are ever held back or suspended */
+    bool dumps; /* of the shop */
+    struct cluster_app apps[CLUSTER_APPS];
 };
 
 struct cluster;
@@ -169,6 +171,13 @@ unsigned cluster_sick_starts(const struct cluster *c, size_t node); /* of a comm
 void cluster_check_rollout(struct cluster *c, bool calm);
 void cluster_push_merge(struct cluster *c, size_t node, const struct cluster_spec *spec);
 
+/* cluster_merge.c */
+const struct cluster_spec *cluster_head_spec(const struct cluster *c, size_t node);
+bool cluster_has_one_head(const struct cluster *c);
+/* With one head: breaks the cluster if merges have lost, revived or invented a version of the app
+ * in @folder. Returns how many of its versions are set aside. */
+unsigned cluster_check_merged(struct cluster *c, size_t folder);
+
 /* cluster_house.c, for up to 8 nodes. All begin behind router 0, in subnet 0. */
 void cluster_use_routers(struct cluster *c); /* before the first cluster_run */
 size_t cluster_add_router(struct cluster *c, unsigned subnet,
@@ -186,13 +195,19 @@ void cluster_suspend(struct cluster *c, size_t node, size_t app, bool on);
 unsigned cluster_app_serves(const struct cluster *c, size_t app);
 unsigned cluster_app_applied(const struct cluster *c, size_t app); /* the lowest of any node */
 unsigned cluster_app_runs_on(const struct cluster *cluster, size_t node, size_t app); /* revision */
-/* Restarts the agent of @node as release 0.3, which knows no standings, or as this release. */
+/* Whether @revision is the last good one of @app for every running agent. */
+bool cluster_app_is_good(const struct cluster *c, size_t app, unsigned revision);
+/* Restarts the agent of @node by the rules of release 0.3, or of this release. */
 void cluster_set_release(struct cluster *cluster, size_t node, bool is_older);
-/* Whether "APP/WORKLOAD" was untried in a good commit, and has failed since. */
-bool cluster_has_failed_late(const struct cluster *c, const char *name);
-/* Breaks the cluster if a good commit has a version that has neither run nor is listed as untried.
- */
-void cluster_check_waivers(struct cluster *c);
+size_t cluster_folder_of(size_t app);
+bool cluster_app_builds(const struct cluster_app *app);
+
+/* cluster_revisions.c */
+/* The commit of the app @name that all running agents have chosen; -1: they differ. */
+int cluster_common_revision(const struct cluster *c, const char *name);
+bool cluster_runs_as_expected(const struct cluster *c, size_t node); /* by cluster_expect */
+/* From now on, a revision that has never worked must not be called good. */
+void cluster_check_good_revisions(struct cluster *c);
 
 /* Workloads. */
 void cluster_crash_process(struct cluster *c, size_t node); /* a random one ends */

@@ -53,7 +53,7 @@ void agent_begin(struct machine *m)
     config.saved = m->saved_valid ? &m->saved : NULL;
     config.services = m->saved_valid ? &m->services : NULL;
     config.marks = &m->marks;
-    config.standings = &m->standings;
+    config.revisions = &m->revisions;
     config.suspended = m->suspended;
     config.suspended_count = m->suspended_count;
     config.pool = &m->pool;
@@ -73,6 +73,7 @@ void agent_begin(struct machine *m)
     simnet_start(c->net, m->index);
     memset(m->heard, 0, c->options.nodes * sizeof *m->heard);
     memset(m->addrs, 0, c->options.nodes * sizeof *m->addrs);
+    free(m->sync.recipe);
     m->sync = (struct sync){.applied = -1, .loaded_head = -1, .to_store = -1};
     m->runs = -1;
     card_load(m, &config, &claims);
@@ -360,12 +361,6 @@ static void carry_out(struct machine *m, const struct effect *effect)
         m->marks = effect->marks->marks;
         git_marked(m);
         break;
-    case EFFECT_STANDINGS:
-        apps_store_standings(m, effect->standings);
-        break;
-    case EFFECT_HOLDS:
-        m->sync.next_holds = *effect->holds;
-        break;
     case EFFECT_SUSPENDED:
         apps_store_suspensions(m, effect->suspensions);
         break;
@@ -382,14 +377,23 @@ static void carry_out(struct machine *m, const struct effect *effect)
     case EFFECT_CRON:
         store_cron(m, effect->cron);
         break;
+    case EFFECT_BACKUP:
+        data_machine_wake(&m->data.machine);
+        break;
     case EFFECT_RELEASE:
         m->builds.release = *effect->release;
+        break;
+    case EFFECT_COPY_BEFORE: /* as if the store were lost; lab.recreate checks that it is kept */
         break;
     case EFFECT_STORE:
         git_store(m, effect->store.desired->commit);
         break;
+    case EFFECT_STANDINGS: /* only release 0.4 makes them */
+    case EFFECT_REVISIONS:
+    case EFFECT_FOLLOW:
+    case EFFECT_MIX:
     case EFFECT_LOAD:
-        git_load(m, &effect->load);
+        git_take_effect(m, effect);
         break;
     case EFFECT_KEEP_PEER:
         store_peer(m, &effect->peer);

@@ -1,11 +1,9 @@
-/* Several apps in one repository: their manifests, and how agent/git/uv_sync_load.c takes a
- * suspended or failed one from an earlier commit. */
+/* Several apps in one repository: their manifests and their processes. */
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/apps.h"
 #include "tests/sim/cluster_internal.h"
 
 static const struct {
@@ -14,6 +12,16 @@ static const struct {
                         {"b", "b", "apps/b/w.yaml", "apps/b//apps/b/b/", "{covey.dev/node: pi2}"},
                         {"c", "c", "apps/c/w.yaml", "apps/c//apps/c/c/", "{covey.dev/node: pi1}"},
                         {"b", "d", "apps/b/d.yaml", "apps/b//apps/b/d/", "{covey.dev/node: pi1}"}};
+
+size_t cluster_folder_of(size_t app)
+{
+    return (size_t)(apps[app].app[0] - 'a');
+}
+
+bool cluster_app_builds(const struct cluster_app *app)
+{
+    return app->fault == APP_BREAKS_BUILD || app->revision % 4 == 0;
+}
 
 size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_file *files)
 {
@@ -25,7 +33,7 @@ size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_fi
 
         if (app->revision == 0)
             continue;
-        if (app->fault == APP_BREAKS_BUILD || app->revision % 4 == 0) {
+        if (cluster_app_builds(app)) {
             snprintf(build, sizeof build, "  build: {source: %s, command: [\"%s\", \"%u\"]}\n",
                      apps[i].name, app->fault == APP_BREAKS_BUILD ? "false" : "make",
                      app->revision);
@@ -46,51 +54,6 @@ size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_fi
     return count;
 }
 
-struct loading {
-    struct machine *machine;
-    int commit;
-};
-
-/* As git_mixed_read does, where the first entry for an app counts. */
-static struct desired *parse_mixture(void *context, const struct app_source *sources, size_t count)
-{
-    const struct loading *loading = context;
-    struct cluster *c = loading->machine->cluster;
-    const struct cluster_spec *own = &c->commits[loading->commit].spec;
-    struct cluster_spec spec = *own;
-
-    while (count-- > 0) {
-        int from = git_find(c, sources[count].commit);
-        bool is_earlier = from >= 0 && git_descends(c, loading->commit, from);
-
-        for (size_t i = 0; i < CLUSTER_APPS; i++)
-            if (strcmp(apps[i].app, sources[count].app) == 0)
-                spec.apps[i] = (is_earlier ? &c->commits[from].spec : own)->apps[i];
-    }
-    return git_parse(c, loading->commit, &spec);
-}
-
-void apps_load(struct machine *m, int commit, struct node_event_desired *loaded)
-{
-    const struct holds *holds = &m->sync.holds;
-    struct loading loading = {m, commit};
-    struct holds_loader loader = {parse_mixture, &loading, loaded->place, false};
-    struct desired *pushed = parse_mixture(&loading, holds->suspended, holds->suspended_count);
-    struct desired *mixed = holds_apply(holds, &loader, pushed, &loaded->held);
-
-    loaded->desired = mixed != NULL ? mixed : pushed;
-    loaded->pushed = mixed != NULL ? pushed : NULL;
-}
-
-void apps_store_standings(struct machine *m, const struct standings *all)
-{
-    for (const struct standing *item = all->items; item < all->items + all->count; item++)
-        if (standings_merge(&m->standings, item->name, &item->value) == ERR_NONE)
-            world_trace(m->cluster, "pi%zu: %s has failed %d, is untried %d, is held at %d",
-                        m->index + 1, item->name, item->value.failed[0].inputs != 0,
-                        item->value.untried != 0, git_find(m->cluster, item->value.held_at));
-}
-
 void apps_store_suspensions(struct machine *m, const struct suspensions *all)
 {
     m->suspended_count = all->count;
@@ -105,19 +68,18 @@ static bool is_older(const struct machine *m)
 
 void cluster_set_release(struct cluster *c, size_t node, bool older)
 {
-    if (is_older(&c->machines[node]))
-        standings_free(&c->machines[node].standings);
-    c->machines[node].heads[node].version[2] = older ? '3' : '4';
+    if (is_older(&c->machines[node])) /* it has only its marks */
+        revisions_free(&c->machines[node].revisions);
+    c->machines[node].heads[node].version[2] = older ? '3' : COVEY_VERSION[2];
     cluster_kill(c, node, 500);
 }
 
-/* Release 0.3 ignores the records, and starts its workloads without waiting for its peers. Its
+/* Release 0.3 starts its workloads without waiting for its peers. Its
  * version makes all nodes follow its other rules. */
 void apps_look(struct machine *m)
 {
     if (!is_older(m))
         return;
-    standings_free(&m->node->commits.standings);
     m->node->commits.listen_until = MONO_NEVER;
 }
 
@@ -148,32 +110,6 @@ unsigned cluster_app_serves(const struct cluster *c, size_t app)
     return count == 1 ? revision : 0;
 }
 
-/* Only an entry for this very version counts, wherever its commit is in the branch. */
-static bool has_failed(struct standing item, const struct desired *desired)
-{
-    item.value.former_until = 0;
-    return standing_holds(&item, desired, 0, false);
-}
-
-/* Whether a node, running or not, has listed this version of @w as untried, or knows that it fails
- * and is about to take it back. */
-static bool is_waived(const struct cluster *c, const struct desired *desired,
-                      const struct desired_workload *w)
-{
-    char name[STANDING_NAME_MAX];
-
-    snprintf(name, sizeof name, "%s/%s", w->app, w->name);
-    for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++) {
-        const struct standing *known =
-            standings_find(m->node != NULL ? &m->node->commits.standings : &m->standings, name);
-
-        if (known != NULL &&
-            (known->value.untried == (w->digest | 1) || has_failed(*known, desired)))
-            return true;
-    }
-    return false;
-}
-
 static unsigned read_revision(const struct desired_workload *w)
 {
     return (unsigned)strtoul(desired_map_get(&w->env, "REVISION"), NULL, 10);
@@ -192,6 +128,18 @@ unsigned cluster_app_applied(const struct cluster *c, size_t app)
     return lowest;
 }
 
+bool cluster_app_is_good(const struct cluster *c, size_t app, unsigned revision)
+{
+    for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++) {
+        const struct app *stored = revisions_find(&m->revisions, apps[app].app);
+        int good = stored != NULL ? git_find(c, stored->value.good) : -1;
+
+        if (m->node != NULL && (good < 0 || c->commits[good].spec.apps[app].revision != revision))
+            return false;
+    }
+    return true;
+}
+
 unsigned cluster_app_runs_on(const struct cluster *c, size_t node, size_t app)
 {
     const struct machine *m = &c->machines[node];
@@ -202,34 +150,10 @@ unsigned cluster_app_runs_on(const struct cluster *c, size_t node, size_t app)
     return 0;
 }
 
-void cluster_check_waivers(struct cluster *c)
+void apps_note_working(struct cluster *c)
 {
     for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++)
         for (const struct program *p = m->processes; p < m->processes + PROCESSES_MAX; p++)
             if (process_healthy(m, p) && p->crash_ms == 0 && p->revision < COMMITS_MAX)
                 c->has_worked[p->revision] = true;
-    for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++)
-        for (size_t i = 0; i < CLUSTER_APPS; i++) {
-            const struct desired_workload *w;
-            unsigned revision;
-
-            if (m->node == NULL || m->node->commits.rollout.state != ROLLOUT_GOOD || is_older(m))
-                break;
-            w = desired_workload(m->node->desired, apps[i].name);
-            revision = read_revision(w);
-            if ((revision == 0 || !c->has_worked[revision]) && !is_waived(c, m->node->desired, w))
-                cluster_break(c, "pi%zu calls a commit good whose app %s nobody has tried",
-                              m->index + 1, w->name);
-        }
-}
-
-bool cluster_has_failed_late(const struct cluster *c, const char *name)
-{
-    for (const struct machine *m = c->machines; m < c->machines + c->options.nodes; m++) {
-        const struct standing *known = standings_find(&m->standings, name);
-
-        if (known != NULL && known->value.failed[0].inputs != 0)
-            return true;
-    }
-    return false;
 }

@@ -69,7 +69,7 @@ static void finish_job(struct machine *m, const struct plan_item *item)
     else
         memcpy(builds->results[builds->result_count++], item->id, RESULT_ID_MAX);
     world_trace(m->cluster, "pi%zu builds %s: %s", m->index + 1, item->id, line);
-    report = job_queue_take_line(&builds->queue, JOB_BUILD, world_local(m), line);
+    report = job_queue_take_line(&builds->queue, item->job.slot, world_local(m), line);
     plan_take_report(&builds->plan, &report);
 }
 
@@ -90,37 +90,52 @@ static void survey(struct machine *m)
     }
 }
 
+/* Ends the processes that are done or cancelled. Returns whether any still runs. */
+static bool end_processes(struct machine *m)
+{
+    struct job_queue *queue = &m->builds.queue;
+    bool is_busy = false;
+
+    for (size_t slot = 0; slot < JOB_SLOTS; slot++) {
+        struct queued_job *job = job_queue_find_running(queue, slot);
+
+        if (job != NULL && world_now(m->cluster) >= m->builds.job_ends[slot])
+            finish_job(m, (struct plan_item *)job);
+        queue->has_process[slot] = job_queue_find_running(queue, slot) != NULL;
+        is_busy = is_busy || queue->has_process[slot];
+    }
+    return is_busy;
+}
+
 void builds_task(struct machine *m)
 {
     struct sim_builds *builds = &m->builds;
-    struct job_queue *queue = &builds->queue;
     struct plan *plan = &builds->plan;
-    struct queued_job *job = job_queue_find_running(queue, JOB_BUILD);
+    bool is_busy = end_processes(m);
     mono_t deadline = MONO_NEVER;
-    int64_t delay_ms = -1;
 
-    if (job != NULL && world_now(m->cluster) >= builds->job_ends)
-        finish_job(m, (struct plan_item *)job);
-    survey(m);
-    queue->has_process[JOB_BUILD] = job_queue_find_running(queue, JOB_BUILD) != NULL;
-    if (m->node == NULL || queue->has_process[JOB_BUILD])
-        return;
     /* After a change, builds_set has asked for the next survey. */
-    job = plan->is_checked ? job_queue_next(queue, world_local(m), &deadline) : NULL;
-    if (job != NULL) {
-        delay_ms = world_range(m->cluster, 200, 15000);
-        builds->job_ends = world_now(m->cluster) + delay_ms;
+    for (survey(m); m->node != NULL && plan->is_checked; survey(m)) {
+        struct queued_job *job = job_queue_next(&builds->queue, world_local(m), &deadline);
+        int64_t duration_ms;
+
+        if (job == NULL)
+            break;
+        duration_ms = m->cluster->chances.build_ms;
+        if (duration_ms == 0)
+            duration_ms = world_range(m->cluster, 200, 15000);
         plan_start(plan, (struct plan_item *)job);
-        job_queue_start(queue, job, world_local(m));
-    } else if (!mono_is_never(deadline)) {
-        delay_ms = mono_diff(deadline, world_local(m));
+        job_queue_start(&builds->queue, job, world_local(m));
+        builds->job_ends[job->slot] = world_now(m->cluster) + duration_ms;
+        world_task(m, TASK_BUILDS, duration_ms, m->life);
+        is_busy = true;
     }
-    if (job == NULL && plan->may_prune && plan->untidy)
+    if (m->node == NULL)
+        return;
+    if (!is_busy && plan->may_prune && plan->untidy)
         prune(m);
-    if (delay_ms >= 0)
-        world_task(m, TASK_BUILDS, delay_ms, m->life);
-    if (job != NULL)
-        survey(m);
+    if (!mono_is_never(deadline))
+        world_task(m, TASK_BUILDS, mono_diff(deadline, world_local(m)), m->life);
 }
 
 void builds_set(struct machine *m, const struct effect_builds *needed)

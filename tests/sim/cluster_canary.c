@@ -33,7 +33,9 @@ static void check_taken(struct machine *m, int commit)
     struct cluster *c = m->cluster;
     uint64_t first = canaries(&c->commits[commit]);
 
-    if (m->given_up[commit] && !good_somewhere(c, commit))
+    /* A commit to a suspended app is applied without that app, whatever its verdict. Where apps
+     * can be suspended, cluster_revisions.c checks this for each app. */
+    if (m->suspended_count == 0 && m->given_up[commit] && !good_somewhere(c, commit))
         cluster_break(c, "pi%zu applies commit %d again, which it has given up", m->index + 1,
                       commit);
     if ((first >> m->index & 1) != 0 || good_somewhere(c, commit))
@@ -82,7 +84,7 @@ enum cluster_outcome cluster_outcome(const struct cluster *c)
         const struct node *n = c->machines[i].node;
         if (n == NULL)
             continue;
-        good = good && n->commits.rollout.state == ROLLOUT_GOOD && !commits_is_back(&n->commits) &&
+        good = good && !commits_on_trial(&n->commits) && !commits_is_back(&n->commits) &&
                strcmp(n->commits.own.commit, commit) == 0;
         given_up = given_up && commits_is_bad(&n->commits, commit);
     }

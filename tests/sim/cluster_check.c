@@ -97,7 +97,7 @@ bool cluster_all_good(const struct cluster *c)
 {
     for (size_t i = 0; i < c->options.nodes; i++) {
         const struct node *n = c->machines[i].node;
-        if (n != NULL && n->commits.rollout.state != ROLLOUT_GOOD)
+        if (n != NULL && (n->desired == NULL || commits_on_trial(&n->commits)))
             return false;
     }
     return true;
@@ -129,16 +129,16 @@ void cluster_check_rollout(struct cluster *c, bool calm)
         const struct rollout *rollout;
         int64_t limit;
         if (m->node == NULL || commit < 0 || !c->commits[commit].spec.fails ||
-            m->node->commits.held.desired != NULL || m->marks.good[0][0] == '\0')
+            commits_next(&m->node->commits) != NULL || m->marks.good[0][0] == '\0')
             continue;
         /* Where nothing else is wrong nobody runs it any more, also after one replica waited for
          * its turn while another was tried; else nobody still waits for it past its deadline. */
-        rollout = &m->node->commits.rollout;
+        rollout = m->node->commits.groups != NULL ? &m->node->commits.groups->rollout : NULL;
         limit = 2 * (int64_t)c->commits[commit].spec.health_s * 1000 + ROLLOUT_SLACK_MS;
         if (calm && world_now(c) - latest(c, commit) > limit)
             cluster_break(c, "pi%zu runs commit %d, which fails, %lld ms after it came", i + 1,
                           commit, (long long)(world_now(c) - latest(c, commit)));
-        if (!calm && rollout->state == ROLLOUT_WAITING &&
+        if (!calm && rollout != NULL && rollout->state == ROLLOUT_WAITING &&
             rollout_health(rollout, world_local(m)) == VALUE_HEALTH_TRYING &&
             world_local(m).ms > rollout->deadline.ms + ROLLOUT_SLACK_MS)
             cluster_break(c, "pi%zu waits for commit %d, which fails, past its deadline", i + 1,
@@ -203,7 +203,7 @@ static bool check_agreement(struct cluster *c, const struct why *why)
             return no(why, "pi%zu is stopped", i + 1);
         if (!check_views(c, m, why))
             return false;
-        if (c->tip >= 0 && strcmp(m->node->commits.own.commit, c->commits[c->tip].id) != 0)
+        if (c->tip >= 0 && !cluster_runs_as_expected(c, m->index))
             return no(why, "pi%zu applies \"%.8s\" instead of commit %d", i + 1,
                       m->node->commits.own.commit, c->tip);
         if (m->node->commits.own.state == VALUE_COMMIT_DIVERGED)

@@ -138,7 +138,9 @@ void card_save(struct machine *m, const struct program *p)
 {
     size_t i = card_find(p->name);
 
-    m->cluster->contents[i % SIM_KEPT] = m->card.folders[i].content = ++m->cluster->serials;
+    m->card.folders[i].content = ++m->cluster->serials;
+    if (!p->stands_in)
+        m->cluster->contents[i % SIM_KEPT] = m->card.folders[i].content;
     card_scan_folder(m, i); /* as folders_note_exit does */
 }
 
@@ -156,6 +158,8 @@ static void check_alone(struct machine *m, size_t i, const struct effect_start *
             if ((p->state != PROCESS_STARTING && p->state != PROCESS_RUNNING) || k == SIM_FOLDERS ||
                 (other == m && strcmp(p->name, start->instance) == 0))
                 continue;
+            if (p->saves && !flock_present(flock_find(&m->node->flock, other->id)))
+                continue; /* nobody can tell that node from one that is off */
             if (other == m && k == i ? !start->workload->hand_over && p->probe_port == 0
                                      : p->saves && k % SIM_KEPT == i % SIM_KEPT)
                 cluster_break(c, "pi%zu starts %s while %s on pi%zu has its data", m->index + 1,
@@ -216,6 +220,14 @@ bool card_is_open(const struct machine *m, size_t i)
     return false;
 }
 
+bool card_is_open_elsewhere(const struct machine *m, const char *process)
+{
+    for (size_t k = 0; k < m->cluster->options.nodes; k++)
+        if (k != m->index && card_is_open(&m->cluster->machines[k], card_find(process)))
+            return true;
+    return false;
+}
+
 uint64_t card_read(struct machine *m, size_t i)
 {
     struct cluster *c = m->cluster;
@@ -257,7 +269,7 @@ static void give_new_identity(struct machine *m)
     m->member = m->drained = false;
     m->voters = (struct voters_state){0};
     m->marks = (struct rollout_marks){0};
-    standings_free(&m->standings);
+    revisions_free(&m->revisions);
     m->head = -1;
     m->builds.result_count = 0;
     m->builds.release = (struct node_release){0};

@@ -1,225 +1,10 @@
-/* Repositories, the way of a commit into the node (as agent/git/uv_sync.c goes it), and what the
- * commits of a simulation say. */
+/* Repositories, and the way of a commit into the node (as agent/git/uv_sync.c goes it). */
 #include "tests/sim/cluster_internal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define DOCUMENT_MAX 8192
-
-/* ---- what commits say ---- */
-
-static void write_cluster(const struct cluster *c, const struct cluster_spec *spec, char *text,
-                          size_t size)
-{
-    char defaults[128] = "";
-    char hold_down[40] = "";
-    size_t n;
-
-    if (spec->hold_down_s > 0)
-        snprintf(hold_down, sizeof hold_down, "  holdDownSeconds: %u\n", spec->hold_down_s);
-    if (spec->order != NULL || spec->data.by_default || spec->singleton_failover)
-        snprintf(defaults, sizeof defaults, "  defaults:\n%s%s%s%s\n",
-                 spec->data.by_default ? "    data: keep\n" : "",
-                 spec->singleton_failover ? "    singletonFailover: true\n" : "",
-                 spec->order != NULL ? "    updateOrder: " : "",
-                 spec->order != NULL ? spec->order : "");
-    n = (size_t)snprintf(text, size,
-                         "apiVersion: covey.dev/v1\nkind: Cluster\nmetadata: {name: sim}\n"
-                         "spec:\n  pool: 10.77.0.210-10.77.0.230\n%s"
-                         "  sync: {healthTimeoutSeconds: %u%s}\n%s  nodes:\n",
-                         hold_down, spec->health_s, spec->canary ? ", canary: pi1" : "", defaults);
-    for (size_t i = 0; i < c->options.nodes && i < DESIRED_NODES_MAX && n < size; i++)
-        n += (size_t)snprintf(text + n, size - n, "    - {name: pi%zu, labels: {zone: %s}}\n",
-                              i + 1, i % 2 == 0 ? "a" : "b");
-}
-
-static size_t write_rest_api(const struct cluster_spec *spec, char *text, size_t size)
-{
-    static const char probes[] =
-        "  readinessProbe: {httpGet: {path: /ready, port: http}, periodSeconds: 2}\n"
-        "  livenessProbe: {httpGet: {path: /health, port: http}, initialDelaySeconds: 5, "
-        "periodSeconds: 5, timeoutSeconds: 2}\n";
-    char crash[64] = "";
-    char files[96] = "";
-    const char *build =
-        spec->bad_sources ? "  build: {command: [\"false\"]}\n" : "  build: {command: [make]}\n";
-    const char *step = spec->bad_step ? "  lifecycle: {preUpdate: {exec: {command: [fails]}}}\n"
-                                      : "  lifecycle: {preUpdate: {exec: {command: [migrate]}}}\n";
-
-    if (spec->conf > 0)
-        snprintf(files, sizeof files, "  files: [{path: conf, content: %s%u, onChange: Signal}]\n",
-                 spec->bad_conf ? PROCESS_SICK : "conf-", spec->conf);
-    if (spec->crash_ms > 0)
-        snprintf(crash, sizeof crash, ", {name: CRASH_MS, value: \"%u\"}", spec->crash_ms);
-    return (size_t)snprintf(text, size,
-                            "apiVersion: covey.dev/v1\nkind: Workload\n"
-                            "metadata: {name: rest-api}\nspec:\n  replicas: %u\n"
-                            "  command: [rest-api]\n  data: scratch\n"
-                            "  ports: [{name: http, port: 5000}]\n"
-                            "  env: [{name: REVISION, value: \"%s%u\"}%s]\n"
-                            "  terminationGracePeriodSeconds: 10\n"
-                            "  updateStrategy: {maxUnavailable: %u, handOver: %s}\n%s%s%s%s",
-                            spec->replicas, spec->fails ? PROCESS_SICK : "", spec->revision, crash,
-                            spec->away > 0 ? spec->away : 1, spec->hand_over ? "true" : "false",
-                            spec->probed ? probes : "", files, spec->sources > 0 ? build : "",
-                            spec->migrates ? step : "");
-}
-
-static size_t write_others(const struct cluster_spec *spec, char *text, size_t size)
-{
-    size_t n = 0;
-
-    if (spec->web > 0)
-        n += (size_t)snprintf(
-            text + n, size - n,
-            "---\napiVersion: covey.dev/v1\nkind: Workload\n"
-            "metadata: {name: web}\nspec:\n  replicas: %u\n  command: [web]\n"
-            "  ports: [{name: http, port: 8000}]\n%s"
-            /* Each could lead to another replica: they are told apart by what is kept, not tried.
-             */
-            "  env: [{name: API_URL, value: \"http://${service:rest-api/http}\"},\n"
-            "        {name: ALL, value: \"${service:rest-api/http} ${service:rest-api/http} "
-            "${service:rest-api/http} ${service:rest-api/http} ${service:rest-api/http} "
-            "${service:rest-api/http} ${service:rest-api/http}\"}]\n"
-            "  readinessProbe: {tcpSocket: {port: http}, periodSeconds: 1}\n",
-            spec->web, spec->web_depends ? "  dependsOn: [rest-api]\n" : "");
-    if (spec->metrics)
-        n += (size_t)snprintf(text + n, size - n,
-                              "---\napiVersion: covey.dev/v1\nkind: Workload\n"
-                              "metadata: {name: metrics-app}\nspec:\n  command: [metrics-app]\n"
-                              "  nodeSelector: {zone: a}\n");
-    if (spec->ledger)
-        n += (size_t)snprintf(text + n, size - n,
-                              "---\napiVersion: covey.dev/v1\nkind: Workload\n"
-                              "metadata: {name: ledger}\nspec:\n  singleton: true\n"
-                              "  command: [ledger]\n");
-    if (spec->servers > 0)
-        n += (size_t)snprintf(text + n, size - n,
-                              "---\napiVersion: covey.dev/v1\nkind: K3s\nmetadata: {name: home}\n"
-                              "spec: {servers: [%.*s]}\n",
-                              (int)(4 * spec->servers - 1), "pi1,pi2,pi3");
-    if (spec->cron != NULL)
-        n += (size_t)snprintf(text + n, size - n,
-                              "---\napiVersion: covey.dev/v1\nkind: CronWorkload\n"
-                              "metadata: {name: job}\nspec:\n  schedule: \"%s\"\n"
-                              "  concurrencyPolicy: %s\n  command: [job]\n",
-                              spec->cron, spec->overlap != NULL ? spec->overlap : "Forbid");
-    return n;
-}
-
-static void write_data(const struct cluster_data *data, char *text, size_t size)
-{
-    static const char *const selectors[] = {"{}", "{zone: a}", "{zone: b}"};
-    char backup[96] = "";
-
-    if (data->replicas == 0)
-        return;
-    if (data->backup != NULL)
-        snprintf(backup, sizeof backup, "  backup: %s\n", data->backup);
-    snprintf(text, size,
-             "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: %s}\nspec:\n"
-             "  command: [db%s]\n  replicas: %u\n  singleton: %s\n  nodeSelector: %s\n%s%s"
-             "  env: [{name: REVISION, value: \"%u\"}]\n  ports: [{name: sql, port: 5432}]\n"
-             "  updateStrategy: {handOver: %s}\n  terminationGracePeriodSeconds: 5\n"
-             "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: notes}\nspec:\n"
-             "  command: [notes]\n  env: [{name: REVISION, value: \"%u\"}]\n",
-             data->renamed ? "renamed" : "db", data->saves ? ", saves" : "", data->replicas,
-             data->singleton ? "true" : "false", selectors[data->zone],
-             data->keep ? "  data: keep\n" : "", backup, data->revision,
-             data->hand_over ? "true" : "false", data->revision);
-}
-
-static size_t write_shop(const struct cluster_spec *spec, char *text, size_t size)
-{
-    static const char pair[] =
-        "  replicas: 2\n  pair:\n    address: 10.77.0.229\n"
-        "    follow: {exec: {command: [follow]}}\n    pair: {exec: {command: [pair]}}\n"
-        "    alone: {exec: {command: [alone]}}\n    keepsUp: {exec: {command: [keeps-up]}}\n";
-    static const char dumps[] = "  backup: {schedule: \"* * * * *\", exec: {command: [dump]}}\n";
-
-    if (spec->shop == CLUSTER_NO_SHOP)
-        return 0;
-    return (size_t)snprintf(
-        text, size,
-        "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: shop}\nspec:\n"
-        "  command: [shop]\n  data: keep\n  ports: [{name: sql, port: 5432}]\n"
-        "  env: [{name: REVISION, value: \"%s%u\"}]\n  terminationGracePeriodSeconds: 5\n"
-        "  readinessProbe: {tcpSocket: {}, periodSeconds: 1}\n%s%s",
-        spec->fails ? PROCESS_SICK : "", spec->shop_revision,
-        spec->shop == CLUSTER_SHOP_PAIR ? pair : "", spec->dumps ? dumps : "");
-}
-
-static void write_vips(const struct cluster_spec *spec, char *text, size_t size)
-{
-    size_t n =
-        (size_t)snprintf(text, size,
-                         "apiVersion: covey.dev/v1\nkind: VirtualIP\nmetadata: {name: front}\n"
-                         "spec: {mode: solo, address: 10.77.0.210}\n%s",
-                         spec->strict_vip ? "---\napiVersion: covey.dev/v1\nkind: VirtualIP\n"
-                                            "metadata: {name: back}\n"
-                                            "spec: {mode: strict, address: 10.77.0.230}\n"
-                                          : "");
-
-    for (unsigned i = 0; i < spec->vips && n < size; i++)
-        n += (size_t)snprintf(text + n, size - n,
-                              "---\napiVersion: covey.dev/v1\nkind: VirtualIP\n"
-                              "metadata: {name: pooled-%02u}\nspec: {mode: solo}\n",
-                              i);
-}
-
-static void move_pool(char *text, unsigned subnet)
-{
-    while ((text = strstr(text, "10.77.0.")) != NULL) {
-        text += strlen("10.77.");
-        *text = (char)('0' + subnet);
-    }
-}
-
-struct desired *git_desired(struct cluster *c, int commit)
-{
-    return git_parse(c, commit, &c->commits[commit].spec);
-}
-
-struct desired *git_parse(struct cluster *c, int commit, const struct cluster_spec *spec)
-{
-    char apps[CLUSTER_APPS * APP_DOCUMENT_MAX];
-    char *text = world_must(malloc(3 * DOCUMENT_MAX));
-    char tree[COMMIT_TEXT];
-    size_t count = spec->sources > 0 ? 4 : 3;
-    struct desired_file files[4 + 2 * CLUSTER_APPS] = {
-        {.path = "cluster.yaml", .data = text},
-        {.path = "apps/web/all.yaml", .data = text + DOCUMENT_MAX},
-        {.path = "apps/web/vip.yaml", .data = text + 2 * DOCUMENT_MAX},
-        {.path = "apps/web//apps/web/src/", .data = tree},
-    };
-    struct desired *desired;
-    struct err err;
-    size_t n;
-
-    write_cluster(c, spec, text, DOCUMENT_MAX);
-    n = write_rest_api(spec, text + DOCUMENT_MAX, DOCUMENT_MAX);
-    n += write_others(spec, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
-    n += write_shop(spec, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
-    write_data(&spec->data, text + DOCUMENT_MAX + n, DOCUMENT_MAX - n);
-    text[2 * DOCUMENT_MAX] = '\0';
-    if (!spec->no_vips)
-        write_vips(spec, text + 2 * DOCUMENT_MAX, DOCUMENT_MAX);
-    for (size_t i = 0; i < 3; i++)
-        move_pool(text + i * DOCUMENT_MAX, spec->subnet);
-    snprintf(tree, sizeof tree, "%040u", spec->sources);
-    count += apps_write(spec, apps, files + count);
-    for (size_t i = 0; i < count; i++)
-        files[i].size = strlen(files[i].data);
-    if (desired_parse(c->commits[commit].id, files, count, &desired, NULL, &err) != ERR_NONE) {
-        fprintf(stderr, "cluster: %s\n", err.text);
-        abort();
-    }
-    free(text);
-    return desired;
-}
 
 /* ---- commits ---- */
 
@@ -316,11 +101,11 @@ int cluster_common_commit(const struct cluster *c)
         if (n == NULL)
             continue;
         if (commit < 0 || (common >= 0 && commit != common) || c->machines[i].sync.busy ||
-            n->commits.held.desired != NULL)
+            commits_next(&n->commits) != NULL)
             return -1;
         common = commit;
-        trying = trying || n->commits.rollout.state == ROLLOUT_WAITING;
-        unhealthy = unhealthy || n->commits.rollout.state == ROLLOUT_UNHEALTHY;
+        trying = trying || commits_awaits_verdict(&n->commits);
+        unhealthy = unhealthy || n->commits.own.health == VALUE_HEALTH_UNHEALTHY;
     }
     /* Beside an unhealthy node, a replica waits for its turn for ever. */
     return trying && !(unhealthy && c->commits[common].spec.order == NULL) ? -1 : common;
@@ -384,7 +169,6 @@ static void start(struct machine *m, enum sync_phase phase)
         delay = world_range(c, 1, 5);
     if (phase == SYNC_ASK)
         delay = world_range(c, 30, 400);
-    m->sync.holds = m->sync.next_holds;
     m->sync.busy = true;
     m->sync.phase = phase;
     world_task(m, TASK_SYNC, delay, m->life);
@@ -399,6 +183,8 @@ static void next(struct machine *m)
         s->commit = s->to_store;
         s->to_store = -1;
         start(m, SYNC_STORE);
+    } else if (s->recipe != NULL) {
+        start(m, SYNC_MIX);
     } else if (s->branch_waits) {
         s->branch_waits = false;
         start(m, SYNC_BRANCH);
@@ -418,7 +204,7 @@ void git_branch(struct machine *m)
         start(m, SYNC_BRANCH);
 }
 
-void git_load(struct machine *m, const struct effect_load *load)
+static void load_commit(struct machine *m, const struct effect_load *load)
 {
     struct sync *s = &m->sync;
 
@@ -427,6 +213,35 @@ void git_load(struct machine *m, const struct effect_load *load)
     s->waiting[s->waiting_count++] = *load;
     if (!s->busy)
         next(m);
+}
+
+static void follow_branch(struct machine *m, const struct effect_follow *follow)
+{
+    m->sync.since = git_find(m->cluster, follow->since);
+    m->sync.loaded_head = -1;
+    if (follow->reload)
+        git_branch(m);
+}
+
+static void mix(struct machine *m, const struct recipe *recipe)
+{
+    size_t size = recipe_size(recipe->count);
+
+    m->sync.recipe = memcpy(world_must(malloc(size)), recipe, size);
+    if (!m->sync.busy)
+        next(m);
+}
+
+void git_take_effect(struct machine *m, const struct effect *effect)
+{
+    if (effect->type == EFFECT_REVISIONS)
+        revisions_store(m, effect->revisions);
+    else if (effect->type == EFFECT_FOLLOW)
+        follow_branch(m, &effect->follow);
+    else if (effect->type == EFFECT_MIX)
+        mix(m, effect->recipe);
+    else if (effect->type == EFFECT_LOAD)
+        load_commit(m, &effect->load);
 }
 
 void git_store(struct machine *m, const char *commit)
@@ -448,6 +263,29 @@ static void finish(struct machine *m, enum node_commit_result result)
     next(m);
 }
 
+/* As uv_sync_merge. The same parents give the same commit on every node. */
+static enum node_commit_result merge(struct machine *m)
+{
+    struct cluster *c = m->cluster;
+    struct commit plan;
+    int commit = 0;
+
+    if (!merge_plan(c, m->head, m->sync.commit, &plan))
+        return NODE_COMMIT_DIVERGED;
+    if (m->sync.load.merge != LOAD_MERGE_NOW)
+        return NODE_COMMIT_UNREACHABLE;
+    while (commit < c->commit_count &&
+           memcmp(c->commits[commit].parents, plan.parents, sizeof plan.parents) != 0)
+        commit++;
+    if (commit == c->commit_count) {
+        set_tip(c, make_commit(c, plan.parents[0], plan.parents[1], &plan.spec));
+        memcpy(c->commits[commit].set_aside, plan.set_aside, sizeof plan.set_aside);
+    }
+    world_trace(c, "pi%zu merges the commits %d and %d", m->index + 1, m->head, m->sync.commit);
+    land(m, commit);
+    return NODE_COMMIT_OLDER;
+}
+
 /* The objects are here: is it of interest? */
 static void judge(struct machine *m)
 {
@@ -458,7 +296,7 @@ static void judge(struct machine *m)
     if (older && !s->load.even_older && s->load.from.v != 0) {
         finish(m, NODE_COMMIT_OLDER);
     } else if (!older && !git_descends(c, s->commit, m->head)) {
-        finish(m, NODE_COMMIT_DIVERGED);
+        finish(m, merge(m));
     } else {
         m->head = older ? m->head : s->commit;
         start(m, SYNC_LOAD);
@@ -486,16 +324,40 @@ static void post_loaded(struct machine *m)
     struct node_event event = {.type = NODE_DESIRED};
     int commit = m->sync.commit;
 
-    for (int i = 0; i <= commit; i++)
-        event.desired.place += git_descends(c, commit, i);
-    apps_load(m, commit, &event.desired);
+    event.desired.place = revisions_place(c, commit);
+    event.desired.desired = git_desired(m->cluster, commit);
     event.desired.subject = "a commit";
     event.desired.canary = c->commits[commit].canary;
     event.desired.is_older = commit != m->head;
     event.desired.must_store = commit != m->sync.applied;
-    if (commit == m->head)
-        m->sync.loaded_head = commit;
+    if (commit == m->head) {
+        event.desired.changes =
+            revisions_list_changes(m->cluster, m->sync.since, event.desired.desired);
+        m->sync.loaded_head = m->sync.since = commit;
+    }
     world_trace(m->cluster, "pi%zu loads commit %d", m->index + 1, commit);
+    agent_post(m, &event);
+    next(m);
+}
+
+static void post_mixture(struct machine *m)
+{
+    struct cluster *c = m->cluster;
+    struct recipe *recipe = m->sync.recipe;
+    struct node_event event = {.type = NODE_DESIRED,
+                               .desired = {.desired = revisions_mix(c, recipe),
+                                           .recipe = recipe->key,
+                                           .subject = "a commit",
+                                           .canary = c->commits[git_find(c, recipe->commit)].canary,
+                                           .is_older = true}};
+
+    if (event.desired.desired == NULL)
+        event = (struct node_event){.type = NODE_COMMIT,
+                                    .commit = {.result = NODE_COMMIT_FAILED,
+                                               .recipe = recipe->key,
+                                               .reason = "it is invalid"}};
+    free(recipe);
+    m->sync.recipe = NULL;
     agent_post(m, &event);
     next(m);
 }
@@ -526,6 +388,9 @@ void git_task(struct machine *m)
     case SYNC_LOAD:
         post_loaded(m);
         break;
+    case SYNC_MIX:
+        post_mixture(m);
+        break;
     case SYNC_STORE:
         s->applied = s->commit;
         m->applied_at[s->commit] = world_now(m->cluster) + 1;
@@ -539,7 +404,7 @@ void git_discard(const struct node_event *event)
     if (event->type != NODE_DESIRED)
         return;
     desired_free(event->desired.desired);
-    desired_free(event->desired.pushed);
+    changes_free(event->desired.changes);
 }
 
 void git_marked(struct machine *m)

@@ -83,9 +83,13 @@ void cluster_connect(struct cluster *c, size_t node, size_t router, bool keeps_a
 
 uint64_t cluster_process_serial(struct cluster *c, const char *instance)
 {
-    int node = cluster_runs_on(c, instance);
+    for (size_t i = 0; i < c->options.nodes; i++) {
+        const struct program *p = machine_process(&c->machines[i], instance);
 
-    return node >= 0 ? machine_process(&c->machines[node], instance)->serial : 0;
+        if (p != NULL && p->state == PROCESS_RUNNING)
+            return p->serial;
+    }
+    return 0;
 }
 
 bool house_reaches(const struct machine *m, const struct program *p)

@@ -63,6 +63,7 @@ struct program {
     bool fails;         /* as its commit wants it */
     unsigned crash_ms;  /* likewise: it exits so long after its start; 0: it does not */
     bool was_ready;     /* its agent has seen it so */
+    bool stands_in;     /* it was started while the node with the first process was out of reach */
     bool saves;         /* it writes its folder only when it is stopped */
     bool starts_first;  /* its document lets it serve until its successor is ready */
     int64_t deadline;   /* of a singleton's shim, by the machine's clock */
@@ -93,20 +94,35 @@ struct fence {             /* in the kernel */
     bool claimed; /* the solo lease behind it followed a silence of P */
 };
 
+#define TREE_FILES_MAX (4 + 2 * CLUSTER_APPS)
+
+struct sim_tree { /* the files of a commit */
+    struct desired_file files[TREE_FILES_MAX];
+    size_t count;
+    char sources[COMMIT_TEXT]; /* the texts of the other files follow the struct */
+};
+
 struct commit {
+    struct sim_tree *tree;           /* malloc; NULL until git_tree */
+    bool is_good[CLUSTER_FOLDERS];   /* as a revision, on any node */
     char canary[DESIRED_CANARY_MAX]; /* its trailer; "" for none */
     char id[COMMIT_TEXT];
     int parents[2]; /* -1: none */
+    int set_aside[CLUSTER_FOLDERS]; /* by a merge: a version of each app; 0: none */
     struct cluster_spec spec;
 };
 
-enum sync_phase { SYNC_BRANCH, SYNC_CHECK, SYNC_ASK, SYNC_LOAD, SYNC_STORE };
+/* cluster_merge.c: fills in @merge, but for its id. False: a person must merge. */
+bool merge_plan(const struct cluster *c, int ours, int theirs, struct commit *merge);
+
+enum sync_phase { SYNC_BRANCH, SYNC_CHECK, SYNC_ASK, SYNC_LOAD, SYNC_MIX, SYNC_STORE };
 
 /* As agent/git/uv_sync.c does it. */
 struct sync {
     bool busy;
     bool branch_waits;
-    struct holds holds, next_holds; /* as they were when the work began; the latest */
+    int since;             /* the head that the node knows; -1: none */
+    struct recipe *recipe; /* to be mixed; malloc */
     enum sync_phase phase;
     int commit;
     int applied, loaded_head, to_store; /* -1: none */
@@ -164,7 +180,7 @@ struct sim_builds {
     struct job_queue queue; /* of the agent, like the plan */
     struct plan plan;
     char node[NODE_NAME_MAX + 1];
-    int64_t job_ends;                /* true time */
+    int64_t job_ends[JOB_SLOTS];     /* true time */
     struct node_release release;     /* of rest-api, in the store */
     uint64_t succeeded[COMMITS_MAX]; /* versions whose step has ended well here; never forgotten */
     size_t succeeded_count;
@@ -193,7 +209,8 @@ struct machine {
     struct value_head *heads;
     bool repo[COMMITS_MAX];
     struct rollout_marks marks;
-    struct standings standings;
+    struct revisions revisions;
+    bool has_failed[COMMITS_MAX][CLUSTER_FOLDERS];
     struct suspension suspended[CLUSTER_APPS];
     size_t suspended_count;
     struct node_cron crons[CRONS_MAX];
@@ -307,6 +324,7 @@ struct cluster {
     struct machine *machines;
     bool *cuts; /* as simnet's, which does not tell */
     struct commit commits[COMMITS_MAX];
+    bool checks_good;
     bool has_worked[COMMITS_MAX]; /* by the revision of an app */
     int commit_count;
     int tip;                 /* the newest commit of the line that everybody follows */
@@ -384,7 +402,8 @@ void card_effect(struct machine *m, const struct effect *effect);
 void card_task(struct machine *m, struct task *task);
 bool card_allow_start(struct machine *m, const struct effect_start *start);
 void card_free(struct machine *m);
-const char *card_instance(size_t i);                        /* the name of folder @i */
+const char *card_instance(size_t i); /* the name of folder @i */
+bool card_is_open_elsewhere(const struct machine *m, const char *process);
 void card_save(struct machine *m, const struct program *p); /* as it exits on request */
 size_t card_find(const char *process); /* SIM_FOLDERS: it has no folder in this model */
 void card_scan_folder(struct machine *m, size_t i);
@@ -463,22 +482,27 @@ bool house_reaches(const struct machine *m, const struct program *p); /* at the 
 
 /* cluster_git.c */
 void git_branch(struct machine *m);
-void git_load(struct machine *m, const struct effect_load *load);
-void git_discard(const struct node_event *event); /* frees what it owns */
+void git_take_effect(struct machine *m, const struct effect *effect); /* about loads or revisions */
+void git_discard(const struct node_event *event);                     /* frees what it owns */
 void git_marked(struct machine *m);
 void git_store(struct machine *m, const char *commit);
 void git_task(struct machine *m);
 int git_find(const struct cluster *c, const char *id);            /* -1: none */
 bool git_descends(const struct cluster *c, int commit, int from); /* or is the same */
 struct desired *git_desired(struct cluster *c, int commit);
-struct desired *git_parse(struct cluster *c, int commit, const struct cluster_spec *spec);
+const struct sim_tree *git_tree(struct cluster *c, int commit); /* empty for -1 */
 
 /* cluster_apps.c */
 size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_file *files);
-void apps_load(struct machine *m, int commit, struct node_event_desired *loaded);
-void apps_store_standings(struct machine *m, const struct standings *all);
+void apps_note_working(struct cluster *c);
 void apps_look(struct machine *m); /* after each step */
 void apps_store_suspensions(struct machine *m, const struct suspensions *all);
+
+/* cluster_revisions.c */
+uint32_t revisions_place(const struct cluster *c, int commit);
+struct changes *revisions_list_changes(struct cluster *c, int since, const struct desired *head);
+struct desired *revisions_mix(struct cluster *c, const struct recipe *recipe); /* NULL: invalid */
+void revisions_store(struct machine *m, const struct revisions *all);
 #define APP_DOCUMENT_MAX 512
 
 /* cluster_builds.c */

@@ -230,6 +230,7 @@ void machine_start(struct machine *m, const struct effect_start *start)
     m->sick_starts += p->fails || p->crash_ms > 0;
     p->was_ready = start->workload->readiness.kind == DESIRED_PROBE_NONE;
     p->saves = start->args[1] != NULL && strcmp(start->args[1], "saves") == 0;
+    p->stands_in = p->saves && card_is_open_elsewhere(m, start->instance);
     p->starts_first = start->workload->order == DESIRED_ORDER_START_FIRST;
     p->verdict = p->was_ready ? HEALTH_UNKNOWN : HEALTH_STARTING;
     if (has_bad_file(start->files, start->file_count))

@@ -16,6 +16,7 @@
 #define REST_MS 20000 /* between a return and the next crash */
 #define REST_SHORT_MS 2000
 #define RESTARTS_LATE_MS 3000
+#define UNDETECTED_MS 60000
 #define HOUR_MS 3600000.0
 #define DAY_MS 86400000LL
 
@@ -119,15 +120,16 @@ static int64_t crash(struct world *w, size_t victim)
             all = !simnet_up(w->net, i) || world_dead(w, i, victim);
     }
     if (!all)
-        return 60000;
+        return UNDETECTED_MS;
     for (size_t i = 0; i < w->count; i++)
         if (simnet_up(w->net, i))
             last = mono_max(last, world_since(w, i, victim));
     return mono_diff(last, crashed);
 }
 
-/* Of another node each time, who comes back @rest_ms before the next one. */
-static void detect(const struct figure_request *r, struct world *w, int crashes, size_t first,
+/* Of another node each time, who comes back @rest_ms before the next one. False: an invariant is
+ * broken. */
+static bool detect(const struct figure_request *r, struct world *w, int crashes, size_t first,
                    int64_t rest_ms, struct times *t)
 {
     for (int n = 0; n < crashes; n++) {
@@ -142,19 +144,21 @@ static void detect(const struct figure_request *r, struct world *w, int crashes,
         world_restart(w, victim);
         world_run(w, rest_ms);
     }
+    return world_run(w, 0);
 }
 
 static bool play_detect(const struct figure_request *r)
 {
     struct times *t = times_new();
+    bool held = true;
 
     for (uint64_t seed = r->first; seed <= r->last; seed++) {
         struct world w = begin(r, seed, LOSS);
-        detect(r, &w, 20, 0, REST_MS, t);
+        held = detect(r, &w, 20, 0, REST_MS, t) && held;
         world_destroy(&w);
     }
     times_print(r, "detect", t);
-    return true;
+    return held;
 }
 
 /* Each crash soon after the return of another node. Held: but for one in a hundred they are known
@@ -164,17 +168,20 @@ static bool play_restarts(const struct figure_request *r)
     struct times *t = times_new();
     size_t late = 0;
     size_t count;
+    bool held = true;
 
     for (uint64_t seed = r->first; seed <= r->last; seed++) {
         struct world w = begin(r, seed, HANDSHAKES);
-        detect(r, &w, 20, 0, REST_SHORT_MS, t);
+        held = detect(r, &w, 20, 0, REST_SHORT_MS, t) && held;
         world_destroy(&w);
     }
     count = t->count;
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         late += t->ms[i] > RESTARTS_LATE_MS;
+        held = held && t->ms[i] < UNDETECTED_MS;
+    }
     times_print(r, "restarts", t);
-    return late * 100 <= count;
+    return held && count > 0 && late * 100 <= count;
 }
 
 /* ---- no crash, and who is called dead all the same ---- */
@@ -248,6 +255,7 @@ static bool weather(const struct figure_request *r, const char *name, enum weath
     struct times *t = times_new();
     double share = r->hours / (double)(r->last - r->first + 1);
     int64_t ms = (int64_t)(share * HOUR_MS / (double)r->nodes);
+    size_t laggards = kind == LAGGARDS ? (r->nodes + 99) / 100 : 0;
     bool held = true;
 
     for (uint64_t seed = r->first; seed <= r->last; seed++) {
@@ -263,7 +271,7 @@ static bool weather(const struct figure_request *r, const char *name, enum weath
         sum.bytes += after.bytes;
         sum.packets += after.packets;
         if (kind != LOSS)
-            detect(r, &w, 20, kind == LAGGARDS ? (r->nodes + 99) / 100 : 0, REST_MS, t);
+            held = detect(r, &w, 20, laggards, REST_MS, t) && held;
         world_destroy(&w);
     }
     calm_print(r, name, r->hours, &sum);

@@ -1,104 +1,179 @@
 #!/usr/bin/python3
-"""Shows that the scenarios "everything" and "apps" can fail: puts fixed bugs back, one at a time.
+"""Shows that the default tests can fail: puts fixed bugs back, one at a time.
 
 usage: tests/sim/old_bugs.py BUILD_FOLDER [BUG...]
 
-Each bug is one changed source file, linked into a copy of covey-sim. The checkout stays as it is.
+Each bug is one changed source file, linked into a copy of its test's program. The test must pass
+without the bug and fail with it. The checkout and the built programs stay as they are.
 """
 
+import functools
+import json
 import shlex
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-SEEDS = "1-3000"
+DEFAULT_LABELS = (["unit"], ["sim"])  # a further label takes a test out of the default run
 
-# name: (file, the text of the fix, what takes its place)
+
+class Bug(NamedTuple):
+    test: str  # the ctest test that sets up this very case, whatever its seed
+    path: str
+    fix: str  # occurs once in that file
+    fault: str  # takes its place
+
+
 BUGS = {
-    "third-pi-without-joint-stage": (
+    "third-pi-without-joint-stage": Bug(
+        "unit.voters",
         "proto/lease/voters.c",
         "set->count == 3 && set->number > 1 && !shrinks",
         "false",
     ),
-    "returning-pi-is-passed-over": (
+    "returning-pi-is-passed-over": Bug(
+        "sim.data-return",
         "agent/core/work/placement.c",
         "->usable = flock_usable(work->flock, peer)",
         "->usable = flock_usable(work->flock, peer) && !flock_settling(work->flock, peer)",
     ),
-    "untried-commit-is-good": (
+    "untried-commit-is-good": Bug(
+        "sim.revision-rules",
         "agent/core/work/trial/trial.c",
-        "is_awaited(work, w) ?",
-        "is_awaited(work, w) && false ?",
+        "is_awaited ?",
+        "is_awaited && false ?",
     ),
-    "failed-manual-backup-is-not-retried": (
+    "failed-manual-backup-is-not-retried": Bug(
+        "unit.backup_schedule",
         "agent/desired/cron/backup.c",
         "backup->failures == 0",
         "true",
     ),
-    "build-blocks-the-previous-verdict": (
-        "agent/core/commit/commits.c",
-        "if (commits->held.waits_for[0] != '\\0')\n        return",
-        "if (commits->held.desired != NULL)\n        return",
+    "build-blocks-other-apps": Bug(
+        "sim.revision-rules",
+        "agent/core/commit/gates.c",
+        "!commits->may_lack_verdicts;",
+        "!commits->may_lack_verdicts && !unbuilt_is_waiting(commits->groups);",
     ),
-    "failed-app-blocks-the-others": (
-        "agent/core/commit/apps.c",
-        "old == NULL ||",
-        "true ||",
+    "build-blocks-the-previous-verdict": Bug(
+        "sim.revision-rules",
+        "agent/core/commit/probation.c",
+        "!state_is_loading(commits->fallback)",
+        "!state_is_loading(commits->fallback) && commits_next(commits) == NULL",
     ),
-    "later-push-proves-an-untried-change": (
-        "agent/core/commit/apps.c",
-        "(is_first || why == WHY_SIGNALLED)",
-        "false",
+    "failed-app-blocks-the-others": Bug(
+        "sim.revision-rules",
+        "agent/core/revision/follow.c",
+        "may_repair(all, change, head, app) ?",
+        "true ?",
     ),
-    "resumed-app-gets-no-trial": (
-        "agent/core/commit/apps.c",
-        "source[0] != '\\0' &&",
-        "false &&",
+    "good-app-fails-with-another": Bug(
+        "sim.revision-rules",
+        "agent/core/revision/follow.c",
+        "if (changes_group(all, change, c))",
+        "if (true)",
+    ),
+    "later-push-proves-an-untried-change": Bug(
+        "sim.revision-rules",
+        "agent/core/revision/revisions.c",
+        "if (untried == 0)",
+        "if (true)",
+    ),
+    "resumed-app-gets-no-trial": Bug(
+        "sim.revision-rules",
+        "agent/core/revision/follow.c",
+        "    app_push(all, app, c);",
+        "    c.proven = app->is_suspended;\n    app_push(all, app, c);",
     ),
 }
 
 
-def build(folder, work, path, fix, bug):
-    text = (ROOT / path).read_text()
-    if text.count(fix) != 1:
-        sys.exit(f"{path} has changed: it must contain exactly one {fix!r}")
-    source, program = work / "bug.c", work / "covey-sim"
-    source.write_text(text.replace(fix, bug))
-    commands = subprocess.check_output(
-        ["ninja", "-t", "commands", "-s", "bin/covey-sim"], cwd=folder, text=True
-    )
-    compiler, *link = shlex.split(commands.split("&&")[1])
-    link[link.index("-o") + 1] = program
+def list_default_tests(build):
+    """Returns the command of each unit test and short simulation that is built."""
+    # In the build folder itself, ctest would overwrite the log of the ctest that runs this script.
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "CTestTestfile.cmake").write_text(f'subdirs("{build}")\n')
+        listing = subprocess.check_output(["ctest", "--show-only=json-v1"], cwd=folder)
+    commands = {}
+    for test in json.loads(listing)["tests"]:
+        properties = {item["name"]: item["value"] for item in test.get("properties", [])}
+        if "command" in test and properties.get("LABELS") in DEFAULT_LABELS:
+            commands[test["name"]] = test["command"]
+    return commands
+
+
+@functools.cache
+def list_build_commands(build, program):
+    target = Path(program).resolve().relative_to(build)
+    command = ["ninja", "-t", "commands", target]
+    return subprocess.check_output(command, cwd=build, text=True).splitlines()
+
+
+def replace_options(command, values):
+    words = shlex.split(command)
+    for option, value in values.items():
+        words[words.index(option) + 1] = str(value)
+    return words
+
+
+def build_with_bug(build, program, bug, output):
+    """Builds a copy of the program as output, by the commands that built the program."""
+    source, compiled = output.with_suffix(".c"), output.with_suffix(".o")
+    text = (ROOT / bug.path).read_text()
+    if text.count(bug.fix) != 1:
+        sys.exit(f"{bug.path} must contain exactly one {bug.fix!r}. Restate the bug in {__file__}.")
+    source.write_text(text.replace(bug.fix, bug.fault))
+
+    commands = list_build_commands(build, program)
+    original = next((line for line in commands if line.rstrip('"').endswith(bug.path)), None)
+    if original is None:
+        sys.exit(f"The program of {bug.test} does not contain {bug.path}. Name another test.")
+    files = {"-c": source, "-o": compiled, "-MF": output.with_suffix(".d")}
+    subprocess.run([*replace_options(original, files), "-w"], cwd=build, check=True)
+
+    linker, *options = replace_options(commands[-1].split("&&")[1], {"-o": output})
+    options = [option for option in options if not option.startswith("-Wl,--dependency-file")]
     # The linker takes no member from a library whose symbols are defined already.
-    subprocess.run(
-        [compiler, "-w", "-D_GNU_SOURCE", f"-I{ROOT}", source, *link], cwd=folder, check=True
-    )
-    return program
+    subprocess.run([linker, compiled, *options], cwd=build, check=True)
 
 
-def find_first_failure(program, scenario):
-    command = [program, "--scenario", scenario, "--seeds", SEEDS]
-    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as simulator:
-        failure = simulator.stderr.readline().strip()
-        simulator.kill()
-    return failure
+@functools.cache
+def find_failure(*command):
+    """Returns the first line of the test's errors, or None if it passes."""
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    if result.returncode == 0:
+        return None
+    return result.stderr.partition("\n")[0] or f"exit status {result.returncode}"
+
+
+def is_found(build, tests, name):
+    bug = BUGS[name]
+    if bug.test not in tests:
+        sys.exit(f"{name}: {bug.test} is not built, or is not a test of the default run.")
+    program, *arguments = tests[bug.test]
+    if failure := find_failure(program, *arguments):
+        print(f"{name}: {bug.test} FAILS WITHOUT THE BUG: {failure}")
+        return False
+    faulty = build / "tests/sim/old_bugs" / name  # a fixed path, so that ccache can help
+    faulty.parent.mkdir(exist_ok=True)
+    build_with_bug(build, program, bug, faulty)
+    failure = find_failure(faulty, *arguments)
+    verdict = f"finds it: {failure}" if failure else "DOES NOT FIND IT"
+    print(f"{name}: {bug.test} {verdict}", flush=True)
+    return failure is not None
 
 
 def main():
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(BUGS):
         sys.exit(f"{__doc__}\nThe bugs: {', '.join(BUGS)}")
-    missed = False
-    for name in sys.argv[2:] or BUGS:
-        with tempfile.TemporaryDirectory() as work:
-            scenario = "apps" if BUGS[name][0].endswith("/apps.c") else "everything"
-            failure = find_first_failure(
-                build(sys.argv[1], Path(work), *BUGS[name]), scenario
-            )
-        print(f"{name}: {failure or 'NOT FOUND'}", flush=True)
-        missed = missed or not failure
-    sys.exit(missed)
+    build = Path(sys.argv[1]).resolve()
+    tests = list_default_tests(build)
+    missed = [name for name in sys.argv[2:] or BUGS if not is_found(build, tests, name)]
+    if missed:
+        sys.exit(f"No test was shown to find: {', '.join(missed)}")
 
 
 if __name__ == "__main__":

@@ -83,8 +83,17 @@ void play_reloads(struct scenario_run *run);
 void play_mixed_pushes(struct scenario_run *run);
 void play_built_pushes(struct scenario_run *run);
 
+/* scenarios_merges.c */
+void play_merges(struct scenario_run *scenario);
+
 /* scenarios_apps.c */
 void play_apps(struct scenario_run *scenario);
+
+/* scenarios_revisions.c */
+void play_revisions(struct scenario_run *scenario);
+
+/* scenarios_revision_rules.c */
+void play_revision_rules(struct scenario_run *run);
 
 /* scenarios_applier.c */
 void play_applier(struct scenario_run *run);
@@ -93,6 +102,7 @@ void play_applier(struct scenario_run *run);
 void play_data(struct scenario_run *run);
 void play_data_rules(struct scenario_run *run);
 void play_data_return(struct scenario_run *run);
+void play_data_router(struct scenario_run *run);
 void play_data_unsaved(struct scenario_run *run);
 
 /* scenarios_pair.c */

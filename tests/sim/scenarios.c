@@ -454,6 +454,8 @@ static void play_thief(struct scenario_run *run)
     }
     if (cluster_stats(c)->events[EFFECT_WARNING] == 0)
         cluster_break(c, "nobody was told of the forged records");
+    cluster_forge(c, CLUSTER_HONEST);
+    cluster_settle(c, SETTLE_MS);
 }
 
 /* ---- two heads ---- */
@@ -524,6 +526,8 @@ const struct scenario scenarios[] = {
      play_data_return},
     {"data-unsaved", "a program that saves only when it stops is updated, moved or renamed", 2, 0,
      false, play_data_unsaved},
+    {"data-router", "the router restarts while such a program has not saved yet", 2, 0, false,
+     play_data_router},
     {"standby", "a workload with spec.pair loses no acknowledged commit, whatever happens", 2, 0.04,
      false, play_pair_faults},
     {"standby-rules", "a pair's drains, power cuts, pushes and new card, one after the other", 2, 0,
@@ -566,13 +570,17 @@ const struct scenario scenarios[] = {
      play_built_pushes},
     {"apps", "a broken or untried app goes back alone, and blocks no other", 2, 0.2, false,
      play_apps},
+    {"revisions", "overlapping pushes are judged app by app", 2, 0.03, false, play_revisions},
     {"reloads", "a bad file reaches one replica, and its rollback clears the backoff", 3, 0.1,
      false, play_reloads},
+    {"revision-rules", "pushes beside a failure, a suspension, a build and an absent node", 2, 0,
+     false, play_revision_rules},
     {"canary", "some nodes try each commit first, whatever dies meanwhile", 3, 0.1, false,
      play_canary},
     {"thief", "one member speaks in the others' names, and is not believed", 4, 0.05, false,
      play_thief},
     {"divergence", "pushes to both sides of a partition, then a merge", 2, 0, false,
      play_divergence},
+    {"merges", "apps that are pushed to different Pis are merged", 2, 0, false, play_merges},
 };
 const size_t scenario_count = sizeof scenarios / sizeof *scenarios;

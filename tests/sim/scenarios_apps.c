@@ -24,13 +24,6 @@ struct apps_run {
     size_t older;                  /* the node with the previous release; SIZE_MAX: none */
 };
 
-static bool run(struct apps_run *r, int64_t ms)
-{
-    for (; ms > 0 && cluster_run(r->cluster, LOOK_MS); ms -= LOOK_MS)
-        cluster_check_waivers(r->cluster);
-    return cluster_broken(r->cluster)[0] == '\0';
-}
-
 static size_t pick(struct apps_run *r, size_t count)
 {
     return rng_index(cluster_rng(r->cluster), count);
@@ -66,7 +59,7 @@ static bool settle(struct apps_run *r)
     struct cluster *c = r->cluster;
     int64_t end = cluster_now(c) + SETTLE_MS, since = cluster_now(c);
 
-    while (cluster_now(c) - since < STEADY_MS && run(r, LOOK_MS)) {
+    while (cluster_now(c) - since < STEADY_MS && cluster_run(r->cluster, LOOK_MS)) {
         if (!is_settled(r))
             since = cluster_now(c);
         if (cluster_now(c) > end)
@@ -116,9 +109,9 @@ static void push_some(struct apps_run *r)
 {
     size_t faults = r->older == SIZE_MAX ? APP_FAULTS : 1;
 
-    for (size_t pushes = 1 + pick(r, 3); pushes > 0 && run(r, 1); pushes--) {
+    for (size_t pushes = 1 + pick(r, 3); pushes > 0 && cluster_run(r->cluster, 1); pushes--) {
         push(r, pick(r, CLUSTER_APPS), (enum cluster_fault)pick(r, faults));
-        run(r, (int64_t)pick(r, 20000));
+        cluster_run(r->cluster, (int64_t)pick(r, 20000));
     }
 }
 
@@ -142,10 +135,10 @@ static void push_while_off(struct apps_run *r)
 
     repair_beside_older(r);
     cluster_power_cut(c, node, CLUSTER_NEVER);
-    run(r, 8000);
+    cluster_run(r->cluster, 8000);
     push_some(r);
     for (size_t i = 0; cluster_common_commit(c) >= 0 && cluster_all_good(c) && i < CLUSTER_APPS;
-         i++)
+         i += 2) /* b and d are one app, which needs both Pis to be proven */
         if (cluster_app_serves(c, i) >
                 r->proven[i] && /* just after a rollback, it is not applied */
             cluster_app_serves(c, i) <= cluster_app_applied(c, i))
@@ -163,7 +156,7 @@ static void push_while_suspended(struct apps_run *r)
 
     repair_beside_older(r);
     cluster_suspend(r->cluster, pick_running(r), app, true);
-    run(r, 3000);
+    cluster_run(r->cluster, 3000);
     push_some(r);
     if (!settle(r))
         return;
@@ -188,6 +181,8 @@ void play_apps(struct scenario_run *scenario)
     cluster_run(c, 3000);
     cluster_push(c, 0, &r.spec);
     settle(&r);
+    if (r.older == SIZE_MAX)
+        cluster_check_good_revisions(c);
     while (cluster_broken(c)[0] == '\0' && cluster_now(c) < end && r.revision < REVISION_MAX) {
         size_t action = pick(&r, 6);
 

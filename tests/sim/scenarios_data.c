@@ -159,6 +159,7 @@ static void play_returning_card(struct cluster *c, int holder)
     while (cluster_run(c, QUIET_MS) && cluster_runs_on(c, "db.0") < 0 &&
            cluster_now(c) < 2 * HOUR_MS)
         cluster_restore_data(c); /* on a random node, if that one runs */
+    expect_running(c, "db.0", "while the old card is away");
     cluster_start(c, (size_t)holder);
     expect_on(c, "db.0", expect_running(c, "db.0", "after a restore"), "with the old card back");
 }
@@ -221,6 +222,8 @@ void play_data_return(struct scenario_run *run)
     if (cluster_run(c, QUIET_MS) && cluster_starts(c) - starts != sizeof kept / sizeof kept[0])
         cluster_break(c, "three new replicas were started %u times",
                       (unsigned)(cluster_starts(c) - starts));
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
+        expect_running(c, kept[i], "after a node's return");
 }
 
 /* ---- a program that has saved nothing yet ---- */
@@ -291,6 +294,39 @@ void play_data_unsaved(struct scenario_run *run)
         cluster_break(c, "a good commit was rolled back");
     if (cluster_content(c, "db.0") == 0)
         expect_running(c, spec.data.renamed ? "renamed.0" : "db.0", "with nothing saved");
-    else if (!spec.data.renamed)
+    else if (spec.data.renamed)
+        expect_on(c, "renamed.0", -1, "after it has saved under its old name");
+    else
         expect_on(c, "db.0", holder, "after it has saved");
+}
+
+/* A node that still hears the router starts a second process, and either one may save first. */
+void play_data_router(struct scenario_run *run)
+{
+    struct cluster *c = run->cluster;
+    struct rng *rng = cluster_rng(c);
+    struct cluster_spec spec = spec_default(c);
+    unsigned hear_router = (unsigned)rng_below(rng, 4);
+    int holder;
+
+    spec.hold_down_s = 0;
+    spec.data = (struct cluster_data){.replicas = 1, .by_default = true, .saves = true};
+    cluster_run(c, QUIET_MS);
+    cluster_push(c, 0, &spec);
+    cluster_run(c, QUIET_MS);
+    holder = expect_running(c, "db.0", "at first");
+    if (holder < 0)
+        return;
+    cluster_partition(c, 1, hear_router);
+    cluster_run(c, rng_range(rng, 1000, QUIET_MS));
+    if (rng_below(rng, 3) == 0)
+        cluster_drain(c, (size_t)holder, true);
+    cluster_heal(c);
+    cluster_run(c, QUIET_MS);
+    if (cluster_content(c, "db.0") == 0) /* it was not stopped, or has ignored the signal */
+        expect_running(c, "db.0", "with nothing saved");
+    else
+        expect_on(c, "db.0", holder, "after the router's restart");
+    if (hear_router == 0 && cluster_count_folders(c, "db.0") > 1)
+        cluster_break(c, "a second process was started while the network was down");
 }

@@ -189,7 +189,8 @@ void play_everything(struct scenario_run *run)
     e.good.sources = 1;
     cluster_watch_headlines(c);
     begin(&e);
-    while (recover(&e) && cluster_now(c) < end) {
+    /* A slow start may use up all the time. */
+    for (int round = 0; recover(&e) && (round == 0 || cluster_now(c) < end); round++) {
         if (rng_below(rng, 6) == 0) {
             replace_card(&e);
             continue;

@@ -163,6 +163,8 @@ void play_hold_down_lossy(struct scenario_run *run)
         cut_links(c, 1, false);
         expect_no_start(c, rng_range(rng, 4000, 15000), "on a lossy link");
     }
+    cluster_heal(c);
+    cluster_settle(c, SETTLE_MS);
 }
 
 /* Without a data setting, db moves after the hold-down and leaves its files. If kept, it waits. */
@@ -189,6 +191,12 @@ void play_hold_down_data(struct scenario_run *run)
     cluster_power_cut(c, (size_t)home, CLUSTER_NEVER);
     if (cluster_run(c, wait_ms) && cluster_runs_on(c, "db.0") >= 0)
         cluster_break(c, "db has left its files");
+    if (spec.data.by_default) {
+        cluster_start(c, (size_t)home);
+        await_move(c, "db.0", 1 - (size_t)home, SETTLE_MS);
+    } else {
+        await_move(c, "db.0", (size_t)home, HOLD_DOWN_MS);
+    }
 }
 
 void play_hold_down_faults(struct scenario_run *run)

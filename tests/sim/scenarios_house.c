@@ -163,6 +163,8 @@ void play_new_address(struct scenario_run *run)
         return;
     ledger = cluster_process_serial(c, "ledger.0");
     metrics = cluster_process_serial(c, "metrics-app.0");
+    if (ledger == 0 || metrics == 0)
+        cluster_break(c, "ledger or metrics-app does not run before the address changes");
     cluster_move(c, node);
     if (cluster_run(c, FOLLOW_MS) && cluster_has_stranded_process(c, node, "rest-api"))
         cluster_break(c, "rest-api still has the old address of pi%zu", node + 1);

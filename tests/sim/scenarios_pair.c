@@ -42,6 +42,15 @@ static void expect_commits(struct cluster *c, int64_t within_ms, const char *whe
             cluster_break(c, "%s, no commit is acknowledged", when);
 }
 
+static void expect_applied(struct cluster *c)
+{
+    int64_t end = cluster_now(c) + PAIR_MS;
+
+    while (!cluster_applied(c) && cluster_run(c, POLL_MS))
+        if (cluster_now(c) > end)
+            cluster_break(c, "the last push is not applied on every node");
+}
+
 /* The other copy of the paired primary @node. */
 static size_t find_standby(const struct cluster *c, size_t node)
 {
@@ -130,8 +139,7 @@ void play_pair_faults(struct scenario_run *run)
     faults_end(c);
     spec.shop_revision = ++revision;
     cluster_push(c, 0, &spec);
-    for (int i = 0; i < PAIR_MS / POLL_MS && !cluster_applied(c); i++)
-        cluster_run(c, POLL_MS);
+    expect_applied(c);
     expect_state(c, PAIR_PAIRED, "after all faults");
     expect_commits(c, PAIR_MS, "after all faults");
 }
@@ -280,8 +288,7 @@ void play_pair_address(struct scenario_run *run)
         cluster_shop_copy(c, 1).role == PAIR_ROLE_SOLE)
         cluster_break(c, "both copies run alone");
     faults_end(c);
-    for (int i = 0; i < PAIR_MS / POLL_MS && !cluster_applied(c); i++)
-        cluster_run(c, POLL_MS);
+    expect_applied(c);
     primary = expect_state(c, PAIR_PAIRED, "with the new address on both");
     cluster_run(c, QUIET_MS);
     cluster_power_cut(c, primary, CLUSTER_NEVER);

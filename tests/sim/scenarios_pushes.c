@@ -79,12 +79,11 @@ static void act(struct pushes *p)
     cluster_run(c, rng_range(rng, 0, rng_below(rng, 2) == 0 ? 3000 : 30000));
 }
 
-/* Runs until all nodes stay on one commit, which must work. False: the scenario ends. */
-static bool agree(struct cluster *c)
+/* Runs until all nodes stay on one commit, and returns it. -1: the cluster is broken. */
+static int await_common_commit(struct cluster *c)
 {
     int64_t end = cluster_now(c) + AGREED_MS;
     int64_t since = cluster_now(c);
-    const struct cluster_spec *spec;
     int commit = -1;
 
     while (commit < 0 || cluster_now(c) - since < STEADY_MS) {
@@ -95,12 +94,25 @@ static bool agree(struct cluster *c)
         if (cluster_now(c) > end)
             cluster_break(c, "the live nodes do not end on one commit");
         if (!cluster_run(c, 500))
-            return false;
+            return -1;
     }
-    spec = cluster_commit_spec(c, commit);
-    if (is_broken(spec) && spec->order == NULL) /* its only node may have been down */
+    return commit;
+}
+
+/* Runs until all nodes have settled on a commit that works. False: the cluster is broken. */
+static bool agree(struct pushes *p)
+{
+    struct cluster *c = p->cluster;
+    int commit = await_common_commit(c);
+
+    /* Without an updateOrder, a commit passes while its only node is down. The owner reverts it. */
+    if (commit >= 0 && p->good.order == NULL && is_broken(cluster_commit_spec(c, commit))) {
+        push(p, 0, VERSION_REVERT);
+        commit = await_common_commit(c);
+    }
+    if (commit < 0)
         return false;
-    if (is_broken(spec))
+    if (is_broken(cluster_commit_spec(c, commit)))
         cluster_break(c, "the nodes end on commit %d, which does not work", commit);
     cluster_expect(c, commit);
     if (cluster_settle(c, 120000) && !cluster_same_cause(c))
@@ -149,7 +161,9 @@ static void play(struct scenario_run *run, bool built)
     cluster_run(c, 3000);
     join(&p);
     cluster_push(c, 0, &p.good);
-    for (int round = 0; agree(c) && cluster_now(c) < end && round < ROUNDS_MAX; round++) {
+    for (int round = 0; agree(&p) && round < ROUNDS_MAX; round++) {
+        if (round > 0 && cluster_now(c) >= end)
+            break;
         if (p.good.order != NULL && p.good.sources == 0 && cluster_loss(c) <= CALM_LOSS &&
             rng_below(rng, 4) == 0)
             check_early_verdict(&p);

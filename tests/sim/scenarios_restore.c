@@ -51,7 +51,7 @@ static void play_without_majority(struct cluster *c)
 
     for (size_t i = 0; i < last; i++)
         cluster_power_cut(c, i, CLUSTER_NEVER);
-    if (cluster_run(c, QUIET_MS) && !cluster_explains_vip(c, last, "agentctl restore"))
+    if (cluster_run(c, QUIET_MS) && !cluster_explains_vip(c, last, "agentctl node replace"))
         cluster_break(c, "the last node does not say why nobody holds the address");
     cluster_restore_backup(c, 0);
     for (size_t i = 0; i < last; i++)

@@ -56,9 +56,7 @@ void play_rollout(struct scenario_run *run)
         spec.revision++;
         spec.fails = true;
         rollout_of_a_bad_one(c, &spec, rng_below(rng, 3) == 0);
-        /* The commit then stays, and the workload goes back alone. The simulated repository can
-         * mix only the apps of the scenario "apps", which checks that. */
-        if (cluster_has_failed_late(c, "web/rest-api") || !cluster_settle(c, 120000))
+        if (!cluster_settle(c, 120000))
             return;
     }
 }
@@ -93,13 +91,14 @@ void play_canary(struct scenario_run *run)
     struct cluster *c = run->cluster;
     struct rng *rng = cluster_rng(c);
     struct cluster_spec spec = spec_default(c);
-    int64_t end = cluster_now(c) + (int64_t)(run->hours * HOUR_MS);
+    int64_t end;
 
     if (!scenario_begin(c))
         return;
     spec.health_s = 20;
     spec.replicas = (unsigned)cluster_count(c);
     fail_canary_beside_absent_node(c, spec);
+    end = cluster_now(c) + (int64_t)(run->hours * HOUR_MS);
     for (unsigned round = 2; cluster_now(c) < end && cluster_broken(c)[0] == '\0'; round++) {
         size_t gone = rng_index(rng, cluster_count(c));
         bool vanishes = rng_below(rng, 2) == 0;
@@ -158,6 +157,8 @@ void play_reloads(struct scenario_run *run)
             cluster_kill(c, rng_index(rng, cluster_count(c)), rng_range(rng, 20, 2000));
         for (int s = 0; s < 300 && cluster_outcome(c) != CLUSTER_GIVEN_UP; s++)
             cluster_run(c, 1000);
+        if (cluster_outcome(c) != CLUSTER_GIVEN_UP)
+            cluster_break(c, "a bad file is not given up within 300 s");
         if (cluster_run(c, 5000) && cluster_ready(c, "rest-api") != spec.replicas)
             cluster_break(c, "not all replicas are ready 5 s after the rollback");
         if (!cluster_settle(c, 120000))

@@ -7,6 +7,7 @@
 #define MISLED_MAX_MS 1000
 #define STALL_EXTRA_MS 400  /* that an outage may last longer than the stall that causes it */
 #define STALL_LOSSY_MS 1400 /* more on a link that needs longer leases */
+#define SERVED_MS 20000     /* longer than any failover */
 #define DAY_H 24.0
 
 static void sample(struct scenario_run *run, enum measure measure, int64_t value)
@@ -26,6 +27,17 @@ static int64_t unserved(struct cluster *c, int64_t ms)
     while (cluster_now(c) < end && cluster_run(c, LOOK_MS))
         out += cluster_served(c, 0) ? 0 : LOOK_MS;
     return out;
+}
+
+/* Waits until the client has an answer. False: the cluster is broken. */
+static bool expect_served(struct cluster *c, const char *when)
+{
+    int64_t end = cluster_now(c) + SERVED_MS;
+
+    while (!cluster_served(c, 0) && cluster_run(c, LOOK_MS))
+        if (cluster_now(c) > end)
+            cluster_break(c, "the client has no answer %s", when);
+    return cluster_broken(c)[0] == '\0';
 }
 
 static bool begin(struct cluster *c)
@@ -127,10 +139,11 @@ void play_power_save(struct scenario_run *run)
         return;
     simnet_set_delay(cluster_net(c), SIMNET_POWERSAVE);
     cluster_run(c, 300000);
-    if (cluster_vip_owner(c, 0) < 0)
+    if (!expect_served(c, "with power save"))
         return;
     cluster_power_cut(c, (size_t)cluster_vip_owner(c, 0), CLUSTER_NEVER);
     sample(run, MEASURE_OUT_POWER, unserved(c, 20000));
+    expect_served(c, "after the power cut");
 }
 
 struct watch {
@@ -168,6 +181,7 @@ void play_loss(struct scenario_run *run)
         cluster_break(c, "the address moved %u times in %g hours", w.moves, run->hours);
     if (w.misled_max > MISLED_MAX_MS)
         cluster_break(c, "the client believed the wrong host for %lld ms", (long long)w.misled_max);
+    expect_served(c, "in the end");
 }
 
 /* Nothing gets through for one second of each minute. Only the second gap lengthens the lease, so
@@ -191,6 +205,7 @@ void play_gaps(struct scenario_run *run)
     if (w.moves > 4 || w.moves > early)
         cluster_break(c, "the address moved %u times, %u of them after the first two minutes",
                       w.moves, w.moves - early);
+    expect_served(c, "after the gaps");
 }
 
 /* The access point isolates its clients: each node reaches the gateway, and not the other. The

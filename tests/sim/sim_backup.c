@@ -248,7 +248,7 @@ static void run_seed(uint64_t seed)
     w = (struct world){.seed = seed,
                        .now = START_S,
                        .plan = {.folder = seed, .since = START_S},
-                       .retention = {24, RETENTION_DAILY, RETENTION_WEEKLY, UINT64_MAX}};
+                       .retention = {24, RETENTION_DAILY, RETENTION_WEEKLY, UINT64_MAX, {0}}};
     rng_seed(&w.rng, seed);
     require(&w, cron_parse(schedules[seed % 4], &w.plan.schedule, NULL) == ERR_NONE, "a schedule");
     if (seed % 5 == 2)

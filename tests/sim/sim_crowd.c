@@ -187,7 +187,7 @@ int main(int argc, char **argv)
         if (strcmp(argv[i], "--verbose") == 0)
             verbose = true;
         else if (strcmp(argv[i], "--seeds") == 0 && i + 1 < argc &&
-                 sscanf(argv[++i], "%" SCNu64 "-%" SCNu64, &first, &last) == 2)
+                 sscanf(argv[++i], "%" SCNu64 "-%" SCNu64, &first, &last) == 2 && first <= last)
             continue;
         else
             return usage();

@@ -218,7 +218,7 @@ static struct world *revocations(struct run *run, size_t nodes, double loss, boo
 
     simnet_set_loss(world_net(w), loss);
     world_run(w, 20000);
-    for (size_t node = nodes - 1; node > nodes / 2; node -= 1 + nodes / 8) {
+    for (size_t node = nodes - 1; node > (nodes - 1) / 2; node -= 1 + nodes / 8) {
         measure_revocation(run, w, nodes, node);
         if (!world_run(w, rng_range(world_rng(w), 0, 5000)))
             break;
@@ -370,7 +370,7 @@ int main(int argc, char **argv)
     unsigned long long first = 1, last = 20;
     const char *wanted = NULL;
     bool measure = false;
-    size_t failed = 0;
+    size_t failed = 0, played = 0;
 
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--scenario") == 0 && i + 1 < argc)
@@ -400,9 +400,12 @@ int main(int argc, char **argv)
                 runs++;
                 failed += !play(&run, &scenarios[s]);
             }
+        played += runs;
         printf("%s: %zu seeds\n", scenarios[s].name, runs);
         if (measure)
             print_samples(&run, scenarios[s].name);
     }
-    return failed > 0;
+    if (played == 0)
+        fputs("sim_keys: nothing was run; check --scenario and --seeds\n", stderr);
+    return failed > 0 || played == 0;
 }

@@ -359,6 +359,8 @@ static void check_promises(const struct world *w, uint64_t sealed_before)
             "the status says that there is no recent backup");
     require(w, !is_all_good || w->proven == w->sealed, "a restart hides no failure");
     require(w, calm_for(w) < CATCH_UP_S || !w->shows_failure, "backups resume by themselves");
+    require(w, calm_for(w) < CATCH_UP_S || w->now - w->last <= DAY_S + BACKUP_GRACE_MAX_S,
+            "backups are made");
     for (size_t k = 0; w->now % DAY_S == 12 * HOUR_S && k < (size_t)WORKLOADS * 3; k++)
         check_history(w, k / 3, k % 3, is_all_good);
 }

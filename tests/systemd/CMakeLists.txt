@@ -12,6 +12,10 @@ set_tests_properties(package.build package.lintian package.install PROPERTIES LA
 # The other two wait for package.build, so it counts with their time.
 covey_schedule(SLOTS 2 TESTS package.build=150 package.lintian=20 package.install=120)
 
+add_test(NAME package.add COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_add.py ${packages})
+set_tests_properties(package.add PROPERTIES FIXTURES_REQUIRED packages LABELS "package;long" TIMEOUT 1600
+                     RUN_SERIAL TRUE)
+
 add_test(NAME lab.release
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/provisioning/test_release.py ${CMAKE_BINARY_DIR})
 set_tests_properties(lab.release PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})

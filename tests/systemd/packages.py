@@ -350,7 +350,11 @@ class Packages(unittest.TestCase):
         run("apt-get", "remove", "-y", "covey")
 
     def test_6_purged(self) -> None:
-        run("apt-get", "purge", "-y", "covey")
+        said = run("apt-get", "purge", "-y", "covey").stdout
+        kept = max(STATE.parent.glob("covey.purged-*"))
+        self.assertIn(str(kept), said)
+        for name in ("identity.key", "instances", "flock.git", "etc/agent.yaml"):
+            self.assertTrue((kept / name).exists(), name)
         for folder in (STATE, Path("/etc/covey"), Path("/run/covey")):
             self.assertFalse(folder.exists(), folder)
         self.assertNotIn("covey", run("systemctl", "list-unit-files").stdout)

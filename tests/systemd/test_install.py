@@ -83,10 +83,14 @@ def describe():
 
 def packages():
     architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
-    return sorted(Path(SOURCE).resolve().glob(f"*~deb{RELEASE}u1_{architecture}.deb"))
+    folder = Path(TwoPis.source).resolve()
+    return sorted(folder.glob(f"*~deb{TwoPis.release}u1_{architecture}.deb"))
 
 
-class Install(unittest.TestCase):
+class TwoPis(unittest.TestCase):
+    source = release = ""  # from the command line
+    more_packages = ()  # that the Pis can install from Debian
+
     def setUp(self):
         # Two systems take about 1 GB, which a busy disk needs minutes to write and delete.
         MEMORY.mkdir()
@@ -95,15 +99,15 @@ class Install(unittest.TestCase):
         self.addCleanup(subprocess.run, ["umount", "--lazy", MEMORY])
         os.environ["COVEY_PIS"] = str(FOLDER)
         self.addCleanup(pis, "down", check=False)
-        pis("up", RELEASE)
-        if SOURCE == "--compile":
+        pis("up", TwoPis.release)
+        if TwoPis.source == "--compile":
             groups = ("build", "native", "run")
-            pis("fetch", *subprocess.check_output(
+            pis("fetch", *self.more_packages, *subprocess.check_output(
                 ["chroot", FOLDER / "image", "bash", "-s", "--", "--list", *groups],
                 input=(ROOT / "provisioning/packages.sh").read_text(), text=True).split())
         else:
-            self.assertTrue(packages(), f"{SOURCE} has no package for Debian {RELEASE}")
-            pis("fetch", *packages())
+            self.assertTrue(packages(), f"{self.source} has no package for Debian {self.release}")
+            pis("fetch", *self.more_packages, *packages())
         for name in NAMES:
             pis("start", name)
             # As on current images, sudo asks for a password.
@@ -113,8 +117,8 @@ class Install(unittest.TestCase):
             {"build", ".git", "tests"} if Path(folder) == ROOT else ()))
         make_repository("covey")
 
-    def test_the_example_answers_on_the_virtual_ip(self):
-        if SOURCE != "--compile":  # as docs/installation.md says for prebuilt packages
+    def install(self):
+        if TwoPis.source != "--compile":  # as docs/installation.md says for prebuilt packages
             (HOME / "packages").mkdir()
             for package in packages():
                 shutil.copy(package, HOME / "packages")
@@ -123,6 +127,16 @@ class Install(unittest.TestCase):
         self.assertNotRegex(type_in(HOME / "covey", readme_block("setup.sh")), "(?m)^E: ")
         self.wait_for("members=2")
 
+    def wait_for(self, condition):
+        for name in NAMES:
+            waited = on_pc(f"ssh {name} agentctl --timeout {WAIT_S} wait {condition}", check=False)
+            if waited.returncode != 0:
+                self.fail(waited.stdout + describe())
+
+
+class Install(TwoPis):
+    def test_the_example_answers_on_the_virtual_ip(self):
+        self.install()
         shutil.copytree(ROOT / "provisioning/example", HOME / "cluster")
         make_repository("cluster")
         type_in(HOME / "cluster", "git push covey@pi1.local:flock.git main\n")
@@ -137,20 +151,19 @@ class Install(unittest.TestCase):
                           "systemctl list-units --failed --plain --no-legend agentd* covey*'")
             self.assertEqual(units.stdout.split(), ["enabled", "active"])
 
-    def wait_for(self, condition):
-        for name in NAMES:
-            waited = on_pc(f"ssh {name} agentctl --timeout {WAIT_S} wait {condition}", check=False)
-            if waited.returncode != 0:
-                self.fail(waited.stdout + describe())
 
-
-if __name__ == "__main__":
+def main():
     if len(sys.argv) not in (2, 3):
         sys.exit(__doc__)
-    SOURCE = sys.argv[1]
-    RELEASE = sys.argv[2] if len(sys.argv) > 2 else platform.freedesktop_os_release()["VERSION_ID"]
+    TwoPis.source = sys.argv[1]
+    own_release = platform.freedesktop_os_release()["VERSION_ID"]
+    TwoPis.release = sys.argv[2] if len(sys.argv) > 2 else own_release
     # A hang fails the test before ctest kills it, which would leave the containers running.
     for number in (signal.SIGALRM, signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda number, _: sys.exit(f"ended by {signal.strsignal(number)}"))
-    signal.alarm(0 if SOURCE == "--compile" else LIMIT_S)
+    signal.alarm(0 if TwoPis.source == "--compile" else LIMIT_S)
     unittest.main(argv=[sys.argv[0], "-v"])
+
+
+if __name__ == "__main__":
+    main()

@@ -14,3 +14,10 @@ add_test(NAME workloads.source
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_source.py $<TARGET_FILE_DIR:agentctl>)
 set_tests_properties(workloads.source PROPERTIES LABELS workloads TIMEOUT ${COVEY_TEST_TIMEOUT})
 covey_schedule(SLOTS 1 TESTS workloads.source=25)
+
+add_test(NAME workloads.alone
+  COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test ${CMAKE_SOURCE_DIR}/workloads ${CMAKE_CURRENT_BINARY_DIR}/alone
+          --build-generator Ninja --build-noclean
+          --test-command bash ${CMAKE_CURRENT_SOURCE_DIR}/batch_job.sh ${CMAKE_CURRENT_BINARY_DIR}/alone/bin)
+set_tests_properties(workloads.alone PROPERTIES LABELS "workloads;long" TIMEOUT ${COVEY_TEST_TIMEOUT})
+covey_schedule(SLOTS 4 TESTS workloads.alone=20)

@@ -10,34 +10,39 @@ extern const struct command status_command, members_command, net_command, apps_c
     events_command, logs_command, sync_command, wait_command, init_command, token_command,
     node_command, backup_command, restore_command, keys_command, join_command, drain_command,
     undrain_command, run_command, exec_command, restart_command, diff_command, get_command,
-    history_command, push_command, ssh_key_command, rollback_command, secret_command,
-    suspend_command, resume_command, trust_command, explain_command, software_command,
-    upgrade_command, validate_command, completion_command, version_command, hook_command,
-    data_command, builds_command, file_command, offsite_command, k3s_data_command, renew_command;
-extern const struct command rebuild_command, pool_command;
+    history_command, push_command, ssh_key_command, releases_command, rollback_command,
+    secret_command, suspend_command, resume_command, trust_command, explain_command,
+    software_command, upgrade_command, validate_command, completion_command, version_command,
+    hook_command, data_command, builds_command, file_command, offsite_command, k3s_data_command,
+    renew_command;
+extern const struct command rebuild_command, pool_command, db_command, add_command;
 
 extern const struct command bootstrap_command, import_command, config_command, shell_command,
     app_hook_command;
 
-#define GROUP_MAX 16
+extern const struct command one_off_command, domain_command, password_command, destroy_command;
+
+#define GROUP_MAX 20
 
 /* clang-format off */
 static const struct {
     const char *title;
     const struct command *commands[GROUP_MAX];
 } groups[] = {
+    {"Every day", {
+        &status_command, &apps_command, &logs_command, &restart_command, &one_off_command,
+        &config_command, &releases_command, &rollback_command, &data_command, &add_command,
+        &db_command, &domain_command, &password_command, &destroy_command}},
     {"Inspect the cluster", {
-        &status_command, &apps_command, &describe_command, &logs_command, &events_command,
-        &top_command, &cron_command, &alerts_command, &members_command, &net_command,
-        &vip_command, &routes_command, &names_command, &wait_command}},
+        &describe_command, &events_command, &top_command, &cron_command, &alerts_command,
+        &members_command, &net_command, &vip_command, &routes_command, &names_command,
+        &wait_command}},
     {"Deploy", {
         &run_command, &validate_command, &diff_command, &push_command, &sync_command,
-        &builds_command, &history_command, &rollback_command, &get_command, &explain_command,
-        &secret_command, &bootstrap_command, &import_command, &config_command, &rebuild_command,
-        &pool_command}},
+        &builds_command, &history_command, &get_command, &explain_command, &secret_command,
+        &bootstrap_command, &import_command, &rebuild_command, &pool_command}},
     {"Operate workloads and data", {
-        &restart_command, &exec_command, &suspend_command, &resume_command, &data_command,
-        &file_command, &offsite_command}},
+        &exec_command, &suspend_command, &resume_command, &file_command, &offsite_command}},
     {"Manage nodes", {
         &init_command, &token_command, &join_command, &node_command, &drain_command,
         &undrain_command, &upgrade_command, &software_command, &backup_command, &restore_command}},

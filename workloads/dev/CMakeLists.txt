@@ -8,12 +8,12 @@ add_library(covey-workloads STATIC ${layers})
 set_target_properties(covey-workloads PROPERTIES LINKER_LANGUAGE C)
 
 set(stage ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/workloads-dev)
-file(GLOB_RECURSE inputs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/workloads/*)
+file(GLOB_RECURSE inputs CONFIGURE_DEPENDS ${COVEY_ROOT}/workloads/*)
 add_custom_command(OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/staged
   COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/stage.sh ${stage} $<TARGET_FILE:covey-workloads>
           lib/${CMAKE_LIBRARY_ARCHITECTURE} ${PROJECT_VERSION} ${COVEY_SANITIZE}
   COMMAND ${CMAKE_COMMAND} -E touch ${CMAKE_CURRENT_BINARY_DIR}/staged
-  DEPENDS covey-workloads ${inputs} ${CMAKE_SOURCE_DIR}/cmake/embed.cmake VERBATIM)
+  DEPENDS covey-workloads ${inputs} ${COVEY_ROOT}/cmake/embed.cmake VERBATIM)
 add_custom_target(workloads-dev ALL DEPENDS ${CMAKE_CURRENT_BINARY_DIR}/staged)
 
 install(DIRECTORY ${stage}/ DESTINATION . COMPONENT dev EXCLUDE_FROM_ALL)

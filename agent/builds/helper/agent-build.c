@@ -30,6 +30,7 @@
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 #include "proto/base/id.h"
+#include "proto/base/quote.h"
 
 #define USAGE                                                                                      \
     "agent-build is started by agentd:\n"                                                          \
@@ -41,7 +42,6 @@
     "  prune --state DIR [--max-bytes BYTES] [--keep ID[,ID]...]...\n"                             \
     "LIMIT: --timeout SECONDS, --memory BYTES, --disk BYTES\n"
 
-#define USER "covey.build"    /* followed by ".APP" for a build; no workload can have this name */
 #define IO_PRIORITY (3 << 13) /* ioprio_set(2): idle */
 #define EXIT_USAGE 2
 
@@ -183,24 +183,35 @@ static void lower_priority(void)
     (void)syscall(SYS_ioprio_set, 1, 0, IO_PRIORITY);
 }
 
-/* The lock is held until this process ends. It is no folder, because any user could lock that. */
-static int take_lock(const char *state_dir, const char *name, struct err *err)
+/* Locks a byte for @name in the file @fd, which needs no file for each name. */
+static bool lock_name(int fd, const char *name)
 {
-    char path[PATH_MAX];
-    int fd = results_path(state_dir, name, NULL, path)
-                 ? open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600)
-                 : -1;
+    struct flock range = {
+        .l_type = F_WRLCK, .l_start = (off_t)(hash64_string(name) % INT32_MAX), .l_len = 1};
 
-    return fd >= 0 && flock(fd, LOCK_EX) == 0 ? ERR_NONE
-                                              : err_errno(err, ERR_IO, errno, "lock %s", path);
+    return fcntl(fd, F_SETLKW, &range) == 0;
 }
 
-/* A build and a download may run at once. Pruning waits for both. */
-static int lock_folder(const char *state_dir, const char *verb, struct err *err)
+/* Jobs run side by side, and pruning waits for all of them. A job also waits for one with the same
+ * sandbox or result, which an earlier agentd may have left. The locks are held until this process
+ * ends. They are not on a folder, because any user could lock that. */
+static int take_locks(const struct job_order *order, bool prunes, struct err *err)
 {
-    static const char *const parts[] = {"", "results", "records", "logs", "caches"};
     char path[PATH_MAX];
-    int rc;
+    int fd = results_path(order->state_dir, "lock", NULL, path)
+                 ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600)
+                 : -1;
+    bool is_locked = fd >= 0 && flock(fd, prunes ? LOCK_EX : LOCK_SH) == 0;
+
+    if (is_locked && !prunes)
+        is_locked = lock_name(fd, job_name_sandbox(order)) && lock_name(fd, order->id);
+    return is_locked ? ERR_NONE : err_errno(err, ERR_IO, errno, "lock %s", path);
+}
+
+static int make_folders(const char *state_dir, struct err *err)
+{
+    static const char *const parts[] = {"", "results", "records", "logs", "caches", "jobs"};
+    char path[PATH_MAX];
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         errno = ENAMETOOLONG;
@@ -208,10 +219,17 @@ static int lock_folder(const char *state_dir, const char *verb, struct err *err)
             (mkdir(path, 0755) != 0 && errno != EEXIST))
             return err_errno(err, ERR_IO, errno, "create the folder %s/builds", state_dir);
     }
-    rc = strcmp(verb, "download") != 0 ? take_lock(state_dir, "lock", err) : ERR_NONE;
-    if (rc == ERR_NONE && strcmp(verb, "build") != 0)
-        rc = take_lock(state_dir, "download-lock", err);
-    return rc;
+    return ERR_NONE;
+}
+
+static int lock_folder(const struct job_order *order, const char *verb, struct err *err)
+{
+    int rc = make_folders(order->state_dir, err);
+
+    if (rc == ERR_NONE)
+        rc = take_locks(order, strcmp(verb, "prune") == 0, err);
+    /* A pruning that had the lock has removed the folder "jobs". */
+    return rc == ERR_NONE ? make_folders(order->state_dir, err) : rc;
 }
 
 static int catch_signals(struct job *job, struct err *err)
@@ -284,7 +302,8 @@ static int run_logged(struct job *job, struct err *err)
     rc = make_result(job, &info, err);
     info.duration_ms = os_clock_now().ms - job->started.ms;
     info.finished = os_clock_wall_ms() / 1000;
-    if (rc != ERR_NONE && strcmp(err->text, job->cause.best) != 0)
+    /* A message that only quotes the log would add nothing to it. */
+    if (rc != ERR_NONE && !text_ends_with(err->text, QUOTE_END))
         build_log_note(&job->log, "%s", err->text);
     build_log_close(&job->log);
     if (rc == ERR_NONE) {
@@ -302,21 +321,19 @@ static int run_job(const struct job_order *order, struct err *err)
                       .root = geteuid() == 0,
                       .started = os_clock_now(),
                       .mask.secrets = order->values};
-    char user[sizeof USER + NODE_NAME_MAX + 1] = USER;
+    char user[OS_USERS_NAME_MAX];
     int rc;
 
     if (results_read(order->state_dir, order->id, NULL))
         return ERR_NONE;
     if (!results_folder(order->state_dir, order->id, job.result) ||
-        !results_path(order->state_dir, order->command != NULL ? "work" : "arriving", NULL,
-                      job.work) ||
+        !results_path(order->state_dir, "jobs", job_name_sandbox(order), job.work) ||
         !results_path(order->state_dir, "caches", order->cache, job.cache))
         return err_set(err, ERR_IO, "state_dir is too long");
     /* A 32-bit Raspberry Pi OS has a 64-bit kernel, whose name would mislead build scripts. */
     if (sizeof(void *) == 4)
         (void)personality(PER_LINUX32);
-    if (order->app != NULL)
-        snprintf(user, sizeof user, USER ".%s", order->app);
+    os_users_name_builder(order->app, user);
     rc = job.root ? os_users_get(order->state_dir, user, &job.uid, err) : ERR_NONE;
     if (rc == ERR_NONE)
         rc = catch_signals(&job, err);
@@ -345,7 +362,7 @@ int main(int argc, char **argv)
     umask(022);
     lower_priority();
     if (read_secrets(&arguments.order, &err) != ERR_NONE ||
-        lock_folder(arguments.order.state_dir, arguments.verb, &err) != ERR_NONE)
+        lock_folder(&arguments.order, arguments.verb, &err) != ERR_NONE)
         rc = err.code;
     else if (strcmp(arguments.verb, "prune") == 0)
         rc = results_prune(arguments.order.state_dir,

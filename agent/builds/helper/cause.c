@@ -30,11 +30,13 @@ static bool is_located_error(const char *line)
 }
 
 /* "ERROR: ...", "collect2: error: ...", "npm ERR! ..." or "npm error ...". An indented line quotes
- * source code. */
+ * source code, but some versions of pnpm put a space before their "ERR_PNPM_...". */
 static bool reports_error(const char *line)
 {
     const char *second = line + strcspn(line, " ");
 
+    if (strstr(line, "ERR_PNPM_") != NULL)
+        return true;
     return line[0] != ' ' &&
            (strcasestr(line, "error:") != NULL || text_starts_with(second, " ERR! ") ||
             text_starts_with(second, " error "));
@@ -87,6 +89,22 @@ static const char *find_network_error(const char *line)
     return NULL;
 }
 
+/* Without the memory controller nothing is killed at the limit; an allocation fails instead. The
+ * last three are how gcc, Cargo and Go report a child that the kernel has killed. */
+static bool reports_lack_of_memory(const char *line)
+{
+    static const char *const errors[] = {
+        "out of memory",      "memory exhausted",     "Cannot allocate memory",
+        "MemoryError",        "memory allocation of", "Killed signal terminated",
+        "signal: 9, SIGKILL", "signal: killed",
+    };
+
+    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++)
+        if (strstr(line, errors[i]) != NULL)
+            return true;
+    return false;
+}
+
 static void end_line(struct build_cause *cause)
 {
     int rank;
@@ -96,6 +114,8 @@ static void end_line(struct build_cause *cause)
     /* An error in the sources decides, whatever else has gone wrong or its excerpt quotes. */
     if (cause->rank < RANK_LOCATED && (rank == RANK_LOCATED || cause->network == NULL))
         cause->network = find_network_error(cause->line);
+    cause->lacks_memory = cause->rank < RANK_LOCATED && rank < RANK_LOCATED &&
+                          (cause->lacks_memory || reports_lack_of_memory(cause->line));
     cause->line[utf8_prefix(cause->line, cause->len, BUILD_CAUSE_MAX - 2)] = '\0';
     cause->len = 0;
     if (rank > cause->rank || (rank == cause->rank && rank == RANK_OUTPUT)) {

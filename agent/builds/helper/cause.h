@@ -9,6 +9,7 @@
 #ifndef COVEY_BUILDS_HELPER_CAUSE_H
 #define COVEY_BUILDS_HELPER_CAUSE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #define BUILD_CAUSE_MAX 240 /* bytes of a line, terminating zero included; the rest is cut */
@@ -19,6 +20,7 @@ struct build_cause {
     char best[BUILD_CAUSE_MAX]; /* without control characters; "" if there was no output */
     int rank;
     const char *network;       /* the first network error, a static string; NULL: none */
+    bool lacks_memory;         /* a program has said that it, or its child, ran out of memory */
     char line[BUILD_LINE_MAX]; /* the unfinished line */
     size_t len;
 };

@@ -1,4 +1,6 @@
 /* A build: the owner's command runs in a copy of the source folder, which becomes the result. */
+#include <inttypes.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -8,6 +10,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/base/quote.h"
 
 #define NOT_FOUND_STATUS 127 /* of a shell */
 
@@ -92,11 +95,33 @@ static char *fill_secrets(const struct job_order *order, const char *variable)
     return text_take(&filled);
 }
 
+/* ERR_NONE: the build has failed for another reason. */
+static int explain_kill(const struct job *job, int status, struct err *err)
+{
+    int number = status - JOB_SIGNAL_STATUS;
+    const char *name = number > 0 ? sigabbrev_np(number) : NULL;
+
+    if (job->cause.lacks_memory)
+        return err_set(err, ERR_LIMIT,
+                       "it ran out of memory. It has a limit of %" PRIu64 " MiB of memory: raise "
+                       "build.memory, or set BUILD_JOBS=1 in build.env",
+                       job->order->memory >> 20);
+    if (number == SIGKILL)
+        return err_set(err, ERR_INVALID,
+                       "it was killed by SIGKILL. The kernel sends that when the whole Pi is out "
+                       "of memory: see sudo dmesg");
+    /* Git exits with 129 for wrong usage. */
+    if (name != NULL && number != SIGHUP)
+        return err_set(err, ERR_INVALID, "it was killed by SIG%s (%s)", name, strsignal(number));
+    return ERR_NONE;
+}
+
 static int run_command(struct job *job, const char *const *env, struct err *err)
 {
     const struct job_command command = {
         .argv = job->order->command, .folder = job->result, .env = env, .is_build = true};
     const char *program = command.argv[0];
+    char quote[sizeof job->cause.best + 2 * QUOTE_MARK_LEN];
     int status = 0;
     int rc;
 
@@ -109,6 +134,9 @@ static int run_command(struct job *job, const char *const *env, struct err *err)
         return err->code = ERR_INVALID;
     if (rc != ERR_NONE || status == 0)
         return rc;
+    rc = explain_kill(job, status, err);
+    if (rc != ERR_NONE)
+        return rc;
     if (job->cause.network != NULL)
         return err_set(err, ERR_UNREACHABLE,
                        "a server is unreachable (%s); check the internet "
@@ -117,7 +145,8 @@ static int run_command(struct job *job, const char *const *env, struct err *err)
     if (job->cause.best[0] == '\0')
         return err_set(err, ERR_INVALID, "%s exited with code %d and printed nothing", program,
                        status);
-    return err_set(err, ERR_INVALID, "%s%s", job->cause.best,
+    quote_format(quote, sizeof quote, job->cause.best);
+    return err_set(err, ERR_INVALID, "%s%s", quote,
                    status == NOT_FOUND_STATUS ? " (is its package in build.packages?)" : "");
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include <unistd.h>
 
 #include "agent/builds/helper/os_results.h"
+#include "agent/process/os_neighbours.h"
 #include "agent/shim/processes.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_clock.h"
@@ -28,7 +30,6 @@
 #define MEASURE_SOON_MS 1000 /* the same, while the free space suggests that they are too large */
 #define MIB (UINT64_C(1) << 20)
 #define OOM_SCORE 1000 /* the kernel kills a build before anything else */
-#define SIGNAL_STATUS 128
 
 void job_report(const char *event, const char *text)
 {
@@ -71,6 +72,13 @@ static unsigned kill_leftovers(const struct job *job)
     return count;
 }
 
+const char *job_name_sandbox(const struct job_order *order)
+{
+    if (order->command == NULL)
+        return order->id;
+    return order->app != NULL ? order->app : order->cache;
+}
+
 int job_begin_sandbox(struct job *job, struct err *err)
 {
     const struct os_cgroup_limits limits = limits_of(job);
@@ -80,8 +88,8 @@ int job_begin_sandbox(struct job *job, struct err *err)
     char base[OS_CGROUP_BASE_MAX];
     int rc;
 
-    snprintf(folder, sizeof folder, "%s/%s", job->order->run_dir,
-             job->order->command != NULL ? "builds" : "downloads");
+    snprintf(folder, sizeof folder, "%s/builds/%s", job->order->run_dir,
+             job_name_sandbox(job->order));
     os_cgroup_base_name(folder, base);
     rc = os_cgroup_open(base, &job->cgroup, missing, err);
     if (rc != ERR_NONE)
@@ -118,6 +126,7 @@ static uint64_t count_oom_kills(const struct job *job)
 struct launch {
     struct shim_spec spec;
     struct os_cgroup_place place;
+    struct os_neighbours neighbours;
     size_t variables;
     char path[2 * PATH_MAX];
     char home[PATH_MAX + 8];
@@ -125,6 +134,7 @@ struct launch {
     char seccomp[PATH_MAX];
     char passwd[PATH_MAX + 64];
     char group[64];
+    char jobs[32];
 };
 
 /* A later variable replaces an earlier one of the same name. */
@@ -137,6 +147,17 @@ static void set_variable(struct launch *launch, const char *variable)
         i++;
     launch->spec.env[i] = variable;
     launch->variables += i == launch->variables;
+}
+
+/* How many compilers fit into the job's memory at once. */
+static unsigned count_compilers(const struct job *job)
+{
+    uint64_t count = job->order->memory / JOB_COMPILER_MEMORY;
+    cpu_set_t cores;
+
+    if (count == 0 || sched_getaffinity(0, sizeof cores, &cores) != 0)
+        return 1;
+    return count < (uint64_t)CPU_COUNT(&cores) ? (unsigned)count : (unsigned)CPU_COUNT(&cores);
 }
 
 static void set_environment(const struct job *job, const struct job_command *command,
@@ -152,6 +173,8 @@ static void set_environment(const struct job *job, const struct job_command *com
     snprintf(launch->home, sizeof launch->home, "HOME=%s",
              command->is_build ? job->cache : job->work);
     snprintf(launch->tmp, sizeof launch->tmp, "TMPDIR=%s", job->work);
+    snprintf(launch->jobs, sizeof launch->jobs, "BUILD_JOBS=%u", count_compilers(job));
+    set_variable(launch, launch->jobs);
     set_variable(launch, launch->path);
     set_variable(launch, launch->home);
     set_variable(launch, launch->tmp);
@@ -192,6 +215,16 @@ static void set_sandbox(const struct job *job, const struct job_command *command
         sandbox->paths[count] = job->cache;
 }
 
+static int hide_neighbours(const struct job_order *order, struct launch *launch, struct err *err)
+{
+    int rc = os_neighbours_hide(&launch->neighbours, order->state_dir, false, &launch->spec, err);
+
+    for (const char *const *id = order->uses; rc == ERR_NONE && *id != NULL; id++)
+        rc = os_neighbours_show_result(&launch->neighbours, order->state_dir, *id, &launch->spec,
+                                       err);
+    return rc;
+}
+
 static int prepare(const struct job *job, const struct job_command *command, struct launch *launch,
                    struct err *err)
 {
@@ -212,9 +245,10 @@ static int prepare(const struct job *job, const struct job_command *command, str
     os_cgroup_place(job->cgroup, GROUP, &limits, &launch->place);
     memcpy(spec->cgroups, launch->place.cgroups, sizeof spec->cgroups);
     set_environment(job, command, launch);
-    if (job->root && command->owner_of == NULL)
-        set_sandbox(job, command, launch);
-    return ERR_NONE;
+    if (!job->root || command->owner_of != NULL)
+        return ERR_NONE;
+    set_sandbox(job, command, launch);
+    return hide_neighbours(job->order, launch, err);
 }
 
 /* @messages is the pipe for the log. */
@@ -237,6 +271,7 @@ static int start(const struct job *job, const struct job_command *command, int m
         rc = shim_process_start(&launch->spec, command->argv, output, messages, pid, &errnum, err);
     if (output >= 0 && output != messages)
         close(output);
+    os_neighbours_free(&launch->neighbours);
     free(launch);
     return rc;
 }
@@ -316,7 +351,8 @@ static bool reap(struct watch *watch)
         if (pid != watch->pid)
             continue;
         watch->pid = 0;
-        watch->status = WIFEXITED(status) ? WEXITSTATUS(status) : SIGNAL_STATUS + WTERMSIG(status);
+        watch->status =
+            WIFEXITED(status) ? WEXITSTATUS(status) : JOB_SIGNAL_STATUS + WTERMSIG(status);
     }
     return pid == 0;
 }
@@ -383,8 +419,9 @@ int job_run(struct job *job, const struct job_command *command, int *status, str
     *status = watch.status;
     if (rc == ERR_NONE && watch.status != 0 && count_oom_kills(job) > oom_kills)
         return err_set(err, ERR_LIMIT,
-                       "it needed more than its limit of %" PRIu64 " MiB of memory: raise "
-                       "build.memory, or run fewer compilers at once",
+                       "the kernel killed it for lack of memory. It has a limit of %" PRIu64
+                       " MiB of memory: raise "
+                       "build.memory, or set BUILD_JOBS=1 in build.env",
                        job->order->memory / MIB);
     return rc;
 }

@@ -11,7 +11,7 @@
 #include <sys/types.h>
 
 #include "agent/builds/helper/cause.h"
-#include "agent/builds/helper/mask.h"
+#include "proto/base/mask.h"
 #include "agent/builds/helper/os_log.h"
 #include "agent/process/os_cgroup.h"
 #include "proto/base/err.h"
@@ -20,6 +20,8 @@
 #define JOB_TIMEOUT_DEFAULT_S 3600
 #define JOB_DISK_DEFAULT (UINT64_C(2) << 30)
 #define JOB_PROCESSES_MAX 1024
+#define JOB_COMPILER_MEMORY (UINT64_C(512) << 20) /* that is planned for each of $BUILD_JOBS */
+#define JOB_SIGNAL_STATUS 128
 #define JOB_ENV_MAX 128
 #define JOB_VISIBLE_MAX 8
 #define JOB_USES_MAX 8
@@ -88,7 +90,11 @@ int job_run(struct job *job, const struct job_command *command, int *status, str
 int job_run_tool(struct job *job, const struct job_command *command, int code, const char *what,
                  struct err *err);
 
-/* Kills what an earlier agent-build has left, and prepares the control group. Errors: ERR_IO. */
+/* The name of the job's temporary folder and control group: a build's app, or a download's id. */
+const char *job_name_sandbox(const struct job_order *order);
+
+/* Kills what an earlier agent-build has left there, and prepares the control group. Errors: ERR_IO.
+ */
 int job_begin_sandbox(struct job *job, struct err *err);
 void job_end_sandbox(struct job *job);
 

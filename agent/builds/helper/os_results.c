@@ -14,6 +14,7 @@
 
 #define RECORD_MAX (ERR_TEXT_MAX + 96)
 #define ROOM_BYTES (UINT64_C(256) << 20) /* that results_prune tries to leave for the next job */
+#define DISCARDED "discarded"            /* a cache while it is being removed */
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
 bool results_id_is_valid(const char *id)
@@ -260,6 +261,15 @@ static bool find_oldest_cache(const char *state_dir, char oldest[PATH_MAX])
     return used != INT64_MAX;
 }
 
+/* Pruning can be cancelled at any moment, and half a cache would break the app's builds. */
+static int remove_cache(const char *state_dir, const char *cache, struct err *err)
+{
+    char aside[PATH_MAX];
+    bool is_aside = results_path(state_dir, DISCARDED, NULL, aside) && rename(cache, aside) == 0;
+
+    return os_folder_remove(is_aside ? aside : cache, err); /* a full card may refuse the name */
+}
+
 static int remove_caches(const char *state_dir, struct err *err)
 {
     char all[PATH_MAX], oldest[PATH_MAX];
@@ -268,7 +278,7 @@ static int remove_caches(const char *state_dir, struct err *err)
     while (rc == ERR_NONE && results_path(state_dir, "caches", NULL, all) &&
            find_oldest_cache(state_dir, oldest) &&
            (!has_room(state_dir) || os_folder_bytes(all, SIZE_MAX) > RESULTS_CACHE_BYTES))
-        rc = os_folder_remove(oldest, err);
+        rc = remove_cache(state_dir, oldest, err);
     return rc;
 }
 
@@ -276,7 +286,9 @@ int results_prune(const char *state_dir, const char *keep, uint64_t max_bytes, s
 {
     int rc = remove_unrecorded(state_dir, "results", keep, err);
 
-    (void)remove_part(state_dir, "work", NULL, NULL); /* a killed job may have left them */
+    (void)remove_part(state_dir, "jobs", NULL, NULL); /* a killed job may have left files */
+    (void)remove_part(state_dir, DISCARDED, NULL, NULL);
+    (void)remove_part(state_dir, "work", NULL, NULL); /* release 0.4 had these two instead */
     (void)remove_part(state_dir, "arriving", NULL, NULL);
     if (rc == ERR_NONE)
         rc = remove_unrecorded(state_dir, "logs", keep, err);

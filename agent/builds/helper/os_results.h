@@ -4,8 +4,7 @@
  *   records/ID    how the last job ended: "ready|failed BYTES MILLISECONDS TIME [CAUSE]"
  *   logs/ID       the output of the last job
  *   caches/NAME/  $HOME of the builds of one app, for compiler and module caches
- *   work/         temporary files of the running build
- *   arriving/     and of the running download
+ *   jobs/NAME/    temporary files of a running build or download
  *
  * A result counts only if its record says "ready". The record is written after the result is on the
  * disk and removed before it, so a power cut leaves no half result. These functions block. */

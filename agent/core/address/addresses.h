@@ -215,6 +215,7 @@ enum lease_mode tie_breaker_mode(const struct addresses *addresses, uint64_t lea
 /* Whether the other of two voters is absent and this node asks the router for a singleton's @lease.
  * *@defended: the absent node still runs, and holds it. */
 bool tie_breaker_is_asked(const struct addresses *addresses, uint64_t lease, bool *defended);
+bool tie_breaker_is_unconfirmed(const struct addresses *addresses, uint64_t lease);
 /* Why the router cannot decide about @lease, as a clause for people. NULL: nothing is known. */
 const char *tie_breaker_find_problem(const struct addresses *addresses, uint64_t lease);
 

@@ -1,10 +1,12 @@
 /* Rebalances VIPs. A VIP held here moves to the node that rendezvous hashing prefers, once that
- * node has been eligible for a while. The holder hands it over; no node takes it by force. */
+ * node has been eligible for a while. The holder hands it over; no node takes it by force. With
+ * stickyVirtualIPs, the holder is preferred for as long as it can serve the address. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/core/address/addresses.h"
+#include "agent/desired/kinds.h"
 
 #define BALANCE_CHECK_MS 1000
 #define BALANCE_STEADY_MS 30000
@@ -27,6 +29,8 @@ static bool has_commit(const struct addresses *addresses, node_id node)
 static node_id find_preferred(const struct addresses *addresses, const struct held_vip *vip,
                               struct place_node *nodes)
 {
+    const struct desired *desired = addresses->core->desired;
+    bool is_sticky = desired != NULL && desired->spec->sticky_vips;
     size_t count = 0;
 
     for (size_t i = 0; i < addresses->flock->peer_count; i++)
@@ -35,6 +39,9 @@ static node_id find_preferred(const struct addresses *addresses, const struct he
             nodes[count++] =
                 (struct place_node){.id = addresses->flock->peers[i].id, .usable = true};
     front_door_prefer_open(addresses, nodes, count);
+    for (size_t i = 0; is_sticky && i < count; i++)
+        if (nodes[i].usable && node_id_equal(nodes[i].id, addresses->core->config.self))
+            return nodes[i].id;
     for (size_t i = 0; i < count; i++)
         if (nodes[i].usable && place_rank(vip->lease, nodes, count, i) == 0)
             return nodes[i].id;

@@ -175,7 +175,6 @@ void register_gateway(struct addresses *addresses, bool answers)
         addresses->gateway_missing = MONO_NEVER;
     else if (mono_is_never(addresses->gateway_missing))
         addresses->gateway_missing = addresses->core->now;
-    addresses->gateway_reported = addresses->gateway_reported && !answers;
 }
 
 /* A node of a pair needs an answer from the gateway to take over (docs/design/leases.md, rule
@@ -188,18 +187,19 @@ static bool is_gateway_missing(const struct addresses *addresses)
 
 static void report_missing_gateway(struct addresses *addresses)
 {
-    bool concerned = false;
+    struct node_event_trouble trouble = {.subject = "tie-breaker"};
+    bool concerned = false, is_problem;
 
     for (size_t i = 0; i < addresses->vip_count; i++)
-        concerned = concerned || (addresses->vips[i].desired && !addresses->vips[i].strict);
-    if (!concerned || addresses->gateway_reported || !is_gateway_missing(addresses) ||
-        !is_one_of_two(addresses))
+        concerned = concerned || addresses->vips[i].desired;
+    is_problem = concerned && is_gateway_missing(addresses) && is_one_of_two(addresses);
+    if (is_problem == addresses->gateway_reported)
         return;
-    addresses->gateway_reported = true;
-    outbox_event(addresses->outbox, EFFECT_WARNING, "gateway",
-                 "no router responds in this network, and there is no witness: if one of the two "
-                 "Pis fails, the other does not take over its virtual IPs. Run a witness, or set a "
-                 "default route to a router");
+    addresses->gateway_reported = is_problem;
+    if (is_problem)
+        trouble.what = "no router responds, so it has no tie-breaker and cannot take over from the "
+                       "other Pi. Check the router and the default route, or add a witness";
+    flock_trouble(addresses->flock, &trouble);
 }
 
 /* A restarted agent resumes a lease before it knows which router the other voter has. */

@@ -114,6 +114,13 @@ bool tie_breaker_is_asked(const struct addresses *addresses, uint64_t lease, boo
     return asked;
 }
 
+bool tie_breaker_is_unconfirmed(const struct addresses *addresses, uint64_t lease)
+{
+    struct lease_view view;
+
+    return leases_get(addresses->leases, addresses->core->now, lease, &view) && view.unconfirmed;
+}
+
 const char *tie_breaker_find_problem(const struct addresses *addresses, uint64_t lease)
 {
     const struct held_vip *vip = find_address(addresses, lease);

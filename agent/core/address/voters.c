@@ -400,15 +400,15 @@ bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX]
     else if (awaited != NULL &&
              turnout.has_key_holder) /* it may be cut off, and hold the address */
         snprintf(text, VALUE_REASON_MAX,
-                 "held by nobody that this node reaches. Only if %.30s is switched off for good: "
-                 "agentctl node revoke %.30s",
+                 "held by nobody that this node reaches. If %.12s runs, read its status. Only if "
+                 "it is gone for good: agentctl node revoke %.30s",
                  awaited->head.name, awaited->head.name);
     else if (awaited != NULL)
         snprintf(
             text, VALUE_REASON_MAX,
-            "held by nobody that this node reaches. Check the network to %.25s. If the cluster "
-            "key's node is off for good: agentctl restore BACKUP",
-            awaited->head.name);
+            "held by nobody that this node reaches. Check the network to %.25s. Only if its card "
+            "died: agentctl node replace %.25s",
+            awaited->head.name, awaited->head.name);
     else if (turnout.is_set_missing && turnout.with_set != NULL)
         snprintf(text, VALUE_REASON_MAX,
                  "held by nobody until %.30s has sent the list of voters. If this lasts, upgrade "

@@ -1,328 +1,527 @@
-/* Follows the table's choice: takes loaded commits through their gates, switches to the chosen one,
- * and derives from the table what is stored and published. */
+/* Follows the revisions: takes in a new head, finds the states that they call for, and switches to
+ * the one that is to run. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/commit/gates.h"
+#include "agent/core/commit/older.h"
 #include "agent/desired/protection.h"
 
-#define HOLDUP_KEY "holdup"
-#define FLUX_NOTE "k3s was not rolled back: it keeps what Flux has applied"
+/* ---- the states ---- */
 
-void commits_keep(struct desired **kept, struct desired *desired)
+static const char *select_head(const struct app *app, const void *context)
 {
-    struct desired *old = *kept;
-
-    *kept = desired_share(desired);
-    desired_free(old);
+    (void)context;
+    return app_in_head(app);
 }
 
-struct commit_row *commits_running(const struct commits *commits)
+static const char *select_chosen(const struct app *app, const void *context)
 {
-    return rows_find(&commits->table, commits->own.commit);
+    (void)context;
+    return app_choose(app);
 }
 
-bool commits_is_bad(const struct commits *commits, const char *commit)
+/* A group must work whatever becomes of the others. @context: the group, or NULL. */
+static const char *select_fallback(const struct app *app, const void *context)
 {
-    const struct commit_row *row = rows_find(&commits->table, commit);
+    const struct candidate *c = context != NULL ? group_candidate(context, app) : NULL;
 
-    return row != NULL && row->state == ROW_FAILED;
+    return c != NULL ? c->revision : app_fallback(app);
 }
 
-bool commits_is_back(const struct commits *commits)
+/* NULL without a @commit. */
+static struct state *get_state(struct commits *commits, const char *commit, states_selector *select,
+                               const void *context)
 {
-    return commits->rollout.state == ROLLOUT_GOOD && commits->choice.failed != NULL &&
-           !commits->choice.failed->quiet;
-}
+    struct state *state;
 
-/* ---- the marks ---- */
-
-/* Returns the effect, so that the caller can add to the history; NULL: there is no memory. */
-static struct effect_marks *emit_marks(struct commits *commits)
-{
-    struct effect_marks *effect = outbox_alloc(commits->outbox, sizeof *effect);
-
-    rows_list_marks(&commits->table, &commits->marks);
-    if (effect == NULL)
+    if (commit[0] == '\0')
         return NULL;
-    effect->marks = commits->marks;
-    outbox_add(commits->outbox, EFFECT_MARKS)->marks = effect;
-    return effect;
+    state = states_get(&commits->states, &commits->revisions, commit, select, context);
+    if (state == NULL)
+        commits->outbox->no_memory = true;
+    return state;
 }
 
-void commits_persist(struct commits *commits, const struct commit_row *failed, const char *reason)
+/* The mixture that runs is known by its newest commit. */
+static void find_states(struct commits *commits)
 {
-    struct effect_marks *effect = emit_marks(commits);
+    const struct value_revisions *summary = &commits->revisions.summary;
+    const char *commit = summary->passed;
+    uint32_t place = summary->passed_place;
 
-    if (effect == NULL || failed == NULL || strcmp(failed->id, commits->marks.bad[0]) != 0)
+    for (struct group *group = commits->groups; group != NULL; group = group->next) {
+        if (group->phase == GROUP_AT_GATE) {
+            group->gate.wanted = get_state(commits, group->commit, select_fallback, group);
+        } else if (revisions_is_later(group->commit, group->place, commit, place)) {
+            commit = group->commit;
+            place = group->place;
+        }
+    }
+    commits->chosen = get_state(commits, commit, select_chosen, NULL);
+    commits->chosen_place = place;
+    commits->fallback = get_state(commits, summary->passed, select_fallback, NULL);
+}
+
+bool commits_are_stale(const struct commits *commits)
+{
+    return commits->head != NULL && commits->followed != commits->revisions.number;
+}
+
+static void refresh(struct commits *commits)
+{
+    if (commits_are_stale(commits)) {
+        revisions_settle_head(&commits->revisions);
+        groups_update(commits);
+        find_states(commits);
+        commits->followed = commits->revisions.number;
+    }
+    if (state_desired(commits->fallback) != NULL)
+        commits->baseline = commits->fallback;
+}
+
+/* No effect of the last step points into a state any more. */
+static void free_unused_states(struct commits *commits)
+{
+    struct state *used[] = {commits->head,     commits->chosen, commits->running,
+                            commits->fallback, commits->guard,  commits->baseline};
+
+    for (size_t i = 0; i < sizeof used / sizeof(struct state *); i++)
+        states_use(used[i]);
+    for (struct group *group = commits->groups; group != NULL; group = group->next) {
+        states_use(group->gate.wanted);
+        states_use(group->gate.plan);
+        states_use(group->gate.before);
+    }
+    states_sweep(&commits->states);
+}
+
+bool commits_is_switching(const struct commits *commits)
+{
+    bool is_due = commits->chosen != NULL && !commits->chosen->is_invalid;
+
+    return commits_are_stale(commits) || (is_due && commits->chosen != commits->running);
+}
+
+/* ---- a new head ---- */
+
+static const char *find_known_head(const struct commits *commits)
+{
+    const char *head = commits->revisions.summary.head;
+
+    return head[0] != '\0' ? head : commits->marks.good[0];
+}
+
+static void tell_known_head(struct commits *commits, bool reload)
+{
+    struct effect_follow *effect = &outbox_add(commits->outbox, EFFECT_FOLLOW)->follow;
+
+    memcpy(effect->since, find_known_head(commits), COMMIT_TEXT);
+    effect->reload = reload;
+}
+
+void commits_begin_again(struct commits *commits)
+{
+    revisions_free(&commits->revisions);
+    groups_update(commits);
+    commits->head = NULL;
+    tell_known_head(commits, true);
+}
+
+/* Where Git cannot tell what has changed, the head changes everything. NULL: no memory. */
+static struct changes *assume_changes(const struct commits *commits, const struct desired *head,
+                                      uint32_t place)
+{
+    struct changes *changes = changes_create(1);
+    struct change *change;
+
+    if (changes == NULL)
+        return NULL;
+    if (strcmp(head->commit, find_known_head(commits)) == 0) {
+        changes->since_place = place;
+        return changes;
+    }
+    change = &changes->items[changes->count++];
+    memcpy(change->commit, head->commit, COMMIT_TEXT);
+    change->place = place;
+    changes_add_all(&change->apps, head);
+    for (size_t i = 0; i < commits->revisions.count; i++)
+        app_names_add(&change->apps, commits->revisions.apps[i].name);
+    if (change->apps.no_memory)
+        commits->outbox->no_memory = true;
+    return changes;
+}
+
+/* A candidate that has passed the gates on one node goes on, so that all run the same. */
+static void follow_suspensions(struct commits *commits)
+{
+    struct revisions *all = &commits->revisions;
+
+    for (size_t i = 0; i < commits->suspensions.count; i++) {
+        const struct suspension *suspension = &commits->suspensions.items[i];
+        struct app *app = revisions_find(all, suspension->app);
+        const struct candidate *c = app != NULL ? app_at_gate(app) : NULL;
+        bool is_suspended =
+            suspension->active && (c == NULL || !exchange_runs_elsewhere(commits, app, c));
+
+        if (app != NULL && app->is_suspended != is_suspended) {
+            app->is_suspended = is_suspended;
+            all->number++;
+        }
+    }
+}
+
+static void follow_changes(struct commits *commits, const struct node_event_desired *event,
+                           const struct changes *changes, uint32_t place)
+{
+    struct revisions *all = &commits->revisions;
+    bool is_first = all->summary.head[0] == '\0', as_whole = older_is_member(commits);
+
+    memcpy(all->summary.head, event->desired->commit, COMMIT_TEXT);
+    all->summary.head_place = place;
+    all->number++;
+    if (changes->count > 0)
+        commits->head_is_empty = changes->items[changes->count - 1].is_empty;
+    if (is_first) {
+        migration_run(commits, event, changes);
         return;
-    snprintf(effect->reason, sizeof effect->reason, "%s", reason);
-    memcpy(effect->subject, failed->subject, sizeof effect->subject);
+    }
+    follow_suspensions(commits);
+    for (size_t i = 0; i < changes->count; i++)
+        revisions_follow(all, &changes->items[i], event->desired, as_whole);
+    if (as_whole && changes->count > 0)
+        migration_follow(commits, event->desired);
+    revisions_forget_removed(all, event->desired);
 }
 
-void commits_mark_good(struct commits *commits, struct commit_row *row, bool was_tried)
+static void take_head(struct commits *commits, const struct node_event_desired *event,
+                      uint32_t place)
 {
-    struct effect_marks *effect;
+    const struct value_revisions *summary = &commits->revisions.summary;
+    const char *commit = event->desired->commit;
+    bool has_gone_back = place <= summary->head_place && strcmp(commit, summary->head) != 0;
+    struct changes *assumed = NULL;
 
-    rows_set(&commits->table, row, ROW_GOOD);
-    effect = emit_marks(commits);
-    if (effect != NULL && was_tried)
-        memcpy(effect->ready, row->id, sizeof effect->ready);
-    commits->unproven = 0;
-    commits_keep(&commits->previous, NULL);
+    /* Only a repair of the repository does that. The node then begins as a new one does. */
+    if (has_gone_back) {
+        revisions_free(&commits->revisions);
+        memset(commits->marks.good, 0, sizeof commits->marks.good);
+    }
+    if (event->changes == NULL || has_gone_back) {
+        assumed = assume_changes(commits, event->desired, place);
+        commits->outbox->no_memory = commits->outbox->no_memory || assumed == NULL;
+    }
+    if (!commits->outbox->no_memory)
+        follow_changes(commits, event, assumed != NULL ? assumed : event->changes, place);
+    changes_free(assumed);
+    commits->head = get_state(commits, commit, select_head, NULL);
+    states_fill(commits->head, event);
 }
 
-static void set_mark(struct commits *commits, char mark[COMMIT_TEXT], const char *commit)
+void commits_loaded(struct commits *commits, const struct node_event_desired *event)
 {
-    if (strcmp(mark, commit) == 0)
+    uint32_t place = (uint32_t)event->place;
+
+    if (!event->must_store && !event->is_older) {
+        memcpy(commits->store.has, event->desired->commit, COMMIT_TEXT);
+        commits->store.applied = event->applied;
+    }
+    if (event->recipe != 0) {
+        if (!mono_is_zero(commits->states.retry_at)) /* Git can be read again */
+            fetch_end_own_refusal(commits, event->desired->commit);
+        states_loaded(&commits->states, event);
         return;
-    snprintf(mark, COMMIT_TEXT, "%s", commit);
-    (void)emit_marks(commits);
+    }
+    if (place == 0) /* it was not counted */
+        place = commits->revisions.summary.head_place + 1;
+    if (commits->store.has_failed)
+        commits->store.key = 0;
+    commits->store.has_failed = false;
+    fetch_loaded(commits, event->desired->commit, place);
+    if (event->is_older) {
+        desired_free(event->desired);
+    } else if (migration_is_due_again(commits, event->changes)) {
+        desired_free(event->desired);
+        commits_begin_again(commits);
+    } else {
+        take_head(commits, event, place);
+    }
+    changes_free(event->changes);
+}
+
+/* ---- the peers ---- */
+
+bool commits_runs_on_peer(const struct commits *commits, const struct group *group)
+{
+    for (size_t i = 0; i < commits->flock->peer_count; i++) {
+        const struct peer *peer = &commits->flock->peers[i];
+
+        if (peer_applies_commits(peer) && flock_present(peer) &&
+            candidate_runs(exchange_progress(commits, peer, group).state))
+            return true;
+    }
+    return false;
+}
+
+/* Finds what keeps processes from starting. The result changes whenever that does. */
+static uint64_t find_lag(struct commits *commits)
+{
+    bool git_works = mono_is_zero(commits->states.retry_at);
+    uint64_t lag = 0;
+
+    commits->is_uninformed =
+        fetch_is_awaited(commits) || (state_is_loading(commits->chosen) && git_works);
+    for (const struct group *group = commits->groups; group != NULL; group = group->next) {
+        bool is_about_to_run;
+
+        if (group->phase != GROUP_AT_GATE || !commits_runs_on_peer(commits, group))
+            continue;
+        is_about_to_run = group->state == CANDIDATE_STORING ||
+                          (group->state == CANDIDATE_WAITING && !group->gate.wanted->is_invalid);
+        if (is_about_to_run && git_works && commits->refusal.state == 0)
+            commits->is_uninformed = true;
+        lag = hash64_mix(hash64_mix(lag + group->proven, group->number), group->state);
+    }
+    return lag + commits->is_uninformed;
+}
+
+bool commits_find_lag(struct commits *commits)
+{
+    uint64_t before = commits->lag;
+
+    commits->lag = commits->outbox->no_memory ? before : find_lag(commits);
+    return commits->lag != before;
+}
+
+bool commits_survey(struct commits *commits)
+{
+    uint64_t before = commits->followed;
+
+    if (!commits->core->left) /* after that, the builds do not let go of their states */
+        free_unused_states(commits);
+    if (commits->head != NULL) {
+        commits->lacks_records = !exchange_merge(commits);
+        follow_suspensions(commits);
+        older_merge(commits);
+    }
+    fetch_survey(commits);
+    commits->may_lack_verdicts = commits->lacks_records || fetch_is_under_way(commits);
+    refresh(commits);
+    return commits->followed != before;
 }
 
 /* ---- the switch ---- */
 
-void commits_loaded(struct commits *commits, const struct node_event_desired *event)
+/* No failure takes off the passwords that the newest commit asks for. */
+static struct state *find_guard(const struct commits *commits)
 {
-    struct commit_row *row = rows_add(&commits->table, event->desired->commit, true);
-    bool is_same = row->desired != NULL && row->held.number != event->held.number &&
-                   row->held.recipe == event->held.recipe;
-    bool has_run = row->state == ROW_TRYING || row == commits->choice.good;
+    const struct revisions *all = &commits->revisions;
 
-    if (commits->store_failed)
-        commits_keep(&commits->stored, NULL);
-    commits->store_failed = false;
-    if (!event->is_older)
-        commits->table.head = row;
-    row->place = event->place > 0 ? event->place : 1;
-    row->held = event->held;
-    row->asked = event->held.number;
-    row->retry = MONO_NEVER;
-    row->delay_ms = 0;
-    if (is_same || (event->is_older && row->state == ROW_REPLACED)) {
-        desired_free(event->desired);
-        desired_free(event->pushed);
+    for (const struct app *app = all->apps; app < all->apps + all->count; app++)
+        if (app_failed(app) != NULL && strcmp(app->name, PART_OTHER) != 0)
+            return commits->head;
+    return NULL;
+}
+
+/* The objects of k3s are read from one commit. */
+static const char *find_k3s_commit(const struct commits *commits)
+{
+    const struct app *k3s = revisions_find(&commits->revisions, PART_K3S);
+    const char *revision = k3s != NULL ? app_choose(k3s) : "";
+
+    for (size_t i = 0; revision[0] != '\0' && i < k3s->value.count; i++) {
+        const struct candidate *c = &k3s->value.candidates[i];
+
+        if (strcmp(c->revision, revision) == 0)
+            break;
+        if (c->revision_place <= commits->place) /* the running commit has one that does not run */
+            return revision;
+    }
+    return commits->own.commit;
+}
+
+static void take_commit(struct commits *commits, const struct state *state)
+{
+    struct value_commit *own = &commits->own;
+    const char *commit = state->desired->commit;
+    bool goes_back = commits->chosen_place < commits->place;
+    bool was_stored = commits->running == NULL && strcmp(commits->store.has, commit) == 0;
+
+    commits->place = commits->chosen_place;
+    if (strcmp(own->commit, commit) == 0)
         return;
-    }
-    rows_unload(row);
-    row->desired = event->desired;
-    row->pushed = event->pushed;
-    row->must_store = event->must_store;
-    row->applied = event->applied;
-    snprintf(row->parent, sizeof row->parent, "%s", event->parent != NULL ? event->parent : "");
-    snprintf(row->subject, sizeof row->subject, "%s", event->subject != NULL ? event->subject : "");
-    snprintf(row->canary, sizeof row->canary, "%s", event->canary != NULL ? event->canary : "");
-    if (!has_run && row->state != ROW_FAILED && !(event->is_older && row->state == ROW_GOOD))
-        gates_enter(commits, row);
-}
-
-/* Begins the trial of @row, unless it is good, or is proven and replaces a failed commit. */
-static void begin_commit(struct commits *commits, struct commit_row *row)
-{
-    const struct desired_sync *sync = &row->desired->sync;
-    bool is_good = row->state == ROW_GOOD || (row->proven && commits->choice.failed != NULL);
-    struct effect_marks *effect;
-
-    if (commits->rollout.state != ROLLOUT_NONE && commits->rollout.state != ROLLOUT_GOOD &&
-        mono_is_never(commits->rollout.ready_since) &&
-        !commits_is_bad(commits, commits->own.commit) && (effect = emit_marks(commits)) != NULL)
-        memcpy(effect->unready, commits->own.commit, sizeof effect->unready);
-    memcpy(commits->own.commit, row->id, sizeof commits->own.commit);
-    snprintf(commits->own.subject, sizeof commits->own.subject, "%.150s", row->subject);
-    commits->own.applied = row->applied != 0 ? row->applied : commits->core->wall;
-    row->applied = 0;
-    rollout_begin(&commits->rollout, commits->core->now,
-                  is_good ? 0 : (int64_t)sync->health_timeout_s * 1000, sync->rollback);
+    memcpy(own->commit, commit, sizeof own->commit);
+    snprintf(own->subject, sizeof own->subject, "%.150s", state->subject);
+    own->applied = commits->core->wall;
+    if (was_stored && commits->store.applied != 0)
+        own->applied = commits->store.applied;
     commits->undone[0] = '\0';
-    if (commits_is_back(commits) && commits->base != NULL)
-        commits_report_rollback(commits, commits->core->desired, row->desired);
-    commits->unproven = commits->rollout.state == ROLLOUT_GOOD ? 0 : commits->unproven + 1;
-    commits_keep(&commits->previous, commits->unproven > 0 ? commits->base : NULL);
-    if (row->state == ROW_TRYING && canary_is_other(commits, row))
-        set_mark(commits, commits->marks.passed, row->id);
-    if (commits->rollout.state == ROLLOUT_GOOD && row->state != ROW_GOOD)
-        commits_mark_good(commits, row, false);
+    if (goes_back)
+        commits_report_rollback(commits, commits->core->desired, state->desired);
 }
 
-/* Neither a hold nor a rollback takes off the passwords that the newest commit asks for. */
-static struct desired *find_guard(const struct commit_choice *choice)
+static struct desired *switch_to(struct commits *commits, struct state *state)
 {
-    if (choice->failed == NULL)
-        return choice->run->pushed;
-    return choice->failed->pushed != NULL ? choice->failed->pushed : choice->failed->desired;
-}
+    struct state *guard = find_guard(commits);
+    bool is_same = state == commits->running;
+    struct desired *copy;
 
-/* The commit that runs now may have merged the one of another history, or may have been at a gate
- * when that was refused. Only Git can tell, so it is asked again. */
-static void end_refusal(struct commits *commits)
-{
-    struct commit_row *row = rows_find(&commits->table, commits->refusal.commit);
-
-    if (commits->refusal.state == VALUE_COMMIT_DIVERGED && row != NULL &&
-        row->state == ROW_REFUSED) {
-        rows_set(&commits->table, row, ROW_WANTED);
-        row->retry = commits->core->now;
-    }
-    commits->refusal.state = 0;
-}
-
-static struct desired *switch_to(struct commits *commits, struct commit_row *row)
-{
-    struct desired *guard = find_guard(&commits->choice), *state;
-
-    if (row->desired == commits->base
-            ? guard == commits->guard
-            : row == commits_running(commits) && apps_is_reloading(commits, row))
+    if (is_same && guard == commits->guard)
         return NULL;
-    commits_keep(&commits->guard, guard);
-    state = desired_copy(row->desired);
-    if (state == NULL || (guard != NULL && protection_keep(state, desired_share(guard)) != 0))
+    commits->guard = guard;
+    copy = desired_copy(state->desired);
+    if (copy == NULL ||
+        (guard != NULL && protection_keep(copy, desired_share(guard->desired)) != ERR_NONE)) {
         commits->outbox->no_memory = true;
-    if (commits->outbox->no_memory || (row->desired == commits->base && state->failed == NULL &&
-                                       commits->core->desired->failed == NULL)) {
-        desired_free(state);
+        desired_free(copy);
         return NULL;
     }
-    if (strcmp(row->id, commits->own.commit) != 0) {
-        begin_commit(commits, row);
-    } else if (apps_list_resumed(commits, row) && !commits_on_trial(commits)) {
-        commits_keep(&commits->previous, commits->base);
-        commits_reopen(commits);
+    if (is_same && copy->failed == NULL && commits->core->desired->failed == NULL) {
+        desired_free(copy);
+        return NULL;
     }
-    commits_keep(&commits->base, row->desired);
-    end_refusal(commits);
-    apps_show_holds(commits, row);
-    return state;
+    take_commit(commits, state);
+    commits->running = state;
+    copy->mixture = state->recipe->key;
+    memcpy(copy->k3s_commit, find_k3s_commit(commits), COMMIT_TEXT);
+    fetch_end_refusal(commits);
+    return copy;
+}
+
+/* Each group was valid with the fallback, but two of them may clash, or an untried revision that
+ * another app needs may have failed. Returns the state to run for now, or NULL. */
+static struct state *handle_invalid_choice(struct commits *commits)
+{
+    struct evidence clash = {.why = WHY_NO_FIT};
+    struct node_event_commit refusal = {.result = NODE_COMMIT_FAILED, .reason = clash.text};
+    struct group *newest = NULL;
+
+    memcpy(clash.text, commits->chosen->error, sizeof clash.text);
+    for (struct group *group = commits->groups; group != NULL; group = group->next)
+        if (group->phase == GROUP_ON_TRIAL && !group->proven && group_is_later(group, newest))
+            newest = group;
+    if (newest != NULL) {
+        failure_reject(commits, newest, &clash);
+        return NULL;
+    }
+    if (commits->running == NULL) /* a Pi comes up with whatever it has */
+        return commits->head;
+    memcpy(refusal.commit, commits->chosen->recipe->commit, COMMIT_TEXT);
+    fetch_refuse(commits, &refusal, false);
+    return NULL;
 }
 
 struct desired *commits_choose(struct commits *commits)
 {
-    struct commit_table *table = &commits->table;
-    struct commit_choice *choice = &commits->choice;
+    struct desired *result = NULL;
+    struct state *state;
 
-    *choice = rows_follow(table);
-    gates_open(commits, choice->prepare);
-    if (choice->prepare != NULL)
-        *choice = rows_follow(table);
-    if (choice->run == NULL || choice->run->desired == NULL)
+    if (commits->head == NULL)
         return NULL;
-    assert(choice->run->state == ROW_TRYING || choice->run->state == ROW_GOOD);
-    return switch_to(commits, choice->run);
+    do {
+        refresh(commits);
+        if (commits->outbox->no_memory)
+            return NULL;
+        for (struct group *g = commits->groups; g != NULL && !commits_are_stale(commits);
+             g = g->next)
+            if (g->phase == GROUP_AT_GATE)
+                gates_open(commits, g);
+        state = commits->chosen;
+        if (!commits_are_stale(commits) && state != NULL && state->is_invalid)
+            state = handle_invalid_choice(commits);
+    } while (commits_are_stale(commits));
+    if (state_desired(state) != NULL)
+        result = switch_to(commits, state);
+    if (commits->running != NULL && commits->running == commits->chosen)
+        commits_begin_trials(commits);
+    return result;
 }
 
 /* ---- the end of a step ---- */
 
+/* The store gets each group before it runs, and then the state that runs. */
 static void store(struct commits *commits)
 {
-    const struct commit_row *row = commits->choice.prepare;
+    const struct state *state = commits_is_switching(commits) ? NULL : commits->running;
+    const struct group *first = NULL;
 
-    if (row == NULL || row->state != ROW_STORING)
-        row = commits->choice.run;
-    if (row == NULL || row->desired == NULL || row->desired == commits->stored)
+    for (const struct group *group = commits->groups; group != NULL; group = group->next)
+        if (group->state == CANDIDATE_STORING && (first == NULL || group_is_later(first, group)))
+            first = group;
+    if (first != NULL)
+        state = first->gate.plan;
+    if (state == NULL || state->recipe->key == commits->store.key)
         return;
-    commits_keep(&commits->stored, row->desired);
+    commits->store.key = state->recipe->key;
     outbox_add(commits->outbox, EFFECT_STORE)->store =
-        (struct effect_store){row->desired, row->parent, row->subject};
+        (struct effect_store){state->desired, state->parent, state->subject};
 }
 
-static void write_reason(const struct commits *commits, struct value_commit *value)
+static void request_states(struct commits *commits)
 {
-    const struct held_commit *held = &commits->held;
-    bool flux = commits->base != NULL && commits->base->sync.applier == DESIRED_APPLIER_FLUX;
+    mono_t now = commits->core->now;
 
-    if (commits->refusal.state != 0)
-        memcpy(value->reason, commits->refusal.reason, sizeof value->reason);
-    else if (held->waits_for[0] != '\0')
-        snprintf(value->reason, sizeof value->reason,
-                 "%.10s waits until it is ready on the canary %s%s", value->next, held->waits_for,
-                 held->holdup.why == VALUE_HOLDUP_CANARY_AWAY ? ", which is unavailable" : "");
-    else if (held->desired != NULL)
-        snprintf(value->reason, sizeof value->reason, "%.10s is not applied yet: %.*s", value->next,
-                 UNBUILT_PROGRESS_MAX, held->holdup.progress);
-    else if (value->health == VALUE_HEALTH_BACK && flux)
-        snprintf(value->reason, sizeof value->reason, "%.*s%s" FLUX_NOTE,
-                 (int)(sizeof value->reason - sizeof ". " FLUX_NOTE), commits->undone,
-                 commits->undone[0] != '\0' ? ". " : "");
-    else if (value->health == VALUE_HEALTH_BACK)
-        memcpy(value->reason, commits->undone, sizeof value->reason);
-}
-
-/* A hold for a canary takes the place of the health. One for builds does not, so that the running
- * commit can still pass its trial. */
-static uint8_t find_health(const struct commits *commits)
-{
-    if (commits->held.waits_for[0] != '\0')
-        return VALUE_HEALTH_HELD;
-    if (commits_is_bad(commits, commits->own.commit))
-        return commits->choice.run != NULL ? VALUE_HEALTH_BACK : VALUE_HEALTH_UNHEALTHY;
-    return commits_is_back(commits) ? VALUE_HEALTH_BACK
-                                    : rollout_health(&commits->rollout, commits->core->now);
-}
-
-bool commits_read_holdup(const struct commits *commits, const struct peer *peer,
-                         struct value_holdup *holdup)
-{
-    return flock_read(commits->flock, peer->id, HOLDUP_KEY, &value_holdup_codec, holdup);
-}
-
-/* Says in a code what write_reason says in a sentence. */
-static void publish_holdup(struct commits *commits)
-{
-    struct value_holdup refused = {.why = VALUE_HOLDUP_REFUSED};
-    const struct value_holdup *value =
-        commits->refusal.state != 0 ? &refused : &commits->held.holdup;
-
-    memcpy(refused.commit, commits->refusal.commit, sizeof refused.commit);
-    if (value->commit[0] == '\0' ||
-        !flock_publish_value(commits->flock, HOLDUP_KEY, &value_holdup_codec, value))
-        flock_unpublish(commits->flock, HOLDUP_KEY);
-}
-
-static void publish(struct commits *commits, bool always)
-{
-    struct value_commit *own = &commits->own, *shown = &flock_self(commits->flock)->commit;
-
-    own->state = commits->refusal.state != 0 ? commits->refusal.state
-                 : own->commit[0] != '\0'    ? VALUE_COMMIT_APPLIED
-                                             : VALUE_COMMIT_NONE;
-    own->health = find_health(commits);
-    memcpy(own->bad, failure_announced(commits), sizeof own->bad);
-    memcpy(own->next, commits->held.holdup.commit, sizeof own->next);
-    own->reason[0] = '\0';
-    write_reason(commits, own);
-    if (!always && own->state == shown->state && own->health == shown->health &&
-        strcmp(own->commit, shown->commit) == 0 && strcmp(own->bad, shown->bad) == 0 &&
-        strcmp(own->next, shown->next) == 0 && strcmp(own->reason, shown->reason) == 0)
-        return;
-    *shown = *own;
-    publish_holdup(commits);
-    flock_publish_value(commits->flock, "commit", &value_commit_codec, own);
+    states_request(&commits->states, commits->outbox, commits->chosen, now);
+    states_request(&commits->states, commits->outbox, commits->fallback, now);
+    for (const struct group *group = commits->groups; group != NULL; group = group->next)
+        states_request(&commits->states, commits->outbox, group->gate.wanted, now);
 }
 
 void commits_settle(struct commits *commits)
 {
-    apps_update(commits);
-    commits_request(commits);
-    if (commits->base != NULL)
-        set_mark(commits, commits->marks.before,
-                 commits->held.desired != NULL ? commits->own.commit : "");
+    if (commits->revisions.no_memory)
+        commits->outbox->no_memory = true;
+    if (commits->suspend_dirty)
+        outbox_add(commits->outbox, EFFECT_SUSPENDED)->suspensions = &commits->suspensions;
+    commits->suspend_dirty = false;
+    exchange_publish(commits);
+    request_states(commits);
+    fetch_request(commits);
     store(commits);
-    publish(commits, false);
+    report_commit(commits, false);
+    if (commits->running != NULL)
+        report_failed_apps(commits);
+    marks_update(commits);
+}
+
+bool commits_is_busy(const struct commits *commits)
+{
+    for (const struct group *group = commits->groups; group != NULL; group = group->next)
+        if (group->phase != GROUP_UNTRIED || group_is_checked(group))
+            return true;
+    return commits_is_switching(commits);
 }
 
 mono_t commits_deadline(const struct commits *commits)
 {
-    mono_t next = mono_min(commits->suspend_at, commits->listen_until);
+    mono_t now = commits->core->now;
+    mono_t next = mono_min(commits->suspend_at, fetch_deadline(commits));
 
-    for (size_t i = 0; i < commits->table.count; i++)
-        if (!mono_reached(commits->core->now, commits->table.rows[i].retry))
-            next = mono_min(next, commits->table.rows[i].retry);
-    next = mono_min(next, rollout_deadline(&commits->rollout, commits->core->now));
-    return mono_min(next, gates_deadline(commits));
+    next = mono_min(next, exchange_deadline(commits));
+    if (!mono_reached(now, commits->states.retry_at))
+        next = mono_min(next, commits->states.retry_at);
+    for (const struct group *group = commits->groups; group != NULL; group = group->next) {
+        next = mono_min(next, rollout_deadline(&group->rollout, now));
+        next = mono_min(next, gates_deadline(commits, group));
+    }
+    return next;
+}
+
+/* The summary is stored last, so apps without one are those of an unfinished migration. */
+static void restore(struct revisions *all, const struct revisions *stored)
+{
+    if (stored == NULL || stored->summary.head[0] == '\0')
+        return;
+    all->summary = stored->summary;
+    for (size_t i = 0; i < stored->count; i++) {
+        struct app *app = revisions_add(all, stored->apps[i].name);
+
+        if (app != NULL)
+            app->value = stored->apps[i].value;
+    }
 }
 
 void commits_create(struct commits *commits, const struct core *core, struct outbox *outbox,
@@ -334,25 +533,24 @@ void commits_create(struct commits *commits, const struct core *core, struct out
     commits->suspend_at = commits->listen_until = MONO_NEVER;
     if (core->config.marks != NULL)
         commits->marks = *core->config.marks;
-    rows_restore(&commits->table, &commits->marks);
-    rows_list_marks(&commits->table, &commits->marks);
-    commits->choice = rows_choose(&commits->table);
-    if (core->config.first_since_boot && commits->choice.good != NULL)
+    if (commits_is_bad(commits, commits->marks.good[0])) /* as releases before 0.4 could leave it */
+        memcpy(commits->marks.good[0], commits->marks.good[1], COMMIT_TEXT);
+    restore(&commits->revisions, core->config.revisions);
+    if (core->config.first_since_boot && commits->marks.good[0][0] != '\0')
         commits->listen_until = mono_add(core->now, COMMITS_LISTEN_MS);
     failure_publish(commits);
-    publish(commits, true);
+    report_commit(commits, true);
     commits_suspend_create(commits);
-    apps_create(commits);
+    migration_create(commits);
+    tell_known_head(commits, false);
 }
 
 void commits_free(struct commits *commits)
 {
-    struct desired *kept[] = {commits->held.desired, commits->held.dropped, commits->base,
-                              commits->guard,        commits->previous,     commits->stored};
-
-    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
-        desired_free(kept[i]);
-    rows_free(&commits->table);
+    groups_free(commits);
+    states_sweep(&commits->states);
+    assert(commits->states.first == NULL);
+    revisions_free(&commits->revisions);
     standings_free(&commits->standings);
     suspend_free(&commits->suspensions);
 }

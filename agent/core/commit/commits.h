@@ -1,30 +1,26 @@
-/* Commits: which one this node runs, which ones it fetches, the trial of the running one, and
- * suspended apps. docs/design/commits.md has the rules. */
+/* Commits: which ones this node fetches, the gates and trials of their apps, and the state that
+ * runs. agent/core/revision/revisions.h has the rules, and docs/design/commits.md explains them. */
 #ifndef COVEY_CORE_COMMIT_COMMITS_H
 #define COVEY_CORE_COMMIT_COMMITS_H
 
+#include "agent/core/commit/groups.h"
 #include "agent/core/commit/judge.h"
-#include "agent/core/commit/standing.h"
-#include "agent/core/commit/rows.h"
+#include "agent/core/commit/migration.h"
 #include "agent/core/flock/flock.h"
-#include "proto/record/value_trial.h"
+#include "agent/core/machine/suspend.h"
 
 #define COMMITS_LISTEN_MS 3000 /* after a boot, nothing starts so long while a peer is unheard */
+#define FETCHES_MAX 24
 
-struct held_commit {         /* the prepared commit, if it has had to wait */
-    struct desired *desired; /* NULL: no commit is held */
-    struct desired *dropped; /* the one before; the builds may still point into it */
-    uint64_t number;         /* grows whenever .desired changes */
-    mono_t since;
-    struct value_holdup holdup;
-    char waits_for[NODE_NAME_MAX + 1]; /* the first canary that has not reported it ready, or "" */
-    mono_t missed_at;                  /* when its absence is reported; MONO_NEVER: it is present */
-    uint64_t made_elsewhere;           /* the key of a result that fails only on this node */
-};
-
-struct blame { /* a failure, as the records "failure" and "culprit" say it */
-    struct value_failure failure;
-    struct value_culprit culprit;
+struct fetch { /* a commit that a peer names, or that was the head */
+    char id[COMMIT_TEXT];
+    enum { FETCH_WANTED, FETCH_REFUSED, FETCH_DONE } state;
+    uint32_t place;  /* 0: it was never loaded */
+    node_id from;    /* a peer that has it; NODE_NONE: none */
+    bool is_present; /* that peer is */
+    bool needs_place;
+    mono_t retry; /* MONO_NEVER: no request is due */
+    int64_t delay_ms;
 };
 
 struct refusal {
@@ -37,39 +33,62 @@ struct commits {
     const struct core *core;
     struct outbox *outbox;
     struct flock *flock;
-    struct commit_table table;
-    struct commit_choice choice;
-    struct rollout_marks marks; /* as stored; its good and bad commits come from the table */
-    struct value_commit own;    /* as published */
+
+    struct revisions revisions;
+    struct group *groups;  /* a list */
+    uint64_t followed;     /* .revisions.number, as the groups and the states have it */
+    uint64_t group_number; /* grows when a group or its trial begins or ends, or gets a new plan */
+
+    struct states states;              /* owns the next six, each of which may be NULL */
+    struct state *head;                /* all apps as the branch has them */
+    struct state *chosen, *running;    /* what is to run, and the last such state that was loaded */
+    struct state *fallback, *baseline; /* what runs if all open groups fail, and likewise */
+    struct state *guard;               /* whose passwords are in force besides those of .running */
+    uint32_t chosen_place, place;      /* of the commits of .chosen and .running */
+
+    struct fetch fetches[FETCHES_MAX]; /* oldest first */
+    size_t fetch_count;
     struct refusal refusal;
-    struct held_commit held;
-    struct desired *base, *guard; /* what the running state and its kept Routes were made from */
-    struct desired *previous;     /* the state that the commit on trial has replaced, or NULL */
-    struct desired *stored;       /* of the last EFFECT_STORE */
-    bool store_failed;
-    mono_t listen_until;            /* see COMMITS_LISTEN_MS; MONO_NEVER: that is over */
-    bool is_uninformed;             /* a peer may run a newer commit, which is not loaded yet */
-    const struct commit_row *ahead; /* a peer runs it, while this node builds; or NULL */
+    mono_t listen_until;    /* see COMMITS_LISTEN_MS; MONO_NEVER: that is over */
+    bool is_uninformed;     /* other revisions may be about to run, so no process starts */
+    bool may_lack_verdicts; /* a peer's news is on its way, so no group enters the gates */
+    bool lacks_records;     /* a part of such news is here, so no trial ends either */
+    uint64_t lag;           /* a hash of what the peers run and this node does not */
 
-    struct rollout rollout;         /* the trial of the running commit */
-    struct blame unready;           /* what it found last; without a commit, all was ready */
-    uint64_t unfit;                 /* workloads of the last good state that fit no node, as bits */
-    unsigned unproven;              /* commits that were applied since the last good one */
-    char undone[VALUE_REASON_MAX];  /* what the last rollback undid; "": only the failed commit */
-    char door_refused[COMMIT_TEXT]; /* the commit whose front door HAProxy refused; "": none */
-    struct value_k3s k3s;           /* as published; state 0: this node applies nothing to k3s */
-    bool k3s_awaited;               /* this node applies to k3s, or will once it has the lease */
-    bool door_reloading;            /* the verdict waits for what HAProxy makes of it */
+    struct {
+        uint64_t merged, published, stored; /* identify what was last so */
+    } exchange;
+    struct {
+        char has[COMMIT_TEXT]; /* as applied */
+        int64_t applied;       /* Unix seconds; 0: not known */
+        uint64_t key;          /* of the state of the last EFFECT_STORE */
+        bool has_failed;
+    } store;
 
-    struct standings standings;
+    /* Derived from the revisions. */
+    struct rollout_marks marks;         /* as stored */
+    struct value_commit own;            /* as published */
+    uint64_t reported;                  /* .revisions.number, as the troubles have it */
+    char undone[VALUE_REASON_MAX];      /* what the last rollback took away, or "" */
+    char failed_on_canary[COMMIT_TEXT]; /* the canary shows that rollback, and not this node */
+
+    uint64_t made_elsewhere; /* the key of a result that fails only on this node */
+    uint64_t unfit;          /* workloads of the last good state that fit no node, as bits */
+    struct value_k3s k3s;    /* as published; state 0: this node applies nothing to k3s */
+    bool k3s_awaited;        /* this node applies to k3s, or will once it has the lease */
+    bool door_reloading;     /* the verdicts wait for what HAProxy makes of it */
+
     struct suspensions suspensions;
-    uint64_t holds_number;              /* of the last EFFECT_HOLDS */
-    bool suspend_dirty, standing_dirty; /* the store and the executor lack the latest */
-    mono_t suspend_at;                  /* the next expiry check; MONO_NEVER: none expires */
+    mono_t suspend_at;  /* the next expiry check; MONO_NEVER: none expires */
+    bool suspend_dirty; /* the store lacks the latest */
+
+    bool head_is_empty; /* for migration.c, as is the next */
+    struct standings standings;
 };
 
-/* What is known about a commit that is on probation here. It starts as {0}. */
+/* What is known about a group whose health check runs here. It starts with only .group. */
 struct commit_view {
+    struct group *group;
     struct rollout_view rollout;
     struct evidence *items; /* malloc; commits_evaluate frees it */
     size_t count;
@@ -85,39 +104,49 @@ void commits_result(struct commits *commits, const struct node_event_commit *eve
 mono_t commits_deadline(const struct commits *commits);
 
 /* ---- in each step, in this order ---- */
-/* Takes in the peers' records and chooses. True: .is_uninformed or .ahead has changed. */
+/* Takes in the peers' records. True: the revisions have changed. */
 bool commits_survey(struct commits *commits);
 /* Returns the state that is to run from now on, which the caller frees; NULL: nothing changes. */
 struct desired *commits_choose(struct commits *commits);
+/* True: .is_uninformed has changed, or which groups run on a peer but not yet here. */
+bool commits_find_lag(struct commits *commits);
 void commits_settle(struct commits *commits); /* asks for loads, and stores and publishes */
 
 /* ---- questions ---- */
-struct commit_row *commits_running(const struct commits *commits); /* or NULL */
+bool commits_are_stale(const struct commits *commits);    /* commits_choose is due */
+bool commits_is_switching(const struct commits *commits); /* another state is about to run */
+bool commits_is_busy(const struct commits *commits);      /* a group is at a gate or on trial */
 bool commits_is_bad(const struct commits *commits, const char *commit);
-bool commits_is_back(const struct commits *commits); /* a good commit runs in place of a bad one */
-bool commits_all_current(const struct commits *commits); /* no member is older than release 0.4 */
-/* Whether @peer runs a commit that has passed its health check. */
-bool commits_peer_proven(const struct peer *peer);
+bool commits_is_back(const struct commits *commits); /* a later commit than .own's has failed */
+bool commits_runs_on_peer(const struct commits *commits, const struct group *group);
+/* The newest group that has had to wait at a gate, or NULL. */
+const struct group *commits_next(const struct commits *commits);
+void commits_describe_gate(const struct group *group, char text[VALUE_REASON_MAX]);
 /* Why @peer does not run a commit. False: it does not say, as no release before 0.4 does. */
 bool commits_read_holdup(const struct commits *commits, const struct peer *peer,
                          struct value_holdup *holdup);
 
-/* ---- the trial: probation.c ---- */
-bool commits_on_trial(const struct commits *commits); /* true: call commits_evaluate */
+/* ---- trials: probation.c ---- */
+bool commits_on_trial(const struct commits *commits);       /* something that runs has not passed */
+bool commits_awaits_verdict(const struct commits *commits); /* and its time is not up */
+bool commits_can_judge(const struct commits *commits);
+void commits_begin_trial(struct commits *commits, struct group *group);
 void commits_add_evidence(const struct commits *commits, struct commit_view *view,
                           const struct evidence *item);
 void commits_evaluate(struct commits *commits, struct commit_view *view);
-/* Begins a new trial of the running commit, for a workload that is untried. */
-void commits_reopen(struct commits *commits);
-/* The good state that @w of @row is compared with; NULL: it is not known, or @w is proven. */
-const struct desired *commits_find_before(const struct commits *commits,
-                                          const struct commit_row *row,
-                                          const struct desired_workload *w);
-/* Whether @w differs from the last good state or is untried, so that it counts for the trial. A
- * CronWorkload is waived, since its next run may be a month away, and the push says so. */
-bool commits_changed(const struct commits *commits, const struct desired_workload *w);
-/* Whether @w differs from the commit that was applied before, good or not. */
-bool commits_just_changed(const struct commits *commits, const struct desired_workload *w);
+
+bool commits_may_go_back(const struct desired *desired); /* its settings allow a rollback */
+/* Whether @desired, which may be NULL, lacks @w or has another version of it. */
+bool commits_differs(const struct desired *desired, const struct desired_workload *w);
+/* The group on trial that has changed the running workload @w, or in which it is untried; or NULL.
+ */
+struct group *commits_find_group(const struct commits *commits, const struct desired_workload *w);
+/* The same, if @w counts for a health check now. A CronWorkload is waived, since its next run may
+ * be a month away, and the push says so. */
+struct group *commits_find_trial(const struct commits *commits, const struct desired_workload *w);
+bool commits_is_untried(const struct commits *commits, const struct desired_workload *w);
+/* Whether the running revision of @w may still be rolled back, or is being so. */
+bool commits_may_undo(const struct commits *commits, const struct desired_workload *w);
 
 /* ---- suspended apps: suspended.c ---- */
 void commits_suspend_create(struct commits *commits);
@@ -149,11 +178,29 @@ const struct peer *commits_applier(const struct flock *flock);
 bool commits_peer_k3s(const struct flock *flock, const struct peer *peer, struct value_k3s *value);
 
 /* ---- shared by the files of this folder ---- */
-/* Stores the marks. @failed: the row that has just failed, or NULL; @reason: why. */
-void commits_persist(struct commits *commits, const struct commit_row *failed, const char *reason);
-void commits_mark_good(struct commits *commits, struct commit_row *row, bool was_tried);
-void commits_keep(struct desired **kept, struct desired *desired); /* shares it; NULL is allowed */
-void commits_request(struct commits *commits);
+void commits_begin_trials(struct commits *commits); /* of the groups that have begun to run */
+void commits_begin_again(struct commits *commits);  /* forgets the revisions, and reads the marks */
+
+void fetch_survey(struct commits *commits);
+void fetch_request(struct commits *commits);
+void fetch_loaded(struct commits *commits, const char *commit, uint32_t place);
+void fetch_refuse(struct commits *commits, const struct node_event_commit *event, bool from_peer);
+void fetch_end_refusal(struct commits *commits);
+void fetch_end_own_refusal(struct commits *commits, const char *commit); /* if it is about that */
+bool fetch_is_under_way(const struct commits *commits); /* the first try for a peer's commit */
+bool fetch_is_awaited(const struct commits *commits);   /* or one of the first retries */
+uint32_t fetch_find_place(const struct commits *commits, const char *commit); /* 0: not known */
+mono_t fetch_deadline(const struct commits *commits);
+
+void marks_add_bad(struct commits *commits, const char *commit); /* marks_note_cause stores it */
+void marks_remove_bad(struct commits *commits, const char *commit);
+void marks_note_cause(struct commits *commits, const char *commit, const char *cause);
+void marks_note_ready(struct commits *commits, const char *commit);
+void marks_note_unready(struct commits *commits, const char *commit);
+void marks_update(struct commits *commits);
+
+void report_commit(struct commits *commits, bool always);
+void report_failed_apps(struct commits *commits);
 /* After a rollback from @old to @now: says in the commit record and an event what else it undid. */
 void commits_report_rollback(struct commits *commits, const struct desired *old,
                              const struct desired *now);

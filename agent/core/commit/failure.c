@@ -1,9 +1,10 @@
 #include "agent/core/commit/failure.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/commit/apps.h"
+#include "agent/core/commit/exchange.h"
 
 #define KEY "failure"
 #define CULPRIT_KEY "culprit"
@@ -25,15 +26,16 @@ static bool adopt(struct commits *commits, const struct value_failure *failure)
     return true;
 }
 
-struct blame failure_describe(const struct commit_row *row, const struct evidence *cause)
+struct blame failure_describe(const struct group *group, const struct evidence *cause)
 {
-    struct blame found = {.failure.since = cause->log_since > 0 ? cause->log_since : 0,
-                          .culprit = {.stage = cause->stage, .applied = row->state >= ROW_TRYING}};
+    struct blame found = {
+        .failure.since = cause->log_since > 0 ? cause->log_since : 0,
+        .culprit = {.stage = cause->stage, .applied = group->phase != GROUP_AT_GATE}};
 
-    memcpy(found.failure.commit, row->id, COMMIT_TEXT);
+    memcpy(found.failure.commit, group->commit, COMMIT_TEXT);
     memcpy(found.failure.log, cause->log, sizeof cause->log);
     memcpy(found.failure.cause, cause->text, sizeof cause->text);
-    memcpy(found.culprit.commit, row->id, COMMIT_TEXT);
+    memcpy(found.culprit.commit, group->commit, COMMIT_TEXT);
     if (cause->workload != NULL)
         snprintf(found.culprit.workload, NODE_NAME_MAX + 1, "%s", cause->workload->name);
     return found;
@@ -78,16 +80,21 @@ void failure_seen(struct commits *commits, const struct record_view *record)
 
     if (value_failure_decode(record->value, record->value_len, &failure) == ERR_NONE &&
         adopt(commits, &failure))
-        commits_persist(commits, rows_find(&commits->table, failure.commit), failure.cause);
+        marks_note_cause(commits, failure.commit, failure.cause);
 }
 
 const struct value_failure *failure_current(const struct commits *commits)
 {
     const struct value_failure *failure = &commits->marks.failure;
 
-    if (commits->choice.failed != NULL && commits_on_trial(commits) &&
-        strcmp(commits->choice.failed->id, failure->commit) == 0)
-        return failure;
+    for (size_t i = 0; failure->number > 0 && i < commits->revisions.count; i++) {
+        const struct app *app = &commits->revisions.apps[i];
+        const struct candidate *c = app_failed(app);
+
+        if (c != NULL && strcmp(c->commit, failure->commit) == 0 &&
+            strcmp(app->name, PART_OTHER) != 0)
+            return failure;
+    }
     for (size_t i = 0; failure->number > 0 && i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
         const struct value_commit *c = &peer->commit;
@@ -99,89 +106,141 @@ const struct value_failure *failure_current(const struct commits *commits)
     return NULL;
 }
 
-/* ---- the marks ---- */
+/* ---- the verdict ---- */
 
-/* Marks @commit as bad; the next choice leaves it. @node has found that it fails. */
-static void give_up(struct commits *commits, const char *commit, const char *node)
+/* The group of @commit as this node had it before the verdict, or NULL. */
+static const struct group *find_group(const struct commits *commits, const char *commit)
+{
+    const struct group *group = commits->groups;
+
+    while (group != NULL && strcmp(group->commit, commit) != 0)
+        group = group->next;
+    return group;
+}
+
+/* Puts the failure of @commit into the history and the events, once. */
+static void announce(struct commits *commits, const char *commit, const char *cause)
 {
     const struct value_failure *failure = &commits->marks.failure;
-    const struct value_failure *unready = &commits->unready.failure;
-    struct commit_row *row = rows_add(&commits->table, commit, true);
-    bool is_in_use = row == commits->choice.prepare || row == commits->choice.run;
-    char cause[VALUE_REASON_MAX];
+    const struct group *group = find_group(commits, commit);
+    const char *passed = commits->revisions.summary.passed;
+    bool is_described = strcmp(failure->commit, commit) == 0;
+    bool knows_better =
+        group != NULL && group->unready.failure.commit[0] != '\0' && !group->unready.failure.waited;
 
-    /* What is good on one node stays good, unless an older member would roll it back anyway. */
-    if (row->state == ROW_FAILED ||
-        ((row->state == ROW_GOOD || row->proven) && commits_all_current(commits)))
+    /* The rest of a commit that has passed stays good, and a trouble names the app. */
+    if (commit[0] == '\0' || commits_is_bad(commits, commit) || strcmp(commit, passed) == 0)
         return;
-    row->quiet = row->state == ROW_AWAITING_CANARY;
-    rows_set(&commits->table, row, ROW_FAILED);
-    if (strcmp(failure->commit, row->id) == 0 && failure->waited && !unready->waited &&
-        strcmp(unready->commit, row->id) == 0)
-        failure_offer(commits, commits->unready); /* the peer may have waited for this instance */
-    if (strcmp(failure->commit, row->id) == 0)
-        memcpy(cause, failure->cause, sizeof cause);
+    if (is_described && failure->waited && knows_better)
+        failure_offer(commits, group->unready); /* the peer may have waited for this instance */
+    if (is_described)
+        cause = failure->cause;
+    marks_add_bad(commits, commit);
+    marks_note_cause(commits, commit, cause);
+    if (group == NULL || passed[0] == '\0')
+        return;
+    if (group->state == CANDIDATE_AWAITING_CANARY)
+        memcpy(commits->failed_on_canary, commit, COMMIT_TEXT);
     else
-        snprintf(cause, sizeof cause, "%.64s rolled it back; see agentctl history there", node);
-    commits_persist(commits, row, cause);
-    if (is_in_use && !row->quiet && commits->marks.good[0][0] != '\0')
-        outbox_event(commits->outbox, EFFECT_ERROR, "commit",
-                     "commit %.10s failed: %s. %s %.10s. It is not retried: push a new commit",
-                     row->id, cause, row == commits->choice.run ? "Rolling back to" : "Staying on",
-                     row == commits->choice.run ? commits->marks.good[0] : commits->own.commit);
+        outbox_event(
+            commits->outbox, EFFECT_ERROR, "commit",
+            "commit %.10s failed: %s. %s. It is not retried: push a new commit", commit, cause,
+            group->phase == GROUP_AT_GATE ? "It was not applied" : "Rolling back its changes");
 }
 
-void failure_reject(struct commits *commits, const struct commit_row *row,
-                    const struct evidence *cause)
+/* A proven candidate was only taken along, and goes on by itself. */
+static void fail_member(struct revisions *all, struct app *app, struct candidate *c,
+                        struct fault fault)
 {
-    apps_fail(commits, row, cause);
-    failure_offer(commits,
-                  row == commits->choice.run ? commits->unready : failure_describe(row, cause));
-    give_up(commits, row->id, commits->core->config.head.name);
+    if (c->proven) {
+        memcpy(c->commit, c->revision, COMMIT_TEXT);
+        c->place = c->revision_place;
+        all->number++;
+    }
+    (void)app_fail(all, app, c, fault);
 }
 
-void failure_follow(struct commits *commits, const struct peer *peer)
+/* It may be outside the group, as when cluster.yaml takes away a label that it needs. */
+static uint64_t find_culprit(const struct evidence *cause)
+{
+    return cause->workload != NULL ? hash64_string(cause->workload->app) : 0;
+}
+
+void failure_reject(struct commits *commits, struct group *group, const struct evidence *cause)
+{
+    struct revisions *all = &commits->revisions;
+    struct fault fault = {.culprit = find_culprit(cause), .cause = cause->text};
+    struct blame blame = failure_describe(group, cause);
+
+    assert(!group->proven);
+    blame.failure.waited = group->unready.failure.waited;
+    fault.inputs = revisions_hash_inputs(commits->head->desired, fault.culprit);
+    for (struct app *app = all->apps; app < all->apps + all->count; app++)
+        if (group_candidate(group, app) != NULL)
+            fail_member(all, app, group_candidate(group, app), fault);
+    failure_offer(commits, blame);
+    announce(commits, group->commit, cause->text);
+}
+
+/* The news of that record may be queued behind that of the verdict. */
+static void read_cause(struct commits *commits, const struct peer *peer)
 {
     struct record_view record;
 
-    if (peer->self)
-        return;
     if (records_get(commits->flock->records, peer->id, KEY, &record) == ERR_NONE)
-        failure_seen(commits, &record); /* its news may be queued behind that of the mark */
-    if (peer->commit.bad[0] != '\0')
-        give_up(commits, peer->commit.bad, peer->head.name);
+        failure_seen(commits, &record);
 }
 
-/* A node that has just joined has no good commit, so it cannot mark another one as bad. */
-void failure_update(struct commits *commits)
+void failure_adopt(struct commits *commits, const struct peer *peer, const struct candidate *c,
+                   const struct value_revision *app)
 {
-    const struct commit_row *row = rows_find(&commits->table, commits->marks.failure.commit);
+    struct revisions *all = &commits->revisions;
+    struct fault fault = {app->culprit, app->inputs, app->cause};
+    bool is_partial = exchange_read_summary(commits, peer).is_partial;
 
-    if (row == NULL || row->desired == NULL || !row->desired->sync.rollback || row->proven ||
-        commits->choice.good == NULL || row->state < ROW_PLACING || row->state > ROW_TRYING)
-        return;
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
+    /* The other apps of the group have records of their own, unless there are too many. */
+    for (struct app *mate = all->apps; mate < all->apps + all->count; mate++) {
+        struct candidate *own = app_find(mate, c->commit);
 
-        if (!peer->self && flock_present(peer) && peer->commit.health == VALUE_HEALTH_UNHEALTHY &&
-            strcmp(peer->commit.commit, row->id) == 0)
-            give_up(commits, row->id, peer->head.name);
+        if (own != NULL && own->group == c->group && (is_partial || own->proven))
+            fail_member(all, mate, own, fault);
     }
+    read_cause(commits, peer);
+    announce(commits, c->commit, app->cause);
 }
 
-const char *failure_announced(const struct commits *commits)
+void failure_adopt_commit(struct commits *commits, const struct peer *peer, const char *commit)
 {
-    if (commits_is_bad(commits, commits->own.commit))
-        return commits->own.commit; /* else the peers would take it as proven */
-    for (size_t i = 0; commits->marks.bad[1][0] != '\0' && i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
-        const struct value_commit *c = &peer->commit;
-        if (peer->self || !flock_present(peer) || strcmp(c->commit, c->bad) == 0)
+    struct revisions *all = &commits->revisions;
+    char cause[VALUE_REASON_MAX];
+    struct fault fault = {.cause = cause};
+    bool is_news = commits->head == NULL;
+
+    read_cause(commits, peer);
+    if (strcmp(commits->marks.failure.commit, commit) == 0)
+        memcpy(cause, commits->marks.failure.cause, sizeof cause);
+    else
+        snprintf(cause, sizeof cause, "%.64s rolled it back; see agentctl history there",
+                 peer->head.name);
+    for (size_t i = 0; commits->head != NULL && i < all->count; i++) {
+        struct app *app = &all->apps[i];
+        struct candidate *c = app_find(app, commit);
+
+        if (c == NULL || (app->is_suspended && candidate_is_at_gate(c->state)))
             continue;
-        if (commits_is_bad(commits, c->commit))
-            return c->commit;
-        if (commits_is_bad(commits, c->next))
-            return c->next;
+        fault.inputs = revisions_hash_inputs(commits->head->desired, 0);
+        is_news = app_fail(all, app, c, fault) || is_news;
     }
-    return commits->marks.bad[0];
+    if (is_news)
+        announce(commits, commit, cause);
+}
+
+void failure_withdraw(struct commits *commits, const char *commit, const struct peer *peer)
+{
+    if (!commits_is_bad(commits, commit))
+        return;
+    outbox_event(commits->outbox, EFFECT_WARNING, "commit",
+                 "commit %.10s has failed, but is good on %s, so it is not rolled back", commit,
+                 peer->head.name);
+    marks_remove_bad(commits, commit);
 }

@@ -1,156 +1,139 @@
-/* Fills the table: turns the peers' records into facts about rows, asks the executor for the rows
- * that lack their state, and takes its answers other than a loaded state. */
+/* Asks the executor for the commits that the peers have, and takes its answers. */
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/commit/failure.h"
-#include "agent/core/commit/gates.h"
-#include "agent/desired/versions.h"
+#include "agent/core/commit/merger.h"
+#include "agent/core/commit/older.h"
 #include "proto/base/backoff.h"
 
 #define FETCH_RETRY_MS 2000
 #define FETCH_RETRY_MAX_MS 60000
 #define FETCH_AWAITED_MS 16000 /* with retries this far apart, workloads start without it */
 
+static struct fetch *find_fetch(const struct commits *commits, const char *commit)
+{
+    for (size_t i = 0; i < commits->fetch_count; i++)
+        if (strcmp(commits->fetches[i].id, commit) == 0)
+            return (struct fetch *)&commits->fetches[i];
+    return NULL;
+}
+
+static void remove_fetch(struct commits *commits, size_t at)
+{
+    commits->fetch_count--;
+    memmove(&commits->fetches[at], &commits->fetches[at + 1],
+            (commits->fetch_count - at) * sizeof *commits->fetches);
+}
+
+/* NULL: the table is full of commits that are still wanted. */
+static struct fetch *add_fetch(struct commits *commits, const char *commit)
+{
+    struct fetch *fetch = find_fetch(commits, commit);
+
+    if (fetch != NULL)
+        return fetch;
+    for (size_t i = 0; commits->fetch_count == FETCHES_MAX && i < FETCHES_MAX; i++)
+        if (commits->fetches[i].state == FETCH_DONE && commits->fetches[i].from.v == 0)
+            remove_fetch(commits, i);
+    if (commits->fetch_count == FETCHES_MAX)
+        return NULL;
+    fetch = &commits->fetches[commits->fetch_count++];
+    *fetch = (struct fetch){.state = FETCH_WANTED};
+    snprintf(fetch->id, sizeof fetch->id, "%s", commit);
+    return fetch;
+}
+
+static void want_again(struct commits *commits, struct fetch *fetch)
+{
+    fetch->state = FETCH_WANTED;
+    fetch->retry = commits->core->now;
+}
+
 /* ---- the peers ---- */
 
-bool commits_all_current(const struct commits *commits)
+static void note_commit(struct commits *commits, const struct peer *peer, const char *commit)
 {
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
+    struct fetch *fetch = commit[0] != '\0' ? add_fetch(commits, commit) : NULL;
 
-        if (peer->head.role != VALUE_ROLE_WITNESS &&
-            flock_schema(commits->flock, peer) < SCHEMA_0_4)
-            return false;
-    }
-    return true;
-}
-
-bool commits_peer_proven(const struct peer *peer)
-{
-    const struct value_commit *c = &peer->commit;
-
-    return c->health == VALUE_HEALTH_GOOD ||
-           (c->health == VALUE_HEALTH_BACK && strcmp(c->commit, c->bad) != 0);
-}
-
-/* Takes back a bad mark, because the commit has become good on @peer meanwhile. */
-static void unmark(struct commits *commits, struct commit_row *row, const struct peer *peer)
-{
-    outbox_event(commits->outbox, EFFECT_WARNING, "commit",
-                 "commit %.10s has failed, but is good on %s, so it is not rolled back", row->id,
-                 peer->head.name);
-    row->retry = commits->core->now;
-    if (strcmp(row->id, commits->own.commit) == 0)
-        rows_set(&commits->table, row, ROW_TRYING);
-    else if (row->desired != NULL)
-        gates_enter(commits, row);
-    else
-        rows_set(&commits->table, row, ROW_WANTED);
-    commits_persist(commits, NULL, "");
-}
-
-static void read_peer(struct commits *commits, const struct peer *peer, const char *commit)
-{
-    struct commit_row *row = commit[0] != '\0' ? rows_add(&commits->table, commit, false) : NULL;
-    bool runs = commit == peer->commit.commit, proven = runs && commits_peer_proven(peer);
-
-    if (row == NULL)
+    if (fetch == NULL)
         return;
-    if (row->state == ROW_FAILED && proven && commits_all_current(commits))
-        unmark(commits, row, peer);
-    if (row->from.v == 0 || flock_present(peer))
-        row->from = peer->id;
-    row->supported = row->supported || flock_present(peer) || proven;
-    row->runs_on_peer = row->runs_on_peer || (runs && flock_present(peer));
-    row->proven = (row->proven || proven) && row->state != ROW_FAILED;
+    if (fetch->from.v == 0 || flock_present(peer))
+        fetch->from = peer->id;
+    fetch->is_present = fetch->is_present || flock_present(peer);
+    if (fetch->place != 0 || !older_is_peer(commits, peer))
+        return;
+    fetch->needs_place = fetch->needs_place || older_needs_place(commits, peer, commit);
+    if (fetch->needs_place && fetch->state == FETCH_DONE)
+        want_again(commits, fetch);
 }
 
-static void read_peers(struct commits *commits)
+/* Returns whether @peer has said which commits it has. */
+static bool read_peer(struct commits *commits, const struct peer *peer)
 {
-    struct commit_table *table = &commits->table;
-    bool all_heard = table->head != NULL;
+    struct value_revisions summary;
 
-    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++) {
-        row->from = NODE_NONE;
-        row->supported = row->runs_on_peer = false;
+    if (older_is_peer(commits, peer)) {
+        note_commit(commits, peer, peer->commit.commit);
+        note_commit(commits, peer, peer->commit.next);
+        return peer->commit.commit[0] != '\0';
     }
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
+    summary = exchange_read_summary(commits, peer);
+    note_commit(commits, peer, summary.head);
+    return summary.head[0] != '\0';
+}
 
-        if (peer->self || peer->head.role == VALUE_ROLE_WITNESS)
-            continue;
-        all_heard = all_heard && peer->commit.commit[0] != '\0';
-        read_peer(commits, peer, peer->commit.commit);
-        read_peer(commits, peer, peer->commit.next);
+void fetch_survey(struct commits *commits)
+{
+    bool all_heard = commits->head != NULL;
+
+    for (size_t i = 0; i < commits->fetch_count; i++) {
+        commits->fetches[i].from = NODE_NONE;
+        commits->fetches[i].is_present = false;
     }
+    for (size_t i = 0; i < commits->flock->peer_count; i++)
+        if (peer_applies_commits(&commits->flock->peers[i]))
+            all_heard = read_peer(commits, &commits->flock->peers[i]) && all_heard;
     if (all_heard || mono_reached(commits->core->now, commits->listen_until))
         commits->listen_until = MONO_NEVER;
 }
 
-bool commits_survey(struct commits *commits)
+static bool is_fetching(const struct commits *commits, int64_t below_ms)
 {
-    struct commit_table *table = &commits->table;
-    const struct commit_row *was_ahead = commits->ahead;
-    bool was_uninformed = commits->is_uninformed;
-    bool awaits_canary = commits->held.waits_for[0] != '\0';
-    struct commit_choice choice;
+    for (const struct fetch *f = commits->fetches; f < commits->fetches + commits->fetch_count; f++)
+        if (f->state == FETCH_WANTED && f->is_present && f->delay_ms < below_ms)
+            return true;
+    return !mono_is_never(commits->listen_until);
+}
 
-    read_peers(commits);
-    failure_update(commits);
-    commits->choice = choice = rows_follow(table);
-    commits->is_uninformed = !mono_is_never(commits->listen_until);
-    commits->ahead = NULL;
-    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++) {
-        /* No effect of the last step points into these states any more. */
-        if (row != choice.run && row != choice.prepare && row != choice.good &&
-            row != choice.failed && strcmp(row->id, commits->own.commit) != 0)
-            rows_unload(row);
-        if (!row->runs_on_peer || row->state == ROW_FAILED || row == choice.run)
-            continue;
-        if (row->state == ROW_WANTED ? row->delay_ms < FETCH_AWAITED_MS
-                                     : row == choice.prepare && row->state != ROW_BUILDING &&
-                                           !awaits_canary && commits->refusal.state == 0)
-            commits->is_uninformed = true;
-        if (choice.prepare != NULL && !awaits_canary && row->place != 0 &&
-            rows_is_newer(table, row, choice.run))
-            commits->ahead = row;
-    }
-    return commits->ahead != was_ahead || commits->is_uninformed != was_uninformed;
+bool fetch_is_under_way(const struct commits *commits)
+{
+    return is_fetching(commits, 1);
+}
+
+bool fetch_is_awaited(const struct commits *commits)
+{
+    return is_fetching(commits, FETCH_AWAITED_MS);
+}
+
+uint32_t fetch_find_place(const struct commits *commits, const char *commit)
+{
+    const struct fetch *fetch = find_fetch(commits, commit);
+
+    return fetch != NULL ? fetch->place : 0;
 }
 
 /* ---- requests ---- */
 
-static void request_row(struct commits *commits, struct commit_row *row)
+static void request(struct commits *commits, struct fetch *fetch)
 {
-    const struct commit_row *head = commits->table.head;
-    const struct commit_choice *choice = &commits->choice;
-    /* While the head is bad, all nodes end on the newest commit that any of them stays on. */
-    bool is_fallback = head != NULL && head->state == ROW_FAILED && row->supported;
-    bool in_use = row == choice->run || row == choice->prepare || row == choice->good;
-    bool is_local = in_use && head != NULL;
-    const struct commit_row *newest = choice->prepare != NULL ? choice->prepare : choice->run;
-    struct effect *effect;
+    struct effect *effect = outbox_add(commits->outbox, EFFECT_LOAD);
 
-    if (row->state == ROW_REPLACED && is_fallback &&
-        (row->place == 0 || rows_is_newer(&commits->table, row, newest))) {
-        rows_set(&commits->table, row, ROW_WANTED);
-        row->retry = commits->core->now;
-    }
-    if (in_use && (row->desired != NULL ? row->asked != commits->holds_number
-                                        : row->place != 0 && row->delay_ms == 0)) {
-        row->retry = commits->core->now;
-        row->delay_ms = FETCH_RETRY_MS / 2;
-    }
-    if ((!in_use && row->state != ROW_WANTED) || !mono_reached(commits->core->now, row->retry) ||
-        (!is_local && row->from.v == 0))
-        return;
-    effect = outbox_add(commits->outbox, EFFECT_LOAD);
-    effect->load.from = is_local ? NODE_NONE : row->from;
-    effect->load.even_older = is_fallback;
-    memcpy(effect->load.commit, row->id, sizeof effect->load.commit);
-    row->asked = commits->holds_number;
-    row->retry = MONO_NEVER;
+    effect->load.from = fetch->from;
+    effect->load.even_older = fetch->needs_place;
+    effect->load.merge = merger_decide(commits->flock, fetch->delay_ms);
+    merger_list_failed(commits, &effect->load);
+    memcpy(effect->load.commit, fetch->id, sizeof effect->load.commit);
+    fetch->retry = MONO_NEVER;
 }
 
 static void clear_refusal(struct commits *commits)
@@ -160,34 +143,46 @@ static void clear_refusal(struct commits *commits)
     commits->refusal.state = 0;
 }
 
-void commits_request(struct commits *commits)
+void fetch_request(struct commits *commits)
 {
-    struct commit_table *table = &commits->table;
+    const struct refusal *refusal = &commits->refusal;
 
-    for (struct commit_row *row = table->rows; row < table->rows + table->count; row++) {
-        if ((row->state == ROW_WANTED || row->state == ROW_REFUSED) && row->from.v == 0 &&
-            row != table->head) {
-            if (commits->refusal.state != 0 && commits->refusal.source == REFUSED_PEER &&
-                strcmp(commits->refusal.commit, row->id) == 0)
+    for (size_t i = commits->fetch_count; i-- > 0;) {
+        struct fetch *fetch = &commits->fetches[i];
+
+        if (fetch->state != FETCH_DONE && fetch->from.v == 0) {
+            if (refusal->state != 0 && refusal->source == REFUSED_PEER &&
+                strcmp(refusal->commit, fetch->id) == 0)
                 clear_refusal(commits);
-            rows_unload(row);
-            rows_set(table, row, ROW_FREE);
+            remove_fetch(commits, i);
+        } else if (fetch->state == FETCH_WANTED && mono_reached(commits->core->now, fetch->retry)) {
+            request(commits, fetch);
         }
-        request_row(commits, row);
     }
+}
+
+mono_t fetch_deadline(const struct commits *commits)
+{
+    mono_t next = commits->listen_until;
+
+    for (const struct fetch *f = commits->fetches; f < commits->fetches + commits->fetch_count; f++)
+        if (f->state == FETCH_WANTED && !mono_reached(commits->core->now, f->retry))
+            next = mono_min(next, f->retry);
+    return next;
 }
 
 /* ---- answers ---- */
 
-static void retry_later(struct commits *commits, struct commit_row *row)
+static void retry_later(struct commits *commits, struct fetch *fetch)
 {
-    row->delay_ms = backoff_next(row->delay_ms, FETCH_RETRY_MS, FETCH_RETRY_MAX_MS);
-    row->retry = mono_add(commits->core->now,
-                          row->delay_ms / 2 + rng_range(commits->core->rng, 0, row->delay_ms / 2));
+    fetch->delay_ms = backoff_next(fetch->delay_ms, FETCH_RETRY_MS, FETCH_RETRY_MAX_MS);
+    fetch->retry =
+        mono_add(commits->core->now,
+                 fetch->delay_ms / 2 + rng_range(commits->core->rng, 0, fetch->delay_ms / 2));
 }
 
 /* Emits one event per reason, however often the commit is retried. */
-static void refuse(struct commits *commits, const struct node_event_commit *event, bool from_peer)
+void fetch_refuse(struct commits *commits, const struct node_event_commit *event, bool from_peer)
 {
     const char *reason = event->reason != NULL ? event->reason : "";
     bool diverged = event->result == NODE_COMMIT_DIVERGED;
@@ -207,48 +202,87 @@ static void refuse(struct commits *commits, const struct node_event_commit *even
     commits->refusal = refusal;
 }
 
+/* The head may have merged the commit of another history. Only Git can tell, so it is asked again.
+ */
+void fetch_end_refusal(struct commits *commits)
+{
+    struct fetch *fetch = find_fetch(commits, commits->refusal.commit);
+
+    if (commits->refusal.state == VALUE_COMMIT_DIVERGED && fetch != NULL &&
+        fetch->state == FETCH_REFUSED)
+        want_again(commits, fetch);
+    commits->refusal.state = 0;
+}
+
+void fetch_end_own_refusal(struct commits *commits, const char *commit)
+{
+    if (commits->refusal.source == REFUSED_HERE && strcmp(commits->refusal.commit, commit) == 0)
+        commits->refusal.state = 0;
+}
+
+void fetch_loaded(struct commits *commits, const char *commit, uint32_t place)
+{
+    struct fetch *fetch = add_fetch(commits, commit);
+
+    if (place > commits->revisions.summary.head_place)
+        fetch_end_refusal(commits);
+    if (fetch == NULL)
+        return;
+    fetch->state = FETCH_DONE;
+    fetch->place = place;
+}
+
+static void take_failed_mixture(struct commits *commits, const struct node_event_commit *event)
+{
+    struct fetch *head = find_fetch(commits, commits->revisions.summary.head);
+
+    states_failed(&commits->states, event, commits->core->now);
+    if (event->result == NODE_COMMIT_FAILED)
+        return;
+    fetch_refuse(commits, event, false);
+    if (head != NULL && head->state == FETCH_DONE) /* a repair may have emptied the repository */
+        want_again(commits, head);
+}
+
 void commits_result(struct commits *commits, const struct node_event_commit *event)
 {
-    struct commit_row *row = rows_find(&commits->table, event->commit);
-    bool wanted = row != NULL && row->state == ROW_WANTED;
+    struct fetch *fetch = find_fetch(commits, event->commit);
+    const struct refusal *refusal = &commits->refusal;
+    bool is_wanted = fetch != NULL && fetch->state == FETCH_WANTED;
+    bool is_remote_refused = refusal->state != 0 && refusal->source == REFUSED_REMOTE;
 
+    if (event->recipe != 0) {
+        take_failed_mixture(commits, event);
+        return;
+    }
     switch (event->result) {
     case NODE_COMMIT_STORED:
-        if (row != NULL)
-            row->must_store = false;
-        if (commits->refusal.source == REFUSED_HERE &&
-            strcmp(commits->refusal.commit, event->commit) == 0)
-            commits->refusal.state = 0;
+        memcpy(commits->store.has, event->commit, COMMIT_TEXT);
+        commits->store.applied = 0;
+        fetch_end_own_refusal(commits, event->commit);
         return;
     case NODE_COMMIT_NOT_STORED: /* the executor loads the branch again, which repeats the store */
-        commits->store_failed = true;
-        refuse(commits, event, false);
+        commits->store.has_failed = true;
+        fetch_refuse(commits, event, false);
         return;
     case NODE_COMMIT_OLDER:
     case NODE_COMMIT_SEEN:
-        if (event->remote && commits->refusal.state != 0 &&
-            commits->refusal.source == REFUSED_REMOTE &&
-            strcmp(event->commit, commits->refusal.commit) != 0)
+        if (event->remote && is_remote_refused && strcmp(event->commit, refusal->commit) != 0)
             clear_refusal(commits);
-        if (wanted && !event->remote)
-            rows_set(&commits->table, row, ROW_REPLACED);
-        break;
+        if (is_wanted && !event->remote)
+            fetch->state = FETCH_DONE;
+        return;
     case NODE_COMMIT_FAILED:
     case NODE_COMMIT_DIVERGED:
-        if (wanted)
-            rows_set(&commits->table, row, ROW_REFUSED);
+        if (is_wanted)
+            fetch->state = FETCH_REFUSED;
         /* fall through */
     case NODE_COMMIT_BLOCKED:
-        /* Only a rollback needs a good commit that does not run. A bad one is never needed. */
-        if (row == NULL || row == commits->choice.run ||
-            (row->state != ROW_GOOD && row->state != ROW_FAILED))
-            refuse(commits, event, row != NULL && row->from.v != 0);
-        if (event->result != NODE_COMMIT_BLOCKED)
-            return;
+        fetch_refuse(commits, event, fetch != NULL && fetch->from.v != 0);
         break;
     case NODE_COMMIT_UNREACHABLE:
         break;
     }
-    if (row != NULL && !event->remote)
-        retry_later(commits, row);
+    if (fetch != NULL && fetch->state == FETCH_WANTED && !event->remote)
+        retry_later(commits, fetch);
 }

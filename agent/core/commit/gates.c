@@ -4,151 +4,194 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
+#include "agent/core/commit/older.h"
 #include "agent/desired/results.h"
 #include "proto/base/earlier.h"
 #include "proto/base/shorten.h"
 
-#define KEY "built" /* the last held commit that need not wait for the author; a msgpack string */
-#define VALUE_SIZE (2 + COMMIT_TEXT - 1)
 #define MISSED_MS 10000 /* report a canary's absence after this long, to allow for a restart */
 
-static void show(struct commits *commits, enum value_holdup_why why, const char *progress)
+static void show(struct group *group, enum value_holdup_why why, const char *progress)
 {
-    commits->held.holdup.why = (uint8_t)why;
-    utf8_shorten(commits->held.holdup.progress, UNBUILT_PROGRESS_MAX + 1, progress);
+    struct value_holdup *holdup = &group->gate.holdup;
+
+    holdup->why = (uint8_t)why;
+    memcpy(holdup->commit, group->commit, COMMIT_TEXT);
+    utf8_shorten(holdup->progress, UNBUILT_PROGRESS_MAX + 1, progress);
 }
 
-static void hold(struct commits *commits, struct desired *desired)
+static bool has_waited(const struct commits *commits, const struct group *group, int64_t ms)
 {
-    struct held_commit *held = &commits->held;
-
-    if (held->desired == desired)
-        return;
-    if (held->desired != NULL)
-        commits_keep(&held->dropped, held->desired);
-    commits_keep(&held->desired, desired);
-    snprintf(held->holdup.commit, COMMIT_TEXT, "%s", desired != NULL ? desired->commit : "");
-    held->number++;
-    held->since = commits->core->now;
-    held->waits_for[0] = '\0';
-    held->missed_at = MONO_NEVER;
-    show(commits, VALUE_HOLDUP_WAITING, "checking its builds and downloads");
+    return mono_diff(commits->core->now, group->since) >= ms;
 }
 
-static bool has_waited(const struct commits *commits, int64_t ms)
+const struct desired *gates_plan(const struct group *group)
 {
-    return mono_diff(commits->core->now, commits->held.since) >= ms;
+    return state_desired(group->gate.plan);
 }
 
-/* ---- the first gate: it fits ---- */
-
-/* A node without a good commit has nothing to keep running. After a restart, only the mark says
- * that the commit was held. */
-static void pass_first_gate(struct commits *commits, struct commit_row *row)
+bool gates_changes(const struct commits *commits, const struct group *group,
+                   const struct desired_workload *w)
 {
-    bool builds = commits->marks.good[0][0] != '\0' &&
-                  (commits->base != NULL || commits->marks.before[0] != '\0') &&
-                  results_any_new(commits->core->desired, row->desired);
-
-    rows_set(&commits->table, row, builds ? ROW_BUILDING : ROW_AWAITING_CANARY);
+    return group_has(commits, group, w->app) ||
+           commits_differs(state_desired(group->gate.before), w);
 }
 
-void gates_enter(struct commits *commits, struct commit_row *row)
+/* ---- the first gate: it is valid, and fits ---- */
+
+static bool is_invalid(const struct group *group)
 {
-    if (strcmp(row->id, commits->marks.passed) == 0)
-        rows_set(&commits->table, row, ROW_STORING);
-    else if (commits->base != NULL && apps_may_go_back(row->desired))
-        rows_set(&commits->table, row, ROW_PLACING);
+    return group->phase == GROUP_AT_GATE && group->gate.wanted->is_invalid;
+}
+
+static void join(struct commits *commits, const struct group *a, const struct group *b)
+{
+    struct revisions *all = &commits->revisions;
+
+    for (struct app *app = all->apps; app < all->apps + all->count; app++)
+        if (group_candidate(a, app) != NULL || group_candidate(b, app) != NULL)
+            app_at_gate(app)->group = a->id < b->id ? a->id : b->id;
+    all->number++;
+}
+
+/* The head is valid, so @group needs the change of another group. It waits for their verdicts. If
+ * they are all invalid alone too, they need each other. */
+static void handle_invalid(struct commits *commits, struct group *group)
+{
+    const struct group *partner = NULL;
+    struct evidence item = {.why = WHY_NO_FIT};
+
+    for (const struct group *other = commits->groups; other != NULL; other = other->next) {
+        if (other == group || other->phase == GROUP_UNTRIED)
+            continue;
+        if (!is_invalid(other)) {
+            shorten_format(item.text, sizeof item.text, "it waits for the verdict on %.10s: %s",
+                           other->commit, group->gate.wanted->error);
+            show(group, VALUE_HOLDUP_WAITING, item.text);
+            return;
+        }
+        partner = other;
+    }
+    shorten_format(item.text, sizeof item.text, "it needs a failed or suspended change: %s",
+                   group->gate.wanted->error);
+    if (partner != NULL)
+        join(commits, group, partner);
+    else if (group->proven)
+        show(group, VALUE_HOLDUP_WAITING, item.text);
     else
-        pass_first_gate(commits, row);
+        failure_reject(commits, group, &item);
 }
 
-struct commit_row *gates_find_unplaced(struct commits *commits)
+/* A node without a good revision has nothing to keep running while it builds. */
+static void pass_first_gate(struct commits *commits, struct group *group)
 {
-    struct commit_row *row = commits->choice.prepare;
+    const struct desired *plan = gates_plan(group), *before = state_desired(group->gate.before);
+    bool builds = before != NULL && results_any_new(before, plan) &&
+                  results_any_new(commits->core->desired, plan);
 
-    if (row != NULL && row->state == ROW_PLACING)
-        return row;
-    row = commits->choice.run; /* the end of a suspension loads the running commit again */
-    return row != NULL && row->desired != NULL && row->desired != commits->base &&
-                   row == commits_running(commits) && !apps_is_reloading(commits, row) &&
-                   apps_list_resumed(commits, row)
-               ? row
-               : NULL;
+    if (builds)
+        show(group, VALUE_HOLDUP_WAITING, "checking its builds and downloads");
+    group_set_state(commits, group, builds ? CANDIDATE_BUILDING : CANDIDATE_AWAITING_CANARY);
 }
 
-void gates_place(struct commits *commits, struct commit_row *row, const struct evidence *misfit,
+static bool is_at_first_gate(const struct commits *commits, const struct group *group)
+{
+    bool has_plan = group->gate.plan != NULL && group->gate.plan == group->gate.wanted;
+    bool is_starting = commits->chosen != NULL && commits->core->desired == NULL;
+
+    return group->state == CANDIDATE_WAITING && has_plan && !is_starting &&
+           !commits->may_lack_verdicts;
+}
+
+bool gates_needs_placing(const struct commits *commits, const struct group *group)
+{
+    return is_at_first_gate(commits, group) && state_desired(group->gate.before) != NULL &&
+           !group->proven && commits_may_go_back(gates_plan(group));
+}
+
+static bool is_stuck(const struct group *group)
+{
+    return is_invalid(group) || (group->state == CANDIDATE_WAITING && group->gate.is_misfit);
+}
+
+/* Another open group that may give @w a place in the plan of @group, or NULL. */
+static const struct group *find_remedy(const struct commits *commits, const struct group *group,
+                                       const struct desired_workload *w)
+{
+    bool needs_room = w->memory_request > 0 || w->cpu_request_milli > 0;
+
+    for (const struct group *other = commits->groups; other != NULL; other = other->next) {
+        bool may_change_labels = group_has(commits, other, PART_CLUSTER);
+        bool may_adapt_it = group_has(commits, other, w->app) && !group_has(commits, group, w->app);
+        bool may_free_room = needs_room && group_is_later(group, other) && !is_stuck(other);
+
+        if (other == group || other->state >= CANDIDATE_UNHEALTHY)
+            continue;
+        if (may_change_labels || may_adapt_it || may_free_room)
+            return other;
+    }
+    return NULL;
+}
+
+void gates_place(struct commits *commits, struct group *group, const struct evidence *misfit,
                  bool may_wait)
 {
-    if (row->state != ROW_PLACING) {
-        if (misfit != NULL)
-            (void)apps_fail_late(commits, row, misfit);
-    } else if (misfit == NULL) {
-        pass_first_gate(commits, row);
-    } else {
-        hold(commits, row->desired);
-        show(commits, VALUE_HOLDUP_WAITING, misfit->text);
-        if ((!may_wait || has_waited(commits, GATES_KNOWN_MS)) && !apps_is_reloading(commits, row))
-            failure_reject(commits, row, misfit);
-    }
+    const struct group *remedy =
+        misfit != NULL ? find_remedy(commits, group, misfit->workload) : NULL;
+
+    assert(gates_needs_placing(commits, group));
+    group->gate.is_misfit = misfit != NULL;
+    if (misfit == NULL)
+        pass_first_gate(commits, group);
+    else if (remedy != NULL && is_stuck(remedy)) /* each may need the other */
+        join(commits, group, remedy);
+    else if (remedy != NULL || (may_wait && !has_waited(commits, group, GATES_KNOWN_MS)))
+        show(group, VALUE_HOLDUP_WAITING, misfit->text);
+    else
+        failure_reject(commits, group, misfit);
 }
 
 /* ---- the second gate: builds, downloads and release steps ---- */
 
-const struct desired *unbuilt_commit(const struct commits *commits)
+bool unbuilt_is_waiting(const struct group *group)
 {
-    const struct commit_row *row = commits->choice.prepare;
-
-    return row != NULL && row->state == ROW_BUILDING ? commits->held.desired : NULL;
+    return group->state == CANDIDATE_BUILDING || group->state == CANDIDATE_BUILT;
 }
 
-static void encode_built(const char *commit, uint8_t value[VALUE_SIZE])
+/* A peer that is absent or applies no commits counts as having all results. */
+static uint8_t find_peer_state(const struct commits *commits, const struct group *group,
+                               const struct peer *peer)
 {
-    memset(value, 0, VALUE_SIZE);
-    value[0] = 0xd9; /* str 8 */
-    value[1] = COMMIT_TEXT - 1;
-    memcpy(value + 2, commit, strnlen(commit, COMMIT_TEXT - 1));
+    if (!peer_applies_commits(peer) || !flock_present(peer))
+        return CANDIDATE_BUILT;
+    return exchange_progress(commits, peer, group).state;
 }
 
-/* Whether @peer is a reason to hold @commit, provided that it has fetched it or will. */
-static bool lacks_results(const struct commits *commits, const struct peer *peer,
-                          const char *commit)
-{
-    uint8_t built[VALUE_SIZE];
-    struct record_view record;
-
-    if (peer->self || peer->head.role == VALUE_ROLE_WITNESS || !flock_present(peer) ||
-        strcmp(peer->commit.commit, commit) == 0 || canary_holds(peer, commit))
-        return false;
-    encode_built(commit, built);
-    return records_get(commits->flock->records, peer->id, KEY, &record) != ERR_NONE ||
-           record.value_len != sizeof built || memcmp(record.value, built, sizeof built) != 0;
-}
-
-bool unbuilt_peer_builds(const struct commits *commits, const char *commit)
+bool unbuilt_peer_builds(const struct commits *commits, const struct group *group)
 {
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
+        uint8_t state = find_peer_state(commits, group, &commits->flock->peers[i]);
 
-        if (strcmp(peer->commit.next, commit) == 0 && lacks_results(commits, peer, commit))
+        if (state == CANDIDATE_BUILDING)
             return true;
     }
     return false;
 }
 
-/* A peer that has not fetched the commit counts only for a while, because it may never do so. */
-bool unbuilt_awaits(const struct commits *commits, const struct peer *peer)
+/* A peer that has not begun counts only for a while, because it may never do so. */
+bool unbuilt_awaits(const struct commits *commits, const struct group *group,
+                    const struct peer *peer)
 {
-    const char *commit = commits->held.desired->commit;
+    uint8_t state = find_peer_state(commits, group, peer);
 
-    return lacks_results(commits, peer, commit) &&
-           (strcmp(peer->commit.next, commit) == 0 || !has_waited(commits, UNBUILT_FETCH_MS));
+    if (state == CANDIDATE_NONE)
+        return !has_waited(commits, group, UNBUILT_FETCH_MS);
+    return state < CANDIDATE_BUILT;
 }
 
 /* Status shows one node's message, so this one repeats how far the peer is. */
-static void show_awaited(struct commits *commits, const struct peer *peer)
+static void show_awaited(struct commits *commits, struct group *group, const struct peer *peer)
 {
     struct value_holdup holdup;
     const char *progress = commits_read_holdup(commits, peer, &holdup)
@@ -156,71 +199,65 @@ static void show_awaited(struct commits *commits, const struct peer *peer)
                                : earlier_find_progress(peer->commit.reason);
     char text[2 * VALUE_REASON_MAX];
 
-    if (strcmp(peer->commit.next, commits->held.desired->commit) != 0)
+    if (strcmp(peer->commit.next, group->commit) != 0)
         progress = "";
     snprintf(text, sizeof text, "built here, but not on %s%s%s", peer->head.name,
              progress[0] != '\0' ? ": " : "", progress);
-    show(commits, VALUE_HOLDUP_WAITING, text);
+    show(group, VALUE_HOLDUP_WAITING, text);
 }
 
-static void publish_built(struct commits *commits)
+static void let_peers_go_on(struct commits *commits, struct group *group)
 {
-    uint8_t built[VALUE_SIZE];
-
-    encode_built(commits->held.desired->commit, built);
-    flock_publish(commits->flock, KEY, built, sizeof built);
+    if (group->state != CANDIDATE_BUILT && older_is_member(commits))
+        older_publish_built(commits, group->commit);
+    group_set_state(commits, group, CANDIDATE_BUILT);
 }
 
-/* A node that cannot make a result must not hold the others for ever. It gives the commit up, or
- * else lets them apply it and stays behind, as an absent node does. */
-static void handle_failure(struct commits *commits, const struct unbuilt_progress *progress,
-                           bool overdue)
+/* A node that cannot make a result must not delay the others for ever. It fails the group, or else
+ * lets them run it and stays behind, as an absent node does. */
+static void handle_failure(struct commits *commits, struct group *group,
+                           const struct unbuilt_progress *progress, bool overdue)
 {
-    struct commit_row *row = commits->choice.prepare;
     bool blocked = progress->state == PREREQUISITE_BLOCKED;
+    bool is_drained = flock_self(commits->flock)->facts.draining;
     struct evidence item = {.why = WHY_BUILDING};
     char text[2 * VALUE_REASON_MAX];
 
-    if (apps_is_reloading(commits, row) ||
-        (!blocked && apps_fail_late(commits, row, &progress->item)))
-        return;
-    /* That is remembered, because the peer's record stops saying so at its next commit. */
-    if (progress->runs_elsewhere || row->proven)
-        commits->held.made_elsewhere = progress->key;
-    if (commits->held.made_elsewhere == progress->key ||
-        (blocked && flock_self(commits->flock)->facts.draining)) {
-        publish_built(commits);
+    /* That is remembered, because a later revision may need the same result. */
+    if (progress->runs_elsewhere || group->proven)
+        commits->made_elsewhere = progress->key;
+    if (commits->made_elsewhere == progress->key || (blocked && is_drained)) {
+        let_peers_go_on(commits, group);
     } else if (!blocked) {
-        failure_reject(commits, row, &progress->item);
+        failure_reject(commits, group, &progress->item);
     } else if (overdue) {
         shorten_format(item.text, sizeof item.text, "%s gave up after %d minutes: %s",
                        commits->core->config.head.name, UNBUILT_RETRY_MINUTES, progress->item.text);
-        failure_reject(commits, row, &item);
+        failure_reject(commits, group, &item);
     }
     snprintf(text, sizeof text, "%s%s", blocked ? "retrying: " : "", progress->item.text);
-    show(commits, VALUE_HOLDUP_WAITING, text);
+    show(group, VALUE_HOLDUP_WAITING, text);
 }
 
-void unbuilt_update(struct commits *commits, const struct unbuilt_progress *progress, bool overdue)
+void unbuilt_update(struct commits *commits, struct group *group,
+                    const struct unbuilt_progress *progress, bool overdue)
 {
-    struct commit_row *row = commits->choice.prepare;
-
-    assert(unbuilt_commit(commits) != NULL);
+    assert(unbuilt_is_waiting(group));
     if (progress->state == PREREQUISITE_FAILED || progress->state == PREREQUISITE_BLOCKED)
-        handle_failure(commits, progress, overdue);
+        handle_failure(commits, group, progress, overdue);
     else if (progress->state == PREREQUISITE_INSTALLING)
-        show(commits, VALUE_HOLDUP_BUILDING, progress->item.text);
+        show(group, VALUE_HOLDUP_BUILDING, progress->item.text);
     if (progress->state != PREREQUISITE_MET)
         return;
-    publish_built(commits);
-    /* If the commit is proven, this node is late, and must not stay behind any longer. */
-    for (size_t i = 0; !row->proven && i < commits->flock->peer_count; i++)
-        if (unbuilt_awaits(commits, &commits->flock->peers[i])) {
-            show_awaited(commits, &commits->flock->peers[i]);
+    let_peers_go_on(commits, group);
+    /* If the group is proven, this node is late, and must not stay behind any longer. */
+    for (size_t i = 0; !group->proven && i < commits->flock->peer_count; i++)
+        if (unbuilt_awaits(commits, group, &commits->flock->peers[i])) {
+            show_awaited(commits, group, &commits->flock->peers[i]);
             return;
         }
-    commits->held.holdup.why = VALUE_HOLDUP_WAITING;
-    rows_set(&commits->table, row, ROW_AWAITING_CANARY);
+    group->gate.holdup.why = VALUE_HOLDUP_WAITING;
+    group_set_state(commits, group, CANDIDATE_AWAITING_CANARY);
 }
 
 /* ---- the third gate: canaries ---- */
@@ -238,76 +275,83 @@ static bool next_name(const char **list, char name[NODE_NAME_MAX + 1])
     return len > 0;
 }
 
-static const char *list_canaries(const struct commit_row *row)
+static const char *list_canaries(const struct commits *commits, const struct group *group)
 {
-    const char *list = row->canary[0] != '\0' ? row->canary : row->desired->sync.canary;
+    const char *list = group->gate.plan->canary;
 
+    if (list[0] == '\0')
+        list = commits->head->desired->sync.canary;
     return list != NULL ? list : "";
 }
 
-bool canary_is_other(const struct commits *commits, const struct commit_row *row)
+static bool is_canary(const struct commits *commits, const struct group *group)
 {
     char name[NODE_NAME_MAX + 1];
 
-    for (const char *rest = list_canaries(row); next_name(&rest, name);)
+    for (const char *rest = list_canaries(commits, group); next_name(&rest, name);)
         if (strcmp(name, commits->core->config.head.name) == 0)
-            return false;
-    return list_canaries(row)[0] != '\0';
+            return true;
+    return false;
 }
 
-bool canary_holds(const struct peer *peer, const char *commit)
+bool canary_delays(const struct commits *commits, const struct peer *peer,
+                   const struct desired_workload *w)
 {
-    return peer->commit.health == VALUE_HEALTH_HELD && strcmp(peer->commit.next, commit) == 0;
+    const struct group *group = commits_find_group(commits, w);
+
+    return group != NULL && peer_applies_commits(peer) &&
+           exchange_progress(commits, peer, group).state == CANDIDATE_AWAITING_CANARY;
 }
 
-/* Tracks the canary that @row waits for, and reports changes. @peer: that node, or NULL. */
-static void track_canary(struct commits *commits, const struct commit_row *row, const char *canary,
+/* Tracks the canary that @group waits for, and reports changes. @peer: that node, or NULL. */
+static void track_canary(struct commits *commits, struct group *group, const char *canary,
                          const struct peer *peer)
 {
-    struct held_commit *held = &commits->held;
-    bool is_new = strcmp(held->waits_for, canary) != 0, here = peer != NULL && flock_present(peer);
+    struct gate *gate = &group->gate;
+    bool is_new = strcmp(gate->canary, canary) != 0, here = peer != NULL && flock_present(peer);
 
     if (is_new) {
-        snprintf(held->waits_for, sizeof held->waits_for, "%s", canary);
+        snprintf(gate->canary, sizeof gate->canary, "%s", canary);
         outbox_event(commits->outbox, EFFECT_INFO, "commit",
-                     "commit %.10s waits until it is ready on the canary %s", row->id, canary);
+                     "commit %.10s waits until it is ready on the canary %s", group->commit,
+                     canary);
     }
     if (is_new || here) {
-        show(commits, VALUE_HOLDUP_WAITING, "");
-        held->missed_at = MONO_NEVER;
+        show(group, VALUE_HOLDUP_WAITING, "");
+        gate->missed_at = MONO_NEVER;
     }
-    if (!here && mono_is_never(held->missed_at))
-        held->missed_at = mono_add(commits->core->now, MISSED_MS);
-    if (!mono_reached(commits->core->now, held->missed_at) ||
-        held->holdup.why == VALUE_HOLDUP_CANARY_AWAY)
+    if (!here && mono_is_never(gate->missed_at))
+        gate->missed_at = mono_add(commits->core->now, MISSED_MS);
+    if (!mono_reached(commits->core->now, gate->missed_at) ||
+        gate->holdup.why == VALUE_HOLDUP_CANARY_AWAY)
         return;
-    show(commits, VALUE_HOLDUP_CANARY_AWAY, "");
+    show(group, VALUE_HOLDUP_CANARY_AWAY, "");
     outbox_event(commits->outbox, EFFECT_WARNING, "commit",
                  "commit %.10s is not applied here: its canary %s %s. To continue without it, push "
                  "with another canary (agentctl push --node)",
-                 row->id, canary,
+                 group->commit, canary,
                  peer != NULL ? "is not responding" : "is not a node of this cluster");
 }
 
-/* A canary counts even while it is absent: it may be behind a partition, where the commit fails. A
+/* A canary counts even while it is absent: it may be behind a partition, where the group fails. A
  * name that matches no member is ignored if it comes from cluster.yaml, but blocks if the commit
- * itself names it. A commit that is proven, or replaces a failed one, waits for no canary. */
-static bool awaits_canary(struct commits *commits, const struct commit_row *row)
+ * itself names it. */
+static bool awaits_canary(struct commits *commits, struct group *group)
 {
+    bool is_named_by_commit = group->gate.plan->canary[0] != '\0';
     char name[NODE_NAME_MAX + 1];
 
-    if (row->proven || row != commits->table.head || !canary_is_other(commits, row))
+    if (group->proven || is_canary(commits, group))
         return false;
-    for (const char *rest = list_canaries(row); next_name(&rest, name);) {
+    for (const char *rest = list_canaries(commits, group); next_name(&rest, name);) {
         const struct peer *peer = NULL;
 
         for (size_t i = 0; peer == NULL && i < commits->flock->peer_count; i++)
             if (strcmp(commits->flock->peers[i].head.name, name) == 0)
                 peer = &commits->flock->peers[i];
-        if (peer == NULL ? row->canary[0] != '\0'
-                         : strcmp(peer->commit.commit, row->id) != 0 ||
-                               peer->commit.health != VALUE_HEALTH_READY) {
-            track_canary(commits, row, name, peer);
+        if (peer == NULL ? is_named_by_commit
+                         : !peer_has_tried(exchange_progress(commits, peer, group))) {
+            track_canary(commits, group, name, peer);
             return true;
         }
     }
@@ -316,33 +360,46 @@ static bool awaits_canary(struct commits *commits, const struct commit_row *row)
 
 /* ---- all gates ---- */
 
-/* gates_place and unbuilt_update open the first two. A commit that passes all at once is never
- * held. */
-void gates_open(struct commits *commits, struct commit_row *row)
+/* When another group passes, the plan is mixed again. The builds go on with the old one meanwhile.
+ */
+static void renew_plan(struct commits *commits, struct group *group)
 {
-    if (row == NULL || commits->held.desired != row->desired)
-        hold(commits, row != NULL && row->state < ROW_STORING &&
-                              (row->state < ROW_AWAITING_CANARY || canary_is_other(commits, row))
-                          ? row->desired
-                          : NULL);
-    if (row != NULL && row->state == ROW_AWAITING_CANARY && !awaits_canary(commits, row))
-        rows_set(&commits->table, row, ROW_STORING);
-    if (row != NULL && row->state == ROW_STORING && !row->must_store) {
-        rows_set(&commits->table, row, ROW_TRYING);
-        hold(commits, NULL);
-    }
+    struct gate *gate = &group->gate;
+
+    if (gate->wanted->desired == NULL || state_is_loading(commits->fallback))
+        return;
+    commits->group_number += gate->plan != gate->wanted;
+    gate->plan = gate->wanted;
+    gate->before = commits->fallback;
 }
 
-mono_t gates_deadline(const struct commits *commits)
+void gates_open(struct commits *commits, struct group *group)
 {
-    const struct held_commit *held = &commits->held;
-    const struct commit_row *row = commits->choice.prepare;
-    mono_t at;
+    assert(group->phase == GROUP_AT_GATE);
+    if (is_invalid(group)) {
+        group_set_state(commits, group, CANDIDATE_WAITING);
+        if (!commits->may_lack_verdicts)
+            handle_invalid(commits, group);
+        return;
+    }
+    renew_plan(commits, group);
+    if (is_at_first_gate(commits, group) && !gates_needs_placing(commits, group))
+        pass_first_gate(commits, group);
+    if (group->state == CANDIDATE_AWAITING_CANARY && !awaits_canary(commits, group))
+        group_set_state(commits, group, CANDIDATE_STORING);
+    if (group->state == CANDIDATE_STORING && strcmp(commits->store.has, group->commit) == 0)
+        group_set_state(commits, group, CANDIDATE_TRYING);
+}
 
-    if (row == NULL || row->state > ROW_AWAITING_CANARY)
-        return MONO_NEVER;
-    at = row->state == ROW_AWAITING_CANARY
-             ? held->missed_at
-             : mono_add(held->since, row->state == ROW_PLACING ? GATES_KNOWN_MS : UNBUILT_FETCH_MS);
+mono_t gates_deadline(const struct commits *commits, const struct group *group)
+{
+    mono_t at = MONO_NEVER;
+
+    if (group->state == CANDIDATE_WAITING)
+        at = mono_add(group->since, GATES_KNOWN_MS);
+    else if (unbuilt_is_waiting(group))
+        at = mono_add(group->since, UNBUILT_FETCH_MS);
+    else if (group->state == CANDIDATE_AWAITING_CANARY)
+        at = group->gate.missed_at;
     return mono_reached(commits->core->now, at) ? MONO_NEVER : at;
 }

@@ -25,14 +25,14 @@ enum evidence_why {
     WHY_BUILDING,            /* a build or download of the commit is not finished */
     WHY_DEPENDENCY_INSTALLS, /* it waits for something that waits for packages */
     WHY_DEPENDENCY,          /* it waits for another workload, its turn or its standby */
-    WHY_INSTALLING,          /* it waits for its packages, or for its first preStart hook */
+    WHY_INSTALLING,          /* it waits for its packages, first preStart hook or a probe's delay */
     WHY_STARTING,            /* its process or its probe is not ready */
 
     WHY_EXITED, /* it keeps exiting, and has failed at .at */
     WHY_BUILD_FAILED,
     WHY_NO_FIT,   /* it fits no node */
     WHY_LOOPBACK, /* no client on another machine can reach it */
-    WHY_REFUSED,  /* its check has refused files that it was to get while it runs */
+    WHY_REFUSED,  /* it refuses reloaded files or its visitors, or fails its liveness probe */
     WHY_REQUESTS, /* its requests fail clearly more often than those of the old version */
     WHY_COUNT
 };

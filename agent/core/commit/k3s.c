@@ -60,13 +60,19 @@ static bool is_starting(const struct value_k3s *k3s, const char *commit)
 void commits_view_k3s(const struct commits *commits, struct commit_view *view)
 {
     const struct value_k3s *k3s = &commits->k3s;
-    const char *commit = commits->own.commit;
+    const char *commit = commits->core->desired->k3s_commit;
     struct evidence item = {.why = WHY_K3S_STARTING, .text = "it was not ready in time"};
     struct value_k3s theirs;
+    bool concerns_k3s = group_has(commits, view->group, PART_K3S) ||
+                        group_has(commits, view->group, PART_CLUSTER) ||
+                        group_has(commits, view->group, PART_OTHER);
 
+    if (!concerns_k3s)
+        return;
     for (size_t i = 0; commits->flock->k3s_reported && i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
-        if (!peer->self && flock_present(peer) && strcmp(peer->commit.commit, commit) == 0 &&
+        if (!peer->self && flock_present(peer) &&
+            strcmp(peer->commit.commit, commits->own.commit) == 0 &&
             commits_peer_k3s(commits->flock, peer, &theirs) && is_starting(&theirs, commit))
             view->rollout.peers_wait = true;
     }

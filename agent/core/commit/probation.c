@@ -1,141 +1,345 @@
-/* The trial of the running commit: collects the evidence, and records the verdict in the table. */
+/* The trial of each group that runs: which workloads count for it, and its verdict. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/apps.h"
 #include "agent/core/commit/failure.h"
-#include "agent/core/commit/gates.h"
+#include "agent/core/commit/older.h"
+#include "agent/desired/results.h"
+#include "proto/base/text.h"
 
-/* ---- what the commit changed ---- */
+/* ---- what a group has changed ---- */
 
-static const struct desired *find_baseline(const struct commits *commits)
+bool commits_differs(const struct desired *desired, const struct desired_workload *w)
 {
-    return commits->choice.good != NULL ? commits->choice.good->desired : NULL;
+    const struct desired_workload *other = desired_workload(desired, w->name);
+
+    return other == NULL || other->digest != w->digest ||
+           !text_equals(other->readiness.origin, w->readiness.origin);
 }
 
-bool commits_changed(const struct commits *commits, const struct desired_workload *w)
+bool commits_may_go_back(const struct desired *desired)
 {
-    return !w->cron && (standing_differs(find_baseline(commits), w) || apps_is_untried(commits, w));
+    return desired->sync.rollback && desired->sync.health_timeout_s > 0;
 }
 
-const struct desired *commits_find_before(const struct commits *commits,
-                                          const struct commit_row *row,
-                                          const struct desired_workload *w)
+bool commits_is_untried(const struct commits *commits, const struct desired_workload *w)
 {
-    if (row->state != ROW_GOOD)
-        return row->proven ? NULL : find_baseline(commits);
-    if (!apps_is_untried(commits, w)) /* only the end of a suspension is new */
-        return NULL;
-    return row->desired == commits->base ? commits->previous : commits->base;
+    const struct app *app = revisions_find(&commits->revisions, w->app);
+    const struct candidate *c = app != NULL ? app_untried(app) : NULL;
+
+    return c != NULL && (c->untried & revisions_workload_bit(w->name)) != 0 &&
+           !commits_differs(state_desired(commits->baseline), w);
 }
 
-bool commits_just_changed(const struct commits *commits, const struct desired_workload *w)
+static struct group *find_running_group(const struct commits *commits, const char *name)
 {
-    return standing_differs(commits->previous, w);
+    const struct app *app = revisions_find(&commits->revisions, name);
+
+    return app != NULL ? groups_find(commits, app_running(app)) : NULL;
 }
 
-/* ---- the verdict ---- */
-
-static void view_peers(const struct commits *commits, struct rollout_view *view)
+/* Whether @group has a secret, a build or the settings that @w uses. */
+static bool has_input(const struct commits *commits, const struct group *group,
+                      const struct desired_workload *w)
 {
-    const char *commit = commits->own.commit;
-    bool held = false;
+    for (size_t i = 0; w->secrets != NULL && w->secrets[i] != NULL; i++) {
+        const struct desired_secret *secret = desired_secret(commits->core->desired, w->secrets[i]);
 
-    view->peers_ready = true;
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
-        uint8_t health = peer->commit.health;
-        bool has_it = strcmp(peer->commit.commit, commit) == 0;
-        bool has_tried = health == VALUE_HEALTH_READY || commits_peer_proven(peer);
-        view->drained = view->drained || peer->facts.draining;
-        view->peers_missed = view->peers_missed || view->drained;
-        if (peer->self || peer->head.role == VALUE_ROLE_WITNESS)
-            continue;
-        view->peers_missed = view->peers_missed || !has_it || (!has_tried && !flock_present(peer));
-        if (!flock_present(peer)) {
-            /* After a restart, an absent peer's commit is unknown: this one may have crashed it. */
-            bool unknown = peer->commit.commit[0] == '\0' && commits->core->desired_number == 1;
-            view->peers_away = true;
-            /* If a peer vanished during probation, wait and see how its work fares elsewhere. */
-            view->peers_ready = view->peers_ready && !unknown && (!has_it || has_tried);
-            if (has_it && !has_tried)
-                view->peers_left = mono_max(view->peers_left, peer->since);
-            continue;
-        }
-        /* A peer that still holds the commit back has not tried it. */
-        view->peers_ready = view->peers_ready && has_it && has_tried;
-        held = held || canary_holds(peer, commit);
-        /* An agent that has just started publishes no commit until it has read its branch. */
-        view->peers_trying = view->peers_trying || peer->commit.commit[0] == '\0' ||
-                             (has_it && health == VALUE_HEALTH_TRYING);
+        if (secret != NULL && group_has(commits, group, secret->app))
+            return true;
     }
-    /* A node that is behind must not fail what the others have long passed. */
-    view->peers_good = commits_running(commits)->proven ||
-                       (commits->choice.prepare != NULL && commits->choice.prepare->proven);
-    /* Avoid a deadlock: work here may depend on a node that waits for this canary. */
-    view->ready = view->ready || (view->blocked && held);
+    for (size_t i = 0; i < w->result_count; i++)
+        if (w->results[i].app != NULL && group_has(commits, group, w->results[i].app))
+            return true;
+    return group_has(commits, group, PART_CLUSTER);
+}
+
+/* The group that has changed @w from outside its app; if in doubt, the newest. */
+static struct group *find_outside_group(const struct commits *commits,
+                                        const struct desired_workload *w)
+{
+    struct group *newest = NULL;
+
+    for (struct group *group = commits->groups; group != NULL; group = group->next) {
+        if (group->phase != GROUP_ON_TRIAL)
+            continue;
+        if (has_input(commits, group, w))
+            return group;
+        if (group_is_later(group, newest))
+            newest = group;
+    }
+    return commits->baseline == commits->fallback ? newest : NULL;
+}
+
+struct group *commits_find_group(const struct commits *commits, const struct desired_workload *w)
+{
+    struct group *own;
+
+    if (commits->groups == NULL)
+        return NULL;
+    own = find_running_group(commits, w->app);
+    if (!commits_differs(state_desired(commits->baseline), w))
+        return commits_is_untried(commits, w) ? own : NULL;
+    return own != NULL && own->phase == GROUP_ON_TRIAL ? own : find_outside_group(commits, w);
+}
+
+struct group *commits_find_trial(const struct commits *commits, const struct desired_workload *w)
+{
+    struct group *group = w->cron ? NULL : commits_find_group(commits, w);
+
+    return group != NULL && group_is_checked(group) ? group : NULL;
+}
+
+bool commits_may_undo(const struct commits *commits, const struct desired_workload *w)
+{
+    const struct group *own = find_running_group(commits, w->app);
+    const struct group *trial = commits_find_trial(commits, w);
+
+    return commits_is_switching(commits) ||
+           (own != NULL && own->rollout.state == ROLLOUT_WAITING) ||
+           (trial != NULL && trial->rollout.state == ROLLOUT_WAITING);
 }
 
 bool commits_on_trial(const struct commits *commits)
 {
-    return (commits->rollout.state == ROLLOUT_WAITING ||
-            commits->rollout.state == ROLLOUT_UNHEALTHY) &&
-           commits->choice.run != NULL && strcmp(commits->choice.run->id, commits->own.commit) == 0;
+    for (const struct group *group = commits->groups; group != NULL; group = group->next)
+        if (group->phase == GROUP_ON_TRIAL || group_is_checked(group))
+            return true;
+    return commits_is_switching(commits);
 }
 
-void commits_reopen(struct commits *commits)
+bool commits_awaits_verdict(const struct commits *commits)
 {
-    const struct desired_sync *sync = &commits->core->desired->sync;
+    for (const struct group *group = commits->groups; group != NULL; group = group->next)
+        if (group->rollout.state == ROLLOUT_WAITING)
+            return true;
+    return commits_is_switching(commits);
+}
 
-    rollout_begin(&commits->rollout, commits->core->now, (int64_t)sync->health_timeout_s * 1000,
+/* ---- passing ---- */
+
+/* What the items of @view say about @w. An instance on this node knows best. */
+static enum evidence_why summarize(const struct commit_view *view, const struct desired_workload *w)
+{
+    enum evidence_why why = WHY_COUNT;
+
+    for (const struct evidence *item = view->items; item < view->items + view->count; item++)
+        if (item->workload == w &&
+            (item->why == WHY_READY || why == WHY_COUNT || why == WHY_ELSEWHERE))
+            why = item->why;
+    return why;
+}
+
+/* The workloads of @app, as bits, of which @view says something from @first to @last. */
+static uint64_t collect(const struct commit_view *view, const struct app *app,
+                        enum evidence_why first, enum evidence_why last)
+{
+    uint64_t bits = 0;
+
+    for (size_t i = 0; i < view->count; i++) {
+        const struct desired_workload *w = view->items[i].workload;
+
+        if (w != NULL && strcmp(w->app, app->name) == 0 && summarize(view, w) >= first &&
+            summarize(view, w) <= last)
+            bits |= revisions_workload_bit(w->name);
+    }
+    return bits;
+}
+
+static uint64_t find_untried(const struct commits *commits, const struct commit_view *view,
+                             const struct app *app, const struct candidate *c)
+{
+    uint64_t elsewhere = collect(view, app, WHY_ELSEWHERE, WHY_ELSEWHERE);
+    uint64_t nowhere = collect(view, app, WHY_SIGNALLED, WHY_NODE_AWAITED);
+
+    /* An older member would not go back later. */
+    if (c->proven || !commits_may_go_back(commits->running->desired) || older_is_member(commits))
+        return 0;
+    /* Only a node that runs an untried workload takes it off the list. */
+    if (c->state == CANDIDATE_UNTRIED)
+        return c->untried & ~collect(view, app, WHY_READY, WHY_READY);
+    return nowhere | (elsewhere & exchange_untried(commits, app, c));
+}
+
+static void pass(struct commits *commits, const struct commit_view *view)
+{
+    struct revisions *all = &commits->revisions;
+
+    for (struct app *app = all->apps; app < all->apps + all->count; app++) {
+        struct candidate *c = group_candidate(view->group, app);
+
+        if (c != NULL)
+            app_pass(all, app, c, find_untried(commits, view, app, c));
+    }
+    view->group->rollout = (struct rollout){0};
+}
+
+void commits_begin_trial(struct commits *commits, struct group *group)
+{
+    const struct desired_sync *sync = &commits->running->desired->sync;
+
+    group->number = ++commits->group_number;
+    group->since = commits->core->now;
+    rollout_begin(&group->rollout, commits->core->now, (int64_t)sync->health_timeout_s * 1000,
                   sync->rollback);
+    if (group->rollout.state == ROLLOUT_GOOD)
+        pass(commits, &(struct commit_view){.group = group});
+}
+
+void commits_begin_trials(struct commits *commits)
+{
+    const struct desired_sync *sync = &commits->running->desired->sync;
+
+    for (struct group *group = commits->groups; group != NULL; group = group->next) {
+        const struct rollout *rollout = &group->rollout;
+        bool has_other_settings = rollout->timeout_ms != (int64_t)sync->health_timeout_s * 1000 ||
+                                  rollout->roll_back != sync->rollback;
+
+        if (group_is_checked(group) ? has_other_settings : group->phase == GROUP_ON_TRIAL)
+            commits_begin_trial(commits, group);
+    }
+}
+
+/* ---- the verdict ---- */
+
+static void view_absent_peer(const struct commits *commits, const struct peer *peer,
+                             struct peer_progress progress, struct rollout_view *view)
+{
+    /* After a restart, an absent peer's progress is unknown: this group may have crashed it. */
+    bool is_unknown = peer->commit.commit[0] == '\0' && commits->core->desired_number == 1;
+    /* If it vanished during the trial, wait and see how its work fares elsewhere. */
+    bool has_vanished = candidate_runs(progress.state) && !peer_has_tried(progress);
+
+    view->peers_away = true;
+    view->peers_missed = view->peers_missed || !peer_has_tried(progress);
+    view->peers_ready = view->peers_ready && !is_unknown && !has_vanished;
+    if (has_vanished)
+        view->peers_left = mono_max(view->peers_left, peer->since);
+}
+
+static void view_peers(const struct commits *commits, const struct group *group,
+                       struct rollout_view *view)
+{
+    bool is_awaited_canary = false;
+
+    view->peers_ready = true;
+    for (size_t i = 0; i < commits->flock->peer_count; i++) {
+        const struct peer *peer = &commits->flock->peers[i];
+        struct peer_progress progress;
+
+        view->drained = view->drained || peer->facts.draining;
+        if (!peer_applies_commits(peer))
+            continue;
+        progress = exchange_progress(commits, peer, group);
+        if (!flock_present(peer)) {
+            view_absent_peer(commits, peer, progress, view);
+            continue;
+        }
+        view->peers_missed = view->peers_missed || !candidate_runs(progress.state);
+        view->peers_ready = view->peers_ready && peer_has_tried(progress);
+        is_awaited_canary = is_awaited_canary || progress.state == CANDIDATE_AWAITING_CANARY;
+        /* An agent that has just started publishes no commit until it has read its branch. */
+        view->peers_trying = view->peers_trying || peer->commit.commit[0] == '\0' ||
+                             progress.state == CANDIDATE_TRYING;
+    }
+    view->peers_missed = view->peers_missed || view->drained;
+    /* Avoid a deadlock: work here may depend on a node that waits for this canary. */
+    view->ready = view->ready || (view->blocked && is_awaited_canary);
+}
+
+/* A node that is behind must not fail what the others have long passed. */
+static bool is_own_fault(const struct commits *commits, const struct commit_view *view)
+{
+    const struct desired_workload *w = view->cause != NULL ? view->cause->workload : NULL;
+    const struct app *app = w != NULL ? revisions_find(&commits->revisions, w->app) : NULL;
+    bool is_member = app != NULL && group_candidate(view->group, app) != NULL;
+
+    for (size_t i = 0; is_member && i < app->value.count; i++)
+        if (app->value.candidates[i].proven)
+            return true;
+    return view->group->proven;
+}
+
+static void report_unhealthy(struct commits *commits, const struct commit_view *view)
+{
+    const struct group *group = view->group;
+    const char *why =
+        group->rollout.roll_back ? "there is no commit to roll back to" : "sync.rollback is false";
+
+    if (view->rollout.peers_good)
+        why = "it is good on other nodes";
+    outbox_event(commits->outbox, EFFECT_ERROR, "commit",
+                 "commit %.10s is not healthy: %s. It stays applied: %s", group->commit,
+                 view->cause->text, why);
+    if (!view->rollout.peers_good)
+        failure_offer(commits, group->unready);
+}
+
+/* Tells the peers how the trial stands, and which workloads only got a signal here. */
+static void show_progress(struct commits *commits, const struct commit_view *view)
+{
+    struct revisions *all = &commits->revisions;
+    uint8_t health = rollout_health(&view->group->rollout, commits->core->now);
+    uint8_t state = health == VALUE_HEALTH_READY ? CANDIDATE_READY : CANDIDATE_TRYING;
+
+    if (health == VALUE_HEALTH_UNHEALTHY)
+        state = CANDIDATE_UNHEALTHY;
+    if (view->group->phase != GROUP_ON_TRIAL || state == view->group->state)
+        return;
+    for (struct app *app = all->apps; app < all->apps + all->count; app++) {
+        struct candidate *c = group_candidate(view->group, app);
+
+        if (c != NULL)
+            c->untried = collect(view, app, WHY_SIGNALLED, WHY_SIGNALLED);
+    }
+    group_set_state(commits, view->group, state);
 }
 
 static void give_verdict(struct commits *commits, struct commit_view *view)
 {
-    struct commit_row *row = commits->choice.run;
-    const struct desired_workload *culprit = view->cause != NULL ? view->cause->workload : NULL;
-    bool is_late = culprit != NULL && apps_is_untried(commits, culprit);
+    struct group *group = view->group;
 
-    /* An untried version came with a commit that is good, so the running one is not at fault. */
-    view->rollout.has_way_back = commits->choice.good != NULL && row->state != ROW_GOOD && !is_late;
-    switch (rollout_look(&commits->rollout, commits->core->now, &view->rollout)) {
+    view->rollout.peers_good = is_own_fault(commits, view);
+    view->rollout.has_way_back = state_desired(commits->fallback) != NULL;
+    switch (rollout_look(&group->rollout, commits->core->now, &view->rollout)) {
+    case ROLLOUT_BECOMES_GOOD:
+        outbox_event(commits->outbox, EFFECT_INFO, "commit", "commit %.10s is ready",
+                     group->commit);
+        marks_note_ready(commits, group->commit);
+        pass(commits, view);
+        return;
+    case ROLLOUT_BECOMES_BAD:
+        assert(!view->rollout.ready && !group->proven);
+        failure_reject(commits, group, view->cause);
+        return;
+    case ROLLOUT_BECOMES_UNHEALTHY:
+        report_unhealthy(commits, view);
+        break;
     case ROLLOUT_NO_CHANGE:
         break;
-    case ROLLOUT_BECOMES_GOOD:
-        outbox_event(commits->outbox, EFFECT_INFO, "commit", "commit %.10s is ready", row->id);
-        apps_pass(commits, view);
-        commits_mark_good(commits, row, true);
-        break;
-    case ROLLOUT_BECOMES_BAD:
-        assert(!view->rollout.ready && !row->proven);
-        failure_reject(commits, row, view->cause);
-        break;
-    case ROLLOUT_BECOMES_UNHEALTHY:
-        if (apps_fail_late(commits, row, view->cause)) {
-            commits_reopen(commits); /* for the version that comes back */
-            break;
-        }
-        outbox_event(commits->outbox, EFFECT_ERROR, "commit",
-                     "commit %.10s is not healthy: %s. It stays applied: %s", row->id,
-                     view->cause->text,
-                     view->rollout.peers_good     ? "it is good on other nodes"
-                     : commits->rollout.roll_back ? "there is no commit to roll back to"
-                                                  : "sync.rollback is false");
-        if (!view->rollout.peers_good && !is_late)
-            failure_offer(commits, commits->unready);
-        break;
     }
+    show_progress(commits, view);
 }
 
+/* HAProxy took the configuration before the last group began to run, so that one is at fault. */
 void commits_door(struct commits *commits, const struct node_event_door *door)
 {
+    struct group *last = NULL;
+
     commits->door_reloading = door->reloading;
-    if (!door->reloading && (door->refused || door->open))
-        snprintf(commits->door_refused, sizeof commits->door_refused, "%s",
-                 door->refused ? commits->own.commit : "");
+    if (door->reloading || (!door->refused && !door->open))
+        return;
+    for (struct group *group = commits->groups; group != NULL; group = group->next) {
+        if (door->refused && group->door_refused)
+            return;
+        group->door_refused = false;
+        if (group_is_checked(group) && (last == NULL || group->number > last->number))
+            last = group;
+    }
+    if (last != NULL)
+        last->door_refused = door->refused;
 }
 
 void commits_add_evidence(const struct commits *commits, struct commit_view *view,
@@ -151,22 +355,27 @@ void commits_add_evidence(const struct commits *commits, struct commit_view *vie
     view->items[view->count++] = *item;
 }
 
+bool commits_can_judge(const struct commits *commits)
+{
+    return commits->running != NULL && commits->running == commits->chosen &&
+           !commits_are_stale(commits) && !state_is_loading(commits->fallback);
+}
+
 void commits_evaluate(struct commits *commits, struct commit_view *view)
 {
     static const struct evidence refused = {
         .why = WHY_PROXY, .text = "HAProxy rejects its reverse proxy configuration"};
+    struct group *group = view->group;
 
-    assert(commits_on_trial(commits));
-    if (strcmp(commits->door_refused, commits->own.commit) == 0)
+    assert(commits_can_judge(commits) && group_is_checked(group));
+    if (group->door_refused)
         commits_add_evidence(commits, view, &refused);
     commits_view_k3s(commits, view);
     view->cause = judge_evidence(view->items, view->count, &view->rollout);
-    view_peers(commits, &view->rollout);
-    commits->unready = view->rollout.ready ? (struct blame){0}
-                                           : failure_describe(commits->choice.run, view->cause);
-    commits->unready.failure.waited = view->rollout.blocked;
-    if (!commits->outbox->no_memory && !apps_is_reloading(commits, commits->choice.run) &&
-        !commits->door_reloading)
+    view_peers(commits, group, &view->rollout);
+    group->unready = view->rollout.ready ? (struct blame){0} : failure_describe(group, view->cause);
+    group->unready.failure.waited = view->rollout.blocked;
+    if (!commits->outbox->no_memory && !commits->door_reloading && !commits->lacks_records)
         give_verdict(commits, view);
     free(view->items);
 }

@@ -1,5 +1,4 @@
-/* A rollback returns to the last commit that became ready, which can be several pushes back. This
- * file says what was undone besides the failed commit. */
+/* Says what a rollback has taken away. */
 #include <stdio.h>
 #include <string.h>
 
@@ -47,9 +46,6 @@ void commits_report_rollback(struct commits *commits, const struct desired *old,
     struct text text = {0};
 
     put_lost_https(&text, old, now);
-    if (commits->unproven > 1)
-        text_put(&text, "%s undid the last %u pushes", text.size > 0 ? " and" : "The rollback",
-                 commits->unproven);
     put_removed(&text, old, now);
     if (text.size > 0 && !text.failed) {
         snprintf(commits->undone, sizeof commits->undone, "%s", text.data);

@@ -203,6 +203,7 @@ static void store_claims(struct data *data)
     outbox_add(data->outbox, EFFECT_CLAIMS)->claims =
         (struct effect_claims){file.data, file.size, {.digest = data->known, data->synced}};
     data->writing = true;
+    data->stored_at = read_wall(data);
 }
 
 void data_stored(struct data *data, const struct node_event_claims *event)
@@ -290,14 +291,29 @@ void data_hold(struct data *data, const struct node_event_hold *event)
     if (folder == NULL || (!event->on && folder->holds == 0))
         return;
     folder->holds = event->on ? folder->holds + 1 : folder->holds - 1;
+    if (folder->holds == 0)
+        folder->held_until = data->core->wall;
     data->changed = data->unpublished = true;
+}
+
+void data_hold_all(struct data *data, bool on)
+{
+    data->holds_all = on;
+    data->changed = data->unpublished = true;
+}
+
+int64_t data_held_until(const struct data *data, const char *instance)
+{
+    const struct local_folder *folder = find_folder(data, instance);
+
+    return folder != NULL ? folder->held_until : 0;
 }
 
 bool data_is_held(const struct data *data, const char *instance)
 {
     const struct local_folder *folder = find_folder(data, instance);
 
-    return folder != NULL && folder->holds > 0;
+    return data->holds_all || (folder != NULL && folder->holds > 0);
 }
 
 void data_identify(struct data *data, const char *instance, uint64_t id)

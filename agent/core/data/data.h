@@ -13,8 +13,9 @@
 
 struct local_folder {
     struct data_folder seen;
-    unsigned holds;  /* operations that keep the instance stopped */
-    mono_t retry_at; /* no EFFECT_FOLDER before this; zero: none is under way or has failed */
+    unsigned holds;     /* operations that keep the instance stopped */
+    mono_t retry_at;    /* no EFFECT_FOLDER before this; zero: none is under way or has failed */
+    int64_t held_until; /* Unix seconds: when the last hold ended; 0: there was none */
 };
 
 struct data {
@@ -31,10 +32,12 @@ struct data {
     bool writing;   /* an EFFECT_CLAIMS is under way */
     bool assigning; /* a claim of the operator is not stored yet: nothing is published */
     bool changed;   /* placement and claims must be evaluated again; work/ clears it */
+    bool holds_all; /* NODE_REPLACED */
     bool unpublished;
     bool limit_reported;
-    mono_t wake_at;  /* when a wait for the members ends */
-    mono_t retry_at; /* of a failed EFFECT_CLAIMS; MONO_NEVER: none failed */
+    int64_t stored_at; /* Unix seconds: when the claims last changed; 0: not since the start */
+    mono_t wake_at;    /* when a wait for the members ends */
+    mono_t retry_at;   /* of a failed EFFECT_CLAIMS; MONO_NEVER: none failed */
 };
 
 /* ---- data.c ---- */
@@ -44,6 +47,8 @@ void data_free(struct data *data);
 
 void data_folder_seen(struct data *data, const struct data_folder *folder); /* NODE_FOLDER */
 void data_hold(struct data *data, const struct node_event_hold *event);
+void data_hold_all(struct data *data, bool on);
+int64_t data_held_until(const struct data *data, const char *instance);
 void data_assign(struct data *data, const struct data_claim *claim); /* NODE_ASSIGN */
 void data_stored(struct data *data, const struct node_event_claims *event);
 void data_tick(struct data *data);

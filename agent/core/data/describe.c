@@ -40,6 +40,21 @@ static bool may_have_other_folder(const struct data *data, const struct data_cla
     return claim->epoch > 0;
 }
 
+/* An absent member, other than the folder's own node, that may have a copy; or NULL. Its records do
+ * not tell, because they may be outdated, or lost in a restart of this node. */
+static const struct peer *find_absent_member(const struct data *data,
+                                             const struct data_claim *claim)
+{
+    for (size_t i = 0; i < data->flock->peer_count; i++) {
+        const struct peer *peer = &data->flock->peers[i];
+
+        if (!flock_present(peer) && peer->head.role != VALUE_ROLE_WITNESS &&
+            !node_id_equal(peer->id, claim->node))
+            return peer;
+    }
+    return NULL;
+}
+
 /* Appends the newest copy and the command to @text. @remedy is "" or a condition that ends in a
  * comma. */
 static void append_way_out(const struct data *data, const struct data_claim *claim,
@@ -48,11 +63,18 @@ static void append_way_out(const struct data *data, const struct data_claim *cla
     size_t used = strlen(text);
     int64_t time;
     const struct peer *peer = data_find_copy(data, claim->folder, &time);
+    const struct peer *absent = find_absent_member(data, claim);
     char age[32];
 
+    if (peer == NULL && absent != NULL) {
+        snprintf(text + used, size - used,
+                 "; %s may have a copy, but is not responding. Switch it on, and see agentctl data",
+                 absent->head.name);
+        return;
+    }
     if (peer == NULL && may_have_other_folder(data, claim)) {
         snprintf(text + used, size - used,
-                 "; no copy is known, but another folder may have its data. See agentctl data");
+                 "; no copy is known. To look for an older folder, run: agentctl data");
         return;
     }
     if (peer == NULL && data->core->desired != NULL && data->core->desired->offsite != NULL) {
@@ -127,7 +149,13 @@ bool data_describe_wait(const struct data *data, const struct data_claim *claim,
             snprintf(text, size, "waits for its data: its folder on %s was emptied", node);
             break;
         case DATA_FLAG_HELD:
-            snprintf(text, size, "is stopped on %s while its data is copied", node);
+            if (peer->self && data->holds_all)
+                snprintf(text, size,
+                         "is stopped, because this card was replaced. To save its data: sudo "
+                         "agentctl data export %s --to FILE",
+                         find_name(data, claim));
+            else
+                snprintf(text, size, "is stopped on %s while its data is copied", node);
             return true;
         default:
             return claim->state != DATA_KEPT && describe_proposal(data, claim, text, size);

@@ -9,6 +9,8 @@
 #define ASK_MS 100        /* between ARP requests */
 #define ASK_AGAIN_MS 1000 /* after an answer */
 #define IGNORED_MIN 10    /* requests in a row */
+#define ROUTER_ASKS 5     /* after a member appears, to learn whether the network has a router */
+#define REJOIN_MS 30000   /* for a member to join the WiFi again after the router is back */
 
 #define RELAPSE_MS 600000         /* a second failure within this time is a relapse */
 #define SETTLED_RELAPSE_MS 300000 /* replaces FLOCK_SETTLED_MS after a relapse */
@@ -35,8 +37,13 @@ void absence_state_changed(struct flock *flock, struct peer *peer, bool was_pres
     struct absence *absence = &peer->absence;
 
     if (peer->state == MEMBER_ALIVE || (!was_present && flock_present(peer))) {
-        absence->ignored = 0;
+        absence->ignored = absence->unheard = 0;
+        absence->outage_at = MONO_ZERO;
         absence->is_asked = absence->is_watched = false;
+    }
+    if (!was_present && flock_present(peer) && !flock_self(flock)->facts.gateway) {
+        flock->router_asks = ROUTER_ASKS;
+        flock->asks_at = mono_min(flock->asks_at, mono_add(flock->core->now, ASK_AGAIN_MS));
     }
     if (peer->state != MEMBER_ALIVE && was_present && !absence->is_watched) {
         absence->is_watched = true;
@@ -70,13 +77,37 @@ void absence_note_loss(struct flock *flock, struct peer *peer)
                      peer->head.name);
 }
 
+bool absence_was_cut_off(const struct flock *flock, const struct peer *peer)
+{
+    return find_boot(flock, peer) == peer->absence.lost_boot;
+}
+
 /* A member that was only cut off still runs its replicas, so nothing is gained by waiting long. */
 int64_t absence_settling_ms(const struct flock *flock, const struct peer *peer)
 {
-    return peer->absence.has_relapsed && is_enabled(flock) &&
-                   find_boot(flock, peer) != peer->absence.lost_boot
+    return peer->absence.has_relapsed && is_enabled(flock) && !absence_was_cut_off(flock, peer)
                ? SETTLED_RELAPSE_MS
                : FLOCK_SETTLED_MS;
+}
+
+bool absence_is_network_outage(const struct peer *peer)
+{
+    return !flock_present(peer) && !mono_is_zero(peer->absence.outage_at);
+}
+
+/* Call before each request. The silence of a router that has never answered means nothing. */
+static void watch_network(struct flock *flock, struct absence *absence)
+{
+    mono_t now = flock->core->now;
+
+    absence->unheard = absence->is_asked ? absence->unheard + 1 : 0;
+    if (absence->unheard >= IGNORED_MIN && flock_self(flock)->facts.gateway) {
+        absence->outage_at = now;
+    } else if (!mono_is_zero(absence->outage_at) &&
+               mono_diff(now, absence->outage_at) >= REJOIN_MS) {
+        absence->outage_at = MONO_ZERO;
+        flock->members_changed = true;
+    }
 }
 
 static bool needs_asking(struct flock *flock, struct peer *peer)
@@ -94,14 +125,21 @@ void absence_tick(struct flock *flock)
     if (!mono_reached(now, flock->asks_at))
         return;
     flock->asks_at = MONO_NEVER;
+    if (flock->router_asks > 0 && !flock_self(flock)->facts.gateway) {
+        flock->router_asks--;
+        flock->asks_at = mono_add(now, ASK_AGAIN_MS);
+        has_asked = true;
+    }
     for (size_t i = 0; i < flock->peer_count; i++) {
         struct peer *peer = &flock->peers[i];
+        bool is_urgent = needs_asking(flock, peer);
 
-        if (!needs_asking(flock, peer))
+        if (!is_urgent && !absence_is_network_outage(peer))
             continue;
         if (mono_reached(now, peer->absence.ask_at)) {
+            watch_network(flock, &peer->absence);
             outbox_add(flock->outbox, EFFECT_ASK_HOST)->fence.address = peer->head.addr;
-            peer->absence.ask_at = mono_add(now, ASK_MS);
+            peer->absence.ask_at = mono_add(now, is_urgent ? ASK_MS : ASK_AGAIN_MS);
             peer->absence.is_asked = has_asked = true;
         }
         flock->asks_at = mono_min(flock->asks_at, peer->absence.ask_at);

@@ -18,6 +18,8 @@ struct absence {      /* of a member; see absence.c */
     bool is_watched;  /* it was present in this run, and is not alive now */
     bool is_asked;    /* its machine has yet to answer the last ARP request */
     unsigned ignored; /* requests in a row, during each of which the router answered */
+    unsigned unheard; /* requests in a row that not even the router answered */
+    mono_t outage_at; /* when the network was last seen to be down; MONO_ZERO: not recently */
     mono_t ask_at;
     mono_t lost_at; /* when its last failure began that cost it its replicas; MONO_ZERO: never */
     uint32_t lost_boot;
@@ -65,6 +67,7 @@ struct flock {
     mono_t stale_until;    /* after a pause of this process, present members may long be gone */
     mono_t moved_until;    /* a member's address is new until then */
     mono_t settles_at;     /* when the next hold-down or settling time ends */
+    unsigned router_asks;  /* left, while the router has never answered (absence.c) */
     mono_t asks_at;        /* when absence.c next asks a machine by ARP */
     bool members_changed;  /* members, labels or facts changed: recompute placement */
     bool services_changed; /* "lb…" records changed */
@@ -157,6 +160,11 @@ void flock_paths_tick(struct flock *flock);
 void absence_state_changed(struct flock *flock, struct peer *peer, bool was_present);
 void absence_note_loss(struct flock *flock, struct peer *peer); /* its replicas go elsewhere */
 int64_t absence_settling_ms(const struct flock *flock, const struct peer *peer);
+/* Whether @peer is silent while the router is too, or was so a moment ago. It then probably runs.
+ */
+bool absence_is_network_outage(const struct peer *peer);
+/* Whether the agent of @peer has run throughout the absence that last cost it its replicas. */
+bool absence_was_cut_off(const struct flock *flock, const struct peer *peer);
 void absence_gateway_answered(struct flock *flock);
 void absence_tick(struct flock *flock);
 

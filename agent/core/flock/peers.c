@@ -252,6 +252,7 @@ int flock_create(struct flock *flock, const struct core *core, struct outbox *ou
                                         .addr = config->head.addr,
                                         .incarnation = (uint64_t)config->boot << 32,
                                         .seed = rng_next(core->rng),
+                                        .timeout_ms = config->member_timeout_ms,
                                         .member_max = NODE_PEERS_MAX,
                                         .streams = config->streams,
                                         .sign = config->crypto.sign_update,
@@ -318,11 +319,11 @@ void flock_quarantine(struct flock *flock, const struct node_event_quarantine *e
     else if (peer->self)
         outbox_event(flock->outbox, EFFECT_ERROR, subject,
                      "another machine uses the identity of this node: its SD card was cloned. Both "
-                     "are quarantined. Stop one, remove its state directory and join it again");
+                     "are quarantined. Stop one, rename its state directory and join it again");
     else
         outbox_event(flock->outbox, EFFECT_ERROR, subject,
                      "two machines use the identity of %s: its SD card was cloned. Both are "
-                     "quarantined. Stop one, remove its state directory and join it again. If a "
+                     "quarantined. Stop one, rename its state directory and join it again. If a "
                      "card was stolen: agentctl node revoke %s",
                      flock_name(flock, event->id), flock_name(flock, event->id));
 }

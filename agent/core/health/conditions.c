@@ -7,10 +7,28 @@
 #include <string.h>
 
 #include "agent/core/health/cause.h"
+#include "agent/core/health/conditions_inside.h"
+#include "agent/core/health/deploying.h"
+#include "proto/base/encoding.h"
+#include "proto/base/shorten.h"
+
+/* A format may cut a text, such as quoted output, within a character, which JSON does not allow. */
+static void drop_cut_characters(char *text)
+{
+    size_t length = strlen(text), kept = 0;
+
+    for (size_t at = 0; at < length;) {
+        size_t size = utf8_sequence(text + at, length - at);
+
+        memmove(text + kept, text + at, size);
+        kept += size;
+        at += size > 0 ? size : 1;
+    }
+    text[kept] = '\0';
+}
 
 /* Sets the subject and the status line of @out. Returns true, for a check function to return. */
-__attribute__((format(printf, 3, 4))) static bool
-describe_finding(struct finding *out, const char *subject, const char *format, ...)
+bool describe_finding(struct finding *out, const char *subject, const char *format, ...)
 {
     va_list args;
 
@@ -18,6 +36,7 @@ describe_finding(struct finding *out, const char *subject, const char *format, .
     va_start(args, format);
     vsnprintf(out->headline, sizeof out->headline, format, args);
     va_end(args);
+    drop_cut_characters(out->headline);
     return true;
 }
 
@@ -44,8 +63,13 @@ static bool check_pair_alone(const struct status *status, size_t i, struct findi
 {
     const struct status_pair *pair = &status->pairs[i];
 
-    return pair->serves && pair->state != PAIR_PAIRED && pair->state != PAIR_WAITING &&
-           describe_finding(out, pair->name, "%s", pair->text);
+    if (!pair->serves || pair->state == PAIR_PAIRED || pair->state == PAIR_WAITING)
+        return false;
+    if (pair->state == PAIR_COPYING)
+        shorten_format(out->next, sizeof out->next,
+                       "Wait for the copy. If it makes no progress, run: agentctl logs %s",
+                       pair->name);
+    return describe_finding(out, pair->name, "%s", pair->text);
 }
 
 static bool check_pair_manual(const struct status *status, size_t i, struct finding *out)
@@ -70,7 +94,7 @@ static bool check_node_cloned(const struct status *status, size_t i, struct find
     snprintf(out->summary, sizeof out->summary, "Two machines use the identity of %s", n->name);
     return describe_finding(out, n->name,
                             "Two machines use the identity of %s: an SD card was cloned. Stop one "
-                            "of them, remove its state directory and join it again",
+                            "of them, rename its state directory and join it again",
                             n->name);
 }
 
@@ -82,6 +106,7 @@ static bool check_node_dead(const struct status *status, size_t i, struct findin
         return false;
     out->since = n->heard_ms > 0 ? status->now - n->heard_ms / 1000 : 0;
     snprintf(out->summary, sizeof out->summary, "%s is not responding", n->name);
+    snprintf(out->next, sizeof out->next, "Check the power and the WiFi of %s.", n->name);
     return describe_finding(out, n->name, "%s is not responding", n->name);
 }
 
@@ -104,6 +129,25 @@ bool conditions_is_commit_refused(const struct value_commit *commit)
     return has_commit_failed(commit) || commit->health == VALUE_HEALTH_BACK;
 }
 
+static void explain_failed_push(const struct status *status, const char *commit,
+                                struct finding *out)
+{
+    const struct value_culprit *culprit = &status->culprit;
+
+    out->is_failed_push = true;
+    out->is_deploying = deploying_replaces_failures(status);
+    if (culprit->workload[0] == '\0' || culprit->stage == VALUE_CULPRIT_FIT)
+        return;
+    if (culprit->stage == VALUE_CULPRIT_BUILD)
+        shorten_format(out->cause, sizeof out->cause, "%s", cause_of_rollback(status));
+    else
+        shorten_format(out->cause, sizeof out->cause, "Release %.10s failed: %s", commit,
+                       cause_of_rollback(status));
+    shorten_format(out->next, sizeof out->next,
+                   "Push a fix. To read the output, run: agentctl %s %s",
+                   culprit->stage == VALUE_CULPRIT_BUILD ? "builds" : "logs", culprit->workload);
+}
+
 static bool check_commit_refused(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_node *n = &status->nodes[i];
@@ -123,6 +167,10 @@ static bool check_commit_refused(const struct status *status, size_t i, struct f
                  c->reason);
     if (has_commit_failed(c))
         return describe_finding(out, n->name, "%s: commit %s", n->name, c->reason);
+    explain_failed_push(status, bad, out);
+    /* The reason says what the rollback took away, unless it is about the next commit. */
+    if (out->cause[0] != '\0' && c->reason[0] != '\0' && c->next[0] == '\0')
+        shorten_format(out->effect, sizeof out->effect, "%s.", c->reason);
     if (bad[0] != '\0' && strcmp(c->commit, bad) == 0)
         return describe_finding(out, n->name, "Commit %.10s is being rolled back: %s", bad, cause);
     if (status->agreed)
@@ -153,9 +201,11 @@ static bool check_commit_held(const struct status *status, size_t i, struct find
 {
     const struct status_node *n = &status->nodes[i];
 
-    return status_is_present(n) &&
-           (n->commit.health == VALUE_HEALTH_HELD || n->commit.next[0] != '\0') &&
-           describe_finding(out, n->name, "%s: commit %s", n->name, n->commit.reason);
+    if (!status_is_present(n) ||
+        (n->commit.health != VALUE_HEALTH_HELD && n->commit.next[0] == '\0'))
+        return false;
+    snprintf(out->next, sizeof out->next, "To see why it waits, run: agentctl events");
+    return describe_finding(out, n->name, "%s: commit %s", n->name, n->commit.reason);
 }
 
 static bool check_commits_differ(const struct status *status, size_t i, struct finding *out)
@@ -164,6 +214,7 @@ static bool check_commits_differ(const struct status *status, size_t i, struct f
     if (status->agreed && !status->loading)
         return false;
     snprintf(out->summary, sizeof out->summary, "The Pis do not run the same commit");
+    snprintf(out->next, sizeof out->next, "Wait. If it stays so, run: agentctl events");
     if (status->loading)
         return describe_finding(out, "", "%s has not loaded its commit yet", status->self_name);
     describe_finding(out, "", "The nodes do not apply the same commit yet");
@@ -181,12 +232,17 @@ static bool leave_healthy(const struct status *status, size_t i, struct finding 
     return true;
 }
 
-/* Every node reports it, so the subject is the app. It blocks no push to another one. */
+/* Every node reports it, so the subject is the app, and the first report counts. It blocks no push
+ * to another one. */
 static bool check_app_held(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_trouble *t = &status->troubles[i];
 
+    for (size_t k = 0; k < i; k++)
+        if (strcmp(status->troubles[k].subject, t->subject) == 0)
+            return false;
     out->health = STATUS_OK;
+    out->is_failed_push = true;
     return describe_finding(out, strchr(t->subject, '/') + 1, "%s", t->value.what);
 }
 
@@ -216,20 +272,7 @@ static bool check_vip_backend(const struct status *status, size_t i, struct find
                             v->unreached);
 }
 
-/* ---- data folders ---- */
-
-/* Only a workload that waits for its data changes the health and the exit status. */
-static bool check_data(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_data *d = &status->data[i];
-
-    if (d->problem != out->condition->data)
-        return false;
-    out->health = d->problem == STATUS_DATA_WAITS ? STATUS_FAILED : STATUS_OK;
-    return describe_finding(out, d->claim->instance, "%s", d->text);
-}
-
-/* ---- workloads, and objects in k3s ---- */
+/* ---- certificates, k3s and drift on a node ---- */
 
 /* Clients still accept a certificate that only expires soon, so the cluster is healthy. The record,
  * whose format is released, says so only in its text; unit.door_certificates fixes those words. */
@@ -262,144 +305,9 @@ static bool check_k3s_node(const struct status *status, size_t i, struct finding
         if (strcmp(status->troubles[k].subject, "k3s") == 0 &&
             strcmp(status->troubles[k].node_name, name) == 0)
             return false;
+    shorten_format(out->next, sizeof out->next,
+                   "Run kubectl get nodes, and read the k3s log on %s.", name);
     return alive && describe_finding(out, name, "%s", t->value.what);
-}
-
-/* Whether somebody changed the object in k3s and "drift: warn" leaves the change in place. */
-static bool has_object_drifted(const struct status_app *a)
-{
-    return a->object != NULL && a->object->value.state == VALUE_READY && a->pending != NULL;
-}
-
-static bool check_object_drift(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_app *a = &status->apps[i];
-
-    return has_object_drifted(a) && describe_finding(out, a->name, "%.40s %.60s in k3s %.130s",
-                                                     a->kind, a->name, a->pending);
-}
-
-static bool describe_unready(const struct status *status, const struct status_app *a,
-                             struct finding *out)
-{
-    const struct status_app *cause = cause_find(status, a);
-    const char *reason =
-        cause->pending != NULL ? cause->pending : cause_crash_reason(status, cause);
-    const char *colon = reason != NULL && reason[0] != '\0' ? ": " : "";
-
-    reason = reason != NULL ? reason : "";
-    if (a->ready == 0 && !has_object_drifted(a))
-        out->health = STATUS_FAILED;
-    if (a->object != NULL)
-        return describe_finding(out, a->name, "%.40s %.60s in k3s is not ready%s%.130s", a->kind,
-                                a->name, colon, reason);
-    if (cause->vote_wait != NULL)
-        return describe_finding(out, a->name, "%s", cause->vote_wait);
-    if (cause != a)
-        return describe_finding(
-            out, a->name, "%s has no ready replica%s%.150s. %s has %u of %u replicas ready",
-            cause->name, colon, reason, a->name, (unsigned)a->ready, (unsigned)a->desired);
-    return describe_finding(out, a->name, "%s has %u of %u replicas ready%s%.150s", a->name,
-                            (unsigned)a->ready, (unsigned)a->desired, colon, reason);
-}
-
-static bool check_replicas(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_app *a = &status->apps[i];
-
-    if (a->ready >= a->desired || a->suspended != NULL || a->is_pair)
-        return false;
-    snprintf(out->summary, sizeof out->summary,
-             "%s has fewer ready replicas than the repository asks for", a->name);
-    return describe_unready(status, a, out);
-}
-
-static bool check_singleton(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_app *a = &status->apps[i];
-
-    return a->no_failover != NULL && leave_healthy(status, i, out) &&
-           describe_finding(out, a->name, "%s stops if a Pi fails: %s", a->name, a->no_failover);
-}
-
-/* status_reach.c finds what a Route lacks. */
-static bool check_route(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_app *a = &status->apps[i];
-
-    return a->blocked_route != NULL &&
-           describe_finding(out, a->blocked_route,
-                            "The Route %s refuses its requests: it needs %s, which has no replica",
-                            a->blocked_route, a->route_lacks);
-}
-
-static bool check_suspended_replicas(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_app *a = &status->apps[i];
-
-    return a->ready < a->desired && a->suspended != NULL && describe_unready(status, a, out);
-}
-
-/* The previous version's pods can all be ready while the new version's pods cannot start. */
-static bool check_object_failing(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_app *a = &status->apps[i];
-
-    return a->object != NULL && a->ready >= a->desired &&
-           (a->object->value.state == VALUE_BACKOFF || a->object->value.state == VALUE_FAILED) &&
-           describe_unready(status, a, out);
-}
-
-static bool check_backup_age(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_app *a = &status->apps[i];
-
-    if (a->backup_overdue == 0 || a->schedule == NULL)
-        return false;
-    out->health = STATUS_OK;
-    out->since = a->backup_overdue;
-    return describe_finding(out, a->name, "%s has not succeeded on schedule", a->name);
-}
-
-static bool check_backup_overdue(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_app *a = &status->apps[i];
-    long long minutes = (status->now - a->backup_newest) / 60;
-
-    if (a->backup_overdue == 0 || a->schedule != NULL)
-        return false;
-    out->health = STATUS_OK;
-    out->since = a->backup_overdue;
-    snprintf(out->summary, sizeof out->summary, "The backup of %s is overdue", a->name);
-    if (a->backup_newest == 0)
-        return describe_finding(out, a->name, "the backup of %s is overdue: none was found",
-                                a->name);
-    return describe_finding(out, a->name, "the backup of %s is overdue: the newest is %lld %s old",
-                            a->name, minutes < 120 ? minutes : minutes / 60,
-                            minutes < 120 ? "minutes" : "hours");
-}
-
-/* A failed run of a CronWorkload stays in the status until the next run. That is no crash loop. */
-static bool is_long_running(const struct status *status, size_t instance)
-{
-    for (size_t i = 0; i < status->app_count; i++) {
-        const struct status_app *a = &status->apps[i];
-        if (instance >= a->first && instance < a->first + a->count)
-            return a->schedule == NULL;
-    }
-    return false;
-}
-
-static bool check_crash_loop(const struct status *status, size_t i, struct finding *out)
-{
-    const struct status_instance *instance = &status->instances[i];
-
-    if (!instance->node_alive ||
-        (instance->value.state != VALUE_BACKOFF && instance->value.state != VALUE_FAILED) ||
-        !is_long_running(status, i))
-        return false;
-    out->health = STATUS_OK; /* check_replicas degrades the status while the replica is down */
-    return describe_finding(out, instance->name, "%s keeps crashing", instance->name);
 }
 
 static bool check_node_drift(const struct status *status, size_t i, struct finding *out)
@@ -408,6 +316,8 @@ static bool check_node_drift(const struct status *status, size_t i, struct findi
     const char *slash = strchr(d->subject, '/');
 
     out->since = d->value.since;
+    shorten_format(out->next, sizeof out->next,
+                   "Undo the change on %s, or commit it to the repository.", d->node_name);
     return describe_finding(out, d->node_name, "%.80s %.90s on %.40s; left as it is (drift: warn)",
                             slash != NULL ? slash + 1 : d->subject, d->value.what, d->node_name);
 }
@@ -417,21 +327,23 @@ static bool check_node_drift(const struct status *status, size_t i, struct findi
 /* clang-format off */
 static const struct condition conditions[] = {
     {"SecretUnreadable", "", "Run agentctl status to get the command that seals it again.",
-     CONDITION_SECRETS, check_secrets, .delay_s = 300},
+     CONDITION_SECRETS, check_secrets, .delay_s = 300, .has_remedy = true},
 
     {"PairWaits", "workload", "Run agentctl status to see what it waits for and how to fix it.",
-     CONDITION_PAIR, check_pair_stopped, .delay_s = 60, .critical = true},
+     CONDITION_PAIR, check_pair_stopped, .delay_s = 60, .critical = true, .has_remedy = true,
+     .may_be_deploying = true},
     {"PairRunsAlone", "workload", "Run agentctl status to see why it has no current standby.",
-     CONDITION_PAIR, check_pair_alone, .delay_s = 300},
+     CONDITION_PAIR, check_pair_alone, .delay_s = 300, .has_remedy = true,
+     .may_be_deploying = true},
     {"PairNoFailover", "workload", "Add a witness, or run agentctl doctor to check the router.",
      CONDITION_PAIR, check_pair_manual, .delay_s = 600, .is_note = true},
 
     {"CardCloned", "node",
-     "An SD card was cloned. Stop one of the two, remove its state directory and join it again.",
-     CONDITION_NODE, check_node_cloned, .delay_s = 60, .critical = true},
+     "An SD card was cloned. Stop one of the two, rename its state directory and join it again.",
+     CONDITION_NODE, check_node_cloned, .delay_s = 60, .critical = true, .has_remedy = true},
     {ALERT_NODE_DEAD, "node",
      "Check its power and WiFi. Run agentctl members on another Pi to see since when.",
-     CONDITION_NODE, check_node_dead, .delay_s = 60, .critical = true},
+     CONDITION_NODE, check_node_dead, .delay_s = 60, .critical = true, .explains = true},
     {"PiNotHeard", "node", "Packets arrive in one direction only. Check both Pis' firewalls.",
      CONDITION_NODE, check_node_deaf, .delay_s = 300},
     {"CommitNotApplied", "node", "Run agentctl history to see the result of each commit.",
@@ -439,30 +351,36 @@ static const struct condition conditions[] = {
     {"CommitUnhealthy", "commit", "Run agentctl apps to see why. Push a fix or a revert.",
      CONDITION_NODE, check_commit_unhealthy, .delay_s = 600, .follow_up = true},
     {"CommitHeld", "node", "Run agentctl status to see which commit each node runs.",
-     CONDITION_NODE, check_commit_held, .delay_s = 1800, .follow_up = true},
+     CONDITION_NODE, check_commit_held, .delay_s = COMMIT_HELD_S, .follow_up = true,
+     .may_be_deploying = true},
 
     {"AddressHeldByNobody", "vip", "Run agentctl vip to see why.",
-     CONDITION_VIP, check_vip_unowned, .delay_s = 60, .critical = true},
+     CONDITION_VIP, check_vip_unowned, .delay_s = 60, .critical = true, .may_be_deploying = true},
     {"AddressLeadsNowhere", "vip", "Run agentctl routes to see each port's backends.",
      CONDITION_VIP, check_vip_backend, .delay_s = 300, .follow_up = true},
 
     {"WorkloadWaitsForData", "instance", "Run agentctl data to list its folders and copies.",
-     CONDITION_DATA, check_data, .data = STATUS_DATA_WAITS, .delay_s = 120, .critical = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_WAITS, .delay_s = 120, .critical = true,
+     .has_remedy = true, .may_be_deploying = true},
     {"DataFolderGone", "instance",
      "Put the files back, or run agentctl data restore. If they do not matter, use data: scratch.",
-     CONDITION_DATA, check_data, .data = STATUS_DATA_GONE, .delay_s = 300, .is_note = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_GONE, .delay_s = 300, .is_note = true,
+     .has_remedy = true},
     {"DataLeftBehind", "instance", "Run agentctl data to list its folders. Nothing was deleted.",
-     CONDITION_DATA, check_data, .data = STATUS_DATA_LEFT_BEHIND, .delay_s = 0, .is_note = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_LEFT_BEHIND, .delay_s = 0, .is_note = true,
+     .has_remedy = true},
     {"DataFolderUnused", "instance",
      "Run agentctl data to list both. Pick one with data restore, or delete one with data remove.",
-     CONDITION_DATA, check_data, .data = STATUS_DATA_UNUSED, .delay_s = 600, .is_note = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_UNUSED, .delay_s = 600, .is_note = true,
+     .has_remedy = true},
     {"BackupOnSameCard", "instance", "The next backup goes to another Pi, if the cluster has one.",
-     CONDITION_DATA, check_data, .data = STATUS_DATA_SAME_CARD, .delay_s = 600, .is_note = true},
+     CONDITION_DATA, check_data, .data = STATUS_DATA_SAME_CARD, .delay_s = 600, .is_note = true,
+     .has_remedy = true},
 
     {"K3sObjectDrifted", "workload", "Undo the change in k3s, or commit it to the repository.",
      CONDITION_APP, check_object_drift, .delay_s = 1800},
     {"WorkloadNotReady", "workload", "Run agentctl apps to see why.",
-     CONDITION_APP, check_replicas, .delay_s = 300, .follow_up = true},
+     CONDITION_APP, check_replicas, .delay_s = 300, .follow_up = true, .may_be_deploying = true},
     {"SuspendedWorkloadNotReady", "workload",
      "Run agentctl apps to see why. Its app gets no new commits until you run agentctl resume.",
      CONDITION_APP, check_suspended_replicas, .delay_s = 1800, .follow_up = true},
@@ -482,11 +400,23 @@ static const struct condition conditions[] = {
      CONDITION_DRIFT, check_node_drift, .delay_s = 1800},
 
     {"PoolOutsideNetwork", "node", "Run agentctl status to get the command that moves the pool.",
-     CONDITION_TROUBLE, .trouble = "network", .delay_s = 60, .critical = true, .is_cause = true},
+     CONDITION_TROUBLE, .trouble = "network", .delay_s = 60, .critical = true, .is_cause = true,
+     .has_remedy = true},
     {"RouterNotTieBreaker", "node", "Switch both Pis on, and connect them to the same router.",
      CONDITION_TROUBLE, leave_healthy, .trouble = "router", .delay_s = 600, .is_note = true},
+    {"TieBreakerSilent", "node", "Check the router and that Pi's default route, or add a witness.",
+     CONDITION_TROUBLE, check_tie_breaker, .trouble = "tie-breaker", .delay_s = 300, .is_note = true},
+    {"IsolationNotEnforced", "node", "Run sudo agentctl doctor on that Pi.",
+     CONDITION_TROUBLE, leave_healthy, .trouble = "unenforced/", .delay_s = 300, .is_note = true},
     {"DiskFull", "node", "Run sudo agentctl doctor on that Pi to check the disk.",
-     CONDITION_TROUBLE, .trouble = "disk", .delay_s = 60, .critical = true},
+     CONDITION_TROUBLE, check_disk, .trouble = "disk", .delay_s = 60, .critical = true,
+     .explains = true},
+    {"AppFillsDisk", "node", "Run agentctl one-off APP du -ah ../ to find files to delete.",
+     CONDITION_TROUBLE, .trouble = "filler/", .delay_s = 0, .is_cause = true},
+    {"DiskNearlyFull", "node", "Run agentctl data to see the folders' sizes, and make room.",
+     CONDITION_TROUBLE, leave_healthy, .trouble = "space", .delay_s = 60, .is_note = true},
+    {"CardReplaced", "node", "Switch that Pi off only if agentctl node list on another Pi calls it revoked.",
+     CONDITION_TROUBLE, .trouble = "replaced", .delay_s = 0, .is_cause = true, .has_remedy = true},
     {"CardWearsOut", "node", "See dmesg on that Pi, and copy its card to a new one.",
      CONDITION_TROUBLE, .trouble = "card", .delay_s = 0},
     {"Undervoltage", "node", "Use the official power supply and a short cable, then reboot that Pi.",
@@ -520,12 +450,20 @@ static const struct condition conditions[] = {
      CONDITION_TROUBLE, check_app_held, .trouble = "held/", .delay_s = 60, .is_note = true},
     {"WorkloadFails", "node", "Run agentctl logs to see why. Push a fix or a revert.",
      CONDITION_TROUBLE, leave_healthy, .trouble = "failing/", .delay_s = 60, .is_note = true},
+    {"AppPushedTwice", "app", "Run agentctl releases APP to see both versions. Push the right one.",
+     CONDITION_TROUBLE, check_app_held, .trouble = "conflict/", .delay_s = 60, .is_note = true},
     /* This row matches every subject, so it must be the last of its scope. */
     {"PiHasTrouble", "node", "Run agentctl doctor on that Pi.",
      CONDITION_TROUBLE, .trouble = "", .delay_s = 300},
 
     {"CommitNotEverywhere", "", "Run agentctl status to see which commit each node runs.",
-     CONDITION_CLUSTER, check_commits_differ, .delay_s = 600, .follow_up = true},
+     CONDITION_CLUSTER, check_commits_differ, .delay_s = 600, .follow_up = true,
+     .may_be_deploying = true},
+    {"SecretOnOneCard", "", "Run agentctl status to see what to add to the secret's file.",
+     CONDITION_CLUSTER, check_secret_on_one_card, .delay_s = 600, .is_note = true,
+     .has_remedy = true},
+    {"DataHasNoBackup", "", "Run agentctl status to see what to add to each manifest.",
+     CONDITION_CLUSTER, check_no_backup, .delay_s = 1800, .is_note = true},
 };
 /* clang-format on */
 
@@ -548,6 +486,7 @@ static bool match_trouble(const char *pattern, const struct status_trouble *t, s
     snprintf(subject, sizeof subject, "%.60s%s%.60s", t->node_name, is_prefix ? " " : "",
              is_prefix ? t->subject : "");
     out->since = t->value.since;
+    out->trouble = t;
     return describe_finding(out, subject, "%s: %s", t->node_name, t->value.what);
 }
 
@@ -577,6 +516,7 @@ void conditions_check(const struct status *status,
                                          : c->check(status, i, &finding)))
                     continue;
                 finding.health = c->is_cause ? STATUS_FAILED : finding.health;
+                finding.is_deploying = finding.is_deploying || deploying_explains(status, c, i);
                 if (c->trouble == NULL || c->check == NULL || c->check(status, i, &finding))
                     report(context, &finding);
                 finding = (struct finding){.health = STATUS_DEGRADED};

@@ -11,6 +11,7 @@
 #include "agent/core/status.h"
 
 #define FINDING_SUMMARY_MAX 256
+#define COMMIT_HELD_S 1800       /* a commit that waits for longer is a problem */
 #define ALERT_NODE_DEAD "PiAway" /* the alert that holds back follow-up alerts */
 
 /* What a condition is checked for. Of two equally severe findings, the one in the earlier scope
@@ -37,6 +38,13 @@ struct finding {
     char subject[RECORD_KEY_MAX]; /* the value of the alert's label */
     char headline[STATUS_HEADLINE_MAX]; /* for the first line of the status */
     char summary[FINDING_SUMMARY_MAX];  /* for the alert; "": the same as .headline */
+    /* For summary.h. Where a text is "", it follows from .headline and the condition. */
+    char cause[STATUS_HEADLINE_MAX];
+    char effect[FINDING_SUMMARY_MAX]; /* a sentence about what else is lost than running apps */
+    char next[FINDING_SUMMARY_MAX];
+    const struct status_trouble *trouble; /* that it is about, or NULL */
+    bool is_failed_push;
+    bool is_deploying; /* a deployment in progress explains it */
 };
 
 struct condition {
@@ -53,9 +61,12 @@ struct condition {
     int delay_s;                   /* the alert fires when the condition has lasted this long */
     bool is_note; /* it is added to the first line of the status, unless that names a cause */
     bool critical;
-    bool is_cause;     /* it is a failure that explains others, so it is named before them */
-    bool intermittent; /* it comes and goes, as a crash loop does: short gaps do not end it */
-    bool follow_up;    /* a dead node can cause it: its delay starts when no node is dead */
+    bool is_cause;         /* it is a failure that explains others, so it is named before them */
+    bool explains;         /* the same, but it fails nothing by itself: a dead Pi, a full card */
+    bool has_remedy;       /* its headline says what to do */
+    bool may_be_deploying; /* it is also true for a while in a good deployment: deploying.h */
+    bool intermittent;     /* it comes and goes, as a crash loop does: short gaps do not end it */
+    bool follow_up;        /* a dead node can cause it: its delay starts when no node is dead */
 };
 
 /* Row @i of the list, or NULL after the last one. */

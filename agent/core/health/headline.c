@@ -5,6 +5,7 @@
 
 #include "agent/core/health/conditions.h"
 #include "agent/desired/rank.h"
+#include "proto/base/text.h"
 
 /* Witnesses apply no commits, so they do not count. */
 static bool is_commit_agreed(const struct status *status)
@@ -25,7 +26,8 @@ static bool is_commit_agreed(const struct status *status)
 struct survey {
     struct status *status;
     bool has_note, has_cause;
-    size_t notes; /* that are not in the headline otherwise */
+    char explanation[STATUS_HEADLINE_MAX]; /* the first finding that explains others, or "" */
+    size_t notes;                          /* that are not in the headline otherwise */
 };
 
 static void keep_worst(void *context, const struct finding *finding)
@@ -35,11 +37,25 @@ static void keep_worst(void *context, const struct finding *finding)
 
     survey->has_note = survey->has_note || finding->condition->is_note;
     survey->has_cause = survey->has_cause || finding->condition->is_cause;
+    if (finding->condition->explains && survey->explanation[0] == '\0')
+        memcpy(survey->explanation, finding->headline, sizeof survey->explanation);
     if (finding->health < status->health ||
         (finding->health == status->health && !finding->condition->is_cause))
         return;
     status->health = finding->health;
     memcpy(status->headline, finding->headline, sizeof status->headline);
+}
+
+/* "pi1 is not responding. notes.0 waits for pi1, …", unless that would cut off the command. */
+static void begin_with_explanation(struct survey *survey)
+{
+    char *headline = survey->status->headline, *both = survey->explanation;
+    bool fits = strlen(both) + sizeof ". " + strlen(headline) <= STATUS_HEADLINE_MAX;
+
+    if (both[0] == '\0' || survey->has_cause || !fits || strstr(headline, both) != NULL)
+        return;
+    text_join(both, STATUS_HEADLINE_MAX, ". ", "%s", headline);
+    memcpy(headline, both, STATUS_HEADLINE_MAX);
 }
 
 /* Appends the first note to the headline, and counts the others. Nodes often have the same trouble,
@@ -83,11 +99,6 @@ static void describe_healthy(struct status *status, bool noted)
 {
     char off_text[COUNTS_TEXT] = "";
     size_t off = 0, suspended = 0, untried = 0;
-    bool no_failover = false;
-
-    for (size_t i = 0; i < status->vip_count; i++)
-        no_failover = no_failover || (status->vips[i].gateway_register != NULL &&
-                                      strcmp(status->vips[i].gateway_register, "none") == 0);
 
     for (size_t i = 0; i < status->app_count; i++) {
         off += status->apps[i].off;
@@ -98,13 +109,11 @@ static void describe_healthy(struct status *status, bool noted)
     put_count(off_text, suspended, "suspended");
     put_count(off_text, untried, "untried");
     snprintf(status->headline, sizeof status->headline,
-             "%s: %zu node%s, %s%zu workload%s%s, %zu virtual IP%s%s",
-             noted || no_failover ? "Running" : "All good", status->node_count,
-             status->node_count == 1 ? "" : "s",
+             "%s: %zu node%s, %s%zu workload%s%s, %zu virtual IP%s", noted ? "Running" : "All good",
+             status->node_count, status->node_count == 1 ? "" : "s",
              status->object_count >= DESIRED_REPORTED_MAX ? "at least " : "", status->app_count,
              status->app_count == 1 ? "" : "s", off_text, status->vip_count,
-             status->vip_count == 1 ? "" : "s",
-             no_failover ? "; but no fail-over: agentctl doctor says why" : "");
+             status->vip_count == 1 ? "" : "s");
 }
 
 /* The commit that a node has on probation, or NULL. That is no problem, so it changes neither the
@@ -125,21 +134,19 @@ void headline_evaluate(struct status *status)
 {
     const char *probation = find_probation(status);
     struct survey survey = {.status = status};
-    char text[VALUE_REASON_MAX];
 
     status->agreed = is_commit_agreed(status);
     status->health = STATUS_OK;
     conditions_check(status, keep_worst, &survey);
+    begin_with_explanation(&survey);
     if (status->health == STATUS_OK && status->node_count == 1 && status->app_count == 0)
         snprintf(status->headline, sizeof status->headline,
                  "Ready: one node and nothing to run yet. Push a repository, or add another node");
     else if (status->health == STATUS_OK)
         describe_healthy(status, survey.has_note || probation != NULL);
-    if (probation != NULL) {
-        snprintf(text, sizeof text, "but commit %.10s has not passed its health check yet",
-                 probation);
-        status_note(status, text);
-    }
+    if (probation != NULL && status->health == STATUS_OK)
+        text_join(status->headline, sizeof status->headline, "; ",
+                  "but commit %.10s has not passed its health check yet", probation);
     if (!survey.has_cause) /* it ends in the command to type, and most notes follow from it */
         append_notes(&survey);
 }
@@ -148,6 +155,7 @@ void status_note(struct status *status, const char *text)
 {
     size_t used = strlen(status->headline);
 
+    text_join(status->notes, sizeof status->notes, "; ", "%s", text);
     if (status->health == STATUS_OK)
         snprintf(status->headline + used, sizeof status->headline - used, "; %s", text);
 }

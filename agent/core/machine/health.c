@@ -130,6 +130,7 @@ static void judge(struct health *h, mono_t now, enum health_probe probe, bool su
         h->adopted = false;
     if (success) {
         t->eager_ms = 0;
+        t->has_passed = true;
     } else if (t->eager_ms > 0) {
         t->next = mono_min(t->regular, mono_add(now, t->eager_ms));
         t->eager_ms = backoff_after(t->eager_ms, 1, t->policy.period_ms);
@@ -185,6 +186,7 @@ void health_begin(struct health *h, mono_t now, mono_t started_at, struct health
     for (int i = 0; i < HEALTH_PROBES; i++) {
         h->probe[i].successes = 0;
         h->probe[i].failures = 0;
+        h->probe[i].has_passed = false;
         h->probe[i].eager_ms = i == HEALTH_LIVENESS ? 0 : HEALTH_EAGER_MS;
     }
     if (has_passed_startup(h, now))
@@ -203,13 +205,16 @@ void health_end(struct health *h)
     }
 }
 
+bool health_awaits(const struct health *h, enum health_probe probe, uint32_t ticket)
+{
+    return h->active && in_flight(&h->probe[probe]) && ticket == h->probe[probe].ticket;
+}
+
 void health_result(struct health *h, mono_t now, enum health_probe probe, uint32_t ticket,
                    bool success, struct health_out *out)
 {
-    struct health_track *t = &h->probe[probe];
-
     *out = (struct health_out){.dead = false};
-    if (!h->active || !in_flight(t) || ticket != t->ticket)
+    if (!health_awaits(h, probe, ticket))
         return;
     judge(h, now, probe, success, out);
     run_due(h, now, out);
@@ -221,6 +226,25 @@ void health_hurry(struct health *h, mono_t now, enum health_probe probe)
 
     if (h->active && !in_flight(t) && t->successes + t->failures > 0)
         t->next = mono_min(t->next, now);
+}
+
+void health_try_early(struct health *h, mono_t now, enum health_probe probe)
+{
+    struct health_track *t = &h->probe[probe];
+
+    if (!h->active || !h->started || !t->policy.present || t->has_passed || t->eager_ms > 0)
+        return;
+    t->eager_ms = HEALTH_EAGER_MS;
+    t->next = mono_min(t->next, now);
+}
+
+void health_forget(struct health *h, enum health_probe probe)
+{
+    struct health_track *t = &h->probe[probe];
+
+    t->has_passed = false;
+    t->timeout = MONO_NEVER;
+    t->next = t->regular;
 }
 
 void health_tick(struct health *h, mono_t now, struct health_out *out)

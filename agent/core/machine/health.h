@@ -64,6 +64,7 @@ struct health_track {
     uint32_t ticket;    /* of the run in flight or the last one */
     unsigned successes; /* in a row */
     unsigned failures;
+    bool has_passed; /* at least once, for this process */
 };
 
 struct health {
@@ -110,6 +111,16 @@ void health_result(struct health *h, mono_t now, enum health_probe probe, uint32
 
 /* Makes @probe due now, unless it runs already or has not begun. */
 void health_hurry(struct health *h, mono_t now, enum health_probe probe);
+
+/* Tries @probe from now on until it passes, also during its initial delay. Only its regular runs
+ * count as failures. Does nothing if it has passed, or is being tried already. */
+void health_try_early(struct health *h, mono_t now, enum health_probe probe);
+
+/* @probe now checks something else, so its successes and a run in flight are void. */
+void health_forget(struct health *h, enum health_probe probe);
+
+/* Whether health_result would take a result with @ticket. */
+bool health_awaits(const struct health *h, enum health_probe probe, uint32_t ticket);
 
 /* Time passed. Harmless at any time. */
 void health_tick(struct health *h, mono_t now, struct health_out *out);

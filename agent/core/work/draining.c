@@ -15,6 +15,18 @@ void draining_publish(struct work *work, const struct proxied *proxied)
         flock_publish(work->flock, KEY, proxied->bytes, proxied->size);
     else
         flock_unpublish(work->flock, KEY);
+    work->dirty = true; /* a client may wait for a stable address */
+}
+
+bool draining_proxy_serves(const struct work *work, const struct addr *stable)
+{
+    struct record_view record;
+
+    if (records_get(work->flock->records, work->core->config.self, KEY, &record) != ERR_NONE)
+        return false;
+    if (record.value_len + PROXIED_HASH_BYTES > RECORD_VALUE_MAX) /* it had no room for all */
+        return true;
+    return proxied_has(record.value, record.value_len, stable);
 }
 
 static bool uses_port(const struct work *work, const struct peer *peer, uint16_t port)
@@ -53,7 +65,7 @@ static bool writes_astray(const struct work *work, const struct process *process
 
     effect_folder_name(process->judge, process->name, folder);
     claim = data_find(work->data, folder);
-    return prerequisites_lost_mount(work, process->judge) ||
+    return prerequisites_lost_disk(work, process->judge) ||
            (claim != NULL && !data_is_own(work->data, claim) &&
             (process->judge->data_from != NULL || data_binds(work->data, claim, process->judge)));
 }

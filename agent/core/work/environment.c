@@ -88,31 +88,82 @@ struct buffer {
     struct endpoints endpoints;
 };
 
+static bool is_kept(const struct choice *choice, const struct reference *r,
+                    const struct addr *endpoint)
+{
+    return endpoints_has(choice->kept, endpoints_tag(r->name, r->key, endpoint));
+}
+
+/* NULL: the port has none. @r must have a ready endpoint. */
+static const struct addr *find_stable_address(const struct work *work, const struct reference *r)
+{
+    const struct desired_port *port =
+        desired_port(desired_workload(work->core->desired, r->name), r->key, false);
+
+    if (!work->core->config.has_proxy || port == NULL || port->stable.family == 0)
+        return NULL;
+    return &port->stable;
+}
+
+static bool has_proxy_failed(const struct work *work)
+{
+    bool open;
+
+    return front_door_state(work->flock, flock_self(work->flock), &open) && !open;
+}
+
+/* A cron run would be missed. A release step runs before the proxy knows its commit. */
+static bool can_await_proxy(const struct process *process)
+{
+    bool is_release_step = process->instance->process == NULL;
+
+    return !process->instance->workload->cron && !is_release_step;
+}
+
+/* A process keeps the address that it has. A new one gets the stable address, and waits (NULL)
+ * until that works. It gets a replica's own if the proxy has failed, or if it cannot wait. */
+static const struct addr *choose_endpoint(const struct work *work, const struct process *process,
+                                          struct choice *choice, const struct reference *r,
+                                          const struct ready *found)
+{
+    const struct addr *stable = find_stable_address(work, r);
+
+    if (choice->kept == NULL) {
+        unsigned at = choice->left % found->count;
+
+        choice->left /= found->count;
+        return &found->list[at];
+    }
+    if (stable != NULL && is_kept(choice, r, stable))
+        return stable;
+    for (unsigned i = 0; i < found->count; i++)
+        if (is_kept(choice, r, &found->list[i]))
+            return &found->list[i];
+    if (stable == NULL || has_proxy_failed(work))
+        return &found->list[0];
+    if (draining_proxy_serves(work, stable))
+        return stable;
+    return can_await_proxy(process) ? NULL : &found->list[0];
+}
+
 static int put_service(struct work *work, struct process *process, struct choice *choice,
                        const struct reference *r, struct buffer *out)
 {
     struct ready found;
     char text[ADDR_TEXT];
-    unsigned at = 0;
+    const struct addr *endpoint = NULL;
 
     find_ready(work, r->name, r->key, &found);
-    if (found.count == 0) {
+    if (found.count > 0)
+        endpoint = choose_endpoint(work, process, choice, r, &found);
+    if (endpoint == NULL) {
         if (!supervise_alive(&process->machine)) /* one that runs waits for nothing */
             snprintf(process->reason, sizeof process->reason,
                      "waits for a ready endpoint of %.64s/%.60s", r->name, r->key);
         return ERR_NOTFOUND;
     }
-    if (choice->kept == NULL) {
-        at = choice->left % found.count;
-        choice->left /= found.count;
-    }
-    for (unsigned i = 0; choice->kept != NULL && i < found.count; i++)
-        if (endpoints_has(choice->kept, endpoints_tag(r->name, r->key, &found.list[i]))) {
-            at = i;
-            break;
-        }
-    endpoints_add(&out->endpoints, endpoints_tag(r->name, r->key, &found.list[at]));
-    addr_format(&found.list[at], text);
+    endpoints_add(&out->endpoints, endpoints_tag(r->name, r->key, endpoint));
+    addr_format(endpoint, text);
     text_append(&out->text, text, strlen(text));
     return ERR_NONE;
 }
@@ -340,7 +391,7 @@ static int recall(struct work *work, struct process *process, struct rendering *
 {
     uint64_t running = process->machine.run_generation;
 
-    for (unsigned number = 1; number < CHOICES_MAX && best->generation != running; number++) {
+    for (unsigned number = 0; number < CHOICES_MAX && best->generation != running; number++) {
         struct rendering other;
         int rc = render(work, process, (struct choice){.left = number}, &other);
         if (rc == ERR_NOMEM)

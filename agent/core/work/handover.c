@@ -49,7 +49,7 @@ bool handover_under_way(const struct instance *instance)
     return instance->next != NULL && !instance->next->dismissed && !instance->next->spare;
 }
 
-const struct process *instance_newest(const struct instance *instance)
+struct process *instance_newest(const struct instance *instance)
 {
     return handover_under_way(instance) ? instance->next : instance->process;
 }
@@ -100,7 +100,7 @@ bool handover_blocks_start(const struct process *process)
            !handover_starts_first(instance);
 }
 
-void handover_port_in_use(struct work *work, const struct process *process)
+void handover_stop_first(struct work *work, const struct process *process, const char *why)
 {
     struct instance *instance = process->instance;
 
@@ -110,8 +110,7 @@ void handover_port_in_use(struct work *work, const struct process *process)
     instance->ignores_port = process->judge_generation;
     work->dirty = true;
     outbox_app_event(work->outbox, EFFECT_WARNING, instance->name,
-                     "%s does not listen on $PORT, so its old version is stopped first",
-                     instance->name);
+                     "%s %s, so its old version is stopped first", instance->name, why);
 }
 
 /* ---- taking over ---- */
@@ -232,13 +231,11 @@ bool handover_update(struct work *work, struct instance *instance, uint64_t gene
 
 /* ---- the spare ---- */
 
-/* Whether the version that has taken over may still be rolled back, or is being so. */
-static bool is_unproven(const struct work *work, const struct instance *instance)
+bool handover_is_unproven(const struct work *work, const struct instance *instance)
 {
     uint64_t serving = instance->process->judge_generation;
 
-    return work->commits->rollout.state == ROLLOUT_WAITING ||
-           commits_is_bad(work->commits, work->commits->own.commit) ||
+    return commits_may_undo(work->commits, instance->workload) ||
            (serving != 0 && serving != instance->workload->generation);
 }
 
@@ -247,7 +244,7 @@ static bool is_spare_needed(const struct work *work, const struct instance *inst
     int64_t age = mono_diff(work->core->now, instance->next->spare_since);
 
     return handover_starts_first(instance) &&
-           ((age < WORK_HANDOVER_MS && is_unproven(work, instance)) ||
+           ((age < WORK_HANDOVER_MS && handover_is_unproven(work, instance)) ||
             (age < WORK_DEPENDENTS_MS && instance->workload->has_dependents));
 }
 

@@ -4,8 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/update/recreate.h"
 #include "agent/core/work/trial/trial.h"
+#include "agent/core/work/update/update_copy.h"
 #include "proto/base/earlier.h"
 #include "proto/base/shorten.h"
 
@@ -16,6 +19,7 @@
 struct instance *instance_add(struct work *work, const char *name)
 {
     struct instance **grown;
+    struct instance_trial *trial;
     struct instance *instance;
 
     assert(instance_find(work, name) == NULL);
@@ -29,8 +33,10 @@ struct instance *instance_add(struct work *work, const char *name)
     if (grown != NULL)
         work->instances = grown;
     instance = calloc(1, sizeof *instance);
-    if (grown == NULL || instance == NULL)
+    trial = trial_create_for_instance();
+    if (grown == NULL || instance == NULL || trial == NULL)
         goto err_memory;
+    instance->trial = trial;
     snprintf(instance->name, sizeof instance->name, "%s", name);
     instance->process = process_create(work, instance, name);
     if (instance->process == NULL)
@@ -42,6 +48,7 @@ struct instance *instance_add(struct work *work, const char *name)
     return instance;
 
 err_memory:
+    free(trial);
     free(instance);
     work->outbox->no_memory = true;
     return NULL;
@@ -61,7 +68,9 @@ void instance_remove(struct work *work, size_t index)
         lease_unwant(work->addresses, instance->lease);
     drift_forget(work, instance);
     update_copy_cancel(work, instance);
+    copy_before_forget(work, instance);
     process_forget(work, instance->process);
+    outbox_defer_free(work->outbox, instance->trial);
     outbox_defer_free(work->outbox, instance);
     work->instances[index] = work->instances[--work->instance_count];
     if (instance->is_outdated)
@@ -72,6 +81,7 @@ void instance_free(struct instance *instance)
 {
     process_free(instance->process);
     process_free(instance->next);
+    free(instance->trial);
     free(instance);
 }
 
@@ -168,6 +178,7 @@ void instance_publish(struct work *work, struct instance *instance)
     /* In this order, no peer takes an old version for the new one. */
     instance->is_outdated = process->reason[0] == '\0' && (instance->next_reason[0] != '\0' ||
                                                            trial_describe_next(instance) != NULL);
+    instance->is_outdated |= reload_awaits_hook(work, process);
     if (instance->is_outdated && !was_outdated)
         outdated_publish(work);
     flock_publish_value(work->flock, key, &value_instance_codec, &value);
@@ -250,6 +261,9 @@ static bool is_start_allowed(struct work *work, struct process *process)
                         sizeof discarded) &&
         copy == NULL)
         return false;
+    if (process == process->instance->process &&
+        recreate_blocks_start(work, process->instance, reason, sizeof discarded))
+        return false;
     for (; object != NULL && *object != NULL; object++)
         if (!depends_ready(work, *object, reason, sizeof discarded))
             return false;
@@ -314,7 +328,7 @@ void instance_end(struct work *work, struct instance *instance)
 static bool is_unsettled(const struct work *work, const struct peer *peer, const char *name,
                          const struct value_instance *there)
 {
-    return work->commits->rollout.state == ROLLOUT_WAITING ||
+    return commits_awaits_verdict(work->commits) ||
            commits_is_bad(work->commits, peer->commit.commit) ||
            peer->commit.health == VALUE_HEALTH_TRYING ||
            peer->commit.health == VALUE_HEALTH_READY ||
@@ -384,7 +398,8 @@ static uint64_t choose_generation(struct work *work, struct instance *instance, 
     struct process *process = instance->process;
     const struct desired_workload *w = instance->workload;
 
-    if (update_copy_is_awaited(work, instance, generation)) {
+    if (update_copy_is_awaited(work, instance, generation) ||
+        (generation != process->machine.run_generation && recreate_delays_stop(work, instance))) {
         instance->placement = placement_state_step(instance->placement, PLACEMENT_ON_WAIT);
         return process->machine.run_generation;
     }
@@ -435,7 +450,7 @@ static void update_process(struct work *work, struct process *process)
     struct instance *instance = process->instance;
     const struct pair_copy *copy = pairs_find(work, instance->workload);
     bool alive = supervise_alive(&process->machine);
-    uint64_t generation;
+    uint64_t generation, document = process->document;
     int rc = check_prerequisites(work, process) ? environment_render(work, process, &generation)
                                                 : ERR_NOTFOUND;
     bool ready = rc == ERR_NONE && is_start_allowed(work, process);
@@ -446,7 +461,7 @@ static void update_process(struct work *work, struct process *process)
     }
     if (copy != NULL && process == instance->process) {
         if (rc == ERR_NONE)
-            environment_deliver(work, process);
+            reload_update_pair(work, process);
         pair_drive_process(work, copy, process, ready);
         process_publish(work, process);
         return;
@@ -456,7 +471,7 @@ static void update_process(struct work *work, struct process *process)
     if (rc != ERR_NONE) {
         process->elsewhere = MONO_NEVER;
         generation = alive ? process->machine.run_generation : instance->workload->generation;
-        if (alive && prerequisites_lost_mount(work, process->judge))
+        if (alive && prerequisites_lost_disk(work, process->judge))
             generation = ~generation; /* stops it, and the next start has to wait */
     } else {
         generation = settle_references(work, process, generation);
@@ -469,13 +484,18 @@ static void update_process(struct work *work, struct process *process)
         }
         reload_update(work, process);
     }
-    if (alive && trial_is_outdated(work, instance->workload) && work->commits->ahead->proven &&
-        work->commits->choice.prepare->state == ROW_BUILDING)
+    if (alive && trial_must_stop(work, instance->workload))
         generation = ~process->machine.run_generation; /* stops it */
+    if (alive && generation == process->machine.run_generation &&
+        recreate_needs_stop(work, instance))
+        generation = ~generation;
     /* Set the desired run before permitting a start, so that the start uses it. */
     if (!ready)
         set_permitted(work, process, false);
     instance_want(work, process, generation);
+    /* The update has not begun. Later it must not be taken for a mere change of endpoints. */
+    if (rc != ERR_NONE && alive && document != 0)
+        process->document = document;
     if (ready)
         set_permitted(work, process, true);
     process_publish(work, process);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/data/lineage.h"
+#include "agent/core/work/one_off/one_off.h"
 #include "agent/core/work/release/release.h"
 
 #define RENAME_CHECK_MS 1000 /* between checks whether the nodes run the same commit again */
@@ -38,7 +39,18 @@ bool kept_is_open(const struct work *work, const char *name)
         if (runs_on(work->instances[i]->process, folder) ||
             runs_on(work->instances[i]->next, folder))
             return true;
-    return is_running(instance_find(work, name)) || releases_use_folder(work, name);
+    return is_running(instance_find(work, name)) || releases_use_folder(work, name) ||
+           one_offs_use_folder(work, name);
+}
+
+uint32_t kept_epoch(const struct work *work, const struct instance *instance)
+{
+    char folder[INSTANCE_MAX];
+    const struct data_claim *claim;
+
+    effect_folder_name(instance->workload, instance->name, folder);
+    claim = claims_find(&work->data->claims, folder);
+    return claim != NULL ? claim->epoch : 0;
 }
 
 bool kept_is_held(const struct work *work, const struct desired_workload *w, const char *name)
@@ -49,13 +61,14 @@ bool kept_is_held(const struct work *work, const struct desired_workload *w, con
     return data_is_held(work->data, folder);
 }
 
-/* Whether the instance runs here, or is only between two runs. A standby singleton is not. */
+/* Whether the folder is open, or its instance is between two runs. A standby singleton is not. */
 static bool is_in_use(const struct work *work, const char *name)
 {
     const struct instance *instance = instance_find(work, name);
 
-    return is_running(instance) || (instance != NULL && instance->process->machine.starts > 0 &&
-                                    instance->lease == 0 && placement_is_here(instance->placement));
+    return kept_is_open(work, name) ||
+           (instance != NULL && instance->process->machine.starts > 0 && instance->lease == 0 &&
+            placement_is_here(instance->placement));
 }
 
 static void offer_folder(struct work *work, const struct data_folder *folder,
@@ -65,6 +78,7 @@ static void offer_folder(struct work *work, const struct data_folder *folder,
     const struct data_claim *known = data_find(data, folder->instance);
     bool is_own = known != NULL && data_is_own(data, known);
     struct data_claim claim = data_new_claim(data, folder->instance, w, folder->id, state);
+    int64_t started = state == DATA_KEPT ? unsaved_since(work, folder->instance) : 0;
 
     if (known != NULL && (known->state > state || (known->state == state && is_own)))
         return;
@@ -72,6 +86,8 @@ static void offer_folder(struct work *work, const struct data_folder *folder,
         claim.folder = is_own ? known->folder : data_random_id(data);
     if (is_own && state == DATA_PROPOSED_FILES)
         claim.since = known->since; /* of several idle folders, the noted one wins */
+    if (started != 0)
+        claim.since = started; /* rule 12: of two processes, the one that ran longer wins */
     data_offer(data, claim);
 }
 
@@ -122,7 +138,8 @@ static void adopt_folder(struct work *work, const char *name)
 
     if (data_is_held(data, name) || (w != NULL && w->cron))
         return;
-    if (!may_claim || (claim != NULL && claim->state == DATA_KEPT)) {
+    if (!may_claim ||
+        (claim != NULL && claim->state == DATA_KEPT && unsaved_since(work, name) == 0)) {
         maintain_own(work, &folder, w);
         return;
     }
@@ -131,6 +148,8 @@ static void adopt_folder(struct work *work, const char *name)
     else if (folder.has_files && (w == NULL || replica >= w->replicas) &&
              unsaved_applies(find_running(work, name))) /* rule 11: it saves as it is removed */
         offer_folder(work, &folder, find_running(work, name), DATA_KEPT);
+    else if (folder.has_files && one_offs_keep_folder(work, name)) /* rule 13 */
+        offer_folder(work, &folder, w, DATA_KEPT);
     else if (in_use && (bound || (w != NULL && w->data == DESIRED_DATA_KEEP)))
         offer_folder(work, &folder, w, DATA_PROPOSED_RUNNING);
     else if (folder.has_files && claim == NULL && w != NULL && w->data == DESIRED_DATA_UNSET &&
@@ -350,33 +369,15 @@ const struct data_claim *kept_binding(const struct work *work, const struct desi
     return data_binds(work->data, claim, w) ? claim : NULL;
 }
 
-/* Rule 10. Such an instance is placed only where the claim is. */
-static bool may_share(const struct work *work, const struct desired_workload *w, char *reason,
-                      size_t size)
-{
-    const struct data *data = work->data;
-    const struct data_claim *claim = kept_binding(work, w, 0);
-
-    if (claim != NULL && data->caught_up && data_describe_wait(data, claim, reason, size))
-        return false;
-    if (claim != NULL && data->caught_up && claim->state == DATA_KEPT && data_is_own(data, claim) &&
-        (data_folder_of(data, claim->instance).has_files || data->stored == data->known))
-        return true;
-    snprintf(reason, size, "waits for the data folder of %s", w->data_from);
-    return false;
-}
-
 /* Rule 1. */
-bool kept_may_start(const struct work *work, const struct instance *instance, char *reason,
-                    size_t size)
+static bool may_start_on_own(const struct work *work, const struct instance *instance, char *reason,
+                             size_t size)
 {
     const struct data *data = work->data;
     const struct desired_workload *w = instance->workload;
     const struct data_claim *claim = data_find(data, instance->name);
     bool bound = claim != NULL && data_binds(data, claim, w);
 
-    if (w->data == DESIRED_DATA_SCRATCH)
-        return w->data_from == NULL || may_share(work, w, reason, size);
     if ((!data->caught_up && (claim != NULL || data_is_managed(w) || !data->synced)) ||
         (!bound && !data->synced && w->data == DESIRED_DATA_ONCE_WRITTEN)) {
         snprintf(reason, size, "waits for the other nodes to report where its data is");
@@ -398,12 +399,41 @@ bool kept_may_start(const struct work *work, const struct instance *instance, ch
     }
     if (claim->state == DATA_PROPOSED_RUNNING && instance->process->machine.starts > 0)
         return true;
-    if (data_describe_wait(data, claim, reason, size))
+    if (data_describe_wait(data, claim, reason, size) ||
+        unsaved_blocks_start(work, w, instance->name, reason, size))
         return false;
     if (data_folder_of(data, instance->name).has_files || data->stored == data->known)
         return data_is_own(data, claim);
     snprintf(reason, size, "waits for this node to store where its data is");
     return false;
+}
+
+/* Rule 10. Such an instance is placed where the claim is, or else with the folder's owner. */
+static bool may_share(const struct work *work, const struct desired_workload *w, char *reason,
+                      size_t size)
+{
+    const struct data *data = work->data;
+    const struct data_claim *claim = kept_binding(work, w, 0);
+    const struct instance *owner = instance_find_replica(work, w->data_from, 0);
+
+    if (owner != NULL && placement_is_here(owner->placement) && unsaved_applies(owner->workload))
+        return may_start_on_own(work, owner, reason, size);
+    if (claim != NULL && data->caught_up && data_describe_wait(data, claim, reason, size))
+        return false;
+    if (claim != NULL && data->caught_up && claim->state == DATA_KEPT && data_is_own(data, claim) &&
+        (data_folder_of(data, claim->instance).has_files || data->stored == data->known))
+        return true;
+    snprintf(reason, size, "waits for the data folder of %s", w->data_from);
+    return false;
+}
+
+bool kept_may_start(const struct work *work, const struct instance *instance, char *reason,
+                    size_t size)
+{
+    if (instance->workload->data_from != NULL)
+        return may_share(work, instance->workload, reason, size);
+    return instance->workload->data == DESIRED_DATA_SCRATCH ||
+           may_start_on_own(work, instance, reason, size);
 }
 
 uint64_t kept_starting(struct work *work, const struct process *process)

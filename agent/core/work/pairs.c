@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/desired/versions.h"
+#include "proto/base/quote.h"
 #include "proto/base/shorten.h"
 
 #define ADDRESS_KEY "pair-address/"
@@ -377,9 +378,11 @@ static void note_hook(struct work *work, struct pair_copy *copy,
 {
     enum pair_hook hook = copy->machine.hook.running;
     char text[sizeof copy->detail] = "";
+    char quote[sizeof copy->detail];
 
     if (copy->machine.hook.killed)
         return;
+    quote_format(quote, sizeof quote, event->text);
     if (hook == PAIR_HOOK_KEEPS_UP && (event->code == 0 || event->code == 1))
         snprintf(text, sizeof text, "%s", event->text);
     else if (event->code != 0)
@@ -387,7 +390,7 @@ static void note_hook(struct work *work, struct pair_copy *copy,
                        hook == PAIR_HOOK_ALONE  ? "alone"
                        : hook == PAIR_HOOK_PAIR ? "pair"
                                                 : "keepsUp",
-                       event->text);
+                       quote);
     if (event->code != 0 && hook != PAIR_HOOK_KEEPS_UP && strcmp(text, copy->detail) != 0)
         outbox_app_event(work->outbox, EFFECT_WARNING, copy->instance, "%s: %s", copy->workload,
                          text);

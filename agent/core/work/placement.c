@@ -282,7 +282,7 @@ static void pin_replicas(struct work *work, const struct desired_workload *w,
             continue;
         pinned[r] = true;
         owner[r] = -1;
-        if (claim == NULL) /* it follows once the owner of its folder has a claim */
+        if (claim == NULL) /* see follow_owner */
             continue;
         sealed_exclude_nodes(work, w, nodes, count);
         for (size_t i = 0; claim->state != DATA_RENAMED && i < count; i++) {
@@ -318,8 +318,7 @@ static void leave_gone_nodes(const struct work *work, const struct desired_workl
 
     for (uint32_t r = 0; r < w->replicas; r++) {
         before[r] = owner[r];
-        stays[r] =
-            owner[r] < 0 || !nodes[owner[r]].gone || w->data_from != NULL || has_files(work, w, r);
+        stays[r] = owner[r] < 0 || !nodes[owner[r]].gone || has_files(work, w, r);
         any = any || !stays[r];
     }
     if (!any || w->cron || w->pair != NULL)
@@ -351,12 +350,34 @@ static void keep_from_settling(const struct work *work, const struct desired_wor
         if (pinned[r] || owner[r] < 0 || !nodes[owner[r]].settling)
             continue;
         instance = instance_find_replica(work, w->name, r);
-        if (instance != NULL && placement_is_here(instance->placement))
+        if (instance != NULL && placement_is_here(instance->placement) &&
+            !unsaved_ran_throughout(work, w, instance->name, nodes[owner[r]].id))
             owner[r] = (int)self;
     }
 }
 
-/* Places ordinary replicas first, then singletons. */
+/* Places @w, which shares a folder, with the owner of that folder if that has no claim yet. */
+static void follow_owner(struct work *work, struct placement *p, const struct desired_workload *w,
+                         struct place_node *nodes)
+{
+    const struct desired *desired = work->core->desired;
+    const struct desired_workload *leader = desired_workload(desired, w->data_from);
+    int *node = &p->owner[p->first[w - desired->workloads]];
+
+    mark_excluded_nodes(work, w, nodes, p->node_count);
+    if (unsaved_applies(leader) && leader->replicas > 0 && kept_binding(work, w, 0) == NULL) {
+        int chosen = p->owner[p->first[leader - desired->workloads]];
+
+        if (chosen >= 0 && place_opens_secrets(w, &nodes[chosen])) {
+            *node = chosen;
+            place_set_aside(w, &nodes[chosen]);
+        }
+    }
+    if (*node < 0 && !(w->cron && w->schedule.suspend))
+        add_pending(work, p, w, 1, nodes, p->node_count);
+}
+
+/* Places ordinary replicas first, then singletons, then the workloads that share a folder. */
 static void place_workloads(struct work *work, struct placement *p, struct place_node *nodes,
                             uint32_t *scratch)
 {
@@ -366,7 +387,7 @@ static void place_workloads(struct work *work, struct placement *p, struct place
             int *owner = p->owner + p->first[k];
             const bool *pinned = p->pinned + p->first[k];
             uint32_t nowhere = 0;
-            if (is_placed_by_lease(w) != (singletons == 1))
+            if (is_placed_by_lease(w) != (singletons == 1) || w->data_from != NULL)
                 continue;
             mark_excluded_nodes(work, w, nodes, p->node_count);
             if (singletons == 1) {
@@ -384,6 +405,12 @@ static void place_workloads(struct work *work, struct placement *p, struct place
             if (nowhere > 0 && w->replicas > 0 && !(w->cron && w->schedule.suspend))
                 add_pending(work, p, w, nowhere, nodes, p->node_count);
         }
+    for (size_t k = 0; k < p->workload_count; k++) {
+        const struct desired_workload *w = &work->core->desired->workloads[k];
+
+        if (w->data_from != NULL && w->replicas > 0)
+            follow_owner(work, p, w, nodes);
+    }
 }
 
 bool placement_compute(struct work *work)

@@ -4,9 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/core/work/builds.h"
+#include "agent/core/work/builds/builds.h"
 #include "agent/core/work/release/release.h"
 #include "agent/desired/offsite.h"
+#include "proto/base/filler.h"
 
 #define INSTALLING_KEY "installing" /* this record exists while its author installs packages */
 
@@ -111,7 +112,8 @@ static size_t list_needed(const struct work *work, struct effect_prerequisite *l
             add_needed(list, &count, (struct effect_prerequisite){mount_key(*path), NULL, *path});
     }
     add_results(work, desired, list, &count);
-    add_results(work, work->commits->held.desired, list, &count);
+    for (const struct group *group = work->commits->groups; group != NULL; group = group->next)
+        add_results(work, builds_find_plan(group), list, &count);
     if (offsite_is_for(desired->offsite, work->core->config.head.name,
                        work->core->config.coordinator))
         add_packages(list, &count, restic);
@@ -143,12 +145,13 @@ static void publish_installing(struct work *work)
 
 void prerequisites_update(struct work *work)
 {
-    size_t room = count_declared(work->core->desired) + count_declared(work->commits->held.desired),
-           count;
+    size_t room = count_declared(work->core->desired), count;
     bool changed = work->prerequisites_number != work->core->desired_number;
     struct effect_prerequisite *needed;
     struct prerequisite *known;
 
+    for (const struct group *group = work->commits->groups; group != NULL; group = group->next)
+        room += count_declared(builds_find_plan(group));
     if (room == 0 && work->prerequisite_count == 0)
         return;
     needed = outbox_alloc(work->outbox, (room + 1) * sizeof *needed);
@@ -258,17 +261,43 @@ enum prerequisite_state prerequisites_check_node(const struct work *work,
     return state;
 }
 
+static bool is_filler(const struct work *work, const struct desired_workload *w,
+                      char subject[FILLER_SUBJECT_MAX])
+{
+    filler_format_subject(w->data_from != NULL ? w->data_from : w->name, subject);
+    return flock_troubled(work->flock, flock_self(work->flock), subject);
+}
+
+void prerequisites_resume_filler(struct work *work, const struct desired_workload *w)
+{
+    char subject[FILLER_SUBJECT_MAX];
+
+    if (!is_filler(work, w, subject))
+        return;
+    flock_trouble(work->flock, &(struct node_event_trouble){.subject = subject});
+    work->dirty = true;
+}
+
 enum prerequisite_state prerequisites_check(const struct work *work,
                                             const struct desired_workload *w, char *reason,
                                             size_t size)
 {
     enum prerequisite_state state = prerequisites_check_node(work, w, reason, size);
+    char subject[FILLER_SUBJECT_MAX];
 
+    if (is_filler(work, w, subject)) {
+        snprintf(reason, size, FILLER_REASON);
+        return PREREQUISITE_BLOCKED;
+    }
     return state == PREREQUISITE_MET ? releases_check(work, w, reason, size) : state;
 }
 
-bool prerequisites_lost_mount(const struct work *work, const struct desired_workload *w)
+bool prerequisites_lost_disk(const struct work *work, const struct desired_workload *w)
 {
+    char subject[FILLER_SUBJECT_MAX];
+
+    if (w != NULL && is_filler(work, w, subject))
+        return true;
     for (size_t i = 0; w != NULL && w->mounts != NULL && w->mounts[i] != NULL; i++) {
         const struct prerequisite *known = find_prerequisite(work, mount_key(w->mounts[i]));
 

@@ -1,11 +1,15 @@
 /* One process: drives its supervision and probes, and handles the executor's reports about it. */
 #include <assert.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/exit_reason.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/trial/probes.h"
+#include "agent/core/work/one_off/one_off.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/serving.h"
 #include "agent/core/work/trial/trial.h"
@@ -17,7 +21,10 @@ struct process *process_create(struct work *work, struct instance *instance, con
 {
     struct process *process = calloc(1, sizeof *process);
 
-    if (process == NULL) {
+    if (process != NULL)
+        process->trial = trial_create_for_process();
+    if (process == NULL || process->trial == NULL) {
+        free(process);
         work->outbox->no_memory = true;
         return NULL;
     }
@@ -40,6 +47,7 @@ void process_forget(struct work *work, struct process *process)
 void process_free_later(struct work *work, struct process *process)
 {
     rendering_free_later(work, &process->rendering);
+    outbox_defer_free(work->outbox, process->trial);
     outbox_defer_free(work->outbox, process);
 }
 
@@ -48,6 +56,7 @@ void process_free(struct process *process)
     if (process == NULL)
         return;
     rendering_free(&process->rendering);
+    free(process->trial);
     free(process);
 }
 
@@ -158,6 +167,8 @@ static void run_health_effects(struct work *work, struct process *process,
         struct effect *effect;
         if (!out->probe[i].run)
             continue;
+        if (i == HEALTH_READINESS)
+            probes_note_request(process);
         effect = outbox_add(work->outbox, EFFECT_PROBE);
         effect->probe = (struct effect_probe){.instance = process->name,
                                               .workload = w,
@@ -176,6 +187,9 @@ static void run_health_effects(struct work *work, struct process *process,
         process_publish(work, process);
     if (out->dead) {
         struct supervise_event event = {.type = SUPERVISE_PROBE_DEAD};
+
+        if (process->health.started) /* else it was the startup probe */
+            probes_note_restart(work, process);
         outbox_app_event(work->outbox, EFFECT_WARNING, process->instance->name,
                          "%s is restarted: its probe failed (%s)", process->instance->name,
                          process->reason[0] != '\0' ? process->reason : "no answer in time");
@@ -204,6 +218,10 @@ void process_bind_probes(struct work *work, struct process *process)
     bool same = true;
 
     assert(w != NULL);
+    if (reload_changes_probes(process))
+        health_forget(&process->health, HEALTH_LIVENESS);
+    if (process->judge == NULL)
+        process->data_epoch = kept_epoch(work, process->instance);
     process->judge = w;
     process->judge_state = work->core->desired;
     if (process->judge_generation == 0) /* it was adopted, or has not started yet */
@@ -254,12 +272,16 @@ static void run_supervise_effect(struct work *work, struct process *process,
         process->listens = process->silent = 0;
         process->probe_port = 0;
         process->lingers = false;
+        probes_forget_answer(process);
         health_end(&process->health);
         (void)keep_verdict(work, process);
         process->endpoints = process->rendering.endpoints;
         stranded_note_start(work, process);
         work->starts++;
         process->shared_folder = kept_shared_folder(process->instance->workload);
+        process->data_epoch = kept_epoch(work, process->instance);
+        copy_before_note_start(work, work->core->desired, process->instance->workload,
+                               process->instance);
         assert(process->rendered != NULL);
         start = environment_describe_start(work, process);
         start.generation = process->machine.run_generation;
@@ -324,7 +346,8 @@ static struct process *find_or_warn(struct work *work, enum node_event_type type
     const char *name = event->instance;
     struct process *process = process_find(work, name);
 
-    if (process == NULL && !release_take_event(work, type, event))
+    if (process == NULL && !release_take_event(work, type, event) &&
+        !one_off_take_event(work, type, event))
         outbox_app_event(work->outbox, EFFECT_WARNING, name,
                          "%s %s, but this node does not know that instance; ignored", name, what);
     return process;
@@ -433,7 +456,9 @@ void work_exited(struct work *work, const struct node_event_instance *event)
     trial_exited(work, process, &event->exit);
     serving_exited(work, process, event);
     if (event->port_in_use)
-        handover_port_in_use(work, process);
+        handover_stop_first(work, process, "does not listen on $PORT");
+    else if (event->exit.kind == SUPERVISE_EXIT_FAILED && event->exit.value == EBUSY)
+        handover_stop_first(work, process, "has data beside its code");
     process->note[0] = '\0';
     process->outside[0] = '\0';
     snprintf(process->before, sizeof process->before, "%s", expected ? "" : process->reason);
@@ -481,6 +506,7 @@ void work_probe(struct work *work, const struct node_event_probe *event)
 {
     struct process *process = process_find(work, event->instance);
     struct health_out out;
+    bool passed;
 
     if (process == NULL)
         return;
@@ -488,22 +514,22 @@ void work_probe(struct work *work, const struct node_event_probe *event)
         reload_checked(work, process, event);
         return;
     }
+    passed = probes_judge_result(work, process, event);
     /* A probe can end after the process, whose exit is then the better reason. */
-    if (!event->success && event->reason != NULL && supervise_alive(&process->machine))
+    if (!passed && event->reason != NULL && supervise_alive(&process->machine))
         shorten_format(process->reason, sizeof process->reason, PROBE "%s", event->reason);
-    health_result(&process->health, work->core->now, event->which, event->ticket, event->success,
-                  &out);
+    health_result(&process->health, work->core->now, event->which, event->ticket, passed, &out);
     run_health_effects(work, process, &out);
-    if (event->success)
+    if (passed)
         reload_probe_passed(work, process, event->which);
-    if (event->success && event->reason != NULL && event->reason[0] != '\0')
+    if (passed && event->refusal == 0 && event->reason != NULL && event->reason[0] != '\0')
         set_public_url(work, process, event->reason);
-    if (event->success && process->health.ready &&
+    if (passed && process->health.ready &&
         strncmp(process->reason, PROBE, strlen(PROBE)) == 0) { /* the probe passes again */
         process->reason[0] = '\0';
         process_publish(work, process);
     }
-    if (!event->success && !process->health.ready) /* publish why it is not ready */
+    if (!passed && !process->health.ready) /* publish why it is not ready */
         process_publish(work, process);
 }
 

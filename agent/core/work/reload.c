@@ -1,4 +1,4 @@
-/* Rolls out the changes that restart nothing: files with onChange Signal or Nothing, and probes.
+/* Rolls out the changes that restart nothing: files with another onChange than Restart, and probes.
  *
  * Such a change can break a replica as a new version can, so it takes the same rollout slot. The
  * replica keeps the slot until it has proven that it still works. A file that changes without a
@@ -7,26 +7,22 @@
 #include <string.h>
 
 #include "agent/core/work/work.h"
+#include "proto/base/text.h"
 #include "proto/base/unicode.h"
 
 #define NO_FILES 1 /* rendering.contents without such files */
 #define REFUSAL_MS                                                                                 \
     1000 /* a hook that died with its process has refused nothing; the exit follows */
 
-static bool is_same_text(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 static bool is_same_probe(const struct desired_probe *a, const struct desired_probe *b)
 {
-    if (a->kind != b->kind || !is_same_text(a->path, b->path) || !is_same_text(a->port, b->port) ||
+    if (a->kind != b->kind || !text_equals(a->path, b->path) || !text_equals(a->port, b->port) ||
         a->initial_delay_s != b->initial_delay_s || a->period_s != b->period_s ||
         a->timeout_s != b->timeout_s || a->success_threshold != b->success_threshold ||
         a->failure_threshold != b->failure_threshold)
         return false;
     for (size_t i = 0; a->kind == DESIRED_PROBE_EXEC; i++) {
-        if (!is_same_text(a->command[i], b->command[i]))
+        if (!text_equals(a->command[i], b->command[i]))
             return false;
         if (a->command[i] == NULL)
             break;
@@ -46,12 +42,21 @@ bool reload_changes_probes(const struct process *process)
              is_same_probe(&old->liveness, &w->liveness));
 }
 
-/* The files of an adopted process are unknown. They count as outdated until the commit is good. */
+bool reload_has_files(const struct desired_workload *w, enum desired_change change)
+{
+    for (size_t i = 0; i < w->file_count; i++)
+        if (w->files[i].change == change)
+            return true;
+    return false;
+}
+
+/* The files of an adopted process are unknown. They count as outdated during its trial. */
 static bool changes_files(const struct work *work, const struct process *process)
 {
     if (process->delivered != 0)
         return process->rendering.contents != process->delivered;
-    return process->rendering.contents != NO_FILES && work->commits->rollout.state != ROLLOUT_GOOD;
+    return process->rendering.contents != NO_FILES &&
+           commits_find_trial(work->commits, process->instance->workload) != NULL;
 }
 
 /* ---- checking files before a process gets them ---- */
@@ -69,6 +74,14 @@ static bool passes_check(struct work *work, struct process *process)
         environment_try(work, process, (uint32_t)number);
     }
     return process->check.desired_number == number && process->check.state == CHECK_PASSED;
+}
+
+bool reload_awaits_hook(const struct work *work, const struct process *process)
+{
+    const struct desired_workload *w = process->instance->workload;
+
+    return w != NULL && supervise_alive(&process->machine) &&
+           reload_has_files(w, DESIRED_CHANGE_HOOK) && changes_files(work, process);
 }
 
 void reload_checked(struct work *work, struct process *process,
@@ -114,10 +127,15 @@ bool reload_examine_check(const struct work *work, const struct process *process
 
 /* ---- proving that a replica works ---- */
 
-/* An adopted process may have been signalled by the previous agentd. */
+/* An adopted process may have been signalled by the previous agentd. A file that the hook has
+ * applied needs no further proof. */
 bool reload_is_unproven(const struct work *work, const struct process *process)
 {
-    return process->rendering.contents != NO_FILES &&
+    const struct desired_workload *w = process->instance->workload;
+    bool may_be_unread =
+        reload_has_files(w, DESIRED_CHANGE_SIGNAL) || reload_has_files(w, DESIRED_CHANGE_NOTHING);
+
+    return process->rendering.contents != NO_FILES && may_be_unread &&
            mono_before(process->machine.started_at,
                        mono_max(process->signalled_at, work->core->config.now));
 }
@@ -213,6 +231,16 @@ void reload_update(struct work *work, struct process *process)
         continue_proof(work, process);
     if (process->proof.pending)
         instance->placement = placement_state_step(instance->placement, PLACEMENT_ON_RENEW);
+}
+
+void reload_update_pair(struct work *work, struct process *process)
+{
+    bool keeps_running = process->rendering.generation == process->machine.run_generation;
+
+    if (keeps_running && reload_awaits_hook(work, process) && !passes_check(work, process))
+        return;
+    process->commit_number = work->core->desired_number;
+    environment_deliver(work, process);
 }
 
 void reload_clear_backoff(struct work *work)

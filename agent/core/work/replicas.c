@@ -56,7 +56,22 @@ static const struct desired_workload *find_workload(const struct work *work, con
     return w != NULL && !w->cron ? w : NULL;
 }
 
-int work_replicas(const struct work *work, bool ready, struct replica **list, size_t *count)
+enum selection { SELECT_READY, SELECT_UNREADY, SELECT_REMOTE };
+
+static bool is_selected(const struct work *work, enum selection selection, const struct peer *peer,
+                        const struct desired_workload *w, const struct value_instance *value)
+{
+    if (selection == SELECT_REMOTE)
+        return !peer->self;
+    if (w == NULL || peer->quarantined ||
+        (value->state == VALUE_READY) != (selection == SELECT_READY))
+        return false;
+    /* A pair's address is on its primary's node, and other nodes' records may be outdated. */
+    return w->pair == NULL || (peer->self && pairs_serves(work, peer, w));
+}
+
+static int list_replicas(const struct work *work, enum selection selection, struct replica **list,
+                         size_t *count)
 {
     struct records_walk walk = records_walk(work->flock->records, NODE_NONE, "instance/");
     struct replica *found = NULL, *out;
@@ -66,13 +81,10 @@ int work_replicas(const struct work *work, bool ready, struct replica **list, si
 
     while (work->core->desired != NULL &&
            (peer = instance_next_record(work, &walk, &value)) != NULL) {
-        uint32_t number;
+        uint32_t number = 0;
         const struct desired_workload *w = find_workload(work, walk.record.key, &number);
 
-        if (w == NULL || peer->quarantined || (value.state == VALUE_READY) != ready)
-            continue;
-        /* A pair's address is on its primary's node, and other nodes' records may be outdated. */
-        if (w->pair != NULL && !(peer->self && pairs_serves(work, peer, w)))
+        if (!is_selected(work, selection, peer, w, &value))
             continue;
         out = array_grow(found, used, &capacity, sizeof *out);
         if (out == NULL) {
@@ -98,6 +110,35 @@ int work_replicas(const struct work *work, bool ready, struct replica **list, si
     return ERR_NONE;
 }
 
+int work_replicas(const struct work *work, bool ready, struct replica **list, size_t *count)
+{
+    return list_replicas(work, ready ? SELECT_READY : SELECT_UNREADY, list, count);
+}
+
+int work_remote_processes(const struct work *work, struct replica **list, size_t *count)
+{
+    return list_replicas(work, SELECT_REMOTE, list, count);
+}
+
+bool work_awaits_node(const struct work *work, const struct desired_workload *w)
+{
+    const struct data_claim *claim = kept_binding(work, w, 0);
+    const struct peer *owner = claim != NULL ? flock_find(work->flock, claim->node) : NULL;
+
+    return owner != NULL ? !flock_present(owner) : work_pending(work, w->name) != NULL;
+}
+
+/* Whether a replica of @w that has moved runs on until its clients are restarted with the new
+ * address, as after an update. Clients of a stable address need no restart. */
+static bool outlasts_dependents(const struct work *work, const struct desired_workload *w)
+{
+    for (size_t i = 0; i < w->port_count; i++)
+        if (w->ports[i].stable.family != 0)
+            return false;
+    return w->has_dependents && w->data == DESIRED_DATA_SCRATCH &&
+           work->shutdown.phase == SHUTDOWN_NONE;
+}
+
 /* A request sent to a stopping process is lost or must be retried. So the front doors are notified
  * first, if they have another replica to use. Those before release 0.4 do not say when they have
  * switched, and get a fixed time. */
@@ -117,6 +158,8 @@ static int64_t choose_fixed_notice(const struct work *work, const struct process
     w = desired_workload(work->core->desired, process->judge->name);
     if (w == NULL || w->cron || w->singleton || w->pair != NULL || w->replicas == 0)
         return 0;
+    if (!placement_is_here(process->instance->placement) && outlasts_dependents(work, w))
+        return WORK_DEPENDENTS_MS;
     if (!placement_is_here(process->instance->placement))
         return WORK_LAST_NOTICE_MS + records_pace_ms(work->flock->records);
     return w->replicas > 1 ? WORK_NOTICE_MS + records_pace_ms(work->flock->records) : 0;

@@ -1,26 +1,28 @@
-/* Secrets that name a node which cannot decrypt them, because they were sealed to its identity from
- * before its SD card was replaced. Only that node can detect this, so it publishes a record for
- * each such secret. Placement and the status summary use these records. */
+/* Secrets that are meant for a node which cannot decrypt them, because they were sealed before it
+ * joined or before its SD card was replaced. Only that node can detect this, so it publishes a
+ * record for each such secret. Placement and the status summary use these records. */
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/core/work/work.h"
+#include "agent/desired/kinds.h"
 
 static void format_key(const char *secret, char key[RECORD_KEY_MAX])
 {
     snprintf(key, RECORD_KEY_MAX, WORK_UNSEALED "%s", secret);
 }
 
-static bool can_decrypt(const struct work *work, const struct desired_secret *secret)
+static bool lacks_key(const struct work *work, const struct desired_secret *secret)
 {
     const struct node_crypto *crypto = &work->core->config.crypto;
     const char *own = work->core->config.head.name;
 
     for (size_t i = 0; i < secret->recipient_count; i++)
         if (strcmp(secret->recipients[i].node, own) == 0)
-            return crypto->opens == NULL ||
-                   crypto->opens(crypto->context, secret->recipients[i].key);
-    return true; /* this node is not a recipient */
+            return crypto->opens != NULL &&
+                   !crypto->opens(crypto->context, secret->recipients[i].key);
+    return secret->spec->scope == SECRET_SCOPE_CLUSTER &&
+           work->core->config.head.role != VALUE_ROLE_WITNESS;
 }
 
 void sealed_publish(struct work *work)
@@ -32,7 +34,7 @@ void sealed_publish(struct work *work)
 
     for (size_t i = 0; i < desired->secret_count; i++) {
         format_key(desired->secrets[i].name, key);
-        if (can_decrypt(work, &desired->secrets[i]))
+        if (!lacks_key(work, &desired->secrets[i]))
             flock_unpublish(work->flock, key);
         else
             flock_publish(work->flock, key, yes, sizeof yes);
@@ -92,10 +94,16 @@ bool sealed_describe_problem(const struct work *work, char *text, size_t size)
             const struct peer *peer = &work->flock->peers[k];
             if (!sealed_unreadable(work, secret, peer->id))
                 continue;
-            snprintf(text, size,
-                     "%s cannot open the secret %s, sealed before its SD card was replaced: "
-                     "agentctl secret rotate %s --keep-values, then commit and push",
-                     peer->head.name, secret->name, secret->file);
+            if (secret->spec->scope == SECRET_SCOPE_CLUSTER)
+                snprintf(text, size,
+                         "%s cannot open the secret %s until a Pi that can has sent it the key. "
+                         "If no such Pi is left, seal the value in %s again",
+                         peer->head.name, secret->name, secret->file);
+            else
+                snprintf(text, size,
+                         "%s cannot open the secret %s, sealed before its SD card was replaced: "
+                         "agentctl secret rotate %s --keep-values, then commit and push",
+                         peer->head.name, secret->name, secret->file);
             return true;
         }
     return false;

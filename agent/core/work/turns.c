@@ -196,7 +196,7 @@ static bool held_back(const struct look *look, const struct peer *peer, uint32_t
 
     snprintf(key, sizeof key, "instance/%.100s.%u", look->workload->name, (unsigned)replica);
     return peer != NULL && flock_present(peer) &&
-           canary_holds(peer, look->work->commits->own.commit) &&
+           canary_delays(look->work->commits, peer, look->workload) &&
            !flock_has_record(look->work->flock, peer->id, key);
 }
 
@@ -478,33 +478,33 @@ bool turn_awaited(const struct work *work, const struct peer *peer)
 }
 
 /* Whether a changed replica is down here. It may have been replaced without a turn. */
-static bool has_unready_replica(const struct work *work)
+static bool has_unready_replica(const struct work *work, const struct group *group)
 {
     for (size_t i = 0; i < work->instance_count; i++) {
         const struct instance *instance = work->instances[i];
         if (placement_is_here(instance->placement) && turn_needed(instance->workload) &&
             instance->process->machine.permitted && !process_counts(instance->process) &&
-            commits_changed(work->commits, instance->workload))
+            commits_find_trial(work->commits, instance->workload) == group)
             return true;
     }
     return false;
 }
 
-bool turns_restart_timeout(const struct work *work)
+bool turns_restart_timeout(const struct work *work, const struct group *group)
 {
     bool waits = false, has_turn = false;
 
     for (size_t i = 0; i < work->turn_count; i++) {
         const struct turn *turn = &work->turns[i];
         const struct desired_workload *w = desired_workload(work->core->desired, turn->workload);
-        if (turn->value.number == 0 || w == NULL || !commits_changed(work->commits, w))
+        if (turn->value.number == 0 || w == NULL || commits_find_trial(work->commits, w) != group)
             continue;
         if (turn->value.inside && turn->entered_at.ms == work->core->now.ms)
             return true;
         waits = waits || !turn->value.inside;
         has_turn = has_turn || turn->value.inside;
     }
-    return waits && !has_turn && !has_unready_replica(work);
+    return waits && !has_turn && !has_unready_replica(work, group);
 }
 
 void turns_update(struct work *work)

@@ -6,6 +6,6 @@
 
 /* Whether the timeout starts again: a turn has just come, or this node only waits for turns. A node
  * that has a turn does not count as waiting, or a replica that fails in it would never time out. */
-bool turns_restart_timeout(const struct work *work);
+bool turns_restart_timeout(const struct work *work, const struct group *group);
 
 #endif

@@ -1,7 +1,8 @@
 /* Instances that are kept once they have written a file, and have written none yet. Such a program
  * may have its data in memory and save it when it is stopped. So its empty folder counts only after
  * it has exited, and until then nothing starts in its place: neither the same instance on another
- * node, nor a workload that may be the same under a new name. Rule 11 of docs/design/data.md. */
+ * node, nor a workload that may be the same under a new name. Rules 11 and 12 of
+ * docs/design/data.md. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,20 +16,56 @@ struct successor {
     char former[INSTANCE_MAX];
 };
 
+static bool has_process(const struct work *work, const struct peer *peer, const char *name)
+{
+    struct value_instance value;
+
+    return instance_read(work, peer->id, name, &value) && value.state != VALUE_WAITING &&
+           value.state != VALUE_COMPLETED;
+}
+
+/* A node that ran the instance @name when the network went down; or NULL. */
+static const struct peer *find_unreached_user(const struct work *work, const char *name)
+{
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        if (absence_is_network_outage(peer) && has_process(work, peer, name))
+            return peer;
+    }
+    return NULL;
+}
+
 /* A present node on which the instance @name has a process or is about to get one; or NULL. A node
  * publishes the claim for what a process has saved before it publishes that the process is gone. */
 static const struct peer *find_user(const struct work *work, const char *name, bool self_too)
 {
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
-        struct value_instance value;
 
-        if ((peer->self ? self_too : flock_present(peer)) &&
-            instance_read(work, peer->id, name, &value) && value.state != VALUE_WAITING &&
-            value.state != VALUE_COMPLETED)
+        if ((peer->self ? self_too : flock_present(peer)) && has_process(work, peer, name))
             return peer;
     }
     return NULL;
+}
+
+/* The same for another node, and for all that use the folder of the instance @name of @w. */
+static const struct peer *find_folder_user(const struct work *work,
+                                           const struct desired_workload *w, const char *name)
+{
+    const struct desired *desired = work->core->desired;
+    const struct peer *peer = find_user(work, name, false);
+    char sharer[INSTANCE_MAX];
+
+    for (size_t i = 0; peer == NULL && i < desired->workload_count; i++) {
+        const struct desired_workload *other = &desired->workloads[i];
+
+        if (other->data_from == NULL || strcmp(other->data_from, w->name) != 0)
+            continue;
+        snprintf(sharer, sizeof sharer, "%s.0", other->name);
+        peer = find_user(work, sharer, false);
+    }
+    return peer;
 }
 
 /* The node on which the process *@awaited must exit before the instance @name starts; or NULL. */
@@ -36,10 +73,9 @@ static const struct peer *find_blocker(const struct work *work, const struct des
                                        const char *name, const char **awaited)
 {
     const struct peer *peer = NULL;
+    bool is_claimed = data_find(work->data, name) != NULL;
 
-    if (data_find(work->data, name) != NULL)
-        return NULL;
-    for (size_t i = 0; peer == NULL && i < work->successor_count; i++) {
+    for (size_t i = 0; !is_claimed && peer == NULL && i < work->successor_count; i++) {
         *awaited = work->successors[i].former;
         if (strcmp(work->successors[i].name, name) == 0)
             peer = find_user(work, *awaited, true);
@@ -47,7 +83,7 @@ static const struct peer *find_blocker(const struct work *work, const struct des
     if (peer != NULL || !unsaved_applies(w))
         return peer;
     *awaited = name;
-    return find_user(work, name, false);
+    return find_folder_user(work, w, name); /* with a claim too: what it saves may yet win */
 }
 
 bool unsaved_blocks_start(const struct work *work, const struct desired_workload *w,
@@ -59,7 +95,24 @@ bool unsaved_blocks_start(const struct work *work, const struct desired_workload
     if (peer != NULL && size > 0)
         snprintf(reason, size, "waits for %.50s to stop on %.40s, where it may save data", awaited,
                  peer->head.name);
+    /* The lease of a singleton has ended its other process. */
+    if (peer != NULL || !unsaved_applies(w) || w->singleton || data_find(work->data, name) != NULL)
+        return peer != NULL;
+    peer = find_unreached_user(work, name);
+    if (peer != NULL && size > 0)
+        snprintf(reason, size,
+                 "waits for the network to return: it may still run on %.40s, with unsaved data",
+                 peer->head.name);
     return peer != NULL;
+}
+
+bool unsaved_ran_throughout(const struct work *work, const struct desired_workload *w,
+                            const char *name, node_id node)
+{
+    const struct peer *peer = flock_find(work->flock, node);
+
+    return unsaved_applies(w) && absence_was_cut_off(work->flock, peer) &&
+           has_process(work, peer, name);
 }
 
 static bool holds_commit(const struct peer *peer)
@@ -71,10 +124,42 @@ bool unsaved_awaits_canary(const struct work *work, const struct desired_workloa
                            const char *name)
 {
     const struct instance *instance = instance_find(work, name);
+    char folder[INSTANCE_MAX];
     const char *awaited;
+    uint32_t replica;
 
-    return work->peer_held && (instance == NULL || instance->process->machine.starts == 0) &&
-           holds_commit(find_blocker(work, w, name, &awaited));
+    if (!work->peer_held || (instance != NULL && instance->process->machine.starts > 0))
+        return false;
+    effect_folder_name(w, name, folder);
+    return holds_commit(
+        find_blocker(work, data_workload(work->data, folder, &replica), folder, &awaited));
+}
+
+int64_t unsaved_since(const struct work *work, const char *name)
+{
+    const struct data_claim *claim = claims_find(&work->data->claims, name);
+    uint64_t folder = hash64_string(name);
+    mono_t oldest = MONO_NEVER;
+    uint32_t replica;
+    int64_t since;
+
+    if (!unsaved_applies(data_workload(work->data, name, &replica)) ||
+        data_folder_of(work->data, name).id != 0)
+        return 0;
+    for (size_t i = 0; i < work->instance_count; i++) {
+        const struct process *process = work->instances[i]->process;
+        bool is_user =
+            process->shared_folder == folder || strcmp(process->instance->name, name) == 0;
+        bool is_overruled = claim != NULL && claim->epoch != process->data_epoch;
+
+        if (is_user && !is_overruled && supervise_alive(&process->machine) &&
+            process->machine.pid != 0)
+            oldest = mono_min(oldest, process->machine.started_at);
+    }
+    if (mono_is_never(oldest))
+        return 0;
+    since = work->core->wall - mono_diff(work->core->now, oldest) / 1000;
+    return since > 0 ? since : 0;
 }
 
 void unsaved_add_successor(struct work *work, const char *name, const char *former)

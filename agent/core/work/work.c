@@ -4,12 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/one_off/one_off.h"
 #include "agent/core/work/release/release.h"
+#include "agent/core/work/trial/trial.h"
 
 #define PAIR_ROUNDS_MAX 8
 
-void work_create(struct work *work, const struct core *core, struct outbox *outbox,
+bool work_create(struct work *work, const struct core *core, struct outbox *outbox,
                  struct flock *flock, struct commits *commits, struct addresses *addresses,
                  struct data *data)
 {
@@ -20,7 +23,9 @@ void work_create(struct work *work, const struct core *core, struct outbox *outb
     work->addresses = addresses;
     work->data = data;
     jobs_create(work);
-    releases_create(work);
+    copy_before_load(work);
+    work->trials = trials_create();
+    return work->trials != NULL && releases_create(work);
 }
 
 void work_free(struct work *work)
@@ -28,10 +33,12 @@ void work_free(struct work *work)
     for (size_t i = 0; i < work->instance_count; i++)
         instance_free(work->instances[i]);
     free(work->instances);
-    free(work->releases);
+    releases_free(work->releases);
+    free(work->builds);
     free(work->prerequisites);
     free(work->successors);
-    free(work->traffic);
+    free(work->one_offs);
+    trials_free(work->trials);
     free(work->turns);
     free(work->jobs);
     free(work->pairs);
@@ -109,6 +116,7 @@ void work_update(struct work *work)
         update_instances(work);
     }
     shutdown_update(work);
+    copy_before_update(work);
     if (changed)
         kept_propose(work); /* the NODE_CLAIMS that follows a proposal updates the placement */
 }
@@ -130,7 +138,7 @@ void work_found(struct work *work, const struct node_event_instance *event)
     struct instance *instance;
     char base[INSTANCE_MAX];
 
-    if (release_take_event(work, NODE_FOUND, event))
+    if (release_take_event(work, NODE_FOUND, event) || one_off_take_event(work, NODE_FOUND, event))
         return;
     (void)effect_base(event->instance, base);
     instance = instance_find(work, base);
@@ -172,6 +180,7 @@ void work_restart(struct work *work, const char *name)
             instance->workload == NULL || instance->workload->cron ||
             (strcmp(instance->name, name) != 0 && strcmp(instance->workload->name, name) != 0))
             continue;
+        prerequisites_resume_filler(work, instance->workload);
         if (machine->state == SUPERVISE_STARTING || machine->state == SUPERVISE_STOPPING ||
             machine->state == SUPERVISE_WAITING || machine->state == SUPERVISE_STOPPED)
             continue; /* already restarting, or not running (a standby singleton) */

@@ -14,7 +14,6 @@
 #include "agent/core/machine/supervise.h"
 #include "agent/core/status.h"
 #include "agent/core/work/shutdown.h"
-#include "agent/core/work/trial/compare.h"
 #include "agent/desired/cron/cron.h"
 
 #define WORK_HANDOVER_MS 60000      /* longest time that a replica runs on after it was moved */
@@ -79,6 +78,7 @@ struct process {
     uint64_t wished;        /* generation of the desired run; 0: none */
     uint64_t document;      /* generation of the desired run's document; 0: unknown */
     uint64_t shared_folder; /* kept_shared_folder, as of its start */
+    uint32_t data_epoch;    /* of its folder's claim or tombstone, as of its start or adoption */
     uint8_t verdict;        /* the enum health_verdict that is kept for the next agent */
     bool dismissed;         /* being stopped permanently */
     bool spare;             /* replaced, but kept running in case its successor fails */
@@ -92,8 +92,8 @@ struct process {
     uint64_t commit_number; /* of the latest desired state whose files and probes it has */
     struct proof proof;
     struct file_check check;
+    struct process_trial *trial;    /* private to trial/ */
     mono_t signalled_at;            /* when a commit last changed its files without a restart */
-    mono_t asked_at;                /* when serving.c last asked where it listens */
     uint32_t loopback;              /* bit i: it listens on ports[i] only at a loopback address */
     bool differ;                    /* its files were last reported as edited */
     uint8_t shown;                  /* the enum value_instance_state last seen */
@@ -104,33 +104,24 @@ struct process {
     uint64_t before_generation;     /* of that run; another version does not show it */
 };
 
-struct exit_tally { /* the exits of a new version that count against its commit (trial.c) */
-    uint64_t desired_number;
-    unsigned count;
-    mono_t first;
-    int64_t since; /* Unix seconds: the start of the run that exited first */
-};
-
 struct update_copy {   /* of backup.beforeUpdate (update_copy.c) */
     uint64_t from, to; /* generations of the documents of the last update */
     bool awaited;
     mono_t since;
-    int64_t older; /* Unix seconds: copies up to this time do not count */
+    int64_t older;        /* Unix seconds: copies up to this time do not count */
+    bool follows_step;    /* update_copy_follow_step has published a request */
+    bool is_slow;         /* the last copy took too long for clients to wait for another */
+    int64_t closed_older; /* .older for the copy of the closed folder; 0: none was asked for */
+    mono_t closed_since;
+    uint64_t passed_number; /* of the last desired state whose version passed (copy_before.c) */
+    int64_t late_until;     /* Unix seconds: a copy up to then precedes the version on trial */
+    bool is_first_try;      /* that version is the first since the good one */
 };
 
-struct crash_tally { /* the latest crashes of a version that had been ready (serving.c) */
-    uint64_t generation;
-    unsigned count;
-};
-
-struct request_watch { /* the answers since a new version became ready (requests.c) */
-    uint64_t desired_number;
-    mono_t since, until;
-    unsigned proxies;           /* that publish counts */
-    struct answers first, last; /* the sums of those counts at .since, and now */
-    mono_t first_at, last_at;
-    struct compare_counts seen;
-    enum compare_verdict verdict;
+struct recreate_step { /* the release step for which a data folder is closed (recreate.c) */
+    uint64_t version;  /* 0: none */
+    char workload[NODE_NAME_MAX + 1];
+    mono_t seen_at; /* when it last waited or ran */
 };
 
 /* One workload replica that runs here, is to run here, or is being moved away. */
@@ -146,10 +137,9 @@ struct instance {
     uint64_t ignores_port; /* generation of a document that cannot start beside the old process */
     mono_t listen_at;      /* the next check whether the incoming process listens */
     mono_t wake_at;        /* see instance_reached */
-    struct exit_tally exits;
+    struct instance_trial *trial; /* private to trial/ */
     struct update_copy copy;
-    struct crash_tally crashes;
-    struct request_watch watch;
+    struct recreate_step step;
     uint64_t lease; /* singleton: id of its lease, else 0 */
     struct cron cron;
     bool cron_valid;
@@ -199,27 +189,28 @@ struct work {
     uint32_t turn_clock;     /* the highest number of a wish that this agent gave out or answered */
     struct pair_copy *pairs; /* pairs.h */
     size_t pair_count;
-    struct release *releases; /* release/release.h */
-    size_t release_count;
+    struct trials *trials;     /* private to trial/ */
+    struct releases *releases; /* private to release/ */
+    struct builds *builds;     /* private to builds/builds.c */
     struct placement placement;
     struct shutdown shutdown;
     struct successor *successors; /* unsaved.c */
     size_t successor_count;
+    struct one_off_process *one_offs; /* private to one_off/ */
+    size_t one_off_count;
     bool peer_held;                     /* a peer held a commit for a canary at the last update */
     unsigned starts;                    /* of processes since the last timer event */
     struct prerequisite *prerequisites; /* that are needed on this node */
     size_t prerequisite_count;
     uint64_t prerequisites_number; /* of the desired state that they come from */
     mono_t installed_at;           /* when an installation was last under way here */
-    bool reports_trouble;          /* serving.c */
-    struct traffic *traffic;       /* requests.c */
-    size_t traffic_count;
-    mono_t desired_at; /* when the desired state last changed */
-    bool place_dirty;  /* members, labels or the desired state changed */
-    bool dirty;        /* something that an instance waits for may have changed */
+    mono_t desired_at;             /* when the desired state last changed */
+    bool place_dirty;              /* members, labels or the desired state changed */
+    bool dirty;                    /* something that an instance waits for may have changed */
 };
 
-void work_create(struct work *work, const struct core *core, struct outbox *outbox,
+/* False: no memory. Call work_free in either case. */
+bool work_create(struct work *work, const struct core *core, struct outbox *outbox,
                  struct flock *flock, struct commits *commits, struct addresses *addresses,
                  struct data *data);
 void work_free(struct work *work);
@@ -248,6 +239,7 @@ void work_judge(struct work *work); /* the commit on probation, and what runs af
 bool work_references(const struct work *work, const struct desired *state);
 /* Why replicas of @workload run nowhere; NULL: all are placed. */
 const char *work_pending(const struct work *work, const char *workload);
+bool work_awaits_node(const struct work *work, const struct desired_workload *w); /* see node.h */
 /* Lists the runs of @w on all nodes, newest first. The caller frees *@runs. ERR_NOMEM. */
 int work_runs(const struct work *work, const struct desired_workload *w, struct status_run **runs,
               size_t *count);
@@ -255,6 +247,7 @@ int work_runs(const struct work *work, const struct desired_workload *w, struct 
 /* Lists the replicas of the applied desired state that present nodes report as @ready, or as not
  * ready. The caller frees *@list. ERR_NOMEM. */
 int work_replicas(const struct work *work, bool ready, struct replica **list, size_t *count);
+int work_remote_processes(const struct work *work, struct replica **list, size_t *count);
 size_t work_locked_ports(const struct work *work, struct locked_port *ports, size_t max);
 bool work_may_run(const struct work *work, const struct desired_workload *workload, node_id id);
 
@@ -356,6 +349,8 @@ bool kept_may_start(const struct work *work, const struct instance *instance, ch
                     size_t size);
 /* Reports files that @process starts without. Returns the id that its folder must have, or 0. */
 uint64_t kept_starting(struct work *work, const struct process *process);
+/* The epoch of the claim or tombstone for the folder of @instance; 0: there is neither. */
+uint32_t kept_epoch(const struct work *work, const struct instance *instance);
 /* Identifies the folder that @w shares by dataFrom; 0: it has its own. */
 uint64_t kept_shared_folder(const struct desired_workload *w);
 /* Whether a process runs on the folder of the instance @name: its own, or one that shares it. */
@@ -376,8 +371,9 @@ enum prerequisite_state prerequisites_check(const struct work *work,
 enum prerequisite_state prerequisites_check_node(const struct work *work,
                                                  const struct desired_workload *w, char *reason,
                                                  size_t size);
-/* Whether a mount of @w, which may be NULL, is known to be missing. */
-bool prerequisites_lost_mount(const struct work *work, const struct desired_workload *w);
+void prerequisites_resume_filler(struct work *work, const struct desired_workload *w);
+/* Whether @w, which may be NULL, is known to lack a mount, or is a filler (filler.h). */
+bool prerequisites_lost_disk(const struct work *work, const struct desired_workload *w);
 bool prerequisites_peer_installs(const struct work *work, const struct peer *peer);
 /* Whether @instance waits for an installation, so that the health timeout must not run. */
 bool prerequisites_delay(const struct work *work, const struct instance *instance);
@@ -449,14 +445,16 @@ bool handover_update(struct work *work, struct instance *instance, uint64_t gene
 /* Stops the spare of @instance, or lets it serve again. */
 void handover_update_spare(struct work *work, struct instance *instance);
 bool handover_under_way(const struct instance *instance); /* .next is the incoming process */
+/* Whether the version that @instance runs may still be rolled back, or is being so. */
+bool handover_is_unproven(const struct work *work, const struct instance *instance);
 /* Whether the order StartFirst applies to @instance now. */
 bool handover_starts_first(const struct instance *instance);
 /* Whether @process must wait until the other process of its instance has ended. */
 bool handover_blocks_start(const struct process *process);
-/* Call when @process has exited because an address was in use. */
-void handover_port_in_use(struct work *work, const struct process *process);
+/* Call when @process has exited because an address or its data was in use. */
+void handover_stop_first(struct work *work, const struct process *process, const char *why);
 /* The process that runs the applied version, or is to: the incoming one during a hand-over. */
-const struct process *instance_newest(const struct instance *instance);
+struct process *instance_newest(const struct instance *instance);
 /* Adopts a second process of @instance, found after an agent restart. */
 void handover_found(struct work *work, struct instance *instance,
                     const struct node_event_instance *event);
@@ -464,6 +462,11 @@ void handover_found(struct work *work, struct instance *instance,
 /* ---- changes that restart nothing: reload.c ---- */
 /* Gives the rendered files and the probes to @process, in its rollout slot. */
 void reload_update(struct work *work, struct process *process);
+/* The same for a pair's copy, which takes no rollout slot. */
+void reload_update_pair(struct work *work, struct process *process);
+bool reload_has_files(const struct desired_workload *w, enum desired_change change);
+/* Whether preReload has yet to apply changed files to the running @process. */
+bool reload_awaits_hook(const struct work *work, const struct process *process);
 bool reload_changes_probes(const struct process *process); /* it runs with outdated probes */
 /* Whether @process may have refused files that it got while it ran. */
 bool reload_is_unproven(const struct work *work, const struct process *process);
@@ -496,6 +499,14 @@ bool unsaved_blocks_start(const struct work *work, const struct desired_workload
 bool unsaved_awaits_canary(const struct work *work, const struct desired_workload *w,
                            const char *name);
 
+/* Whether the member @node, which has returned, still has its process of the instance @name of @w.
+ * A second process here must then stop at once, because the two do not have the same data. */
+bool unsaved_ran_throughout(const struct work *work, const struct desired_workload *w,
+                            const char *name, node_id node);
+/* The Unix time at which the oldest process on the folder @name started, if that folder has never
+ * been claimed and the operator has not chosen another one since that start; else 0. */
+int64_t unsaved_since(const struct work *work, const char *name);
+
 /* Whether @instance, which moves away, is to stop now, so that its new node can start it. */
 bool unsaved_may_leave(struct work *work, struct instance *instance);
 
@@ -507,6 +518,8 @@ bool unsaved_may_leave(struct work *work, struct instance *instance);
 #define DRAINING_SERVE_MS 4000 /* it then takes new requests again for this long */
 
 void draining_publish(struct work *work, const struct proxied *proxied); /* NODE_PROXIED */
+/* Whether this node's reverse proxy leads from the address @stable to a replica. */
+bool draining_proxy_serves(const struct work *work, const struct addr *stable);
 
 /* Whether @process, if it is to stop now, must first wait for the proxies. */
 bool draining_is_needed(const struct work *work, const struct process *process);
@@ -516,24 +529,6 @@ bool draining_serves(const struct work *work, const struct process *process);
 
 /* Call when the notice of @process ends. Extends it as long as needed. */
 void draining_check(struct work *work, struct process *process);
-
-/* ---- a backup before an update: update_copy.c ---- */
-#define UPDATE_COPY_WAIT_MS 600000 /* after this wait the commit's health timeout runs */
-
-/* Whether the process of @instance must not be replaced by @generation yet. Call it with each
- * update of the instance. */
-bool update_copy_is_awaited(struct work *work, struct instance *instance, uint64_t generation);
-void update_copy_cancel(struct work *work, struct instance *instance);
-
-/* For a release step: asks for a copy of the folder of @first, the first replica, and returns the
- * Unix time that it must be newer than; 0: none is needed. */
-int64_t update_copy_ask(struct work *work, const struct instance *first);
-bool update_copy_is_newer(const struct work *work, const struct instance *first, int64_t older);
-void update_copy_withdraw(struct work *work, const char *workload);
-
-/* If an update waits for a copy of the folder @name, returns the Unix time that the copy must be
- * newer than; else 0. */
-int64_t update_copy_wanted(const struct work *work, const char *name);
 
 /* ---- CronWorkloads: runs.c and jobs.c ---- */
 void runs_update(struct work *work, struct instance *instance);

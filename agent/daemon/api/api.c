@@ -189,8 +189,7 @@ json_t *api_status(struct api *api)
                          api->self->revoked ? TRUST_REVOKED_TEXT
                          : trust_join_waits(api->trust, waits, sizeof waits)
                              ? waits
-                             : "This node is not in a cluster yet: agentctl init creates one, "
-                               "agentctl join TOKEN joins one",
+                             : "This node is not in a cluster yet: " TRUST_NO_CLUSTER_ADVICE,
                          "self", "name", api->self->name, "agreed", 0, "nodes", "vips", "apps",
                          "waitingForK3s", "machine", machine_json(api));
     status = self_status(api->self);
@@ -204,13 +203,17 @@ json_t *api_status(struct api *api)
     if (api->self->revoked) {
         json_object_set_new(document, "health", json_string("failed"));
         json_object_set_new(document, "headline", json_string(TRUST_REVOKED_TEXT));
+        json_object_del(document, "summary");
     }
     return document;
 }
 
 static void get_status(struct api *api, struct http_request *request)
 {
-    api_reply_json(request, api_status(api));
+    if (api->self->node != NULL && api_query_number(request, "brief", 0) != 0)
+        api_get_brief_status(api, request);
+    else
+        api_reply_json(request, api_status(api));
 }
 
 /* The time until this node may vote and claim a lease alone, after a boot or a change of the voters
@@ -269,10 +272,12 @@ static const struct route {
     api_lister *list;     /* in place of a handler */
     bool without_cluster; /* it also works on a node that has not joined, or is revoked */
 } routes[] = {
-    /* The health of the cluster, with its nodes, virtual IPs and apps. */
+    /* The cluster's health, with its nodes, virtual IPs and apps. Query: brief=1, unless=TAG. */
     {"GET", "/v1/status", .handle = get_status, .without_cluster = true},
     /* The nodes and their state, whether all voters are alive, and the wait for leases. */
     {"GET", "/v1/members", .list = list_members},
+    /* The work that the live nodes have not finished yet, by code. Query: node. */
+    {"GET", "/v1/pending", .handle = api_get_pending},
     /* The measured paths between nodes, with round-trip time and loss. */
     {"GET", "/v1/net", .list = list_paths},
     /* The cluster's subnet, which a push is checked against. */
@@ -319,7 +324,7 @@ static const struct route {
     {"POST", "/v1/secrets/reseal", .handle = api_post_reseal},
     /* The files of the applied commit. Query: rev for another commit. binaryFiles is base64. */
     {"GET", "/v1/files", .handle = api_get_files, .without_cluster = true},
-    /* Prepares a commit that adds a file, for /v1/commit. Body: path, content, subject. */
+    /* Prepares a commit for /v1/commit. Body: subject, and files or else path and content. */
     {"POST", "/v1/files", .handle = api_post_files},
     /* The applied manifests. Query: kind, name. */
     {"GET", "/v1/objects", .handle = api_get_objects},
@@ -329,11 +334,15 @@ static const struct route {
     {"POST", "/v1/trust", .handle = api_post_trust, .without_cluster = true},
     /* Prepares a commit that restores an earlier one, for /v1/commit. Query: rev. */
     {"GET", "/v1/rollback", .handle = api_get_rollback},
+    /* The commits that changed one app. Query: app; running, a commit whose release is marked. */
+    {"GET", "/v1/releases", .handle = api_get_releases},
+    /* Prepares a commit that restores a release, for /v1/commit. Query: app, to, settings=1. */
+    {"GET", "/v1/releases/rollback", .handle = api_get_app_rollback},
     /* The repository's path and branch, and whether it needs signatures or pulls from a remote. */
     {"GET", "/v1/repository", .handle = api_get_repository},
     /* Submits a commit. The body is the text of the Git commit object. */
     {"POST", "/v1/commit", .handle = api_post_commit},
-    /* The commits that were applied or failed. Query: limit. */
+    /* The commits that were applied or failed. Query: limit; app, for its good revisions. */
     {"GET", "/v1/history", .handle = api_get_history, .without_cluster = true},
     /* The state of an upgrade of agentd on this node. */
     {"GET", "/v1/upgrade", .handle = api_get_upgrade, .without_cluster = true},
@@ -357,7 +366,9 @@ static const struct route {
     {"POST", "/v1/nodes/revoke", .handle = api_post_revoke},
     /* Rotates the traffic keys. */
     {"POST", "/v1/keys/rotate", .handle = api_post_rotate},
-    /* Joins a cluster. Body: token. */
+    /* Root only: replaces the cluster key of a lost node at the next start. Body: node, force. */
+    {"POST", "/v1/keys/replace", .handle = api_post_replace_key},
+    /* Joins a cluster. Body: token; for root also newKey, which takes effect at the next start. */
     {"POST", "/v1/join", .handle = api_post_join, .without_cluster = true},
     /* Moves a virtual IP to another node. Body: vip, to. */
     {"POST", "/v1/vips/move", .handle = api_post_move},
@@ -371,8 +382,12 @@ static const struct route {
     {"POST", "/v1/certificates/renew", .handle = api_post_renew},
     /* Runs a CronWorkload now. Body: name. With node and id, it only reports on that run. */
     {"POST", "/v1/run", .handle = api_post_run},
+    /* One exchange with a one-off command (proto/wire/one_off.h). */
+    {"POST", "/v1/one-off", .handle = api_post_one_off},
     /* The data folders and their copies on all nodes. Query: all=1; for root also name, path. */
     {"GET", "/v1/data", .handle = api_get_data},
+    /* A part of the file of a dump that an export offers, in base64. Query: id, part (from 0). */
+    {"GET", "/v1/data/dump", .handle = api_get_dump},
     /* The progress of a data operation. Query: node, id. */
     {"GET", "/v1/data/operations", .handle = api_get_data_operation},
     /* Starts a data operation, such as a move or a restore (agent/data/machine/machine.h). */
@@ -387,9 +402,11 @@ static const struct route {
     {"POST", "/v1/data/promote", .handle = api_post_data},
     /* The CPU and memory use of nodes and instances. Query: node. */
     {"GET", "/v1/usage", .handle = api_get_usage},
+    /* The network policy of a workload, and its refused connections. Query: name. */
+    {"GET", "/v1/policies", .handle = api_get_policies},
     /* The builds and downloads of all live nodes. Query: node. */
     {"GET", "/v1/builds", .handle = api_get_builds},
-    /* The end of the log of a build or download. Query: node, id. */
+    /* The end of the log of a build or download. Query: node, id; from, an offset to read at. */
     {"GET", "/v1/builds/log", .handle = api_get_build_log},
 };
 
@@ -427,8 +444,7 @@ static void handle_control(void *context, struct http_request *request)
             uv_http_text(request, 403, TRUST_REVOKED_TEXT "\n");
         else if (!routes[i].without_cluster && api->self->node == NULL)
             uv_http_text(request, 409,
-                         "this node is not in a cluster yet: agentctl init creates one, agentctl "
-                         "join TOKEN joins one\n");
+                         "this node is not in a cluster yet: " TRUST_NO_CLUSTER_ADVICE "\n");
         else
             run_route(api, &routes[i], request);
         return;

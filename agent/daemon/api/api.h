@@ -8,7 +8,7 @@
 #include "agent/core/health/alerts.h"
 #include "agent/data/owner.h"
 #include "agent/door/owner.h"
-#include "agent/k3s/owner.h"
+#include "agent/k3s/k3s.h"
 #include "agent/daemon/history.h"
 #include "agent/daemon/log_retention.h"
 #include "agent/daemon/upgrade.h"
@@ -43,10 +43,11 @@ struct api {
     struct log_retention *retention;
     const struct history_recorder *recorder;
     struct upgrade *upgrade;
-    const struct kube_runner *kube;
+    struct k3s *k3s;
     struct data_machine *data;
     struct offsite_runner *offsite;
     struct certifier *certifier;
+    const struct job_queue *jobs;
 
     struct worker *fetcher; /* waits for other programs, so that urgent workers do not */
     struct uv_http *control;

@@ -7,36 +7,12 @@
 #include "agent/sys/os_clock.h"
 
 #define PODS_MS 5000 /* maximum age of the page's cached pods */
-#define PARTS 8
-
-/* "web\tweb-7d9f8b6c5-x2x4q\tpi2\tDeployment/web\tready\t0\t2026-…Z\t" */
-static json_t *pod_json(const char *line)
-{
-    char *copy = strdup(line), *rest = copy, *parts[PARTS];
-    json_t *pod = NULL;
-    size_t count = 0;
-
-    while (copy != NULL && count < PARTS && (parts[count] = strsep(&rest, "\t")) != NULL)
-        count++;
-    if (count == PARTS)
-        pod = json_pack("{s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:s}", "namespace", parts[0], "name",
-                        parts[1], "node", parts[2], "owner", parts[3], "state", parts[4],
-                        "restarts", (json_int_t)strtol(parts[5], NULL, 10), "since", parts[6],
-                        "reason", parts[7]);
-    free(copy);
-    return pod;
-}
 
 json_t *api_answer_pods(struct api *api, const json_t *arguments, struct err *err)
 {
-    json_t *pods = json_array();
-
     (void)arguments;
     (void)err;
-    for (size_t i = 0; i < KUBE_PODS_MAX; i++)
-        if (api->kube->pods[i] != NULL)
-            json_array_append_new(pods, pod_json(api->kube->pods[i]));
-    return pods;
+    return k3s_list_pods(api->k3s);
 }
 
 static json_t *all_pods(const json_t *answers)

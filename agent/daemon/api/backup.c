@@ -48,6 +48,7 @@ void api_get_offsite(struct api *api, struct http_request *request)
 {
     const struct desired *desired = node_desired(api->self->node);
     const struct desired_offsite *offsite = desired != NULL ? desired->offsite : NULL;
+    const uint8_t *first_key = trust_find_first_key(api->trust); /* it names the snapshots */
     char cluster[NODE_ID_TEXT];
     json_t *settings;
     struct err err;
@@ -59,7 +60,7 @@ void api_get_offsite(struct api *api, struct http_request *request)
         api_reply_error(request, &err);
         return;
     }
-    node_id_format(keys_node_id(api->trust->cluster_key), cluster);
+    node_id_format(keys_node_id(first_key != NULL ? first_key : api->trust->cluster_key), cluster);
     json_object_set_new(settings, "cluster", json_string(cluster));
     json_object_set_new(settings, "node", json_string(api->self->name));
     json_object_set_new(

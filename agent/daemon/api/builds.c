@@ -120,24 +120,46 @@ void api_get_builds(struct api *api, struct http_request *request)
 
 /* ---- a log ---- */
 
-/* The end of the file @fd, from the start of a line. */
-static json_t *read_tail(int fd, const char *path)
+/* The length of the whole lines in @text. A line that fills the buffer counts as whole. */
+static ssize_t measure_lines(const char *text, ssize_t len)
+{
+    const char *end = memrchr(text, '\n', (size_t)len);
+
+    if (end != NULL)
+        return end + 1 - text;
+    return len == LOG_TAIL_BYTES ? len : 0;
+}
+
+static bool is_running(const struct plan *plan, const char *id)
+{
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->items[i].job.is_running && strcmp(plan->items[i].id, id) == 0)
+            return true;
+    return false;
+}
+
+/* The file @fd at @offset, without a line that is still growing; or with -1, its last lines. */
+static json_t *read_log(int fd, const char *path, off_t offset, bool grows)
 {
     char *text = malloc(LOG_TAIL_BYTES + 1);
-    off_t size = lseek(fd, 0, SEEK_END), from = size > LOG_TAIL_BYTES ? size - LOG_TAIL_BYTES : 0;
+    off_t size = lseek(fd, 0, SEEK_END), tail = size > LOG_TAIL_BYTES ? size - LOG_TAIL_BYTES : 0;
+    bool is_replaced = offset > size; /* by the log of another try */
+    off_t from = offset >= 0 && !is_replaced ? offset : tail;
     ssize_t len = text != NULL ? pread(fd, text, LOG_TAIL_BYTES, from) : -1;
     json_t *document = NULL;
 
     if (len >= 0) {
-        const char *line = from > 0 ? memchr(text, '\n', (size_t)len) : NULL;
+        const char *line = offset < 0 && from > 0 ? memchr(text, '\n', (size_t)len) : NULL;
 
+        if (offset >= 0 && (grows || len == LOG_TAIL_BYTES))
+            len = measure_lines(text, len);
         for (ssize_t i = 0; i < len; i++)
             if (text[i] == '\0')
                 text[i] = '?';
         text[len] = '\0';
-        document = json_pack("{s:s, s:s, s:o, s:b, s:s}", "apiVersion", API_VERSION, "kind",
+        document = json_pack("{s:s, s:s, s:o, s:b, s:s, s:I}", "apiVersion", API_VERSION, "kind",
                              "BuildLog", "log", text_json(line != NULL ? line + 1 : text),
-                             "truncated", from > 0, "path", path);
+                             "truncated", from > 0, "path", path, "next", (json_int_t)from + len);
     }
     free(text);
     return document;
@@ -146,6 +168,7 @@ static json_t *read_tail(int fd, const char *path)
 json_t *api_answer_build_log(struct api *api, const json_t *arguments, struct err *err)
 {
     const char *id = json_string_value(json_object_get(arguments, "id"));
+    const json_t *from = json_object_get(arguments, "from");
     char path[PATH_MAX];
     json_t *document;
     int fd = -1;
@@ -157,7 +180,8 @@ json_t *api_answer_build_log(struct api *api, const json_t *arguments, struct er
         err_set(err, ERR_NOTFOUND, "this build has no log: it has not started, or was removed");
         return NULL;
     }
-    document = read_tail(fd, path);
+    document = read_log(fd, path, from != NULL ? (off_t)json_integer_value(from) : -1,
+                        is_running(&api->executor->builder.plan, id));
     close(fd);
     if (document == NULL)
         err_set(err, ERR_IO, "cannot read %.200s", path);
@@ -167,10 +191,11 @@ json_t *api_answer_build_log(struct api *api, const json_t *arguments, struct er
 void api_get_build_log(struct api *api, struct http_request *request)
 {
     const char *id = http_query(request, "id"), *node = http_query(request, "node");
+    json_int_t from = api_query_number(request, "from", -1);
 
     if (id == NULL || node == NULL || !results_id_is_valid(id))
         uv_http_text(request, 400, "expected ?node=NODE&id=ID, as agentctl builds lists them\n");
     else
-        api_query_nodes(api, request, "build-log", json_pack("{s:s}", "id", id), node,
-                        api_reply_only_answer);
+        api_query_nodes(api, request, "build-log", json_pack("{s:s, s:I}", "id", id, "from", from),
+                        node, api_reply_only_answer);
 }

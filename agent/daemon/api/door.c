@@ -5,6 +5,7 @@
 
 #include "agent/certificates/wanted.h"
 #include "agent/daemon/api/inside.h"
+#include "agent/daemon/api/policy/policy_json.h"
 #include "agent/web/exposition.h"
 
 static const char *node_at(const struct status *status, const struct addr *address)
@@ -108,15 +109,17 @@ static void add_ports(const struct api *api, const struct status *status,
 
     for (size_t i = 0; shown != NULL && i < plan->listener_count; i++) {
         const struct door_listener *listener = &plan->listeners[i];
-        if (!listener->written && shown[listener->service])
+        bool has_own_address = listener->written || listener->stable;
+
+        if (!has_own_address && shown[listener->service])
             continue;
-        if (listener->written)
+        if (has_own_address)
             addr_format(&listener->at, at);
         else
             snprintf(at, sizeof at, "*:%u", (unsigned)listener->at.port);
         if (plan->services[listener->service].udp)
             snprintf(at + strlen(at), sizeof at - strlen(at), "/udp");
-        shown[listener->service] = shown[listener->service] || !listener->written;
+        shown[listener->service] = shown[listener->service] || !has_own_address;
         add_route(api, status, items, at, &plan->services[listener->service]);
     }
     free(shown);
@@ -251,4 +254,42 @@ void api_get_names(struct api *api, struct http_request *request)
     json_object_set_new(document, "interface", json_string(api->self->config->interface));
     free(list);
     api_reply_json(request, document);
+}
+
+/* ---- network policies ---- */
+
+json_t *api_answer_refusals(struct api *api, const json_t *arguments, struct err *err)
+{
+    return policy_json_refusals(&api->executor->enforcer,
+                                json_string_value(json_object_get(arguments, "name")), err);
+}
+
+/* NULL: there is no such workload, or the cluster has no rules. */
+static const struct desired_workload *find_subject(const struct api *api,
+                                                   const struct http_request *request)
+{
+    const struct desired *desired = api->self->node != NULL ? node_desired(api->self->node) : NULL;
+    const char *name = http_query(request, "name");
+
+    return name != NULL && policy_rules_are_needed(desired) ? desired_workload(desired, name)
+                                                            : NULL;
+}
+
+static void reply_policy(struct api *api, struct http_request *request, const json_t *answers)
+{
+    const struct desired_workload *w = find_subject(api, request);
+    json_t *policy = w != NULL ? policy_json(node_desired(api->self->node), w, answers) : NULL;
+
+    api_reply_json(request, status_json_list("NetworkPolicyList", json_pack("[o*]", policy)));
+}
+
+void api_get_policies(struct api *api, struct http_request *request)
+{
+    const struct desired_workload *w = find_subject(api, request);
+
+    if (w == NULL)
+        reply_policy(api, request, NULL);
+    else
+        api_query_nodes(api, request, "refusals", json_pack("{s:s}", "name", w->name), NULL,
+                        reply_policy);
 }

@@ -56,6 +56,8 @@ json_t *api_nodes(struct api *api, const struct status *status)
                     .name = pending[i].knock.name, .state = "pending", .member = "", .role = ""});
     for (size_t i = 0; i < keyring_revoked_count(api->trust->ring); i++) {
         const struct keys_revocation *r = keyring_revoked_at(api->trust->ring, i);
+        if (trust_is_first_key(r))
+            continue;
         add_node(
             items, api, r->public_key, &(struct addr){0},
             (struct flock_json_node){
@@ -110,9 +112,10 @@ void api_post_approve(struct api *api, struct http_request *request)
 
 static json_t *run_revoked(struct api *api, void *text, struct store *store, struct err *err)
 {
-    (void)api;
-    (void)store;
-    (void)err;
+    if (persist_write_backlog(api->persist, store, err) != ERR_NONE) {
+        err_wrap(err, "the node is revoked, but a restart would undo that until it is stored");
+        return NULL;
+    }
     return api_message("NodeRevoke", "%s", (const char *)text);
 }
 
@@ -145,6 +148,7 @@ json_t *api_keys(struct api *api, const struct status *status)
 {
     json_t *items = json_array();
     uint32_t epoch = channel_epoch(api->wire->channel);
+    size_t revoked = keyring_revoked_count(api->trust->ring);
     bool agreed = true;
 
     for (size_t i = 0; i < status->node_count; i++) {
@@ -164,7 +168,9 @@ json_t *api_keys(struct api *api, const struct status *status)
                                          .holder = n->keys.holder,
                                          .self = n->self}));
     }
-    return flock_json_keys(epoch, agreed, keyring_revoked_count(api->trust->ring), items);
+    if (trust_find_first_key(api->trust) != NULL)
+        revoked--;
+    return flock_json_keys(epoch, agreed, revoked, items);
 }
 
 void api_post_rotate(struct api *api, struct http_request *request)
@@ -179,6 +185,41 @@ void api_post_rotate(struct api *api, struct http_request *request)
             api_message("KeysRotate",
                         "traffic key %u was created and is being distributed: agentctl keys status",
                         (unsigned)channel_epoch(api->wire->channel)));
+}
+
+struct new_key {
+    char lost[NODE_NAME_MAX + 1];
+    uint32_t epoch;
+};
+
+static json_t *run_replace_key(struct api *api, void *value, struct store *store, struct err *err)
+{
+    const struct new_key *job = value;
+
+    if (persist_write_backlog(api->persist, store, err) != ERR_NONE ||
+        trust_write_new_key(api->trust, job->epoch, err) != ERR_NONE)
+        return NULL;
+    return json_pack("{s:s, s:s, s:s}", "apiVersion", API_VERSION, "kind", "KeysReplace", "node",
+                     job->lost);
+}
+
+void api_post_replace_key(struct api *api, struct http_request *request)
+{
+    const char *wanted = api_body_string(api, request, "node", "pi1");
+    bool force = json_is_true(json_object_get(api->body, "force"));
+    struct new_key job = {.epoch = channel_epoch(api->wire->channel) + 1};
+    uint8_t public_key[KEYS_PUBLIC];
+    struct err err;
+
+    if (wanted == NULL)
+        return;
+    if (request->uid != 0)
+        uv_http_text(request, 403, "only root may replace a lost cluster key: use sudo\n");
+    else if (find_node(api, wanted, public_key, job.lost, &err) != ERR_NONE ||
+             trust_check_new_key(api->trust, keys_node_id(public_key), force, &err) != ERR_NONE)
+        api_reply_error(request, &err);
+    else
+        api_run(api, request, api->persist->store, run_replace_key, NULL, &job, sizeof job);
 }
 
 /* ---- the subnet of the virtual addresses, for the hook that validates a push ---- */

@@ -59,7 +59,7 @@ const json_t *api_others_events(struct api *api);
 /* Answers a query on this node. Returns NULL and @err on failure. */
 typedef json_t *api_answer(struct api *api, const json_t *arguments, struct err *err);
 api_answer api_answer_events, api_answer_usage, api_answer_restart, api_answer_drain;
-api_answer api_answer_run;
+api_answer api_answer_run, api_answer_one_off;
 
 /* Passes @document (taken over) to @done, or @err if it is NULL. */
 void api_finish_query(json_t *document, const struct err *err, wire_done *done, void *context);
@@ -93,6 +93,7 @@ typedef json_t *api_lister(struct api *api, const struct status *status);
 /* flock.c */
 api_lister api_nodes, api_keys;
 api_handler api_post_approve, api_post_revoke, api_post_rotate, api_get_network;
+api_handler api_post_replace_key;
 /* join.c */
 api_handler api_post_init, api_post_join, api_post_tokens, api_get_tokens, api_post_token_revoke;
 /* backup.c */
@@ -101,13 +102,15 @@ api_handler api_post_backup, api_get_offsite, api_post_offsite;
 api_handler api_post_sync, api_post_move, api_post_suspend, api_post_resume;
 api_handler api_get_upgrade, api_post_upgrade;
 /* drain_restart.c: {"drain": true[, "node": "pi2"]}, {"name": "rest-api", "node": "pi2"} */
-api_handler api_post_drain, api_post_restart, api_post_run;
+api_handler api_post_drain, api_post_restart, api_post_run, api_post_one_off;
 
 /* certificates.c */
 api_handler api_post_renew;
 /* data.c: GET /v1/data[?all=1], GET /v1/data/operations?node=NODE&id=ID, and the POST requests of
  * agent/data/machine/machine.h */
-api_handler api_get_data, api_get_data_operation, api_post_data;
+api_handler api_get_data, api_get_data_operation, api_get_dump, api_post_data;
+/* Whether the client may run one-off commands and read dumps. If not, @request is answered. */
+bool api_admit_to_data(struct api *api, struct http_request *request);
 api_answer api_answer_data;
 void api_answer_inventory(struct api *api, const char *arguments, wire_done *done, void *context);
 /* apps.c: GET /v1/apps[?name=NAME][&pods=1]; pods=1 adds the pods of k3s objects */
@@ -117,6 +120,12 @@ api_answer api_answer_pods;
 const json_t *api_pods(struct api *api);
 /* usage.c: resource usage of all live nodes and their instances */
 api_handler api_get_usage;
+/* door.c: GET /v1/policies?name=WORKLOAD */
+api_handler api_get_policies;
+api_answer api_answer_refusals;
+/* pending.c: GET /v1/pending[?node=NODE] */
+api_handler api_get_pending;
+api_answer api_answer_pending;
 /* builds.c: GET /v1/builds[?node=NODE], GET /v1/builds/log?node=NODE&id=ID */
 api_handler api_get_builds, api_get_build_log;
 api_answer api_answer_builds, api_answer_build_log;
@@ -145,6 +154,8 @@ api_answer api_answer_k3s_job, api_answer_k3s_key;
 json_t *api_k3s(const struct api *api, const struct status *status); /* the state on each node */
 /* trust.c */
 api_handler api_get_trust, api_post_trust, api_get_rollback, api_post_commit, api_post_webhook;
+api_handler api_get_releases, api_get_app_rollback; /* releases.c */
+api_handler api_get_brief_status;                   /* status_brief.c; only with a node */
 api_handler api_get_repository;
 /* {"path", "content", "subject"}: returns the text of a commit that adds the file, as rollback
  * does */

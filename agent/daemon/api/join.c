@@ -39,10 +39,14 @@ static void join_done(void *request, int code, const char *text)
 void api_post_join(struct api *api, struct http_request *request)
 {
     const char *token = api_body_string(api, request, "token", "covey1-…");
+    bool new_key = json_is_true(json_object_get(api->body, "newKey"));
     struct err err;
 
-    if (token != NULL && (api_open_node(api, &err) != ERR_NONE ||
-                          trust_join(api->trust, token, join_done, request, &err) != ERR_NONE))
+    if (token != NULL && new_key && request->uid != 0)
+        uv_http_text(request, 403, "only root may accept a new cluster key: use sudo\n");
+    else if (token != NULL &&
+             (api_open_node(api, &err) != ERR_NONE ||
+              trust_join(api->trust, token, new_key, join_done, request, &err) != ERR_NONE))
         api_reply_error(request, &err);
 }
 
@@ -73,10 +77,8 @@ static int make_token(struct api *api, struct new_token *t, const char *known, j
     struct token token = {.addr_count = 1};
     int rc;
 
-    if (!api->trust->coordinator)
-        return err_set(
-            err, ERR_CONFLICT,
-            "create tokens on the node that created the cluster: it has the cluster key");
+    if (trust_check_holder(api->trust, "create tokens", err) != ERR_NONE)
+        return err->code;
     if (ttl_s < 1 || ttl_s > TOKEN_TTL_MAX_S || uses < 1 || uses > 1000)
         return err_set(err, ERR_INVALID, "ttlSeconds must be 1 to %d, uses 1 to 1000",
                        TOKEN_TTL_MAX_S);

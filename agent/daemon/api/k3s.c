@@ -172,7 +172,7 @@ void api_get_applier(struct api *api, struct http_request *request)
                    json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "apiVersion",
                              API_VERSION, "kind", "Applier", "repository", config->repository.path,
                              "runDir", config->run_dir, "kubeconfig", config->kubeconfig, "k3s",
-                             k3s, "commit", desired->commit, "cluster", desired->cluster_name,
+                             k3s, "commit", desired->k3s_commit, "cluster", desired->cluster_name,
                              "flux", desired->sync.applier == DESIRED_APPLIER_FLUX));
 }
 
@@ -229,7 +229,7 @@ void api_get_k3s_metrics(struct api *api, struct http_request *request)
     const char *of = http_query(request, "of"), *node = http_query(request, "node");
     struct metrics_fetch f = {.request = request,
                               .until = mono_add(os_clock_now(), METRICS_TIMEOUT_MS),
-                              .program = api->kube->program,
+                              .program = api->k3s->kube.program,
                               .kubeconfig = api->self->config->kubeconfig};
     struct err err;
 
@@ -240,7 +240,7 @@ void api_get_k3s_metrics(struct api *api, struct http_request *request)
             snprintf(f.path, sizeof f.path, "/api/v1/nodes/%.63s%s", node, parts[i][1]);
     if (f.path[0] == '\0')
         uv_http_text(request, 400, "expected ?of=apiserver, or ?of=kubelet&node=pi1\n");
-    else if (!api->kube->runs)
+    else if (!api->k3s->kube.runs)
         uv_http_text(request, 404, "this node does not manage k3s\n");
     else if (task_start(api->fetcher, run_fetch, on_fetched, &f, sizeof f, &err) != ERR_NONE)
         api_reply_error(request, &err);

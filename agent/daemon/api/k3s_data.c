@@ -7,6 +7,7 @@
 
 #include "agent/daemon/api/inside.h"
 #include "agent/data/copy/owner.h"
+#include "agent/k3s/owner.h"
 #include "proto/keys/seal.h"
 
 static const char *string_of(const json_t *object, const char *name)
@@ -33,7 +34,7 @@ static bool is_user_verb(const char *verb)
 
 json_t *api_answer_k3s_job(struct api *api, const json_t *arguments, struct err *err)
 {
-    struct k3s_jobs *jobs = &api->executor->k3s->jobs;
+    struct k3s_jobs *jobs = &api->k3s->runner.jobs;
     const char *verb = string_of(arguments, "verb"), *name = string_of(arguments, "name");
     const char *copy = string_of(arguments, "copy");
     int rc = ERR_NONE;

@@ -193,9 +193,17 @@ static void merged(void *value)
         const char *problem = g->known ? "it has logged nothing yet"
                                        : "there is no workload or instance of that name. See "
                                          "agentctl apps";
-        for (size_t i = 0; i < g->count; i++)
-            if (g->asked[i].text == NULL || g->asked[i].malformed)
-                problem = g->asked[i].problem;
+        char absence[NODE_NAME_MAX + ERR_TEXT_MAX + 32];
+
+        for (const struct asked *a = g->asked; a < g->asked + g->count; a++) {
+            if (!a->alive) {
+                snprintf(absence, sizeof absence, "its log is on %s, which %s", a->node,
+                         a->problem);
+                problem = absence;
+            } else if (a->text == NULL || a->malformed) {
+                problem = a->problem;
+            }
+        }
         if (is_page(g->request))
             api_log_page(g->api, g->request, g->query.name, NULL, problem);
         else

@@ -7,6 +7,7 @@
 #include "agent/daemon/api/inside.h"
 #include "agent/web/uv_gzip.h"
 #include "agent/web/page.h"
+#include "proto/base/quote.h"
 
 #define HTML "text/html; charset=utf-8"
 #define CHANGED_MS 400   /* minimum time between updates of the status stream */
@@ -265,8 +266,8 @@ static char *stream_text(struct api *api)
     json_t *document = api_status(api);
     json_t *events = api_events(api, 0, API_LIST_DEFAULT);
     json_t *newest_first = json_array();
+    struct text text = {0};
     char *json;
-    char *text = NULL;
 
     for (size_t i = json_array_size(events); i-- > 0;)
         json_array_append(newest_first, json_array_get(events, i));
@@ -274,10 +275,13 @@ static char *stream_text(struct api *api)
     json_object_set_new(document, "events", newest_first);
     json = document != NULL ? json_dumps(document, JSON_COMPACT) : NULL;
     json_decref(document);
-    if (json != NULL && asprintf(&text, "event: status\ndata: %s\n\n", json) < 0)
-        text = NULL;
+    if (json == NULL)
+        return NULL;
+    text_put(&text, "event: status\ndata: ");
+    quote_filter(json, strlen(json), QUOTE_HIDE_IN_JSON, &text);
+    text_put(&text, "\n\n");
     free(json);
-    return text;
+    return text_take(&text);
 }
 
 static void on_changed(uv_timer_t *timer)
@@ -337,7 +341,7 @@ static void get_asset(struct http_request *request, const struct page_asset *ass
  * GET /ca.crt: The certificate of the cluster CA, if a Route uses it.
  * GET /live: Server-sent events with the HTML of a view of the status page. Query: view.
  * GET /log: A page with the last log lines of a workload, if web.logs is true. Query: name, search.
- * GET /v1/status: The same document as on the control socket.
+ * GET /v1/status: The same document as on the control socket, without quoted output.
  * GET /v1/stream: Server-sent events: the status and the latest events, after each change.
  * GET /v1/targets: Scrape targets, in the format of Prometheus' HTTP service discovery.
  * GET /v1/alerts: The agent's alerts, in Alertmanager's format.

@@ -4,14 +4,19 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/desired/versions.h"
 #include "proto/keys/seal.h"
 
 /* Nodes that run workloads; the revoked are no members. */
 json_t *api_secret_keys(struct api *api, const struct status *status)
 {
-    json_t *items = json_array();
+    struct outdated_members outdated = {0};
+    json_t *items = json_array(), *list;
+    bool knows_scope = true;
 
-    (void)api;
+    self_outdated(api->self, &outdated);
+    for (size_t i = 0; i < outdated.count; i++)
+        knows_scope = knows_scope && outdated.items[i].schema >= SCHEMA_0_5;
     for (size_t i = 0; i < status->node_count; i++) {
         char key[SEAL_PUBLIC_TEXT];
         if (status->nodes[i].role == VALUE_ROLE_WITNESS)
@@ -20,10 +25,31 @@ json_t *api_secret_keys(struct api *api, const struct status *status)
         json_array_append_new(items,
                               json_pack("{s:s, s:s}", "node", status->nodes[i].name, "key", key));
     }
-    return status_json_list("NodeKeyList", items);
+    list = status_json_list("NodeKeyList", items);
+    json_object_set_new(list, "supportsScope", json_boolean(knows_scope));
+    return list;
 }
 
 /* ---- sealing anew ---- */
+
+/* A node that has joined later has its key only in the applied secret (trust/reseal.c). That has
+ * the same data key as the values in @data if they share a ciphertext. */
+static bool open_applied_key(const struct api *api, const char *name, const json_t *data,
+                             uint8_t key[SEAL_KEY])
+{
+    const struct desired *desired = node_desired(api->self->node);
+    const struct desired_secret *secret = desired != NULL ? desired_secret(desired, name) : NULL;
+    const char *value = secret != NULL
+                            ? json_string_value(json_object_get(data, secret->data.pairs[0].name))
+                            : NULL;
+
+    if (value == NULL || strcmp(value, secret->data.pairs[0].value) != 0)
+        return false;
+    for (size_t i = 0; i < secret->recipient_count; i++)
+        if (seal_open_key(&api->self->identity, secret->recipients[i].key, key) == ERR_NONE)
+            return true;
+    return false;
+}
 
 static int open_old_key(const struct api *api, const json_t *recipients, uint8_t key[SEAL_KEY],
                         struct err *err)
@@ -126,7 +152,7 @@ static int reseal(struct api *api, const json_t *body, json_t *recipients, json_
             err, ERR_INVALID,
             "expected {\"name\": \"db\", \"recipients\": [...], \"encryptedData\": {...}}");
     rc = open_old_key(api, old_recipients, old, err);
-    if (rc != ERR_NONE)
+    if (rc != ERR_NONE && !open_applied_key(api, name, old_data, old))
         return rc;
     if (keep)
         memcpy(fresh, old, sizeof fresh);

@@ -2,12 +2,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/daemon/api/deployments.h"
+#include "agent/daemon/api/deploy/deployments.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/api/state_json.h"
 #include "agent/runtime/task.h"
 #include "proto/base/encoding.h"
 #include "proto/base/unicode.h"
+#include "agent/persist/good_revisions.h"
 
 #define HISTORY_DEFAULT 20
 
@@ -46,11 +47,9 @@ static json_t *encode_base64(const struct desired_file *file)
 
 /* "binaryFiles" has the exact bytes of the files that "files" lacks or has converted from UTF-16.
  */
-static json_t *files_json(const char *commit, const struct git_tree *tree)
+static json_t *files_json(const char *commit, const struct desired_file *files, size_t count)
 {
     json_t *texts = json_object(), *binaries = json_object();
-    size_t count;
-    const struct desired_file *files = git_tree_files(tree, &count);
 
     for (const struct desired_file *file = files; file < files + count; file++)
         if (desired_wants(file->path) &&
@@ -77,23 +76,18 @@ static bool has_kustomization(const json_t *files)
     return false;
 }
 
-static json_t *run_files(struct api *api, void *value, struct store *store, struct err *err)
+static json_t *run_mixture(struct api *api, void *value, struct store *store, struct err *err)
 {
     const struct git_repo *repo = &api->repository->repo;
-    const char *revision = value;
-    struct git_tree *tree = NULL;
+    const struct recipe *recipe = value;
+    const char *commit = recipe->commit;
+    struct git_mixed mixed;
     json_t *document = NULL;
-    char commit[COMMIT_TEXT];
-    int rc = revision[0] != '\0' && strcmp(revision, "branch") != 0
-                 ? git_resolve(repo, revision, commit, err)
-                 : git_head(repo, commit, err);
 
     (void)store;
-    if (rc == ERR_NONE)
-        rc = git_read_tree(repo, commit, &tree, err);
-    if (rc == ERR_NONE)
-        document = files_json(commit, tree);
-    git_tree_free(tree);
+    if (git_mixed_read(repo, recipe, &mixed, err) == ERR_NONE)
+        document = files_json(commit, mixed.files, mixed.count);
+    git_mixed_free(&mixed);
     if (document != NULL && has_kustomization(json_object_get(document, "files"))) {
         json_t *blobs = json_object();
         if (git_list_blobs(repo, commit, add_blob, blobs, NULL) == ERR_NONE)
@@ -103,15 +97,32 @@ static json_t *run_files(struct api *api, void *value, struct store *store, stru
     return document;
 }
 
+static json_t *run_files(struct api *api, void *value, struct store *store, struct err *err)
+{
+    const struct git_repo *repo = &api->repository->repo;
+    const char *revision = value;
+    struct recipe whole = {0};
+    int rc = revision[0] != '\0' && strcmp(revision, "branch") != 0
+                 ? git_resolve(repo, revision, whole.head, err)
+                 : git_head(repo, whole.head, err);
+
+    memcpy(whole.commit, whole.head, sizeof whole.commit);
+    return rc == ERR_NONE ? run_mixture(api, &whole, store, err) : NULL;
+}
+
+/* Without a revision, each app is as it runs. */
 void api_get_files(struct api *api, struct http_request *request)
 {
     const char *revision = http_query(request, "rev");
-
+    const struct recipe *running = api->self->node != NULL ? node_recipe(api->self->node) : NULL;
     bool named = revision != NULL;
 
     if (!named)
         revision = uv_sync_applied(api->repository->sync);
-    if (!named && revision[0] == '\0') /* no commit is applied yet */
+    if (!named && running != NULL)
+        api_run(api, request, api->repository->git, run_mixture, NULL, running,
+                recipe_size(running->count));
+    else if (!named && revision[0] == '\0') /* no commit is applied yet */
         api_reply_json(request, json_pack("{s:s, s:s, s:s, s:{}}", "apiVersion", API_VERSION,
                                           "kind", "Files", "commit", "", "files"));
     else if (strlen(revision) >= GIT_REVISION_MAX)
@@ -161,6 +172,8 @@ struct history_query {
     size_t limit;
     struct value_commit own; /* this node's record */
     struct status_held held;
+    struct deployments_known known;
+    char app[NODE_NAME_MAX + 1]; /* whose good revisions are wanted too, or "" */
 };
 
 static struct history_query make_query(struct api *api, size_t limit)
@@ -171,10 +184,21 @@ static struct history_query make_query(struct api *api, size_t limit)
     for (size_t i = 0; status != NULL && i < status->node_count; i++)
         if (status->nodes[i].self)
             query.own = status->nodes[i].commit;
-    if (status != NULL)
+    if (status != NULL) {
         query.held = status->held;
+        deployments_read_revisions(&query.known, status);
+    }
     status_free(status);
     return query;
+}
+
+static json_t *list_good_revisions(const struct good_revisions *good)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < good->count; i++)
+        json_array_append_new(list, json_pack("{s:s}", "commit", good->commits[i]));
+    return list;
 }
 
 static json_t *run_history(struct api *api, void *value, struct store *store, struct err *err)
@@ -183,11 +207,14 @@ static json_t *run_history(struct api *api, void *value, struct store *store, st
     bool ready =
         query->own.health != VALUE_HEALTH_TRYING && query->own.health != VALUE_HEALTH_UNHEALTHY;
     struct store_commit applied = {0};
+    struct good_revisions good = {0};
     struct store_history *list;
     json_t *document;
     size_t count;
 
     (void)api;
+    if (query->app[0] != '\0' && good_revisions_read(store, query->app, &good, err) != ERR_NONE)
+        return NULL;
     if (store_history(store, (query->limit + HISTORY_DEFAULT) * DEPLOYMENTS_STEPS, &list, &count,
                       err) != ERR_NONE)
         return NULL;
@@ -197,6 +224,9 @@ static json_t *run_history(struct api *api, void *value, struct store *store, st
                                           applied.commit, ready));
     json_object_set_new(document, "deployments",
                         deployments_list(list, count, &query->own, &query->held, query->limit));
+    deployments_correct(json_object_get(document, "deployments"), &query->known);
+    if (query->app[0] != '\0')
+        json_object_set_new(document, "goodRevisions", list_good_revisions(&good));
     free(list);
     return document;
 }
@@ -206,7 +236,10 @@ void api_get_history(struct api *api, struct http_request *request)
     long requested = api_query_number(request, "limit", 0);
     struct history_query query =
         make_query(api, requested > 0 ? (size_t)requested : HISTORY_DEFAULT);
+    const char *app = http_query(request, "app");
 
+    if (app != NULL && name_valid(app))
+        snprintf(query.app, sizeof query.app, "%s", app);
     api_run(api, request, api->persist->store, run_history, NULL, &query, sizeof query);
 }
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
-#include "agent/k3s/install/owner.h"
+#include "agent/k3s/k3s.h"
 #include "agent/sys/os_http.h"
 #include "agent/web/page_parts.h"
 
@@ -140,13 +140,13 @@ static void add_node(const struct api *api, struct targets *targets, const struc
 static void add_k3s(const struct api *api, struct targets *targets, const struct status *status)
 {
     const struct desired *desired = node_desired(api->self->node);
-    const struct status_node *server = k3s_server(desired, status, true);
+    const struct status_node *server = k3s_live_server(desired, status);
 
     for (size_t i = 0; server != NULL && i < status->node_count; i++) {
         const struct status_node *node = &status->nodes[i];
         for (size_t k = node == server ? 0 : 1; k < PARTS_OF_K3S; k++) {
             struct target *t;
-            if (k3s_role(desired, node->name) == K3S_NONE || node->state == STATUS_LEFT ||
+            if (!k3s_runs_on(desired, node->name) || node->state == STATUS_LEFT ||
                 node->state == STATUS_DEAD)
                 continue;
             t = add_target(targets, JOB_K3S, "", node, "");

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/desired/parse/sources.h"
 #include "agent/sys/os_clock.h"
 #include "proto/keys/hmac.h"
 #include "agent/sys/os_file.h"
@@ -14,7 +15,7 @@
 #define SIGNERS_PATH 4200
 #define COMMIT_BYTES_MAX 16384
 #define SECRET_MAX 256
-#define CHANGES_MAX 64 /* files of one request */
+#define FILES_COUNT_MAX 256 /* files of one request */
 
 /* ---- allowed signers ---- */
 
@@ -127,10 +128,20 @@ void api_get_rollback(struct api *api, struct http_request *request)
 
 static bool may_change(const char *path)
 {
-    return (desired_wants(path) || strcmp(path, "README.md") == 0) && strstr(path, "..") == NULL;
+    char app[NODE_NAME_MAX + 1];
+    bool is_known =
+        desired_wants(path) || sources_is_in_default(path, app) || strcmp(path, "README.md") == 0;
+
+    return is_known && strstr(path, "..") == NULL;
 }
 
-/* Reads either "path" and "content", or "files", in which null removes a file. */
+static bool removes_app(const struct git_change *change)
+{
+    return change->content == NULL && text_starts_with(change->path, "apps/") &&
+           name_valid(change->path + strlen("apps/"));
+}
+
+/* Reads either "path" and "content", or "files", in which null removes a file or an app. */
 static bool read_addition(json_t *body, struct git_change *changes, struct git_addition *addition)
 {
     const char *path;
@@ -142,13 +153,14 @@ static bool read_addition(json_t *body, struct git_change *changes, struct git_a
         addition->count = 1;
     json_object_foreach(json_object_get(body, "files"), path, content)
     {
-        if (addition->count == CHANGES_MAX || !(json_is_string(content) || json_is_null(content)))
+        if (addition->count == FILES_COUNT_MAX ||
+            !(json_is_string(content) || json_is_null(content)))
             return false;
         changes[addition->count++] =
             (struct git_change){.path = path, .content = json_string_value(content)};
     }
     for (size_t i = 0; i < addition->count; i++)
-        if (!may_change(changes[i].path))
+        if (!may_change(changes[i].path) && !removes_app(&changes[i]))
             return false;
     return addition->count > 0 && addition->subject != NULL;
 }
@@ -158,7 +170,7 @@ static json_t *run_addition(struct api *api, void *value, struct store *store, s
 {
     const struct git_repo *repo = &api->repository->repo;
     json_t *body = json_loads(value, 0, NULL);
-    struct git_change changes[CHANGES_MAX] = {0};
+    struct git_change changes[FILES_COUNT_MAX] = {0};
     struct git_addition addition = {0};
     char *text = malloc(COMMIT_BYTES_MAX);
     json_t *document = NULL;

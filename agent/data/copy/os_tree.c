@@ -165,11 +165,11 @@ int os_tree_sum(const char *path, const char *previous, struct tree_sum *sum,
     return rc;
 }
 
-bool os_tree_stat(const char *top, const char *path, struct stat *info)
+/* Returns an O_PATH descriptor, or -1. */
+static int resolve(const char *top, const char *path)
 {
     int at = open(top, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     char name[NAME_MAX + 1];
-    bool exists;
 
     while (at >= 0 && *path != '\0') {
         int len = (int)strcspn(path, "/"), parent = at;
@@ -179,8 +179,30 @@ bool os_tree_stat(const char *top, const char *path, struct stat *info)
         close(parent);
         path += len + (path[len] != '\0');
     }
-    exists = at >= 0 && os_fstat(at, info) == 0;
+    return at;
+}
+
+bool os_tree_stat(const char *top, const char *path, struct stat *info)
+{
+    int at = resolve(top, path);
+    bool exists = at >= 0 && os_fstat(at, info) == 0;
+
     if (at >= 0)
         close(at);
     return exists;
+}
+
+int os_tree_open(const char *top, const char *path)
+{
+    int at = resolve(top, path), fd = -1;
+    char resolved[32];
+    struct stat info;
+
+    if (at < 0)
+        return -1;
+    snprintf(resolved, sizeof resolved, "/proc/self/fd/%d", at);
+    if (os_fstat(at, &info) == 0 && S_ISREG(info.st_mode))
+        fd = open(resolved, O_RDONLY | O_CLOEXEC);
+    close(at);
+    return fd;
 }

@@ -36,4 +36,7 @@ uint64_t os_tree_added(const char *path, const char *previous);
  * there is no such file. */
 bool os_tree_stat(const char *top, const char *path, struct stat *info);
 
+/* Likewise opens a regular file for reading. Returns its descriptor, or -1. */
+int os_tree_open(const char *top, const char *path);
+
 #endif

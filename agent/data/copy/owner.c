@@ -224,11 +224,14 @@ static int write_orders(const struct copier *copier, node_id from, node_id to,
                                .send = node_id_equal(from, copier->self->identity.id)};
     const struct value_head *sender = order.send ? NULL : node_peer(copier->self->node, from);
     const struct value_head *receiver = node_peer(copier->self->node, to);
+    bool is_remote = !node_id_equal(to, copier->self->identity.id);
+    unsigned schema = receiver != NULL ? versions_schema(receiver->version) : 0;
     int rc;
 
-    if (!node_id_equal(to, copier->self->identity.id) &&
-        (receiver == NULL || versions_schema(receiver->version) < SCHEMA_0_3))
+    if (is_remote && schema < SCHEMA_0_3)
         order.request.keep_daily = order.request.keep_weekly = 0; /* it could not read them */
+    if (is_remote && schema < SCHEMA_0_5)
+        memset(order.request.pinned, 0, sizeof order.request.pinned);
     if (!order.send && sender == NULL)
         return err_set(err, ERR_INVALID, "the node with the files is not a member");
     snprintf(order.from, sizeof order.from, "%s", order.send ? copier->self->name : sender->name);

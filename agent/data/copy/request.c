@@ -1,6 +1,7 @@
 /* copy 1 ROLE KEY FROM KIND NAME FOLDER LIVE KEEP MAX-BYTES MAX-RATE SOURCE
  * copy 2 DAILY WEEKLY ROLE KEY ...      since release 0.3, and only if DAILY or WEEKLY is not 0
  * copy 3 ONLY ROLE KEY ...              ONLY is in base64; never sent to another node
+ * copy 4 PINNED PINNED DAILY WEEKLY ROLE KEY ...   since release 0.5, and only if a copy is pinned
  *
  * The source is last, because it may contain spaces. A staged directory has the folder "-". */
 #include "agent/data/copy/request.h"
@@ -16,6 +17,7 @@
 #define LINE_PREFIX "copy 1 "
 #define HISTORY_PREFIX "copy 2 "
 #define ONLY_PREFIX "copy 3 "
+#define PINNED_PREFIX "copy 4 "
 #define NUMBER_DIGITS_MAX 19
 
 static const char *const kinds[COPY_KINDS] = {[COPY_FILES] = "files",
@@ -133,6 +135,10 @@ int copy_order_write(const struct copy_order *order, char line[COPY_LINE_MAX], s
     if (r->keep_daily != 0 || r->keep_weekly != 0)
         snprintf(prefix, sizeof prefix, HISTORY_PREFIX "%" PRIu32 " %" PRIu32 " ", r->keep_daily,
                  r->keep_weekly);
+    if (r->pinned[0] != 0 || r->pinned[1] != 0)
+        snprintf(prefix, sizeof prefix,
+                 PINNED_PREFIX "%" PRIu32 " %" PRIu32 " %" PRIu32 " %" PRIu32 " ", r->pinned[0],
+                 r->pinned[1], r->keep_daily, r->keep_weekly);
     if (base64_encode(BASE64_URL, r->only, strlen(r->only), only) > 0)
         snprintf(prefix, sizeof prefix, ONLY_PREFIX "%s ", only);
     len = snprintf(line, COPY_LINE_MAX,
@@ -211,11 +217,24 @@ static bool read_only(const char **at, char only[COPY_ONLY_MAX])
            base64_decode(BASE64_URL, word, strlen(word), only, COPY_ONLY_MAX - 1, &size);
 }
 
+static bool read_pinned(const char **at, uint32_t pinned[2])
+{
+    for (size_t i = 0; i < 2; i++) {
+        uint64_t time;
+
+        if (!copy_read_number(at, &time) || time > UINT32_MAX)
+            return false;
+        pinned[i] = (uint32_t)time;
+    }
+    return true;
+}
+
 int copy_order_read(const char *line, struct copy_order *order, struct err *err)
 {
     struct copy_request *r = &order->request;
     char role[sizeof "receive"], key[BASE64_TEXT(COPY_KEY)];
-    bool has_history = strncmp(line, HISTORY_PREFIX, strlen(HISTORY_PREFIX)) == 0;
+    bool has_pinned = strncmp(line, PINNED_PREFIX, strlen(PINNED_PREFIX)) == 0;
+    bool has_history = has_pinned || strncmp(line, HISTORY_PREFIX, strlen(HISTORY_PREFIX)) == 0;
     bool has_only = strncmp(line, ONLY_PREFIX, strlen(ONLY_PREFIX)) == 0;
     uint64_t live, keep, daily = 0, weekly = 0;
     size_t key_size;
@@ -225,6 +244,7 @@ int copy_order_read(const char *line, struct copy_order *order, struct err *err)
         return err_set(err, ERR_INVALID, "the nodes run different releases: upgrade the older one");
     line += strlen(LINE_PREFIX);
     if ((has_only && !read_only(&line, r->only)) ||
+        (has_pinned && !read_pinned(&line, r->pinned)) ||
         (has_history && (!copy_read_number(&line, &daily) || !copy_read_number(&line, &weekly) ||
                          daily > COPY_KEEP_MAX || weekly > COPY_KEEP_MAX)) ||
         !copy_read_word(&line, role, sizeof role) || !copy_read_word(&line, key, sizeof key) ||

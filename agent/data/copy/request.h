@@ -45,6 +45,7 @@ struct copy_request {
     char folder[COPY_ID_TEXT];        /* copies only: the id of the folder that is copied */
     uint32_t keep;                    /* copies only: how many stay, 1 to COPY_KEEP_MAX */
     uint32_t keep_daily, keep_weekly; /* copies only: see retention.h; up to COPY_KEEP_MAX */
+    uint32_t pinned[2];               /* copies only: see retention.h */
     uint64_t max_bytes; /* copies only: the disk space of all of them; 0: a quarter of the disk */
     uint64_t max_rate;  /* bytes a second; 0: what the network carries without being delayed */
     /* Staged only: the one path of the source that is needed; "": all. Only the receiver knows it.

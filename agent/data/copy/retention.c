@@ -18,6 +18,12 @@ static bool is_first(const struct retained *copies, size_t count, size_t at, int
                                                          (copies[at].time + MONDAY_S) / period_s);
 }
 
+static bool is_pinned(const struct retention *retention, const struct retained *copy)
+{
+    return copy->time != 0 && !copy->damaged &&
+           (copy->time == retention->pinned[0] || copy->time == retention->pinned[1]);
+}
+
 /* Counts a member of a series in *@seen, and returns the better of @rank and its place there. */
 static size_t place_in_series(size_t rank, size_t *seen, uint32_t kept)
 {
@@ -40,6 +46,8 @@ size_t retention_choose(const struct retention *retention, const struct retained
             rank = place_in_series(rank, &days, retention->daily);
         if (is_first(copies, count, i, WEEK_S))
             rank = place_in_series(rank, &weeks, retention->weekly);
+        if (is_pinned(retention, &copies[i]))
+            rank = 0;
         if (i > 0 && rank >= worst_rank) {
             worst = i;
             worst_rank = rank;

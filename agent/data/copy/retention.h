@@ -17,6 +17,7 @@ struct retention {
     uint32_t newest;        /* at least 1 */
     uint32_t daily, weekly; /* days start at 00:00 UTC, and weeks on Monday */
     uint64_t max_bytes;
+    int64_t pinned[2]; /* the times of copies that stay besides those series; 0: none */
 };
 
 struct retained {

@@ -8,37 +8,13 @@
 #include <string.h>
 
 #include "agent/core/node.h"
-#include "agent/data/machine/inside.h"
+#include "agent/data/machine/backup_task.h"
 #include "proto/base/shorten.h"
 
 #define STOP_POLL_MS 100
 #define RECORD_WAIT_MS 5000
 #define DUMP_START_S 600 /* the longest wait for a dump that a user has asked for to start */
 #define DUMP_SUFFIX "-backup.0"
-
-enum backup_state {
-    BACKUP_IDLE,
-    BACKUP_DUMPING, /* the backup job is running */
-    BACKUP_DUMPED,  /* it has succeeded, and its dump is not a copy yet */
-    BACKUP_STOPPING,
-    BACKUP_COPYING,
-};
-
-struct backup_task {
-    struct queued_job queued; /* runs as long as an attempt does */
-    struct data_machine *machine;
-    struct backup_task *next;
-    char source[DATA_INSTANCE_MAX]; /* the instance whose folder is read: its own, or its job's */
-    char instance[DATA_INSTANCE_MAX];
-    uint64_t folder; /* 0: not known yet */
-    bool is_dump, stops, held;
-    enum backup_state state;
-    struct copy_job *job;
-    struct copy_watcher watcher; /* of backups_start */
-    int64_t requested;           /* when that asked for a dump, in Unix seconds */
-    struct backup_plan plan;     /* of the present or the last attempt */
-    struct backup schedule;
-};
 
 /* ---- the list ---- */
 
@@ -195,6 +171,7 @@ static void start_copy(struct backup_task *b)
     const struct desired_backup *settings = find_settings(b);
     struct copy_request request = {.live = !b->is_dump && !b->stops,
                                    .kind = b->is_dump ? COPY_DUMP : COPY_FILES};
+    struct value_copy_before before = node_copy_before(b->machine->node, b->instance);
     struct copy_result failure = {0};
 
     b->state = BACKUP_COPYING;
@@ -209,6 +186,9 @@ static void start_copy(struct backup_task *b)
     request.keep = settings->keep;
     request.keep_daily = settings->keep_daily;
     request.keep_weekly = settings->keep_weekly;
+    /* Copies of what a failed version has left must not displace those from before it. */
+    request.pinned[0] = (uint32_t)before.first;
+    request.pinned[1] = (uint32_t)before.latest;
     request.max_bytes = settings->max_bytes;
     request.max_rate = b->is_dump ? 0 : settings->max_rate;
     if (b->machine->io->copy(b->machine->context, b->machine->id, b->schedule.target, &request,
@@ -260,6 +240,10 @@ static node_id choose_target(struct backup_task *b, const struct desired_backup 
     b->plan = node_backup_plan(node, settings->schedule, settings->time_zone, b->folder);
     b->plan.since = node_claim(node, b->instance)->since;
     b->plan.stops = b->plan.waits = settings->stop;
+    /* After a move or a restore, the newest copy may be on this card. Older ones do not count. */
+    for (size_t i = 0; !settings->stop && i < count; i++)
+        if (holders[i].newest < node_newest_copy(node, b->machine->id, b->folder))
+            holders[i].newest = 0;
     chosen = if_due
                  ? backup_step(&b->schedule, &b->plan, holders, count, now, data_wall(b->machine))
                  : backup_choose(&b->schedule, &b->plan, holders, count);
@@ -310,8 +294,15 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
                         const char *instance, const struct copy_watcher *watcher, struct err *err)
 {
     struct backup_task *b = track_folder(machine, instance);
+    bool is_unwritten =
+        w->data == DESIRED_DATA_ONCE_WRITTEN && node_claim(machine->node, instance) == NULL;
     node_id target;
 
+    if (is_unwritten)
+        return err_set(
+            err, ERR_NOTFOUND,
+            "%.100s has no data to back up yet. Its backups begin soon after it has written a file",
+            instance);
     if (b == NULL)
         return err_set(err, ERR_NOTFOUND, "the folder of %.100s is not on %s", instance,
                        machine->name);
@@ -467,35 +458,67 @@ static bool would_dump_count(const struct data_machine *machine, const char *ins
            node_newest_copy(machine->node, machine->id, find_folder(machine, instance)) >= older;
 }
 
-/* Starts the backup that an update of @instance waits for, if this node makes its backups. With no
- * other node in reach, a copy on the same card still protects the data from the new version.
+/* Starts the copy that an update of @instance waits for, if its folder is here. If no other node is
+ * in reach or can store it, a copy on the same card still protects the data from the new version.
  * A program whose folder is empty may save as it stops, so it is stopped for the copy. */
-static void back_up_for_update(struct data_machine *machine, const struct desired_workload *w,
-                               const char *instance)
+static void copy_for_update(struct data_machine *machine, const struct desired_workload *w,
+                            const char *instance, int64_t older)
 {
-    const struct copy_watcher nobody = {0};
-    int64_t older = node_wanted_copy(machine->node, instance);
-    char source[INSTANCE_MAX], job[INSTANCE_MAX];
-    struct backup_task *b;
-    const char *node;
+    struct backup_task *b = find_backup(machine, instance);
+    bool is_repeated, has_failed_elsewhere;
     node_id target;
 
-    if (older == 0 || (!w->backup.folder && !would_dump_count(machine, instance, older)))
+    if (!node_id_equal(node_claim(machine->node, instance)->node, machine->id))
+        return;
+    if (b == NULL) /* the id of a new folder is still being written */
+        data_wake(machine, STOP_POLL_MS);
+    if (b == NULL || b->state != BACKUP_IDLE || find_settings(b) == NULL)
+        return;
+    is_repeated = b->answered == older;
+    has_failed_elsewhere =
+        is_repeated && b->schedule.failures > 0 && !node_id_equal(b->schedule.target, machine->id);
+    if (is_repeated && !has_failed_elsewhere &&
+        !mono_reached(data_now(machine), mono_add(b->schedule.retry_at, RECORD_WAIT_MS)))
+        return;
+    b->answered = older;
+    target = choose_target(b, &w->backup, false);
+    if (node_id_none(target) || has_failed_elsewhere)
+        target = machine->id;
+    begin_attempt(b, JOB_COPY_NOW, target,
+                  w->backup.stop || !node_folder(machine->node, instance).has_files);
+}
+
+/* Starts the dump that an update of @instance waits for, if this node makes its dumps. */
+static void dump_for_update(struct data_machine *machine, const struct desired_workload *w,
+                            const char *instance, int64_t older)
+{
+    const struct copy_watcher nobody = {0};
+    char source[INSTANCE_MAX], job[INSTANCE_MAX];
+    const struct backup_task *b;
+    const char *node;
+
+    if (!would_dump_count(machine, instance, older))
         return;
     snprintf(source, sizeof source, "%.100s" DUMP_SUFFIX, w->name);
     snprintf(job, sizeof job, "%.100s-backup", w->name);
-    b = find_backup(machine, w->backup.folder ? instance : source);
+    b = find_backup(machine, source);
     if (b != NULL && (b->state != BACKUP_IDLE || b->schedule.copied > older ||
                       !mono_reached(data_now(machine), b->schedule.retry_at)))
         return;
-    if (w->backup.folder && b != NULL && find_settings(b) != NULL) {
-        target = choose_target(b, &w->backup, false);
-        begin_attempt(b, JOB_COPY_NOW, node_id_none(target) ? machine->id : target,
-                      w->backup.stop || !node_folder(machine->node, instance).has_files);
-    } else if (!w->backup.folder && node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
-               strcmp(node, machine->name) == 0) {
+    if (node_cron_owner(machine->node, job, &node, NULL) == ERR_NONE &&
+        strcmp(node, machine->name) == 0)
         (void)request_dump(machine, w, &nobody, NULL);
-    }
+}
+
+static void back_up_for_update(struct data_machine *machine, const struct desired_workload *w,
+                               const char *instance)
+{
+    int64_t older = node_wanted_copy(machine->node, instance);
+
+    if (older != 0 && w->backup.folder)
+        copy_for_update(machine, w, instance, older);
+    else if (older != 0)
+        dump_for_update(machine, w, instance, older);
 }
 
 /* False: @b is no longer needed. */

@@ -145,8 +145,9 @@ static void on_set_aside(void *context, int rc, const struct err *err)
 {
     struct data_hold *hold = context;
 
-    (void)rc;
-    (void)err;
+    if (rc != ERR_NONE && !*hold->machine->stopping)
+        data_report(hold->machine, EFFECT_WARNING, hold->name,
+                    "its previous folder could not be set aside: %s", err->text);
     hold->state = HOLD_SWITCHED;
 }
 

@@ -110,6 +110,12 @@ void data_wake(struct data_machine *machine, int64_t ms)
     machine->io->wake(machine->context, ms);
 }
 
+void data_machine_wake(struct data_machine *machine)
+{
+    if (machine->io != NULL) /* else the agent is still starting, and its first check follows */
+        data_wake(machine, 0);
+}
+
 void data_machine_tick(struct data_machine *machine)
 {
     bool has_work = false;

@@ -49,6 +49,7 @@ void data_machine_free(struct data_machine *machine);
 /* Queues the backups that are due, and hands folders back after a rename was undone. Call it
  * periodically. */
 void data_machine_check(struct data_machine *machine);
+void data_machine_wake(struct data_machine *machine); /* EFFECT_BACKUP */
 void data_machine_tick(struct data_machine *machine); /* see data_io.wake */
 
 void data_machine_start_copy(void *machine, struct queued_job *job); /* the next, a JOB_COPY */
@@ -56,6 +57,11 @@ void data_machine_start_copy(void *machine, struct queued_job *job); /* the next
 /* Returns the answer to @request, or NULL and @err. */
 json_t *data_machine_answer(struct data_machine *machine, const json_t *request, struct err *err);
 json_t *data_machine_operations(const struct data_machine *machine); /* those that are running */
+
+/* Whether the operation @id, which may be NULL, offers one file from a backup of a workload that
+ * has dumps. Sets the name of its staged folder and the file's path; both are borrowed. */
+bool data_machine_find_dump(struct data_machine *machine, const char *id, const char **staged,
+                            const char **path);
 
 /* The machine learns from these that a backup job writes a dump. */
 void data_machine_note_start(struct data_machine *machine, const char *process);

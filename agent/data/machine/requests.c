@@ -5,6 +5,7 @@
 
 #include "agent/core/data/lineage.h"
 #include "agent/data/machine/inside.h"
+#include "proto/base/text.h"
 
 static bool is_running(const struct data_job *job)
 {
@@ -92,6 +93,29 @@ static struct data_job *find_job(struct data_machine *machine, const json_t *req
             return job;
     err_set(err, ERR_NOTFOUND, "the agent of %s was restarted", machine->name);
     return NULL;
+}
+
+static bool offers_dump(const struct data_job *job)
+{
+    const struct desired_workload *workload = data_owning_workload(job->machine->node, job->name);
+    char copies[sizeof "data/copies//" + sizeof job->name];
+
+    snprintf(copies, sizeof copies, "data/copies/%s/", job->name);
+    return job->operation.step == OPERATION_OFFER && job->only[0] != '\0' &&
+           text_starts_with(job->source, copies) && workload != NULL &&
+           workload->backup.restore.command != NULL;
+}
+
+bool data_machine_find_dump(struct data_machine *machine, const char *id, const char **staged,
+                            const char **path)
+{
+    for (struct data_job *job = machine->jobs; job != NULL; job = job->next)
+        if (text_equals(job->id, id) && offers_dump(job)) {
+            *staged = job->staged;
+            *path = job->only;
+            return true;
+        }
+    return false;
 }
 
 static json_t *verb_progress(struct data_machine *machine, const json_t *request, struct err *err)

@@ -29,6 +29,8 @@ static void explain_failure(struct data_job *job, enum operation_step step, cons
 
     if (step == OPERATION_INSTALL || step == OPERATION_SWITCH)
         outcome = "No data is lost. agentctl data shows every folder; then run this again";
+    else if (cause != NULL && cause->code == ERR_NOSPACE && job->operation.type == OPERATION_EXPORT)
+        outcome = "Nothing has changed. If this Pi's card is full, export it on another Pi";
     else if (cause != NULL && cause->code == ERR_NOSPACE)
         outcome = "Nothing has changed. agentctl data shows what could be removed";
     err_set(&job->err, ERR_IO, "%.*s of %s: %s. %s",
@@ -132,8 +134,17 @@ static void on_progress(void *context, uint64_t bytes, uint64_t total)
 static void on_copied(void *context, const struct copy_result *result)
 {
     struct data_job *job = context;
+    bool is_first_pass = job->operation.type == OPERATION_MOVE &&
+                         job->operation.step == OPERATION_COPY && job->attempts == 0;
+    bool goes_on = !job->operation.cancelled && !*job->machine->stopping;
 
     job->transfer = NULL;
+    /* The source may lack the room for snapshots of SQLite files, which a move can do without. */
+    if (result->err.code == ERR_NOSPACE && is_first_pass && goes_on) {
+        job->attempts++;
+        data_job_run(job);
+        return;
+    }
     memcpy(job->copy, result->id, sizeof job->copy);
     finish_step(job, result->err.code, &result->err);
 }
@@ -151,7 +162,8 @@ static int start_copy(struct data_job *job, struct err *err)
     /* The first pass of a move need not be consistent, but files may vanish during it. */
     struct copy_request request = {
         .kind = COPY_STAGED,
-        .live = job->operation.step == OPERATION_COPY && data_job_source(job) != NULL &&
+        .live = job->operation.step == OPERATION_COPY && job->attempts == 0 &&
+                data_job_source(job) != NULL &&
                 (job->operation.type == OPERATION_MOVE || job->operation.type == OPERATION_EXPORT),
         .max_rate = workload != NULL ? workload->backup.max_rate : 0};
 

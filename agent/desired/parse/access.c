@@ -24,7 +24,7 @@ static int read_certificate(const struct object *object, struct route_item *item
                      false);
 }
 
-static bool is_private_name(const char *host)
+bool desired_is_private_host(const char *host)
 {
     static const char *const domains[] = {DESIRED_PRIVATE_DOMAINS};
 
@@ -49,7 +49,7 @@ static int read_tls(const struct object *object, struct route_item *item,
     item->route.issuer = tls->issuer;
     for (size_t i = 0; tls->issuer == DESIRED_ISSUER_CLUSTER && hosts[i] != NULL; i++) {
         snprintf(at, sizeof at, "spec.hosts[%zu]", i);
-        if (!is_private_name(hosts[i]))
+        if (!desired_is_private_host(hosts[i]))
             return object_error(object, at,
                                 "the cluster CA cannot sign %s, but only names that end in %s. For "
                                 "a domain of your own, use issuer: acme",
@@ -249,7 +249,7 @@ static int check_acme_route(struct build *build, const struct desired_route *rou
                           "spec.tls.issuer: acme needs an account: add certificates: {acme: "
                           "{email: YOUR@ADDRESS}} to the spec of cluster.yaml");
     for (const char *const *host = route->hosts; *host != NULL; host++) {
-        if (acme->server == NULL && (is_private_name(*host) || strchr(*host, '.') == NULL))
+        if (acme->server == NULL && (desired_is_private_host(*host) || strchr(*host, '.') == NULL))
             return report_add(&build->report, ERR_INVALID, route->file, route->line,
                               "spec.hosts: Let's Encrypt signs only public names, and %s is not "
                               "one: give it a Route of its own with issuer: cluster",

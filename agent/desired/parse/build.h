@@ -28,6 +28,7 @@ struct workload_item {
     struct desired_workload workload;
     struct needs needs;
     int data_from_line;
+    struct desired_port *ports;     /* those of @workload */
     struct desired_result *results; /* those of @workload */
     int build_from_line;
     bool is_needed; /* by the release step that is being linked */
@@ -73,6 +74,7 @@ struct build {
     size_t objects;
     size_t values;                        /* of all documents so far */
     struct workload_item *workload_items; /* newest first */
+    struct desired_workload *workloads;   /* those of @desired, after workloads_finish */
     struct vip_item *vip_items;
     struct route_item *route_items;
     struct secret_item *secret_items;
@@ -212,6 +214,8 @@ int ports_finish(struct build *build);  /* after routes, workloads and addresses
 int access_finish(struct build *build); /* after ports */
 int pairs_finish(struct build *build);  /* after routes, workloads and addresses */
 int foreign_finish(struct build *build);
+void probe_origins_finish(struct build *build);    /* after routes and workloads */
+void stable_addresses_finish(struct build *build); /* likewise */
 
 /* Adds an error to @faults for each limit that @next exceeds by more than @before (may be NULL),
  * and a line to @warnings for each other one that it exceeds. */
@@ -271,5 +275,11 @@ uint64_t workload_digest(const struct desired_workload *workload);
 
 /* Hash of all that a restart is needed for; never 0. */
 uint64_t workload_generation(const struct desired_workload *workload);
+
+/* policy/links.c: sets the links of all workloads, and checks their network policies. */
+void links_finish(struct build *build);
+
+/* files.c: lists the apps and the folders that they build. */
+void folders_finish(struct build *build);
 
 #endif

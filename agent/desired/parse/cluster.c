@@ -104,6 +104,8 @@ int cluster_read(const struct object *object)
         build->desired->default_data = spec->defaults->data;
         build->desired->default_order = spec->defaults->order;
         build->desired->singleton_failover = spec->defaults->singleton_failover;
+        build->desired->default_memory = schema_value(&format_memory, spec->defaults->memory_limit);
+        build->desired->disk_reserve = schema_value(&format_memory, spec->defaults->disk_reserve);
     }
     if (spec->pool != NULL)
         format_read_pool(spec->pool, &build->desired->pool_first, &build->desired->pool_last);

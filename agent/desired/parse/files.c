@@ -173,19 +173,22 @@ static size_t find_source(const struct build *build, const char *path)
     return low;
 }
 
+const struct desired_file *files_find(const struct build *build, const char *path)
+{
+    size_t at = find_source(build, path);
+
+    return at < build->source_count && strcmp(build->sources[at]->path, path) == 0
+               ? build->sources[at]
+               : NULL;
+}
+
 const struct desired_file *build_source(const struct build *build, const char *app,
                                         const char *path)
 {
     char whole[DESIRED_PATH_MAX];
     int n = snprintf(whole, sizeof whole, APPS "%s/" SOURCES "%s", app, path);
-    size_t at;
 
-    if (n < 0 || (size_t)n >= sizeof whole)
-        return NULL;
-    at = find_source(build, whole);
-    return at < build->source_count && strcmp(build->sources[at]->path, whole) == 0
-               ? build->sources[at]
-               : NULL;
+    return n >= 0 && (size_t)n < sizeof whole ? files_find(build, whole) : NULL;
 }
 
 struct source_folder build_source_folder(const struct build *build, const char *app,
@@ -298,4 +301,56 @@ int files_sort(struct build *build, const struct desired_file *all, size_t count
             files->sorted[files->count++] = &all[i];
     qsort(files->sorted, files->count, sizeof(struct desired_file *), by_path);
     return check_limits(build, files);
+}
+
+/* ---- the apps, and the folders that they build ---- */
+
+bool desired_app_of_path(const char *path, char app[NODE_NAME_MAX + 1])
+{
+    size_t len;
+
+    if (!text_starts_with(path, APPS))
+        return false;
+    path += strlen(APPS);
+    len = strcspn(path, "/");
+    if (path[len] != '/' || len > NODE_NAME_MAX)
+        return false;
+    snprintf(app, NODE_NAME_MAX + 1, "%.*s", (int)len, path);
+    return name_valid(app);
+}
+
+/* Fills @folders, unless it is NULL, and returns their number. */
+static size_t list_folders(struct build *build, struct desired_folder *folders)
+{
+    char app[NODE_NAME_MAX + 1], last[NODE_NAME_MAX + 1] = "";
+    size_t count = 0;
+
+    for (size_t i = 0; i < build->source_count; i++) {
+        const char *path = build->sources[i]->path;
+        const char *source = sources_is_marker(path) ? strstr(path, "//") + 2 : NULL;
+
+        if (!desired_app_of_path(path, app) || (source == NULL && strcmp(app, last) == 0))
+            continue;
+        memcpy(last, app, sizeof last);
+        if (folders != NULL)
+            folders[count].app = build_text(build, build->arena, "%s", app);
+        if (folders != NULL && source != NULL)
+            folders[count].source =
+                build_text(build, build->arena, "%.*s", (int)strlen(source) - 1, source);
+        count++;
+    }
+    return count;
+}
+
+void folders_finish(struct build *build)
+{
+    struct desired_folder *folders =
+        arena_array(build->arena, list_folders(build, NULL) + 1, sizeof *folders);
+
+    if (folders == NULL) {
+        report_no_memory(&build->report);
+        return;
+    }
+    build->desired->folder_count = list_folders(build, folders);
+    build->desired->folders = folders;
 }

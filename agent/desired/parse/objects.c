@@ -6,6 +6,7 @@
 #include "agent/desired/parse/build.h"
 #include "proto/base/array.h"
 #include "proto/base/text.h"
+#include "proto/keys/seal.h"
 
 int route_read(const struct object *object)
 {
@@ -112,6 +113,21 @@ int k3s_read(const struct object *object)
     return 0;
 }
 
+/* Copies the recipients, and adds a blank one that is not counted. A node that has joined later
+ * puts its own key there (agent/trust/reseal.c). NULL: out of memory. */
+static const struct desired_recipient *add_blank_recipient(struct build *build,
+                                                           const struct schema_list *written)
+{
+    struct desired_recipient *all = arena_array(build->arena, written->count + 1, sizeof *all);
+    const char *key = arena_alloc(build->arena, SEAL_KEY_TEXT);
+
+    if (all == NULL || key == NULL)
+        return NULL;
+    memcpy(all, written->items, written->count * sizeof *all);
+    all[written->count] = (struct desired_recipient){.node = "", .key = key};
+    return all;
+}
+
 int secret_read(const struct object *object)
 {
     const struct kind_secret *spec = object->document->spec;
@@ -122,8 +138,12 @@ int secret_read(const struct object *object)
     uint64_t digest = add_map(1, &spec->data);
     char path[SCHEMA_PATH_MAX];
 
-    if (item == NULL)
+    if (spec->scope == SECRET_SCOPE_CLUSTER)
+        written = add_blank_recipient(build, &spec->recipients);
+    if (item == NULL || written == NULL)
         return report_no_memory(&build->report);
+    if (spec->scope != SECRET_SCOPE_UNSET)
+        digest = hash64_mix(digest, spec->scope);
     for (size_t i = 0; i < count; i++) {
         digest = hash64_mix(digest, hash64_string(written[i].key));
         snprintf(path, sizeof path, "spec.recipients[%zu].node", i);

@@ -9,6 +9,8 @@
 #include "agent/desired/cron/cron.h"
 #include "agent/desired/parse/files.h"
 #include "agent/desired/parse/overlays.h"
+#include "agent/desired/settings/route_split.h"
+#include "agent/desired/settings/settings.h"
 #include "proto/base/id.h"
 #include "proto/base/text.h"
 #include "proto/base/unicode.h"
@@ -20,8 +22,8 @@ static_assert(DESIRED_DEPTH_MAX == TREE_DEPTH_MAX, "one limit of nesting");
 struct owner {
     struct desired desired;
     struct arena arena;
-    unsigned shares;            /* further calls of desired_free that it outlives */
-    struct desired *sources[2]; /* a copy points into these */
+    unsigned shares;        /* further calls of desired_free that it outlives */
+    struct desired *source; /* a copy points into it */
 };
 
 const char *build_text(struct build *build, struct arena *arena, const char *format, ...)
@@ -119,7 +121,7 @@ static const char *app_of(struct build *build, const char *file, int line, const
 static int unknown_kind(struct build *build, const char *file, const struct tree_node *root,
                         const char *name)
 {
-    const char *names[KIND_COUNT + 1] = {NULL};
+    const char *names[KIND_COUNT + 2] = {[KIND_COUNT] = SETTINGS_KIND};
     const char *close;
     char quoted[REPORT_QUOTED];
     int line = tree_line(root, "kind");
@@ -185,6 +187,17 @@ static int read_object(struct build *build, const char *file, const struct tree_
     }
 }
 
+static int read_settings(struct build *build, const char *file, const struct tree_node *root)
+{
+    struct object object = {.build = build, .file = file, .root = root};
+    int line = tree_line(root, "kind");
+
+    object.app = app_of(build, file, line, SETTINGS_KIND " document");
+    if (object.app == NULL || report_full(&build->report) || app_settings_check(&object) != 0)
+        return ERR_INVALID;
+    return add_use(&object, line, "kind: " SETTINGS_KIND, SCHEMA_0_5);
+}
+
 static int read_native(struct build *build, const char *file, const struct tree_document *document)
 {
     const struct tree_node *root = document->root;
@@ -202,6 +215,8 @@ static int read_native(struct build *build, const char *file, const struct tree_
     for (int kind = 0; kind < KIND_COUNT; kind++)
         if (strcmp(name, kinds[kind].name) == 0)
             return read_object(build, file, root, (enum kind)kind);
+    if (strcmp(name, SETTINGS_KIND) == 0)
+        return read_settings(build, file, root);
     return unknown_kind(build, file, root, name);
 }
 
@@ -212,7 +227,7 @@ static bool means_covey(const char *version, const char *kind)
     static const char *const groups[] = {"covey.dev", NULL};
     char group[REPORT_QUOTED];
     size_t len = strcspn(version, "/");
-    bool ours = false;
+    bool ours = strcmp(kind, SETTINGS_KIND) == 0;
 
     snprintf(group, sizeof group, "%.*s", (int)(len < sizeof group ? len : 0), version);
     for (int i = 0; i < KIND_COUNT; i++)
@@ -296,6 +311,26 @@ static int read_document(struct build *build, const char *file,
     return read_foreign(build, file, root);
 }
 
+/* An object that the @settings mention counts as written in their file. */
+static void read_with_settings(struct build *build, const char *file,
+                               const struct tree_document *document,
+                               const struct app_settings *settings, bool native_only)
+{
+    struct tree_document merged = *document, second = *document;
+    struct patcher patcher = {0};
+
+    if (document->problem[0] == '\0')
+        merged.root = settings_apply(&patcher, settings->root, document->root);
+    second.root = merged.root != document->root ? route_split(&patcher, &merged.root) : NULL;
+    if (merged.root != document->root)
+        file = settings->file;
+    if (patcher.failed)
+        report_no_memory(&build->report);
+    else if (read_document(build, file, &merged, native_only) == 0)
+        read_document(build, file, &second, native_only);
+    arena_free(&patcher.arena);
+}
+
 static bool is_too_large(const struct build *build)
 {
     return build->arena->total + build->scratch.total > DESIRED_MEMORY_MAX;
@@ -325,6 +360,7 @@ static int read_documents(struct build *build, const struct desired_file *file, 
     struct arena trees = {0};
     const struct tree_document *document;
     const char *path = build_text(build, build->arena, "%s", file->path);
+    const struct app_settings settings = app_settings_load(build, file, &trees);
     struct err err;
     int rc = tree_parse(&trees, file->path, file->data, file->size, &document, &err);
 
@@ -333,7 +369,7 @@ static int read_documents(struct build *build, const struct desired_file *file, 
     else if (utf16_has_bom(file->data, file->size))
         rc = add_use(&(struct object){.build = build, .file = path}, 1, "UTF-16", SCHEMA_0_2);
     for (; rc == 0 && document != NULL; document = document->next) {
-        read_document(build, path, document, native_only);
+        read_with_settings(build, path, document, &settings, native_only);
         rc = check_size(build, path, document);
     }
     arena_free(&trees);
@@ -437,10 +473,15 @@ static void read_all(struct build *build, const struct desired_file *all, size_t
     secrets_finish(build);
     offsite_finish(build);
     workloads_finish(build);
-    if (routes_finish(build) == 0 && ports_finish(build) == 0)
+    if (routes_finish(build) == 0 && ports_finish(build) == 0) {
         access_finish(build);
+        probe_origins_finish(build);
+        stable_addresses_finish(build);
+    }
     pairs_finish(build);
+    links_finish(build);
     foreign_finish(build);
+    folders_finish(build);
     notes_finish(build);
 }
 
@@ -492,67 +533,18 @@ struct desired *desired_copy(struct desired *desired)
         return NULL;
     assert(desired->failed == NULL);
     owner->desired = *desired;
-    owner->sources[0] = desired_share(desired);
+    owner->source = desired_share(desired);
     return &owner->desired;
 }
 
-/* Whether the rest of @desired, which was made for @now, fits @old of the state @earlier too. */
-static bool can_replace(const struct desired *desired, const struct desired_workload *now,
-                        const struct desired *earlier, const struct desired_workload *old)
-{
-    bool fits = now->pair == NULL && old->pair == NULL && now->cron == old->cron &&
-                now->port_count == old->port_count;
-
-    for (size_t i = 0; fits && i < old->port_count; i++)
-        fits = strcmp(now->ports[i].name, old->ports[i].name) == 0;
-    for (size_t i = 0; fits && old->depends_on != NULL && old->depends_on[i] != NULL; i++)
-        fits = desired_workload(desired, old->depends_on[i]) != NULL;
-    for (size_t i = 0; fits && old->secrets != NULL && old->secrets[i] != NULL; i++) {
-        const struct desired_secret *secret = desired_secret(desired, old->secrets[i]);
-
-        fits = secret != NULL && secret->digest == desired_secret(earlier, secret->name)->digest;
-    }
-    return fits && (old->data_from == NULL || desired_workload(desired, old->data_from) != NULL);
-}
-
-struct desired *desired_mix(struct desired *desired, struct desired *earlier, const char *name)
-{
-    const struct desired_workload *now = desired_workload(desired, name);
-    const struct desired_workload *old = desired_workload(earlier, name);
-    size_t size = desired->workload_count * sizeof *now;
-    struct desired_workload *list;
-    struct owner *owner;
-
-    if (now == NULL ||
-        !can_replace(desired, now, old != NULL ? earlier : desired, old != NULL ? old : now))
-        return NULL;
-    owner = (struct owner *)desired_copy(desired);
-    list = owner != NULL ? arena_alloc(&owner->arena, size) : NULL;
-    if (list == NULL) {
-        desired_free((struct desired *)owner);
-        return NULL;
-    }
-    owner->desired.workloads = memcpy(list, desired->workloads, size);
-    owner->sources[1] = desired_share(earlier);
-    list += now - desired->workloads;
-    if (old != NULL) {
-        *list = *old;
-    } else {
-        list->replicas = 0;
-        list->digest = ~now->digest;
-    }
-    return &owner->desired;
-}
-
-/* NOLINTNEXTLINE(misc-no-recursion): copies are at most HOLDS_MAX deep. */
+/* NOLINTNEXTLINE(misc-no-recursion): a copy is not copied again. */
 void desired_free(struct desired *desired)
 {
     struct owner *owner = (struct owner *)desired; /* its first member */
 
     if (desired == NULL || owner->shares-- > 0)
         return;
-    desired_free(owner->sources[0]);
-    desired_free(owner->sources[1]);
+    desired_free(owner->source);
     if (desired->failed != NULL)
         free((void *)desired->routes);
     desired_free(desired->failed);

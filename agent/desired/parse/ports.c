@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/parse/build.h"
+#include "agent/desired/reference.h"
 #include "agent/desired/yaml/formats.h"
 
 static const uint16_t web_ports[] = {DESIRED_HTTP_PORT, DESIRED_NODE_PORT, DESIRED_HTTPS_PORT};
@@ -207,4 +208,124 @@ int ports_finish(struct build *build)
                 rc = warn_if_shadowed(build, w, &w->ports[k]);
     }
     return rc;
+}
+
+/* ---- the scheme and host under which visitors reach the port of an HTTP probe ---- */
+
+/* NULL: @route has only wildcards. */
+static const char *find_first_host(const struct desired_route *route)
+{
+    const char *const *host = route->hosts;
+
+    while (*host != NULL && (*host)[0] == '*')
+        host++;
+    return *host;
+}
+
+/* Of several Routes, the one with the shortest path leads to the program's main address. */
+static const struct desired_route *find_main_route(const struct desired *desired,
+                                                   const char *workload, const char *port)
+{
+    const struct desired_route *best = NULL;
+
+    for (size_t i = 0; i < desired->route_count; i++) {
+        const struct desired_route *route = &desired->routes[i];
+        bool leads_to_port =
+            text_equals(route->workload, workload) && text_equals(route->port, port);
+
+        if (!leads_to_port || find_first_host(route) == NULL)
+            continue;
+        if (best == NULL || strlen(route->path) < strlen(best->path))
+            best = route;
+    }
+    return best;
+}
+
+static void set_origin(struct build *build, const char *workload, struct desired_probe *probe)
+{
+    const struct desired_route *route;
+    const char *host;
+
+    if (probe->kind != DESIRED_PROBE_HTTP)
+        return;
+    route = find_main_route(build->desired, workload, probe->port);
+    if (route == NULL)
+        return;
+    host = find_first_host(route);
+    probe->origin = build_text(build, build->arena, "%s://%s",
+                               desired_host_has_tls(build->desired, host) ? "https" : "http", host);
+}
+
+void probe_origins_finish(struct build *build)
+{
+    for (size_t i = 0; i < build->desired->workload_count; i++) {
+        struct desired_workload *w = &build->workloads[i];
+
+        set_origin(build, w->name, &w->startup);
+        set_origin(build, w->name, &w->readiness);
+        set_origin(build, w->name, &w->liveness);
+    }
+}
+
+/* ---- stable addresses ---- */
+
+static bool wants_stable_addresses(const struct desired *desired)
+{
+    const struct kind_defaults *defaults = desired->spec != NULL ? desired->spec->defaults : NULL;
+
+    return defaults != NULL && defaults->service_address == SERVICE_ADDRESS_STABLE;
+}
+
+/* A pair has a virtual IP. Another database stays with its data, and the proxy would take its
+ * pooled connections for open requests, which delay each restart. */
+static bool can_be_proxied(const struct desired_workload *w, const struct desired_port *port)
+{
+    bool is_database = w->data == DESIRED_DATA_KEEP && !desired_speaks_http(w, port);
+
+    return !w->cron && w->pair == NULL && !is_database && w->listen != DESIRED_LISTEN_LOCAL &&
+           !port->udp && !port->proxy;
+}
+
+/* If two ports have the same address, neither may use it: a client could reach the wrong one. */
+static bool is_unique(const struct desired *desired, const struct addr *stable)
+{
+    unsigned count = 0;
+
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        for (size_t k = 0; k < w->port_count; k++) {
+            struct addr other = stable_address_make(w->name, w->ports[k].name);
+
+            count += addr_equal(&other, stable);
+        }
+    }
+    return count == 1;
+}
+
+static void give_stable_address(struct build *build, const struct need *reference)
+{
+    struct workload_item *item = build->workload_items;
+    struct addr stable = stable_address_make(reference->name, reference->part);
+
+    while (item != NULL && strcmp(item->workload.name, reference->name) != 0)
+        item = item->next;
+    for (size_t k = 0; item != NULL && k < item->workload.port_count; k++) {
+        struct desired_port *port = &item->ports[k];
+
+        if (port->stable.family != 0 || strcmp(port->name, reference->part) != 0)
+            continue;
+        if (can_be_proxied(&item->workload, port) && is_unique(build->desired, &stable))
+            port->stable = stable;
+    }
+}
+
+void stable_addresses_finish(struct build *build)
+{
+    if (!wants_stable_addresses(build->desired))
+        return;
+    for (const struct workload_item *item = build->workload_items; item != NULL; item = item->next)
+        for (const struct need *need = item->needs.first; need != NULL; need = need->next)
+            if (strcmp(need->kind, "Workload") == 0 && need->part != NULL)
+                give_stable_address(build, need);
 }

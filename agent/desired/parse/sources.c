@@ -69,6 +69,12 @@ const char *sources_resolve(const char *file, const char *written, char folder[D
     return len < 0 || len >= DESIRED_PATH_MAX ? "is too long" : NULL;
 }
 
+bool sources_is_in_default(const char *path, char app[NODE_NAME_MAX + 1])
+{
+    return desired_app_of_path(path, app) &&
+           text_starts_with(path + strlen("apps/") + strlen(app), "/" SOURCES_DEFAULT "/");
+}
+
 bool sources_is_marker(const char *path)
 {
     const char *inside = files_skip_app(path);
@@ -84,6 +90,28 @@ bool sources_contain(const struct sources *sources, const char *path)
     return false;
 }
 
+bool sources_is_built(const struct sources *sources, const char *path)
+{
+    for (size_t i = 0; i < sources->count; i++)
+        if (sources->items[i].is_built && is_within(path, sources->items[i].folder))
+            return true;
+    return false;
+}
+
+static bool is_within_unclaimed(const struct sources *sources, const char *path)
+{
+    const char *inside = files_skip_app(path);
+
+    return inside != NULL && inside[0] != '/' && is_within(inside, SOURCES_DEFAULT) &&
+           !sources_contain(sources, path);
+}
+
+bool sources_is_unclaimed(const struct sources *sources, const char *folder)
+{
+    return text_equals(files_skip_app(folder), SOURCES_DEFAULT) &&
+           !sources_contain(sources, folder);
+}
+
 bool sources_may_name(const struct sources *sources, const char *path)
 {
     return files_skip_app(path) != NULL && strlen(path) < DESIRED_PATH_MAX && desired_wants(path) &&
@@ -91,7 +119,7 @@ bool sources_may_name(const struct sources *sources, const char *path)
            !sources_contain(sources, path);
 }
 
-static int add_source(struct sources *sources, const char *file, const char *written,
+static int add_source(struct sources *sources, const char *file, const char *written, bool is_built,
                       struct err *err)
 {
     char folder[DESIRED_PATH_MAX], marker[DESIRED_PATH_MAX];
@@ -100,8 +128,10 @@ static int add_source(struct sources *sources, const char *file, const char *wri
     if (sources_resolve(file, written, folder, marker) != NULL)
         return ERR_NONE;
     for (size_t i = 0; i < sources->count; i++)
-        if (strcmp(sources->items[i].marker, marker) == 0)
+        if (strcmp(sources->items[i].marker, marker) == 0) {
+            sources->items[i].is_built |= is_built;
             return ERR_NONE;
+        }
     if (sources->count == SOURCES_MAX)
         return err_set(err, ERR_LIMIT, "%s: more than %d source folders in the repository", file,
                        SOURCES_MAX);
@@ -110,7 +140,8 @@ static int add_source(struct sources *sources, const char *file, const char *wri
         return err_set(err, ERR_NOMEM, "read %s: %s", file, err_text(ERR_NOMEM));
     sources->items = grown;
     source = &grown[sources->count];
-    *source = (struct source){.folder = strdup(folder), .marker = strdup(marker)};
+    *source =
+        (struct source){.folder = strdup(folder), .marker = strdup(marker), .is_built = is_built};
     if (source->folder != NULL && source->marker != NULL) {
         sources->count++;
         return ERR_NONE;
@@ -120,17 +151,49 @@ static int add_source(struct sources *sources, const char *file, const char *wri
     return err_set(err, ERR_NOMEM, "read %s: %s", file, err_text(ERR_NOMEM));
 }
 
-/* The source folder of the manifest @root as it is written; NULL: it has no build. */
-static const char *find_written(const struct tree_node *root)
+int sources_add_pushed(struct sources *sources, const char *folder, struct err *err)
 {
-    const struct tree_node *build = tree_get(tree_get(root, "spec"), "build");
+    char app[DESIRED_PATH_MAX]; /* "apps/APP/", in the place of a manifest's path */
+
+    snprintf(app, sizeof app, "%.*s", (int)(files_skip_app(folder) - folder), folder);
+    return add_source(sources, app, SOURCES_DEFAULT, false, err);
+}
+
+/* The source folder of a workload's @spec as it is written; NULL: it has no build. */
+static const char *find_written(const struct tree_node *spec)
+{
+    const struct tree_node *build = tree_get(spec, "build");
     const struct tree_node *source = tree_get(build, "source");
 
-    if (strcmp(tree_text(root, "apiVersion"), KIND_API_VERSION) != 0 || build == NULL ||
-        build->kind != TREE_MAP)
+    if (build == NULL || build->kind != TREE_MAP)
         return NULL;
     return source != NULL && source->kind == TREE_SCALAR && !tree_is_null(source) ? source->text
                                                                                   : SOURCES_DEFAULT;
+}
+
+static int scan_spec(struct sources *sources, const char *file, const struct tree_node *spec,
+                     struct err *err)
+{
+    const char *written = find_written(spec);
+
+    return written != NULL ? add_source(sources, file, written, true, err) : ERR_NONE;
+}
+
+/* An app's settings have a spec for each of its workloads. */
+static int scan_document(struct sources *sources, const char *file, const struct tree_node *root,
+                         struct err *err)
+{
+    const struct tree_node *spec = tree_get(root, "spec");
+    const struct tree_node *workloads = tree_get(spec, "workloads");
+    int rc = ERR_NONE;
+
+    if (strcmp(tree_text(root, "apiVersion"), KIND_API_VERSION) != 0)
+        return ERR_NONE;
+    if (workloads == NULL || workloads->kind != TREE_MAP)
+        return scan_spec(sources, file, spec, err);
+    for (const struct tree_node *w = workloads->first; w != NULL && rc == ERR_NONE; w = w->next)
+        rc = scan_spec(sources, file, w, err);
+    return rc;
 }
 
 /* Spares most manifests a second parse. */
@@ -159,12 +222,8 @@ int sources_scan(struct sources *sources, const struct desired_file *file, struc
         document = NULL;
         rc = ERR_NONE;
     }
-    for (; rc == ERR_NONE && document != NULL; document = document->next) {
-        const char *written = find_written(document->root);
-
-        if (written != NULL)
-            rc = add_source(sources, file->path, written, err);
-    }
+    for (; rc == ERR_NONE && document != NULL; document = document->next)
+        rc = scan_document(sources, file->path, document->root, err);
     arena_free(&trees);
     return rc;
 }
@@ -187,6 +246,9 @@ int sources_scan_all(struct sources *sources, const struct desired_file *files, 
         for (size_t i = 0; rc == ERR_NONE && i < count; i++) {
             if (sources_depth(files[i].path) != depth)
                 continue;
+            sources->needs_history = is_within_unclaimed(sources, files[i].path);
+            if (sources->needs_history)
+                return ERR_NONE;
             rc = sources_scan(sources, &files[i], err);
             left--;
         }

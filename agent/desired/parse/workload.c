@@ -83,7 +83,7 @@ static int read_env(const struct object *object, const struct kind_workload *spe
 }
 
 static int read_ports(const struct object *object, const struct kind_workload *spec,
-                      struct desired_workload *workload)
+                      struct workload_item *item)
 {
     const struct kind_port *written = spec->ports.items;
     size_t count = spec->ports.count;
@@ -115,8 +115,8 @@ static int read_ports(const struct object *object, const struct kind_workload *s
                                     (unsigned)ports[i].port);
         }
     }
-    workload->ports = ports;
-    workload->port_count = count;
+    item->workload.ports = item->ports = ports;
+    item->workload.port_count = count;
     return 0;
 }
 
@@ -251,12 +251,26 @@ static int check_hand_over(const struct object *object, const struct desired_wor
     return 0;
 }
 
+/* A pushed app has this value without its owner's choice, so more replicas must not follow it. */
+static int check_replicas(const struct object *object, const struct kind_workload *spec)
+{
+    if (spec->data != DESIRED_DATA_ONCE_WRITTEN || spec->replicas <= 1)
+        return 0;
+    return object_error(
+        object, "spec.replicas",
+        "each replica would have its own $HOME, with different data. Set "
+        "\"data: scratch\" if it keeps nothing there, or \"data: keep\" for separate folders");
+}
+
 /* After its ports and its pair are read. */
 static int check_order(const struct object *object, const struct desired_workload *w)
 {
     const char *path = "spec.updateStrategy.order";
 
-    if (w->order == DESIRED_ORDER_STOP_FIRST && w->hand_over)
+    if (w->order == DESIRED_ORDER_RECREATE && w->pair != NULL)
+        return object_error(object, path, "a pair has its own order of updates: remove this line");
+    if ((w->order == DESIRED_ORDER_STOP_FIRST || w->order == DESIRED_ORDER_RECREATE) &&
+        w->hand_over)
         return object_error(object, path, "handOver starts the new version first: remove one");
     if (w->order == DESIRED_ORDER_START_FIRST && (w->singleton || w->pair != NULL))
         return object_error(object, path,
@@ -288,14 +302,20 @@ static void read_parts(const struct object *object, const struct kind_workload *
     if (read_env(object, spec, item) == 0)
         workload_read_env_from(object, spec, item);
     workload_files(object, spec, item);
+    check_replicas(object, spec);
     workload_read_backup(object, spec, item);
-    if (read_ports(object, spec, w) == 0 && check_hand_over(object, w) == 0 &&
+    if (read_ports(object, spec, item) == 0 && check_hand_over(object, w) == 0 &&
         workload_read_pair(object, spec, w) == 0 && check_order(object, w) == 0 &&
         read_probes(object, spec, w) == 0) /* probes name ports */
         workload_read_commands(object, spec, w);
     workload_read_sharing(object, spec, item);
     workload_read_results(object, spec, item);
     read_depends(object, spec, item);
+}
+
+static enum desired_data read_data(const struct kind_workload *spec)
+{
+    return spec->data == KIND_DATA_AUTO ? DESIRED_DATA_ONCE_WRITTEN : spec->data;
 }
 
 int workload_read(const struct object *object, bool cron)
@@ -316,7 +336,7 @@ int workload_read(const struct object *object, bool cron)
         .replicas = cron ? 1 : spec->replicas,
         .singleton = spec->singleton,
         .cron = cron,
-        .data = cron ? DESIRED_DATA_SCRATCH : spec->data,
+        .data = cron ? DESIRED_DATA_SCRATCH : read_data(spec),
         .schedule = spec->schedule,
         .working_dir = spec->working_dir,
         .user = spec->user,
@@ -338,7 +358,7 @@ int workload_read(const struct object *object, bool cron)
     item->workload.generation = workload_generation(&item->workload);
     item->next = object->build->workload_items;
     object->build->workload_items = item;
-    if (spec->backup == NULL || spec->backup->exec == NULL)
+    if (spec->backup == NULL || spec->backup->exec == NULL || item->workload.backup.suspend)
         return 0;
     return workload_backup(object, &item->workload.backup);
 }
@@ -373,6 +393,7 @@ int workloads_finish(struct build *build)
     }
     array_sort(workloads, count, sizeof *workloads, offsetof(struct desired_workload, name));
     workloads_choose_order(build->desired->default_order, workloads, count);
+    build->workloads = workloads;
     build->desired->workloads = workloads;
     build->desired->workload_count = count;
     return 0;

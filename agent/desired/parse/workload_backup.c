@@ -74,6 +74,12 @@ int workload_read_backup(const struct object *object, const struct kind_workload
 
     if (written == NULL)
         return 0;
+    /* A pushed app has that order and a backup, and its owner may add data: scratch to them. */
+    backup->suspend =
+        written->backup.suspend || (spec->data == DESIRED_DATA_SCRATCH && written->exec == NULL &&
+                                    item->workload.order == DESIRED_ORDER_RECREATE);
+    if (backup->suspend)
+        return 0;
     *backup = written->backup;
     backup->folder = written->exec == NULL;
     nightly = !backup->folder || backup->stop;
@@ -101,7 +107,10 @@ int workload_read_backup(const struct object *object, const struct kind_workload
     if ((backup->folder || written->restore != NULL) && spec->data == DESIRED_DATA_SCRATCH)
         return object_error(object, "spec.data",
                             "a scratch folder has no backups: remove this line or spec.backup");
-    if (backup->folder || written->restore != NULL) /* copies belong to a kept folder */
+    /* Copies belong to a kept folder. With data: onceWritten they begin with its first file, unless
+     * it takes a stop or a dump to get any. */
+    if ((backup->folder || written->restore != NULL) &&
+        (nightly || spec->data != DESIRED_DATA_ONCE_WRITTEN))
         item->workload.data = DESIRED_DATA_KEEP;
     rc = read_verify(object, spec, item);
     return rc == 0 && written->restore != NULL
@@ -135,6 +144,7 @@ int workload_backup(const struct object *object, const struct desired_backup *ba
     cron->restart = DESIRED_RESTART_ON_FAILURE;
     cron->stop_grace_s = spec->stop_grace_s;
     cron->security = spec->security;
+    cron->network_policy = spec->network_policy;
     cron->logs = spec->logs;
     cron->schedule.expression = backup->schedule;
     cron->schedule.time_zone = backup->time_zone;

@@ -179,6 +179,9 @@ static int read_entry(struct entry *entry, size_t index, struct desired_content 
     snprintf(entry->path, sizeof entry->path, "spec.files[%zu]", index);
     if ((written->content != NULL) == (written->source != NULL))
         return object_error(object, entry->path, "expected exactly one of content and source");
+    if (written->change == DESIRED_CHANGE_HOOK && !entry->item->workload.cron &&
+        entry->item->workload.pre_reload.command == NULL)
+        return object_error(object, entry->path, "onChange: Hook needs spec.lifecycle.preReload");
     for (size_t j = 0; j < index; j++)
         if (strcmp(entry_at(entry->spec, j)->path, written->path) == 0)
             return object_error(object, entry->path, "the path %s is listed twice", written->path);

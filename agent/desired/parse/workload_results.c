@@ -1,6 +1,7 @@
 /* Reads spec.build, spec.buildFrom and spec.downloads into the results of a workload, and links
  * release steps to the workloads that wait for them. */
 #include <ctype.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -126,34 +127,66 @@ static int add_secrets(const struct object *object, const char *path, const char
     return rc;
 }
 
+/* Whether the build gets the workload's variable @name. Its own variable of that name wins. */
+static bool is_inherited(const struct kind_build *build, const char *name)
+{
+    const struct kind_env *own = build->env.items;
+
+    for (size_t i = 0; i < build->env.count; i++)
+        if (strcmp(own[i].name, name) == 0)
+            return false;
+    for (const char *const *glob = build->inherit_env; glob != NULL && *glob != NULL; glob++)
+        if (fnmatch(*glob, name, 0) == 0)
+            return true;
+    return false;
+}
+
+/* Keeps @pairs sorted by name. */
+static int insert_variable(const struct object *object, const char *path, struct desired_pair pair,
+                           struct desired_pair *pairs, size_t *count)
+{
+    size_t at = *count;
+
+    if (at == DESIRED_ENV_MAX)
+        return object_error(object, path, "a build can have at most %d variables", DESIRED_ENV_MAX);
+    for (; at > 0 && strcmp(pairs[at - 1].name, pair.name) > 0; at--)
+        pairs[at] = pairs[at - 1];
+    pairs[at] = pair;
+    ++*count;
+    if (at > 0 && strcmp(pairs[at - 1].name, pair.name) == 0)
+        return object_error(object, path, "%s is listed twice", pair.name);
+    return 0;
+}
+
 static int read_env(const struct object *object, const struct kind_workload *spec,
                     struct workload_item *item)
 {
     struct desired_result *result = &item->results[0];
     const char **secrets = arena_array(object->build->arena, RESULT_SECRETS_MAX, sizeof *secrets);
-    const struct kind_env *env = spec->build->env.items;
-    size_t count = spec->build->env.count;
-    struct desired_pair *pairs = arena_array(object->build->arena, count, sizeof *pairs);
+    const struct kind_env *own = spec->build->env.items, *outer = spec->env.items;
+    size_t own_count = spec->build->env.count, total = own_count + spec->env.count, count = 0;
+    struct desired_pair *pairs = arena_array(object->build->arena, total, sizeof *pairs);
     char path[SCHEMA_PATH_MAX];
     int rc = 0;
 
     if (pairs == NULL || secrets == NULL)
         return report_no_memory(&object->build->report);
     result->secrets = secrets;
-    for (size_t i = 0; i < count && rc == 0; i++) {
-        struct desired_pair pair = {.name = env[i].name};
-        size_t at = i;
+    for (size_t i = 0; i < total && rc == 0; i++) {
+        bool is_own = i < own_count;
+        size_t index = is_own ? i : i - own_count;
+        const struct kind_env *entry = is_own ? &own[index] : &outer[index];
+        struct desired_pair pair = {.name = entry->name};
 
-        snprintf(path, sizeof path, "spec.build.env[%zu].value", i);
-        rc = read_text(object, spec, path, PLACE_ENV, env[i].value != NULL ? env[i].value : "",
+        if (!is_own && !is_inherited(spec->build, entry->name))
+            continue;
+        snprintf(path, sizeof path, "spec.%senv[%zu].value", is_own ? "build." : "", index);
+        rc = read_text(object, spec, path, PLACE_ENV, entry->value != NULL ? entry->value : "",
                        &pair.value);
         if (rc == 0)
             rc = add_secrets(object, path, pair.value, item, secrets);
-        for (; at > 0 && strcmp(pairs[at - 1].name, pair.name) > 0; at--)
-            pairs[at] = pairs[at - 1];
-        pairs[at] = pair;
-        if (rc == 0 && at > 0 && strcmp(pairs[at - 1].name, pair.name) == 0)
-            rc = object_error(object, path, "%s is listed twice", pair.name);
+        if (rc == 0)
+            rc = insert_variable(object, path, pair, pairs, &count);
     }
     result->env = (struct desired_map){pairs, count};
     return rc;
@@ -268,6 +301,7 @@ static int read_build(const struct object *object, const struct kind_workload *s
     result->app = w->app;
     result->owner = w->name;
     result->cache_revision = written->cache_revision;
+    result->writable = written->writable;
     hash_build(result, written->revision);
     return 0;
 }
@@ -472,6 +506,18 @@ static int share_build(struct build *build, struct workload_item *item)
     return share_downloads(build, item);
 }
 
+/* The caches are recorded at a start. The list of code only matters with the next build. */
+static void mix_writable(struct desired_workload *w)
+{
+    const struct desired_result *build = result_find_writable(w);
+
+    if (build == NULL)
+        return;
+    w->generation = hash64_mix(w->generation, hash64_string("writable"));
+    for (size_t i = 0; i < text_list_count(build->writable->caches); i++)
+        w->generation = hash64_mix(w->generation, hash64_string(build->writable->caches[i]));
+}
+
 int results_finish(struct build *build)
 {
     int first_rc = 0;
@@ -485,6 +531,8 @@ int results_finish(struct build *build)
             sum += w->results[i].inputs;
         if (w->result_count > 0)
             w->generation = hash64_mix(w->generation, sum);
+        if (rc == 0)
+            mix_writable(w);
         first_rc = first_rc != 0 ? first_rc : rc;
     }
     for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)

@@ -29,15 +29,20 @@ static int list_secrets(struct build *build, struct workload_item *item)
 
         if (secret == NULL || text_list_has(names, secret->name))
             continue;
-        if (names == NULL) {
+        if (names == NULL)
             names = arena_array(build->arena, item->needs.count + 1, sizeof *names);
+        if (names == NULL)
+            return report_no_memory(&build->report);
+        names[name_count++] = secret->name;
+        if (secret->spec->scope == SECRET_SCOPE_CLUSTER)
+            continue;
+        if (nodes == NULL) {
             nodes = arena_array(build->arena, secret->recipient_count + 1, sizeof *nodes);
-            if (names == NULL || nodes == NULL)
+            if (nodes == NULL)
                 return report_no_memory(&build->report);
             for (size_t i = 0; i < secret->recipient_count; i++)
                 nodes[i] = secret->recipients[i].node;
         }
-        names[name_count++] = secret->name;
         for (size_t i = 0; nodes[i] != NULL; i++)
             if (opened_by(secret, nodes[i]))
                 nodes[kept++] = nodes[i];

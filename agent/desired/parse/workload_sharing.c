@@ -57,6 +57,12 @@ static const char *find_objection(const struct desired_workload *w,
     return NULL;
 }
 
+/* Until such an owner has files, the others follow its placement instead of a claim. */
+static bool can_move_with_others(const struct desired_workload *owner)
+{
+    return owner->spec->data == DESIRED_DATA_ONCE_WRITTEN && !owner->singleton;
+}
+
 static int link_owner(struct build *build, struct workload_item *item)
 {
     struct desired_workload *w = &item->workload;
@@ -71,7 +77,8 @@ static int link_owner(struct build *build, struct workload_item *item)
     if (objection != NULL)
         return report_add(&build->report, ERR_INVALID, w->file, item->data_from_line,
                           FIELD ": the workload %s %s", w->data_from, objection);
-    owner->workload.data = DESIRED_DATA_KEEP;
+    if (!can_move_with_others(&owner->workload))
+        owner->workload.data = DESIRED_DATA_KEEP;
     w->node_selector = owner->workload.node_selector;
     w->user = owner->workload.user;
     if (w->user != NULL)

@@ -38,7 +38,7 @@ static const char head[] =
     "    default-server pool-purge-delay 250ms\n"
     "    http-error status 503 content-type \"text/plain; charset=utf-8\" hdr Retry-After 2 "
     "hdr Refresh 5 lf-string \"%[be_name,field(1,.)] %[be_name,map(" DOOR_STATE_FILE ")].\\n"
-    "Try again in a moment; a browser reloads this page automatically.\\n\"\n";
+    "The app is down. Try again in a moment; a browser reloads this page automatically.\\n\"\n";
 
 /* Shared by the HTTP frontends. Facts about a connection are computed once, not per request. With
  * idle-close-on-response, a reload does not cut keep-alive connections. */
@@ -150,6 +150,18 @@ static const char service_http[] =
 static const char held_limit[] =
     "    %s if { be_conn gt %d } { be_name,map(" DOOR_STATE_FILE ") -m beg " DOOR_EMPTY " }\n";
 
+/* For browsers; other clients get the text in "defaults base". It precedes service_http too. */
+static const char down_page[] =
+    "    http-request deny deny_status 503 content-type \"text/html; charset=utf-8\" "
+    "hdr Retry-After 2 hdr Refresh 5 hdr Cache-Control no-store lf-string \"<!doctype html>"
+    "<html lang=en><meta name=viewport content='width=device-width'>"
+    "<meta name=color-scheme content='light dark'><title>%[be_name,field(1,.)] is down</title>"
+    "<body style='font-family:sans-serif;max-width:32em;margin:15vh auto;padding:0 1em'>"
+    "<h1>%[be_name,field(1,.)] is down</h1>"
+    "<p>The app is not running at the moment. This page reloads by itself until it is back.</p>"
+    "<p>If it is your app, the status of your cluster says why.</p>\\n\" "
+    "if { be_name,nbsrv eq 0 } { req.hdr(accept) -m beg text/html }\n";
+
 static const char service_tcp[] = "defaults plain from base\n"
                                   "    mode tcp\n"
                                   "    balance leastconn\n"
@@ -229,19 +241,35 @@ static void put_hold(struct text *out, const struct door_service *service, bool 
              holds ? "" : " disabled");
 }
 
+/* HAProxy does not check a disabled server, and takes an enabled one for up until a check fails. */
+static void put_last(struct text *out, const struct door_service *service, const struct addr *last)
+{
+    char text[ADDR_TEXT] = "127.0.0.1:1";
+
+    if (last != NULL)
+        addr_format(last, text);
+    text_put(out, "    server last %s%s check inter 1s rise 1 fall 2%s\n", text,
+             server_options(service), last != NULL ? "" : " disabled");
+}
+
 /* Without @assigned, every server is written as a free slot. */
 static void put_service(struct text *out, const struct door_service *service,
                         const struct door_row *row, bool assigned)
 {
+    bool uses_last = assigned && row->last.family != 0;
+    bool uses_slots = assigned && !uses_last;
+
     text_put(out, "backend %s from %s\n", service->name, service->http ? "service" : "plain");
     if (service->port != NULL && service->port->proxy)
         text_put(out, "    default-server send-proxy-v2\n");
     for (uint8_t i = 0; i < row->slots; i++)
-        put_slot(out, 'h', i + 1U, assigned ? &row->here[i] : NULL, server_options(service));
+        put_slot(out, 'h', i + 1U, uses_slots ? &row->here[i] : NULL, server_options(service));
     for (uint8_t i = 0; i < row->slots; i++)
-        put_slot(out, 't', i + 1U, assigned ? &row->remote[i] : NULL, server_options(service));
-    if (row->can_hold)
+        put_slot(out, 't', i + 1U, uses_slots ? &row->remote[i] : NULL, server_options(service));
+    if (row->can_hold) {
         put_hold(out, service, assigned && row->holds);
+        put_last(out, service, uses_last ? &row->last : NULL);
+    }
 }
 
 static void put_frontend(struct text *out, const struct door_plan *plan, const char *name, int port)
@@ -282,11 +310,46 @@ static void put_port_frontend(struct text *out, const struct door_plan *plan, bo
     text_put(out, by_port, "unknown");
 }
 
+static bool has_stable_address(const struct door_plan *plan)
+{
+    for (size_t i = 0; i < plan->listener_count; i++)
+        if (plan->listeners[i].stable)
+            return true;
+    return false;
+}
+
+static void put_stable_listener(struct text *out, const struct door_plan *plan,
+                                const struct door_listener *listener)
+{
+    char ip[ADDR_TEXT];
+
+    addr_format_ip(&listener->at, ip);
+    text_put(out, "    bind %s:%u maxconn %d\n", ip, (unsigned)listener->at.port,
+             DOOR_SERVICE_CONNECTIONS_MAX);
+    if (!plan->services[listener->service].http) /* its server may speak first */
+        text_put(out, "    tcp-request content accept if { dst %s }\n", ip);
+}
+
+/* Its clients are workloads that may also connect to the replicas themselves. So it has no access
+ * rules, and passes on what they say about a visitor. */
+static void put_stable_frontend(struct text *out, const struct door_plan *plan)
+{
+    text_put(out, "frontend " DOOR_STABLE_FRONTEND " from base\n    maxconn %d\n%s",
+             DOOR_STABLE_CONNECTIONS_MAX, http);
+    for (size_t i = 0; i < plan->listener_count; i++)
+        if (plan->listeners[i].stable)
+            put_stable_listener(out, plan, &plan->listeners[i]);
+    text_put(out, "%s%s", detect, to_raw);
+    text_put(out, by_port, "unknown");
+}
+
 static void put_frontends(struct text *out, const struct door_plan *plan)
 {
     put_names_frontend(out, plan);
     put_port_frontend(out, plan, false);
     put_port_frontend(out, plan, true);
+    if (has_stable_address(plan))
+        put_stable_frontend(out, plan);
     put_frontend(out, plan, "tcp", DOOR_PORT_TCP);
     text_put(out, "    mode tcp\n%sbackend unknown from base\n", by_address);
     door_policies_put_proxies(plan, out);
@@ -296,8 +359,10 @@ static void put_frontends(struct text *out, const struct door_plan *plan)
 static void put_config(struct text *out, const struct door_plan *plan,
                        const struct door_slots *slots, bool assigned)
 {
-    text_put(out, "global\n    maxconn %d\n%s    srvtcpka-idle %ds\n", DOOR_CONNECTIONS_MAX, head,
-             DOOR_KEEPALIVE_S);
+    int stable_max = has_stable_address(plan) ? DOOR_STABLE_CONNECTIONS_MAX : 0;
+
+    text_put(out, "global\n    maxconn %d\n%s    srvtcpka-idle %ds\n    maxconn %d\n",
+             DOOR_CONNECTIONS_MAX + stable_max, head, DOOR_KEEPALIVE_S, DOOR_CONNECTIONS_MAX);
     door_sign_in_put_global(plan, out);
     door_policies_put_userlists(plan->policies, plan->policy_count, out);
     put_frontends(out, plan);
@@ -305,7 +370,7 @@ static void put_config(struct text *out, const struct door_plan *plan,
     door_sign_in_put_sections(plan, out);
     text_put(out, "defaults service from base\n%s%s%s", retired, no_h2c, drop_upgrade);
     text_put(out, held_limit, "http-request deny deny_status 503", DOOR_HELD_MAX);
-    text_put(out, "%s", service_http);
+    text_put(out, "%s%s", down_page, service_http);
     put_spans(out, plan->service_count);
     text_put(out, "%s", service_tcp);
     text_put(out, held_limit, "tcp-request content reject", DOOR_HELD_MAX);

@@ -22,6 +22,12 @@
 #define DOOR_CONNECTIONS_MAX 1000
 #define DOOR_LOCAL_CONNECTIONS_MAX 640 /* of a tunnel, which carries many clients */
 
+/* The frontend of the stable addresses has connections of its own. Otherwise visitors could take
+ * all of them, and their requests would wait for calls that cannot begin. */
+#define DOOR_STABLE_FRONTEND "stable"
+#define DOOR_STABLE_CONNECTIONS_MAX 800
+#define DOOR_SERVICE_CONNECTIONS_MAX 400 /* to one stable address; further ones wait */
+
 #define DOOR_LEAVING_FILE "leaving.acl" /* addresses that are being handed to another node */
 
 enum door_file {

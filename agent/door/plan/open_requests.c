@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/door/plan/plan.h"
+#include "agent/door/plan/config.h"
 
 /* Copies the word that follows @key in the line at @line. */
 static void read_field(const char *line, const char *key, char value[DOOR_NAME_MAX])
@@ -38,11 +38,14 @@ enum door_open door_open_requests(const char *sessions, bool unlisted,
     if (unlisted && waited_ms < DOOR_OPEN_GRACE_MS)
         return DOOR_OPEN_LONG;
     for (const char *line = sessions; *line != '\0'; line += strspn(line, "\n")) {
-        char backend[DOOR_NAME_MAX], age[DOOR_NAME_MAX];
+        char frontend[DOOR_NAME_MAX], backend[DOOR_NAME_MAX], age[DOOR_NAME_MAX];
 
+        read_field(line, " fe=", frontend);
         read_field(line, " be=", backend);
         read_field(line, " age=", age);
         line += strcspn(line, "\n");
+        if (strcmp(frontend, DOOR_STABLE_FRONTEND) == 0) /* it uses no virtual IP */
+            continue;
         if (waited_ms >= find_grace_ms(desired, backend))
             continue;
         if (strcmp(age, "0s") != 0 && strcmp(age, "1s") != 0)

@@ -9,20 +9,6 @@
 
 /* ---- services ---- */
 
-static bool is_http_probe_of(const struct desired_probe *probe, const struct desired_port *port)
-{
-    return probe->kind == DESIRED_PROBE_HTTP && strcmp(probe->port, port->name) == 0;
-}
-
-/* Whether the port is known to serve HTTP/1.1 without TLS. */
-static bool speaks_http(const struct desired_workload *w, const struct desired_port *port)
-{
-    if (port->app_protocol != DESIRED_APP_AUTO)
-        return port->app_protocol == DESIRED_APP_HTTP;
-    return is_http_probe_of(&w->startup, port) || is_http_probe_of(&w->readiness, port) ||
-           is_http_probe_of(&w->liveness, port);
-}
-
 /* Returns the index of the service for @port, adding it if needed. The array is preallocated. */
 static size_t obtain_service(struct door_plan *plan, const struct desired_workload *w,
                              const struct desired_port *port)
@@ -37,7 +23,7 @@ static size_t obtain_service(struct door_plan *plan, const struct desired_worklo
     snprintf(service->name, sizeof service->name, "%s.%s", w->name, port->name);
     service->workload = w;
     service->port = port;
-    service->http = speaks_http(w, port);
+    service->http = desired_speaks_http(w, port);
     service->udp = port->udp;
     return plan->service_count++;
 }
@@ -58,6 +44,17 @@ static size_t obtain_outside(struct door_plan *plan, const struct addr *address,
             return i;
     service->endpoints[service->endpoint_count++].address = *address;
     return plan->service_count++;
+}
+
+static void add_raw_twin(struct door_plan *plan, const struct door_service *service)
+{
+    struct door_service *twin = &plan->services[plan->service_count++];
+
+    *twin = *service;
+    twin->http = false;
+    twin->raw = true;
+    snprintf(twin->name, sizeof twin->name, "%s.%s" DOOR_RAW, twin->workload->name,
+             twin->port->name);
 }
 
 /* ---- ports that workloads declare ---- */
@@ -106,6 +103,24 @@ static void add_ports(const struct door_view *view, struct door_plan *plan)
         for (size_t k = 0; is_exposed(view, w) && k < w->port_count; k++)
             if (w->ports[k].port != 0 && claim_port(&taken[w->ports[k].udp], w->ports[k].port))
                 add_listeners(plan, w, &w->ports[k]);
+    }
+}
+
+static void add_stable_addresses(const struct door_view *view, struct door_plan *plan)
+{
+    for (size_t i = 0; i < view->desired->workload_count; i++) {
+        const struct desired_workload *w = &view->desired->workloads[i];
+
+        for (size_t k = 0; w->replicas > 0 && k < w->port_count; k++) {
+            struct door_listener listener = {.at = w->ports[k].stable, .stable = true};
+
+            if (listener.at.family == 0)
+                continue;
+            listener.service = obtain_service(plan, w, &w->ports[k]);
+            plan->listeners[plan->listener_count++] = listener;
+            if (plan->services[listener.service].http) /* it may speak gRPC or TLS as well */
+                add_raw_twin(plan, &plan->services[listener.service]);
+        }
     }
 }
 
@@ -224,7 +239,6 @@ static bool find_vip(const struct door_view *view, const char *name, struct addr
 static void serve_http(struct door_plan *plan, size_t index)
 {
     struct door_service *service = &plan->services[index];
-    struct door_service *twin = &plan->services[plan->service_count];
     bool has_listener = false;
 
     if (service->http)
@@ -238,13 +252,8 @@ static void serve_http(struct door_plan *plan, size_t index)
         if (!listener->detect)
             listener->service = plan->service_count;
     }
-    if (has_listener) {
-        *twin = *service;
-        twin->raw = true;
-        snprintf(twin->name, sizeof twin->name, "%s.%s" DOOR_RAW, twin->workload->name,
-                 twin->port->name);
-        plan->service_count++;
-    }
+    if (has_listener)
+        add_raw_twin(plan, service);
     service->http = true;
 }
 
@@ -383,6 +392,9 @@ static bool allocate_plan(const struct door_view *view, struct door_plan *plan)
     }
     for (size_t i = 0; i < view->desired->vip_count; i++)
         written += view->desired->vips[i].port_count;
+    for (size_t i = 0; i < view->desired->workload_count; i++)
+        for (size_t k = 0; k < view->desired->workloads[i].port_count; k++)
+            written += view->desired->workloads[i].ports[k].stable.family != 0 ? 2 : 0;
     plan->vips = calloc(view->desired->vip_count + 1, sizeof *plan->vips);
     plan->services =
         calloc(ports + written + 4 * view->desired->route_count + view->k3s_port_count + 3,
@@ -410,6 +422,7 @@ int door_plan_make(const struct door_view *view, struct door_plan *plan)
                 (struct door_vip){view->vips[i], &view->desired->vips[i]};
     add_ports(view, plan);
     add_vip_ports(view, plan);
+    add_stable_addresses(view, plan);
     add_names(view, plan);
     add_k3s(view, plan);
     add_endpoints(view, plan);

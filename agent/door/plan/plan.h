@@ -31,6 +31,7 @@ struct door_service {
     bool udp;      /* nftables serves it, not HAProxy */
     bool raw;      /* the twin of an HTTP service, for connections that pass unchanged */
     bool signs_in; /* a Route asks it whether requests may pass */
+    bool is_down;  /* no other replica is about to start; the caller sets it */
     uint32_t pid;  /* of one of its ready replicas */
     uint8_t endpoint_count;
     struct door_endpoint endpoints[DOOR_ENDPOINTS_MAX]; /* local first, then by address */
@@ -41,6 +42,7 @@ struct door_listener { /* a port of a virtual address */
     size_t service;
     bool written; /* listed in the VirtualIP; overrides host names and workloads' ports */
     bool detect;  /* connections that begin with TLS or HTTP/2 go to the service's raw twin */
+    bool stable;  /* it is a stable address instead, which HAProxy binds itself */
 };
 
 struct door_name { /* a host name and a path below it */

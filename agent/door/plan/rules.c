@@ -138,10 +138,12 @@ void door_rules(const struct door_plan *plan, struct text *script)
         const struct door_listener *listener = &plan->listeners[i];
         const struct door_service *service = &plan->services[listener->service];
         enum frontend frontend = service->http ? TO_HTTP : TO_TCP;
-        if (!service->udp && (listener->written || !is_for_names(plan, listener->at.port)))
+        if (service->udp || listener->stable)
+            continue;
+        if (listener->written || !is_for_names(plan, listener->at.port))
             put_listener(&sets, &map, &listener->at, listener->detect ? TO_DETECT : frontend);
     }
-    if (sets.size == 0 && !sets.failed) { /* there is only UDP */
+    if (sets.size == 0 && !sets.failed) { /* there are only UDP ports and stable addresses */
         text_free(&map);
         return;
     }

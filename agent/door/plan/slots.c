@@ -80,6 +80,8 @@ static void fill_row(const struct door_service *service, const struct door_row *
     row->udp = service->udp;
     row->slots = count_slots(service);
     row->can_hold = door_service_holds(service);
+    row->is_down = service->is_down;
+    row->stable = service->port != NULL ? service->port->stable : (struct addr){0};
     if (!no_endpoints) {
         row->pid = service->pid;
         assign_slots(service, true, old != NULL ? old->here : NULL, row->slots, row->here);
@@ -177,6 +179,23 @@ static bool has_lost_service(const struct door_slots *slots, const struct door_s
     return false;
 }
 
+/* Decides whether @row uses the server "last". Returns when it will begin to, or MONO_NEVER. */
+static mono_t choose_last(struct door_row *row, mono_t now)
+{
+    bool keeps_endpoint = row->can_hold && row->empty[0] != '\0' && has_endpoint(row);
+
+    row->last = (struct addr){0};
+    if (!keeps_endpoint)
+        return MONO_NEVER;
+    if (mono_is_zero(row->check_at))
+        row->check_at = mono_add(now, DOOR_HOLD_MS);
+    if (!row->is_down && mono_before(now, row->check_at))
+        return row->check_at;
+    for (unsigned i = 0; i < 2U * row->slots && row->last.family == 0; i++)
+        row->last = *door_row_slot(row, i);
+    return MONO_NEVER;
+}
+
 mono_t door_slots_hold(struct door_slots *slots, const struct door_slots *before, mono_t now)
 {
     mono_t next = MONO_NEVER;
@@ -195,6 +214,7 @@ mono_t door_slots_hold(struct door_slots *slots, const struct door_slots *before
         row->holds = mono_before(now, row->hold_until);
         if (row->holds)
             next = mono_min(next, row->hold_until);
+        next = mono_min(next, choose_last(row, now));
     }
     return next;
 }
@@ -211,12 +231,31 @@ void door_slots_list(const struct door_slots *slots, struct proxied *proxied)
                 proxied_add(proxied, &row->remote[k]);
         }
     }
+    for (size_t i = 0; i < slots->count; i++)
+        if (slots->rows[i].stable.family != 0 && has_endpoint(&slots->rows[i]))
+            proxied_add(proxied, &slots->rows[i].stable);
 }
 
 void door_slots_free(struct door_slots *slots)
 {
     free(slots->rows);
     *slots = (struct door_slots){0};
+}
+
+uint64_t door_slots_hash(const struct door_slots *slots)
+{
+    const size_t before = offsetof(struct door_row, here), after = offsetof(struct door_row, empty);
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < slots->count; i++) {
+        const struct door_row *row = &slots->rows[i];
+
+        hash = hash64_mix(hash, hash64(row, before));
+        hash = hash64_mix(hash, hash64(row->here, row->slots * sizeof row->here[0]));
+        hash = hash64_mix(hash, hash64(row->remote, row->slots * sizeof row->remote[0]));
+        hash = hash64_mix(hash, hash64((const char *)row + after, sizeof *row - after));
+    }
+    return hash;
 }
 
 int door_slots_copy(const struct door_slots *from, struct door_slots *to)
@@ -272,35 +311,41 @@ void door_slots_put_state(const struct door_row *row, const char *space, struct 
         text_put(out, "takes%sno%srequests%snow", space, space, space);
 }
 
-static void put_slot_commands(const char *service, char kind, unsigned number,
-                              const struct addr *slot, struct text *commands)
+static void put_server_commands(const char *service, const char *server, const struct addr *address,
+                                struct text *commands)
 {
     char ip[ADDR_TEXT];
 
-    if (slot->family == 0) {
-        text_put(commands, "set server %s/%c%u state maint\n", service, kind, number);
+    if (address->family == 0) {
+        text_put(commands, "set server %s/%s state maint\n", service, server);
         return;
     }
-    addr_format_ip(slot, ip);
-    text_put(commands, "set server %s/%c%u addr %s port %u\n", service, kind, number, ip,
-             (unsigned)slot->port);
-    text_put(commands, "set server %s/%c%u state ready\n", service, kind, number);
+    addr_format_ip(address, ip);
+    text_put(commands, "set server %s/%s addr %s port %u\n", service, server, ip,
+             (unsigned)address->port);
+    text_put(commands, "set server %s/%s state ready\n", service, server);
 }
 
-/* Appends the commands for the slots that were filled (@taken) or freed. */
+/* Appends the commands for the servers that were filled (@taken) or freed. */
 static void put_row_commands(const struct door_row *old, const struct door_row *row, bool taken,
                              struct text *commands)
 {
+    bool last_differs = old == NULL || !addr_equal(&old->last, &row->last);
+
     for (unsigned i = 0; i < 2U * row->slots; i++) {
         bool here = i < row->slots;
         unsigned at = here ? i : i - row->slots;
-        const struct addr *now = door_row_slot(row, i);
-        const struct addr *then = NULL;
-        if (old != NULL)
-            then = here ? &old->here[at] : &old->remote[at];
-        if ((now->family != 0) == taken && (then == NULL || !addr_equal(then, now)))
-            put_slot_commands(row->name, here ? 'h' : 't', at + 1U, now, commands);
+        struct addr now = door_row_server(row, i), then = {0};
+        char server[sizeof "h4294967295"];
+
+        if (old != NULL && at < old->slots)
+            then = door_row_server(old, here ? at : old->slots + at);
+        snprintf(server, sizeof server, "%c%u", here ? 'h' : 't', at + 1U);
+        if ((now.family != 0) == taken && (old == NULL || !addr_equal(&then, &now)))
+            put_server_commands(row->name, server, &now, commands);
     }
+    if (row->can_hold && last_differs && (row->last.family != 0) == taken)
+        put_server_commands(row->name, "last", &row->last, commands);
 }
 
 /* Enables new endpoints before it disables old ones, so that a backend is never empty. */

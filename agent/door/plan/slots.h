@@ -6,7 +6,12 @@
  *
  * A workload with one replica also has the server "hold", which refuses every connection. It is
  * enabled while the replica restarts. HAProxy then tries each new request again twice a second,
- * without having sent a byte of it, until a replica has a slot or the retries are used up. */
+ * without having sent a byte of it, until a replica has a slot or the retries are used up.
+ *
+ * Its last endpoint is kept if nobody reports that the process has ended, because only its agentd
+ * may have. Those retries would make each request to a dead node take 30 s. So once no other
+ * replica is expected, that endpoint moves to the server "last", which HAProxy uses only while it
+ * accepts connections. */
 #ifndef COVEY_DOOR_PLAN_SLOTS_H
 #define COVEY_DOOR_PLAN_SLOTS_H
 
@@ -35,6 +40,10 @@ struct door_row { /* the slots of one service */
     bool can_hold;                      /* it has the server "hold" */
     bool holds;                         /* that server is enabled */
     mono_t hold_until;                  /* zero: it has not lost its replica */
+    mono_t check_at;                    /* when its kept endpoint moves to "last"; zero: unset */
+    bool is_down;                       /* as in door_service */
+    struct addr last;                   /* of the server "last"; family 0: it is disabled */
+    struct addr stable;                 /* the port's stable address; family 0: none */
 };
 
 /* The local slots of @row, then the remote ones; @index is less than 2 * row->slots. */
@@ -43,10 +52,19 @@ static inline const struct addr *door_row_slot(const struct door_row *row, unsig
     return index < row->slots ? &row->here[index] : &row->remote[index - row->slots];
 }
 
+/* What the server of that slot gets: nothing while the server "last" takes its place. */
+static inline struct addr door_row_server(const struct door_row *row, unsigned index)
+{
+    return row->last.family != 0 ? (struct addr){0} : *door_row_slot(row, index);
+}
+
 struct door_slots {
     struct door_row *rows; /* in the order of the plan's services */
     size_t count;
 };
+
+/* A hash of all members of the rows, without the slots that they do not have. */
+uint64_t door_slots_hash(const struct door_slots *slots);
 
 /* Assigns the endpoints of @plan to slots, keeping the assignments of @before (may be NULL) where
  * possible. A service with no endpoints keeps its previous ones: a restarting agent briefly reports
@@ -58,7 +76,8 @@ int door_slots_make(const struct door_plan *plan, const struct door_slots *befor
 /* Decides which services hold their requests at @now. Call it after door_slots_make, with the same
  * @before. Returns when to make the slots again, or MONO_NEVER. */
 mono_t door_slots_hold(struct door_slots *slots, const struct door_slots *before, mono_t now);
-/* Adds the TCP endpoints that have a slot to @proxied. */
+/* Adds the TCP endpoints that have a slot to @proxied, and then the stable addresses that lead to
+ * one. */
 void door_slots_list(const struct door_slots *slots, struct proxied *proxied);
 void door_slots_free(struct door_slots *slots);
 int door_slots_copy(const struct door_slots *from, struct door_slots *to); /* ERR_NOMEM */

@@ -67,10 +67,10 @@ static void on_may_start(void *context)
     struct k3s_runner *k3s = context;
 
     if (!k3s->self->stopping)
-        k3s_sync(k3s);
+        k3s_runner_sync(k3s);
 }
 
-int k3s_open(struct k3s_runner *k3s, struct err *err)
+int k3s_runner_open(struct k3s_runner *k3s, struct err *err)
 {
     const struct uv_helper_config config = {.output = on_line, .ended = on_ended, .context = k3s};
 
@@ -311,7 +311,7 @@ static void apply_role(struct k3s_runner *k3s, enum k3s_role role)
     status_free(status);
 }
 
-void k3s_sync(struct k3s_runner *k3s)
+void k3s_runner_sync(struct k3s_runner *k3s)
 {
     const struct desired *desired = k3s->helper != NULL ? node_desired(k3s->self->node) : NULL;
     enum k3s_role role = k3s_role(desired, k3s->self->name);
@@ -332,7 +332,7 @@ void k3s_sync(struct k3s_runner *k3s)
     set_trouble(k3s, NULL);
 }
 
-void k3s_close(struct k3s_runner *k3s)
+void k3s_runner_close(struct k3s_runner *k3s)
 {
     uv_helper_close(k3s->helper);
     k3s->helper = NULL;

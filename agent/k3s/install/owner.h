@@ -29,11 +29,11 @@ struct k3s_runner {
     bool as_it_is; /* it has been logged that k3s predates Covey */
 };
 
-int k3s_open(struct k3s_runner *k3s, struct err *err);
+int k3s_runner_open(struct k3s_runner *k3s, struct err *err);
 /* Starts, reconfigures or stops agent-k3s. Call it periodically and when the desired state or an
  * address changes. */
-void k3s_sync(struct k3s_runner *k3s);
-void k3s_close(struct k3s_runner *k3s); /* k3s_open may be called again */
+void k3s_runner_sync(struct k3s_runner *k3s);
+void k3s_runner_close(struct k3s_runner *k3s); /* k3s_runner_open may be called again */
 
 /* Returns the first server of the K3s document, or with @alive the first one that is alive. Returns
  * NULL if @status has no such node. */

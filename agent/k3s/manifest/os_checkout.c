@@ -238,8 +238,13 @@ int checkout_find_sources(struct render *render, struct err *err)
 
     for (size_t i = 0; rc == ERR_NONE && i < json_array_size(queue); i++) {
         const char *folder = json_string_value(json_array_get(queue, i));
+        bool was_pushed = false;
 
-        if (!sources_contain(&sources, folder))
+        if (sources_is_unclaimed(&sources, folder))
+            rc = render_was_pushed(render, folder, &was_pushed, err);
+        if (was_pushed)
+            rc = sources_add_pushed(&sources, folder, err);
+        if (rc == ERR_NONE && !sources_contain(&sources, folder))
             rc = scan_folder(render, folder, &sources, queue, err);
     }
     render->source_count = sources.count;

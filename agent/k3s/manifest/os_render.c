@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/desired/parse/sources.h"
 #include "agent/sys/os_child.h"
 #include "agent/k3s/manifest/os_digest.h"
 #include "agent/k3s/manifest/locate.h"
@@ -81,6 +82,7 @@ int render_open(struct render *render, const char *commit, struct err *err)
     render->uid = of.st_uid;
     render->gid = of.st_gid;
     render->overlays = 0;
+    snprintf(render->commit, sizeof render->commit, "%s", commit);
     rc = make_folder(render, "", err);
     if (rc == ERR_NONE)
         rc = make_folder(render, TREE, err);
@@ -99,6 +101,25 @@ int render_open(struct render *render, const char *commit, struct err *err)
     if (result.status != 0)
         rc = child_failed(&result, ERR_IO, err, "read the commit");
     child_result_free(&result);
+    return rc;
+}
+
+int render_was_pushed(const struct render *render, const char *folder, bool *was_pushed,
+                      struct err *err)
+{
+    const char *const argv[] = {
+        "git",  "--git-dir", render->repository, SOURCES_FIND_PUSH, render->commit, "--",
+        folder, NULL};
+    struct child_result push;
+    int rc = run_as_owner(render, argv, NULL, &push, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (push.status == 0)
+        *was_pushed = push.output_size > 0;
+    else
+        rc = child_failed(&push, ERR_IO, err, "read the history of a source folder");
+    child_result_free(&push);
     return rc;
 }
 

@@ -9,6 +9,7 @@
 #include <sys/types.h>
 
 #include "proto/base/err.h"
+#include "proto/base/id.h"
 
 #define RENDER_TREE "tree"                   /* the checkout, below the work directory */
 #define RENDER_FILE_MAX (4 * 1024 * 1024)    /* bytes of one manifest file */
@@ -22,6 +23,7 @@ struct render {
     const char *k3s; /* path of k3s or kubectl, which runs kustomize; NULL: see plan_add_folder */
     uid_t uid;       /* the repository's owner; Git and kustomize run as this user */
     gid_t gid;
+    char commit[COMMIT_TEXT];             /* that is checked out */
     int overlays;                         /* number of overlays written for this commit */
     uint64_t sources[RENDER_SOURCES_MAX]; /* hashes of the paths of the builds' source folders */
     size_t source_count;
@@ -29,6 +31,9 @@ struct render {
 
 /* Checks out @commit over the previous checkout. Errors: ERR_IO, ERR_NOMEM. */
 int render_open(struct render *render, const char *commit, struct err *err);
+/* Whether a push of an app has written @folder (desired/parse/sources.h). Errors: ERR_IO. */
+int render_was_pushed(const struct render *render, const char *folder, bool *was_pushed,
+                      struct err *err);
 /* Evicts cached kustomize output that has not been used since render_open. */
 void render_close(struct render *render);
 

@@ -25,7 +25,7 @@ void storage_volume_name(const char *space, const char *claim, char name[INSTANC
         snprintf(name + NAME_TEXT - 10, 10, "-%08x", (unsigned)hash64_string(claim));
 }
 
-bool storage_is_name(const char *name)
+bool k3s_is_data_name(const char *name)
 {
     return strcmp(name, K3S_DATASTORE_NAME) == 0 || strchr(name, '_') != NULL;
 }

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <stdbool.h>
 
+#include "agent/k3s/k3s.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 
@@ -30,9 +31,6 @@
 /* The name of a volume in agentctl data and in the paths of its copies: "NAMESPACE_CLAIM". One that
  * is too long ends in a hash. */
 void storage_volume_name(const char *space, const char *claim, char name[INSTANCE_MAX]);
-
-/* Whether @name is the datastore's or a volume's. No instance has such a name. */
-bool storage_is_name(const char *name);
 
 /* Whether this node is the only server of a cluster, with SQLite. Several servers use etcd. */
 bool os_storage_has_datastore(void);

@@ -11,6 +11,7 @@ spec:
   replicas: 2
   data: scratch
   listen: all
+  networkPolicy: {ingress: {from: ["*"]}} # every app may use it
   ports:
     - {name: dns, port: 53, protocol: UDP}
     - {name: dns-tcp, port: 53}

@@ -10,6 +10,7 @@ spec:
   packages: [mosquitto]
   command: [mosquitto, -c, "${file:mosquitto.conf}"]
   listen: all
+  networkPolicy: {ingress: {from: ["*"]}} # every app may use it
   ports: [{name: mqtt, port: 1883}]
   files:
     - {path: mosquitto.conf, source: mosquitto.conf}

@@ -20,29 +20,24 @@ spec:
   downloads:
     - name: go
       armhf:
-        url: https://dl.google.com/go/go1.26.7.linux-armv6l.tar.gz
-        sha256: "6a41557335d1d9fa9bfc7439cedcfd0e4df2fc83d916175b5f3eae4685f5fe3f"
+        url: https://dl.google.com/go/go1.26.10.linux-armv6l.tar.gz
+        sha256: "7d89fd32259eb0ff647381e8c3465dc32ccfc7f71cb7b9bcd95604c3481f5109"
       arm64:
-        url: https://dl.google.com/go/go1.26.7.linux-arm64.tar.gz
-        sha256: "5a4ec883379d51ee9ce1040d5e87f8d35e20387574dd8c947feb01eabc3c1b37"
+        url: https://dl.google.com/go/go1.26.10.linux-arm64.tar.gz
+        sha256: "3f4227ce7b206a513e794f1393adb473a07b46e94d18bd15d1c684bbb7319797"
       amd64:
-        url: https://dl.google.com/go/go1.26.7.linux-amd64.tar.gz
-        sha256: "ffb5f8de10c62550dfddab66b36b57030721e0a44a3218e9e1181d7b59f121ca"
+        url: https://dl.google.com/go/go1.26.10.linux-amd64.tar.gz
+        sha256: "ccfe7ae822d2c2f41f4fe7c956199967a4dac22d0ee0d2b2bfdb440aab3b20c5"
   build:
-    command: [sh, build.sh, "${download:go}/bin/go"]
+    command: [sh, build.sh, "${download:go}/bin/go", v7.15.6]
     packages: [ca-certificates]
     memory: 2Gi
   command:
     - ${self:buildDir}/oauth2-proxy
     - --http-address=${self:host}:${port:http}
     - --provider=oidc
-    - --oidc-issuer-url=https://accounts.google.com
-    - --client-id=CLIENT-ID
     - --code-challenge-method=S256
-    - --redirect-url=https://auth.example.com/oauth2/callback
-    - --cookie-domain=.example.com
     - --cookie-samesite=lax
-    - --whitelist-domain=.example.com
     - --authenticated-emails-file=${file:emails}
     - --reverse-proxy
     - --skip-provider-button
@@ -50,6 +45,11 @@ spec:
     - --set-xauthrequest
     - --request-logging=false # otherwise each request of each app is written to the card
   env:
+    - {name: OAUTH2_PROXY_OIDC_ISSUER_URL, value: "https://accounts.google.com"}
+    - {name: OAUTH2_PROXY_CLIENT_ID, value: CLIENT-ID}
+    - {name: OAUTH2_PROXY_REDIRECT_URL, value: "https://auth.example.com/oauth2/callback"}
+    - {name: OAUTH2_PROXY_COOKIE_DOMAINS, value: .example.com}
+    - {name: OAUTH2_PROXY_WHITELIST_DOMAINS, value: .example.com}
     - {name: OAUTH2_PROXY_CLIENT_SECRET, value: "${secret:sign-in/client}"}
     - {name: OAUTH2_PROXY_COOKIE_SECRET, value: "${secret:sign-in/cookie}"}
   files: [{path: emails, source: emails}]

@@ -9,8 +9,10 @@
 #include <cmocka.h>
 
 #include "agent/desired/desired.h"
-#include "tools/agentctl/apps/embedded.h"
-#include "tools/agentctl/apps/manifest.h"
+#include "agent/desired/settings/settings.h"
+#include "tools/agentctl/manifest/embedded.h"
+#include "tools/agentctl/manifest/manifest.h"
+#include "tools/agentctl/manifest/version_range.h"
 #include "tools/agentctl/apps/words.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -25,12 +27,14 @@ struct sample {
     const char *architecture;
 };
 
+#define SAMPLES_0_4 38 /* Keep the files of these first samples, and add new ones at the end. */
+
 static const struct sample samples[] = {
     {{"go.mod", "go 1.19\n"}, .has = "golang-go", .lacks = "downloads"},
     {{"go.mod", "go 1.22.1\n"}, .has = "go1.26", .lacks = "golang-go"},
     {{"go.mod", "go 1.22.1\n"}, .has = "golang-go", .lacks = "downloads", .debian = 13},
     {{"go.mod", "go 1.27\n"}, .has = "go1.27"},
-    {{"go.mod", "go 1.99\n"}, .has = "warning: it asks for Go 1.99"},
+    {{"go.mod", "go 1.99\n"}, .has = "warning: it asks for Go >=1.99"},
     {{"go.mod", "", "Procfile", "web: shop"}, .has = "\"shop\"]", .lacks = ".web"},
     {{"Cargo.toml", "[package]\n"}, .has = "packages: [cargo]"},
     {{"Cargo.toml", "", "rust-toolchain.toml", "channel = \"1.80.1\""}, .has = "rustc-1.95"},
@@ -41,20 +45,20 @@ static const struct sample samples[] = {
     {{"main.py", "api = FastAPI()"}, .has = "uvicorn main:api"},
     {{"setup.py", "", "manage.py", "('DJANGO_SETTINGS_MODULE', 'a.settings')"}, .has = "a.wsgi"},
     {{"setup.py", "", "Procfile", "wsgi: a.b:c"}, .has = "gunicorn a.b:c"},
-    {{"requirements.txt", "", "Procfile", "web: node a"}, .has = "node a", .lacks = "venv"},
+    {{"requirements.txt", "", "Procfile", "web: node a"}, .has = "node a", .lacks = "-m venv"},
     {{"requirements.txt", ""}, .has = "Python: found, but no command in"},
     {{"package.json", NODE(">=14")}, .has = "npm start", .lacks = "downloads"},
     {{"package.json", NODE("24.x")}, .has = "node-v24"},
     {{"package.json", NODE("24.x")}, .has = "node-v22", .architecture = "armhf"},
-    {{"package.json", "{\"dev\": \"vite\"}"}, .has = "-h dist"},
+    {{"package.json", "{\"dev\": \"vite\"}"}, .has = "Node.js: found, but no command"},
     {{"package.json", "{}", "index.html", ""}, .has = "data: scratch\n  replicas: 2"},
     {{"composer.json", "", "Procfile", "web: heroku-php-apache2 web/"}, .has = "$PWD/web/ "},
     {{"Procfile", "web: vendor/bin/heroku-php-apache2"}, .has = "/usr/sbin/apache2"},
-    {{"public/index.php", ""}, .has = "$PWD/public ", .lacks = "composer"},
+    {{"public/index.php", ""}, .has = "$PWD/public ", .lacks = "composer install"},
     {{"CMakeLists.txt", ""}, .has = "cmake --build"},
     {{"Makefile", "a: a.c\n"}, .has = "ln -s \"$1\" .web"},
-    {{"Makefile", "publish:\n", "docs/index.html", ""}, .has = "-h docs"},
-    {{"main.c", "", "index.html", ""}, .has = "./server", .lacks = "busybox"},
+    {{"Makefile", "publish:\n", "docs/index.html", ""}, .has = "ln -s docs .site"},
+    {{"main.c", "", "index.html", ""}, .has = "./server", .lacks = "apache"},
     {{"Procfile", "\xef\xbb\xbf# a\n\nweb: a \"b\" #c"}, .has = "\"a \\\"b\\\" #c\"]"},
     {{"Procfile", "web: a\nMail_Queue: b"}, .has = "name: shop-mail-queue"},
     {{"Procfile", "web: a\nrelease: b"}, .has = "preUpdate", .lacks = "shop-release"},
@@ -81,17 +85,25 @@ static void assert_valid(const char *manifest)
     desired_free(desired);
 }
 
-static void check_sample(const struct sample *sample, const json_t *known)
+static json_t *list_files(const struct sample *sample, const json_t *known)
 {
-    json_t *files = json_object(), *architectures = json_pack("[s*]", sample->architecture);
-    const struct recipe_platform platform = {sample->debian, architectures};
-    struct recipe_plan plan;
-    struct text out = {0};
-    struct err err = {0};
+    json_t *files = json_object();
 
     for (size_t i = 0; i < COUNT(sample->files) && sample->files[i] != NULL; i += 2)
         if (json_object_get(known, sample->files[i]) != NULL)
             json_object_set_new(files, sample->files[i], json_string_nocheck(sample->files[i + 1]));
+    return files;
+}
+
+static void check_sample(const struct sample *sample, const json_t *known)
+{
+    json_t *files = list_files(sample, known),
+           *architectures = json_pack("[s*]", sample->architecture);
+    const struct recipe_platform platform = {sample->debian, architectures, EDITION_CURRENT};
+    struct recipe_plan plan;
+    struct text out = {0};
+    struct err err = {0};
+
     if (recipe_plan(files, &platform, &plan, &err) == ERR_NONE) {
         manifest_write("shop", &plan, &out);
         assert_valid(out.data);
@@ -108,7 +120,7 @@ static void check_sample(const struct sample *sample, const json_t *known)
 
 static void test_each_sample_gets_a_valid_manifest_or_a_reason(void **state)
 {
-    json_t *known = recipe_list_files();
+    json_t *known = recipe_list_files(EDITION_CURRENT);
 
     (void)state;
     for (size_t i = 0; i < COUNT(samples); i++)
@@ -116,14 +128,66 @@ static void test_each_sample_gets_a_valid_manifest_or_a_reason(void **state)
     json_decref(known);
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): TREE_DEPTH_MAX bounds it */
-static void check_patterns(const struct tree_node *node)
+/* Both are stored formats: if this fails, manifests in users' repositories count as edited. */
+static void test_the_checksum_and_the_manifests_of_0_4_never_change(void **state)
 {
-    regex_t compiled;
+    json_t *known = recipe_list_files(EDITION_0_4);
+    struct text all = {0}, marked = {0};
 
-    for (; node != NULL; node = node->next) {
-        check_patterns(node->first);
-        if (node->key == NULL || strcmp(node->key, "pattern") != 0)
+    (void)state;
+    for (size_t i = 0; i < SAMPLES_0_4; i++) {
+        const struct recipe_platform platform = {samples[i].debian, NULL, EDITION_0_4};
+        json_t *files = list_files(&samples[i], known);
+        struct recipe_plan plan;
+
+        if (recipe_plan(files, &platform, &plan, NULL) == ERR_NONE)
+            manifest_write("shop", &plan, &all);
+        recipe_plan_free(&plan);
+        json_decref(files);
+    }
+    generated_write(all.data, &marked);
+    text_truncate(&marked, strcspn(marked.data, "\n"));
+    assert_string_equal(marked.data, "# Generated by Covey, checksum 1810ce3c0151e181");
+    text_free(&all);
+    text_free(&marked);
+    json_decref(known);
+}
+
+static const struct tree_node *load(struct arena *arena, const struct embedded_file *file)
+{
+    const struct tree_document *document = NULL;
+    struct err err;
+
+    if (tree_parse(arena, file->name, file->text, strlen(file->text), &document, &err) != ERR_NONE)
+        fail_msg("%s", err.text);
+    assert_string_equal(document->problem, "");
+    return document->root;
+}
+
+/* A mistake in a recipe would only make a rule match never, or always. */
+/* NOLINTNEXTLINE(misc-no-recursion): TREE_DEPTH_MAX bounds it */
+static void check_rules(const struct tree_node *parent, const struct tree_node *recipe,
+                        const struct tree_node *common)
+{
+    static const char *const keys[] = {
+        "files",  "except", "key",      "pattern",       "uses",    "when", "all",
+        "unless", "value",  "packages", "buildPackages", "build",   "env",  "inheritEnv",
+        "note",   "refuse", "needs64",  "spec",          "scratch", "then", NULL};
+    static const char *const naming[] = {"detect", "all", "unless", "except", "spec", "then", NULL};
+
+    for (const struct tree_node *node = parent->first; node != NULL; node = node->next) {
+        const char *key = node->key != NULL ? node->key : parent->key;
+        regex_t compiled;
+
+        /* The patterns of dependencies are complete only with a name. */
+        if (!text_equals(key, "dependencies"))
+            check_rules(node, recipe, common);
+        if (parent != recipe && node->key != NULL && !text_list_has(keys, key))
+            fail_msg("line %d: unknown key %s", node->line, key);
+        if (node->kind == TREE_SCALAR && text_list_has(naming, key) &&
+            tree_get(recipe, node->text) == NULL && tree_get(common, node->text) == NULL)
+            fail_msg("line %d: unknown name %s", node->line, node->text);
+        if (!text_equals(key, "pattern") && !text_equals(key, "uses"))
             continue;
         if (regcomp(&compiled, node->text, REG_EXTENDED) != 0)
             fail_msg("%s", node->text);
@@ -131,18 +195,51 @@ static void check_patterns(const struct tree_node *node)
     }
 }
 
-static void test_each_pattern_compiles(void **state)
+static void test_each_rule_is_well_formed(void **state)
 {
-    (void)state;
-    for (int i = 0; i < language_file_count; i++) {
-        const char *text = language_files[i].text;
-        const struct tree_document *document;
-        struct arena arena = {0};
+    struct arena arena = {0};
+    const struct tree_node *common = load(&arena, language_common_files);
 
-        assert_int_equal(tree_parse(&arena, "", text, strlen(text), &document, NULL), ERR_NONE);
-        check_patterns(document->root);
-        arena_free(&arena);
+    (void)state;
+    check_rules(common, common, common);
+    for (int i = 0; i < language_file_count; i++) {
+        const struct tree_node *recipe = load(&arena, &language_files[i]);
+
+        check_rules(recipe, recipe, common);
     }
+    arena_free(&arena);
+}
+
+static void test_versions_are_compared_with_ranges(void **state)
+{
+    static const struct {
+        const char *version, *range;
+        enum version_fit whole, series;
+    } cases[] = {
+        {"3.13.5", ">=3.12", VERSION_FITS, VERSION_FITS},
+        {"3.13.5", ">= 3.10, <3.13", VERSION_TOO_NEW, VERSION_TOO_NEW},
+        {"3.13.5", "<3.13.0", VERSION_TOO_NEW, VERSION_TOO_NEW},
+        {"3.13.5", "<3.13.2", VERSION_TOO_NEW, VERSION_FITS},
+        {"3.13.5", "~=3.11", VERSION_FITS, VERSION_FITS},
+        {"3.13.5", "~=3.11.0", VERSION_TOO_NEW, VERSION_TOO_NEW},
+        {"3.13.5", "==3.13.*", VERSION_FITS, VERSION_FITS},
+        {"3.13.5", ">3.9,!=3.13.*", VERSION_TOO_OLD, VERSION_TOO_OLD},
+        {"3.11.2", "3.11.9", VERSION_TOO_OLD, VERSION_FITS},
+        {"20.19.2", "^18.1 || >=22", VERSION_TOO_NEW, VERSION_TOO_NEW},
+        {"22.23.4", "^20.19.0||^22.12.0", VERSION_FITS, VERSION_FITS},
+        {"22.23.4", "~22.22", VERSION_TOO_NEW, VERSION_TOO_NEW},
+        {"22.23.4", ">22", VERSION_TOO_OLD, VERSION_TOO_OLD},
+        {"22.23.4", "18 - 22", VERSION_FITS, VERSION_FITS},
+        {"24.1.0", "v18 - v22.x", VERSION_TOO_NEW, VERSION_TOO_NEW},
+        {"24.1.0", "*", VERSION_FITS, VERSION_FITS},
+        {"24.1.0", "24 || new", VERSION_UNREADABLE, VERSION_UNREADABLE},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++)
+        if (version_check_range(cases[i].version, cases[i].range, 3) != cases[i].whole ||
+            version_check_range(cases[i].version, cases[i].range, 2) != cases[i].series)
+            fail_msg("%s in %s", cases[i].version, cases[i].range);
 }
 
 static void test_an_edit_keeps_the_other_lines(void **state)
@@ -199,7 +296,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_sample_gets_a_valid_manifest_or_a_reason),
-        cmocka_unit_test(test_each_pattern_compiles),
+        cmocka_unit_test(test_the_checksum_and_the_manifests_of_0_4_never_change),
+        cmocka_unit_test(test_each_rule_is_well_formed),
+        cmocka_unit_test(test_versions_are_compared_with_ranges),
         cmocka_unit_test(test_an_edit_keeps_the_other_lines),
         cmocka_unit_test(test_words_are_split_as_by_a_shell),
     };

@@ -30,6 +30,7 @@ static void the_most_useful_line_is_chosen(void **state)
         {"Collecting flsk\r\nERROR: No matching distribution found for flsk\r\n[notice] pip\r\n",
          "ERROR: No matching distribution found for flsk"},
         {"npm ERR! code E404\nnpm ERR! A complete log is in /x\n", "npm ERR! code E404"},
+        {"[ERR_PNPM_FETCH_404] GET a\n\nNo authorization header\n", "[ERR_PNPM_FETCH_404] GET a"},
         {"12:30:01: started\nlast\twords\033\n\n", "last words "},
         {"", ""},
     };

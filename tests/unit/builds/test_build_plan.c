@@ -82,7 +82,8 @@ static void a_job_outlives_a_push_only_if_it_is_still_needed(void **state)
     start_next(NOW);
     need(&second, &first);
     assert_ptr_equal(job_queue_find_running(&queue, JOB_BUILD), &plan.items[1]);
-    assert_string_equal(plan.items[0].shown.reason, "the build of web is queued");
+    assert_string_equal(plan.items[0].shown.reason,
+                        "the build of web is queued until there is room beside that of api");
     need(&second, NULL);
     assert_null(job_queue_find_running(&queue, JOB_BUILD));
     finish(NOW, "ready"); /* of the cancelled job */
@@ -165,6 +166,34 @@ static void a_retry_that_runs_outlives_a_new_commit(void **state)
     assert_int_equal(plan.items[0].shown.state, PREREQUISITE_MET);
 }
 
+static void a_push_cancels_the_pruning(void **state)
+{
+    const struct effect_result items[] = {{&first, "web", true, NULL}};
+
+    (void)state;
+    assert_int_equal(plan_set(&plan, &(struct effect_builds){items, 0, true}), ERR_NONE);
+    assert_null(start_next(NOW));
+    job_queue_start(&queue, &plan.prune, NOW);
+    assert_int_equal(plan_set(&plan, &(struct effect_builds){items, 1, true}), ERR_NONE);
+    assert_null(job_queue_find_running(&queue, JOB_PRUNE)); /* so its process is killed */
+    assert_null(start_next(NOW));
+    queue.has_process[JOB_PRUNE] = false;
+    assert_ptr_equal(start_next(NOW), &plan.items[0]);
+    assert_true(plan.prune.is_pending);
+}
+
+static void a_queued_build_says_what_it_lacks(void **state)
+{
+    const struct effect_result waiting = {&first, "web", false, NULL};
+
+    (void)state;
+    assert_int_equal(plan_set(&plan, &(struct effect_builds){&waiting, 1, true}), ERR_NONE);
+    assert_null(start_next(NOW));
+    assert_non_null(strstr(plan.items[0].shown.reason, "until its packages and downloads"));
+    need(&first, NULL);
+    assert_string_equal(plan.items[0].shown.reason, "the build of web is queued");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -174,6 +203,8 @@ int main(void)
         TEST(a_blocked_job_is_retried_after_the_others),
         TEST(a_failed_job_that_had_to_wait_starts_at_once),
         TEST(a_retry_that_runs_outlives_a_new_commit),
+        TEST(a_push_cancels_the_pruning),
+        TEST(a_queued_build_says_what_it_lacks),
         TEST(a_cut_message_says_so),
         TEST(a_failure_names_the_workload_and_the_node),
     };

@@ -68,6 +68,12 @@ static void only_a_request_for_history_needs_the_new_line(void **state)
     assert_int_equal(copy_order_read(line, &order, NULL), ERR_NONE);
     assert_int_equal(order.request.keep_daily, 14);
     assert_int_equal(order.request.keep_weekly, 8);
+    assert_memory_equal(line, "copy 2 ", 7);
+    order.request.pinned[1] = UINT32_MAX;
+    assert_int_equal(copy_order_write(&order, line, NULL), ERR_NONE);
+    assert_int_equal(copy_order_read(line, &order, NULL), ERR_NONE);
+    assert_int_equal(order.request.pinned[1], UINT32_MAX);
+    assert_int_equal(order.request.keep_weekly, 8);
 }
 
 /* Makes a copy every hour for 100 days. Returns how many are left, and the age of the oldest. */
@@ -91,13 +97,13 @@ static void history_is_kept_within_the_size(void **state)
     int64_t days;
 
     (void)state;
-    assert_int_equal(copy_hourly((struct retention){24, 0, 0, 1000}, &days), 24);
+    assert_int_equal(copy_hourly((struct retention){24, 0, 0, 1000, {0}}, &days), 24);
     assert_int_equal(days, 0);
-    assert_int_equal(copy_hourly((struct retention){24, 14, 8, 1000}, &days), 24 + 13 + 6);
+    assert_int_equal(copy_hourly((struct retention){24, 14, 8, 1000, {0}}, &days), 24 + 13 + 6);
     assert_in_range(days, 49, 56);
-    assert_int_equal(copy_hourly((struct retention){24, 14, 8, 100}, &days), 10);
+    assert_int_equal(copy_hourly((struct retention){24, 14, 8, 100, {0}}, &days), 10);
     assert_in_range(days, 14, 28); /* the size shortens all three series, not only the oldest */
-    assert_int_equal(copy_hourly((struct retention){24, 14, 8, 1}, &days), 1);
+    assert_int_equal(copy_hourly((struct retention){24, 14, 8, 1, {0}}, &days), 1);
 }
 
 static void a_short_history_is_reported_until_it_has_grown(void **state)
@@ -106,10 +112,10 @@ static void a_short_history_is_reported_until_it_has_grown(void **state)
         {NOON + 2, 10, 10, false}, {NOON + 1, 10, 10, false}, {NOON, 10, 10, false}};
 
     (void)state;
-    assert_false(retention_is_short(&(struct retention){2, 0, 0, 20}, copies, 3, false));
-    assert_true(retention_is_short(&(struct retention){3, 0, 0, 20}, copies, 3, false));
-    assert_true(retention_is_short(&(struct retention){3, 0, 0, 30}, copies, 2, true));
-    assert_false(retention_is_short(&(struct retention){3, 0, 0, 30}, copies, 3, true));
+    assert_false(retention_is_short(&(struct retention){2, 0, 0, 20, {0}}, copies, 3, false));
+    assert_true(retention_is_short(&(struct retention){3, 0, 0, 20, {0}}, copies, 3, false));
+    assert_true(retention_is_short(&(struct retention){3, 0, 0, 30, {0}}, copies, 2, true));
+    assert_false(retention_is_short(&(struct retention){3, 0, 0, 30, {0}}, copies, 3, true));
 }
 
 static void a_path_stays_inside_its_folder(void **state)
@@ -128,8 +134,19 @@ static void a_damaged_copy_does_not_stand_for_its_day(void **state)
         {.time = NOON + 2}, {.time = NOON + 1}, {.time = NOON, .damaged = true}};
 
     (void)state;
-    assert_int_equal(retention_choose(&(struct retention){1, 1, 0, 1}, copies, 3), 2);
-    assert_int_equal(retention_choose(&(struct retention){1, 1, 0, 1}, copies, 2), 0);
+    assert_int_equal(retention_choose(&(struct retention){1, 1, 0, 1, {0}}, copies, 3), 2);
+    assert_int_equal(retention_choose(&(struct retention){1, 1, 0, 1, {0}}, copies, 2), 0);
+}
+
+static void a_pinned_copy_outlasts_newer_ones(void **state)
+{
+    const struct retained copies[] = {
+        {NOON + 2, 10, 10, false}, {NOON + 1, 10, 10, false}, {NOON, 10, 10, false}};
+
+    (void)state;
+    assert_int_equal(retention_choose(&(struct retention){2, 0, 0, 30, {0}}, copies, 3), 2);
+    assert_int_equal(retention_choose(&(struct retention){2, 0, 0, 30, {NOON}}, copies, 3), 0);
+    assert_int_equal(retention_choose(&(struct retention){2, 0, 0, 20, {0, NOON}}, copies, 3), 1);
 }
 
 /* A network of 10 MB/s and 5 ms, from the smallest window on. */
@@ -170,6 +187,7 @@ int main(void)
         cmocka_unit_test(a_short_history_is_reported_until_it_has_grown),
         cmocka_unit_test(a_path_stays_inside_its_folder),
         cmocka_unit_test(a_damaged_copy_does_not_stand_for_its_day),
+        cmocka_unit_test(a_pinned_copy_outlasts_newer_ones),
         cmocka_unit_test(the_window_fills_the_network_but_not_its_queue),
     };
 

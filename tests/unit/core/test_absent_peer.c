@@ -66,10 +66,20 @@ static void no_loss_is_advised_while_another_folder_may_exist(void **state)
 
     assert_true(advises(node, &claim, "begin empty: agentctl data new"));
     claim.epoch = 1; /* it was moved */
-    assert_true(advises(node, &claim, "another folder may have its data. See agentctl data"));
+    assert_true(advises(node, &claim, "To look for an older folder, run: agentctl data"));
     claim.epoch = 0; /* the move was interrupted */
     data_folder_seen(&node->data, &(struct data_folder){.instance = "db.0", .has_files = true});
-    assert_true(advises(node, &claim, "another folder may have its data. See agentctl data"));
+    assert_true(advises(node, &claim, "To look for an older folder, run: agentctl data"));
+}
+
+static void no_loss_is_advised_while_the_node_with_the_copies_is_off(void **state)
+{
+    struct node *node = *state;
+    const struct data_claim claim = {"db.0", "pi1", .node = {10}, .folder = 7, .state = DATA_KEPT};
+
+    assert_true(advises(node, &claim, "pi2 may have a copy, but is not responding"));
+    flock_find(&node->flock, pi2)->state = MEMBER_ALIVE;
+    assert_true(advises(node, &claim, "no copy is known"));
 }
 
 static bool shows_cut(const struct node *node)
@@ -127,6 +137,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(no_loss_is_advised_while_another_folder_may_exist),
+        TEST(no_loss_is_advised_while_the_node_with_the_copies_is_off),
         TEST(a_cut_counts_once_the_peer_could_have_withdrawn_it),
         TEST(a_commit_that_was_never_good_is_awaited_too),
         TEST(no_restore_is_advised_before_the_peer_is_heard),

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "agent/core/node_parts.h"
+#include "agent/desired/kinds.h"
 #include "proto/record/value_codec.h"
 
 #define START 100000
@@ -186,6 +187,24 @@ static void what_was_moved_by_hand_stays_until_the_preference_changes(void **sta
     assert_in_range(offered_within(2 * STEADY), STEADY, STEADY + 2 * LOOK);
 }
 
+static void a_sticky_one_stays_while_its_holder_can_serve_it(void **state)
+{
+    static const struct kind_cluster spec = {.sticky_vips = true};
+    static struct desired desired = {.spec = &spec};
+    int64_t offered;
+    node_id successor;
+    (void)state;
+
+    node->core.desired = &desired;
+    offered = offered_within(4 * STEADY);
+    flock_find(&node->flock, self)->facts.draining = true;
+    balance_acquired(&node->addresses, vip, false);
+    successor = vip->preferred;
+    node->core.desired = NULL; /* the node would free it */
+    assert_int_equal(offered, -1);
+    assert_int_equal(successor.v, best.v);
+}
+
 static void nobody_looks_while_nothing_is_held(void **state)
 {
     (void)state;
@@ -259,6 +278,7 @@ int main(void)
         TEST(who_is_not_fit_gets_nothing),
         TEST(an_open_front_door_is_preferred_where_there_is_one),
         TEST(what_was_moved_by_hand_stays_until_the_preference_changes),
+        TEST(a_sticky_one_stays_while_its_holder_can_serve_it),
         TEST(nobody_looks_while_nothing_is_held),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "agent/core/commit/failure.h"
 #include "agent/core/node_parts.h"
+#include "tests/unit/mixing.h"
 
 #define A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define B "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
@@ -22,20 +22,23 @@ static const node_id self = {11};
 static const node_id pi1 = {12};
 static const node_id pi3 = {13};
 static struct node *node;
+static struct mixing mixing;
 static struct rollout_marks marks; /* as the store has them */
 static char stored[COMMIT_TEXT];   /* of the latest EFFECT_STORE */
 static char loaded[COMMIT_TEXT];   /* of the latest EFFECT_LOAD */
 static const char *version;        /* of all members */
 static unsigned warnings;
 
-static void step(struct node_event *event, int64_t ms)
+static void step_once(struct node_event *event, int64_t ms)
 {
     struct node_out out;
 
+    mixing_note_event(&mixing, event);
     event->wall = 1700000000;
     assert_int_equal(node_step(node, mono_add(node->core.now, ms), event, &out), ERR_NONE);
     for (size_t i = 0; i < out.count; i++) {
         const struct effect *e = &out.effects[i];
+        mixing_note_effect(&mixing, e);
         if (e->type == EFFECT_STORE)
             snprintf(stored, sizeof stored, "%s", e->store.desired->commit);
         else if (e->type == EFFECT_LOAD)
@@ -48,10 +51,20 @@ static void step(struct node_event *event, int64_t ms)
     }
 }
 
+static void step(struct node_event *event, int64_t ms)
+{
+    struct node_event answer;
+
+    step_once(event, ms);
+    while (mixing_take_answer(&mixing, &answer))
+        step_once(&answer, 0);
+}
+
 static void wait_ms(int64_t ms)
 {
     struct node_event timer = {.type = NODE_TIMER};
 
+    node->rest.is_valid = false; /* the tests change the peers without a message */
     step(&timer, ms);
 }
 
@@ -81,7 +94,8 @@ static void deliver(const char *commit, const char *canary, const char *in_clust
              in_cluster_yaml != NULL ? in_cluster_yaml : "");
     file.size = strlen(text);
     event.desired.canary = canary;
-    event.desired.place = commit[0] - 'a' + 1;
+    if (facts.place == 0)
+        event.desired.place = commit[0] - 'a' + 1;
     assert_int_equal(desired_parse(commit, &file, 1, &event.desired.desired, NULL, &err), ERR_NONE);
     step(&event, 0);
 }
@@ -104,6 +118,7 @@ static void create(void)
                                  .seed = 7,
                                  .now = {START},
                                  .marks = &marks,
+                                 .revisions = &mixing.stored,
                                  .adopted = {.number = 1, .count = 1, .voters = {self}}};
     struct err err;
 
@@ -154,7 +169,8 @@ static int set_up(void **state)
 {
     (void)state;
     marks = (struct rollout_marks){.good = {A}};
-    version = "0.4.0";
+    revisions_free(&mixing.stored);
+    version = "0.4.0"; /* the peers speak only through the record "commit" */
     create();
     is(pi1, MEMBER_ALIVE);
     is(pi3, MEMBER_ALIVE);
@@ -167,6 +183,7 @@ static int tear_down(void **state)
 {
     (void)state;
     node_free(node);
+    mixing_free(&mixing);
     return 0;
 }
 
@@ -263,7 +280,6 @@ static void what_the_canary_gives_up_is_never_applied(void **state)
     push(B, "pi1", NULL);
     snprintf(canary->commit.bad, sizeof canary->commit.bad, "%s", B);
     canary->commit.health = VALUE_HEALTH_BACK;
-    failure_follow(&node->commits, canary);
     wait_ms(1);
     assert_false(node_held(node, &commit, &name));
     assert_true(runs(A));
@@ -280,9 +296,6 @@ static void a_restart_while_it_waits_goes_on_with_what_ran(void **state)
     assert_string_equal(stored, B);
     restart();
     push(C, "pi1", NULL); /* the branch stands there */
-    load_older(A);
-    assert_null(node->desired);
-    load_older(B);
     assert_true(runs(B) && holds(C));
     shows(pi1, C, VALUE_HEALTH_READY);
     assert_true(runs(C));
@@ -297,11 +310,10 @@ static void a_commit_that_came_with_the_restart_waits_too(void **state)
     (void)state;
     restart();
     push(B, NULL, "pi1");
-    assert_string_equal(loaded, A);
-    load_older(A);
     assert_true(runs(A) && holds(B));
     /* A node without anything keeps it as well. */
     marks = (struct rollout_marks){.good = {""}};
+    revisions_free(&mixing.stored);
     restart();
     push(B, NULL, "pi1");
     assert_null(node->desired);
@@ -319,9 +331,6 @@ static void publishes(const char *commit, uint8_t health, const char *bad)
     snprintf(peer->commit.bad, sizeof peer->commit.bad, "%s", bad);
     peer->commit.health = health;
     loaded[0] = '\0';
-    outbox_reset(&node->outbox);
-    failure_follow(&node->commits, peer);
-    node->stepped = false; /* so that the next step returns these effects */
     wait_ms(1);
 }
 
@@ -329,6 +338,7 @@ static void a_new_node_runs_what_the_canary_has_returned_to(void **state)
 {
     (void)state;
     marks = (struct rollout_marks){.good = {""}};
+    revisions_free(&mixing.stored);
     restart();
     publishes(A, VALUE_HEALTH_BACK, B);
     assert_string_equal(loaded, A);
@@ -340,6 +350,7 @@ static void a_new_node_fetches_the_older_commit_after_a_rollback(void **state)
 {
     (void)state;
     marks = (struct rollout_marks){.good = {""}};
+    revisions_free(&mixing.stored);
     restart();
     publishes(A, VALUE_HEALTH_GOOD, "");
     push(B, "pi1", NULL); /* from a remote */
@@ -389,6 +400,7 @@ static void a_new_commit_runs_only_once_it_is_stored(void **state)
                                 .commit = {B, .result = NODE_COMMIT_NOT_STORED, .reason = "full"}};
 
     (void)state;
+    mixing.store_is_manual = true;
     deliver(B, NULL, NULL, (struct node_event_desired){.must_store = true});
     assert_string_equal(stored, B);
     step(&answer, 0);
@@ -445,8 +457,7 @@ static void beside_an_older_release_a_bad_mark_wins(void **state)
     push(A, NULL, NULL);
     make_good(B);
     publishes(A, VALUE_HEALTH_BACK, B);
-    assert_string_equal(loaded, A);
-    load_older(A);
+    push(B, NULL, NULL); /* the node asks for its head again */
     shows(pi3, B, VALUE_HEALTH_GOOD);
     assert_true(runs(A));
 }
@@ -456,13 +467,15 @@ static void the_marks_are_bounded_and_bad_overrides_good(void **state)
     char commit[COMMIT_TEXT] = A;
 
     (void)state;
-    for (unsigned i = 0; i < 2 * ROWS_MAX; i++) {
+    for (unsigned i = 0; i < 2 * FETCHES_MAX; i++) {
         snprintf(commit, sizeof commit, "%040u", i);
+        deliver(commit, NULL, NULL, (struct node_event_desired){.place = 2 + i});
         publishes(A, VALUE_HEALTH_BACK, commit);
     }
     assert_string_equal(marks.bad[0], commit);
     assert_string_equal(marks.good[0], A);
     marks = (struct rollout_marks){.good = {B, A}, .bad = {C, B}};
+    revisions_free(&mixing.stored);
     restart();
     assert_string_equal(node->commits.marks.good[0], A);
 }

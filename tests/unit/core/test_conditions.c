@@ -9,6 +9,8 @@
 
 #include "agent/core/health/alerts.h"
 #include "agent/core/health/headline.h"
+#include "agent/core/health/summary.h"
+#include "agent/desired/kinds.h"
 
 #define NOON 1766491200
 #define HOUR_MS 3600000
@@ -18,6 +20,7 @@ struct example {
     const char *alert;
     enum status_health health;
     const char *secret_problem;
+    const struct desired *desired;
     struct status_node node; /* the second of two */
     struct status_vip vip;
     struct status_data data;
@@ -32,10 +35,19 @@ static const struct status_object crashing = {.value.state = VALUE_BACKOFF};
 static const struct status_object ready = {.value.state = VALUE_READY};
 static const struct data_claim claim = {.instance = "db.0"};
 static const struct value_suspend suspension;
+static const struct kind_secret without_scope;
+static const struct desired_recipient only_pi1 = {.node = "pi1"};
+static const struct desired_secret secret = {.name = "db",
+                                             .file = "db.yaml",
+                                             .spec = &without_scope,
+                                             .recipients = &only_pi1,
+                                             .recipient_count = 1};
+static const struct desired with_secret = {.secrets = &secret, .secret_count = 1};
 
 /* A condition with a check function needs an example here. */
 static const struct example examples[] = {
     {"SecretUnreadable", STATUS_DEGRADED, .secret_problem = "pi2 cannot open the secret db"},
+    {"SecretOnOneCard", STATUS_OK, .desired = &with_secret},
     {"PairWaits", STATUS_FAILED, .pair = {"db", PAIR_WAITING, .text = "may be stale"}},
     {"PairRunsAlone", STATUS_DEGRADED, .pair = {"db", PAIR_ALONE, .serves = true, .text = "alone"}},
     {"PairNoFailover", STATUS_OK,
@@ -56,6 +68,7 @@ static const struct example examples[] = {
     {"DataFolderGone", STATUS_OK, .data = {&claim, true, STATUS_DATA_GONE, "is missing"}},
     {"DataLeftBehind", STATUS_OK, .data = {&claim, false, STATUS_DATA_LEFT_BEHIND, "has moved"}},
     {"DataFolderUnused", STATUS_OK, .data = {&claim, true, STATUS_DATA_UNUSED, "has two"}},
+    {"DataHasNoBackup", STATUS_OK, .data = {&claim, true, STATUS_DATA_NO_BACKUP, "none"}},
     {"BackupOnSameCard", STATUS_OK, .data = {&claim, true, STATUS_DATA_SAME_CARD, "one card"}},
     {"K3sObjectDrifted", STATUS_DEGRADED,
      .app = {.kind = "Deployment", .object = &ready, .pending = "was changed"}},
@@ -84,6 +97,13 @@ static const struct example examples[] = {
      .trouble = {"k3s-node/pi1", "pi2", .value.what = "pi1 has not joined k3s"}},
     {"PoolOutsideNetwork", STATUS_FAILED,
      .trouble = {"network", "pi2", .value.what = "is outside"}},
+    {"CardReplaced", STATUS_FAILED, .trouble = {"replaced", "pi2", .value.what = "was replaced"}},
+    {"IsolationNotEnforced", STATUS_OK,
+     .trouble = {"unenforced/network", "pi2", .value.what = "no nft"}},
+    {"DiskFull", STATUS_DEGRADED, .trouble = {"disk", "pi2", .value.what = "it is full: lost"}},
+    {"AppFillsDisk", STATUS_FAILED, .trouble = {"filler/web", "pi2", .value.what = "it fills"}},
+    {"DiskNearlyFull", STATUS_OK, .trouble = {"space", "pi2", .value.what = "nearly full"}},
+    {"TieBreakerSilent", STATUS_OK, .trouble = {"tie-breaker", "pi2", .value.what = "no router"}},
     {"RouterNotTieBreaker", STATUS_OK, .trouble = {"router", "pi2", .value.what = "is new"}},
     {"Undervoltage", STATUS_OK, .trouble = {"power", "pi2", .value.what = "has had undervoltage"}},
     {"CertificateInvalid", STATUS_DEGRADED,
@@ -94,10 +114,26 @@ static const struct example examples[] = {
      .trouble = {"offsite/backup", "pi2", .value.what = "off-site backup: no disk is mounted"}},
     {"CertificateMissing", STATUS_DEGRADED, .trouble = {"https", "pi2", .value.what = "has none"}},
     {"CertificateNotRenewed", STATUS_OK, .trouble = {"renewal", "pi2", .value.what = "fails"}},
+    {"AppPushedTwice", STATUS_OK,
+     .trouble = {"conflict/shop", "pi2", .value.what = "shop was pushed"}},
     {"AppHeldBack", STATUS_OK, .trouble = {"held/shop", "pi2", .value.what = "shop is held back"}},
     {"WorkloadFails", STATUS_OK, .trouble = {"failing/replica", "pi2", .value.what = "crashes"}},
     {"PiHasTrouble", STATUS_DEGRADED, .trouble = {"diskette", "pi2", .value.what = "is stuck"}},
 };
+
+/* Whatever ends "All good" is in the summary, with a step that leads further than to the status. */
+static void check_summary(const struct status *status, const struct condition *condition)
+{
+    struct summary summary;
+
+    summary_make(status, &summary);
+    assert_int_equal(summary.state == SUMMARY_OK, strstr(status->headline, "All good") != NULL);
+    if (summary.state == SUMMARY_OK || condition->has_remedy)
+        return;
+    if (summary.next[0] == '\0' || strstr(summary.next, "agentctl status") != NULL ||
+        strstr(summary.next, "that Pi") != NULL || strstr(summary.next, "APP") != NULL)
+        fail_msg("%s has the next step \"%s\"", condition->name, summary.next);
+}
 
 /* Lets the problem last for an hour and returns the one alert that it must fire. */
 static const struct alert *run_example(struct example e)
@@ -105,6 +141,7 @@ static const struct alert *run_example(struct example e)
     static struct alerts alerts;
     struct status_node nodes[] = {{.name = "pi1"}, e.node};
     struct status status = {.now = NOON,
+                            .desired = e.desired,
                             .nodes = nodes,
                             .node_count = 2,
                             .vips = &e.vip,
@@ -134,6 +171,7 @@ static const struct alert *run_example(struct example e)
         fail_msg("%s: %zu alerts with the status: %s", e.alert, alerts.count, status.headline);
     assert_string_equal(alerts.list[0].condition->name, e.alert);
     assert_true(alerts.list[0].summary[0] != '\0');
+    check_summary(&status, alerts.list[0].condition);
     return &alerts.list[0];
 }
 

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "agent/core/node_parts.h"
+#include "agent/desired/reference.h"
 #include "proto/record/value_codec.h"
 
 #define START 100000
@@ -22,7 +23,9 @@ static char name[INSTANCE_MAX]; /* of web's process, once started */
 static struct endpoints saved;  /* as saved by its shim */
 static uint64_t generation;
 static unsigned starts, stops;
-static bool gone; /* pi3 is down */
+static bool gone;             /* pi3 is down */
+static bool is_stable;        /* the cluster has stable addresses */
+static char given[ADDR_TEXT]; /* the first address in web's environment */
 
 static void step_node(struct node_event *event, int64_t ms)
 {
@@ -36,6 +39,8 @@ static void step_node(struct node_event *event, int64_t ms)
             snprintf(name, sizeof name, "%s", e->start.instance);
             generation = e->start.generation;
             saved = e->start.endpoints;
+            snprintf(given, sizeof given, "%.*s", (int)strcspn(e->start.env.pairs[0].value, " "),
+                     e->start.env.pairs[0].value);
             starts++;
         }
         stops += e->type == EFFECT_STOP;
@@ -93,8 +98,13 @@ static void create_node(void)
                                  .head = {.name = "pi2", .role = VALUE_ROLE_AGENT, .serial = 1},
                                  .boot = 1,
                                  .seed = 7,
+                                 .has_proxy = true,
                                  .now = {START}};
-    struct desired_file file = {.path = "apps/web/web.yaml", .data = text, .size = strlen(text)};
+    static const char cluster[] =
+        "{apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: a}, "
+        "spec: {defaults: {updateOrder: StopFirst, serviceAddress: Stable}}}";
+    const struct desired_file files[] = {{"apps/web/web.yaml", text, strlen(text)},
+                                         {"cluster.yaml", cluster, strlen(cluster)}};
     struct node_event push = {.type = NODE_DESIRED};
     struct err err;
 
@@ -117,8 +127,8 @@ static void create_node(void)
         snprintf(admit.peer.head.name, sizeof admit.peer.head.name, "pi%d", i == 0 ? 1 : 3);
         step_node(&admit, 0);
     }
-    if (desired_parse("0123456789abcdef0123456789abcdef01234567", &file, 1, &push.desired.desired,
-                      NULL, &err) != ERR_NONE)
+    if (desired_parse("0123456789abcdef0123456789abcdef01234567", files, is_stable ? 2 : 1,
+                      &push.desired.desired, NULL, &err) != ERR_NONE)
         fail_msg("%s", err.text);
     step_node(&push, 0);
 }
@@ -127,7 +137,7 @@ static int set_up(void **state)
 {
     (void)state;
     starts = stops = 0;
-    gone = false;
+    gone = is_stable = false;
     create_node();
     assert_int_equal(starts, 0); /* no endpoint is ready yet */
     report_ready(pi3, 0);
@@ -199,9 +209,69 @@ static void a_running_process_shows_no_wait_reason(void **state)
     assert_string_equal(instance_find(&node->work, "web.0")->published.reason, url);
 }
 
+static int set_up_stable(void **state)
+{
+    (void)state;
+    starts = stops = 0;
+    gone = false;
+    is_stable = true;
+    create_node();
+    report_ready(pi3, 0);
+    assert_int_equal(starts, 0); /* nothing listens on the stable address yet */
+    return 0;
+}
+
+static void serve_stable_address(void)
+{
+    struct addr stable = stable_address_make("rest-api", "http");
+    struct node_event event = {.type = NODE_PROXIED};
+
+    proxied_add(&event.proxied, &stable);
+    step_node(&event, 0);
+}
+
+static void a_client_of_a_stable_address_outlasts_a_move(void **state)
+{
+    (void)state;
+    serve_stable_address();
+    assert_string_equal(given, "127.146.165.218:15005"); /* in every release */
+    node_free(node);
+    create_node();
+    report_ready(pi1, 1);
+    gone = true;
+    wait_ms(20000);
+    assert_int_equal(starts, 1);
+    assert_int_equal(stops, 0);
+}
+
+static void without_a_proxy_a_client_gets_the_replica(void **state)
+{
+    (void)state;
+    step_node(&(struct node_event){.type = NODE_DOOR, .door.needed = true}, 0);
+    assert_string_equal(given, "10.0.0.2:5000");
+}
+
+static void an_upgrade_to_stable_addresses_restarts_no_client(void **state)
+{
+    (void)state;
+    node_free(node);
+    is_stable = true;
+    create_node();
+    report_ready(pi3, 0);
+    serve_stable_address();
+    wait_ms(4 * WORK_ENDPOINT_GRACE_MS);
+    assert_int_equal(stops, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_client_of_a_stable_address_outlasts_a_move, set_up_stable,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(without_a_proxy_a_client_gets_the_replica, set_up_stable,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(an_upgrade_to_stable_addresses_restarts_no_client, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_preferred_endpoint_that_appears_replaces_nothing, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_restarted_agent_restores_endpoints_from_the_shim, set_up,

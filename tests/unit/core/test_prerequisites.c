@@ -80,7 +80,7 @@ static int set_up(void **state)
     tell(NODE_STARTED);
     wait_s(20);
     assert_int_equal(seen.starts, 1);
-    assert_int_equal(node->commits.rollout.state, ROLLOUT_GOOD);
+    assert_false(commits_on_trial(&node->commits));
     return 0;
 }
 
@@ -100,7 +100,7 @@ static void the_old_version_runs_until_the_packages_are_there(void **state)
     report(PREREQUISITE_INSTALLING);
     wait_s(3 * TIMEOUT_S);
     assert_int_equal(seen.stops + seen.rollbacks, 0);
-    assert_int_equal(node->commits.rollout.state, ROLLOUT_WAITING);
+    assert_true(commits_awaits_verdict(&node->commits));
     assert_string_equal(instance_find(&node->work, "web.0")->published.reason, "why");
     report(PREREQUISITE_MET);
     wait_s(2);

@@ -5,6 +5,7 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/node_parts.h"
 #include "agent/core/status_parts.h"
+#include "agent/core/work/trial/probes.h"
 #include "tests/unit/desired_fixture.h"
 
 #define PORT 20000
@@ -15,6 +16,14 @@
     WORKLOAD_HEAD("web")                                                                           \
     "  data: scratch\n  command: [" version "]\n  listen: all\n  ports: [{name: http}]\n"          \
     "  files: [{path: conf, content: " file ", onChange: Signal}]\n"
+#define EARLY SETTINGS("defaults: {updateOrder: StopFirst}")
+#define PROBED(version) WEB(version, "a") "  readinessProbe: {httpGet: {path: /}}\n"
+#define VISITED(version, host)                                                                     \
+    PROBED(version)                                                                                \
+    "---\napiVersion: covey.dev/v1\nkind: Route\nmetadata: {name: web}\n"                          \
+    "spec: {hosts: ['*.c.lan', " host "], service: {name: web}}\n"
+#define LIVE(path, delay)                                                                          \
+    PROBED("two") "  livenessProbe: {httpGet: {path: " path "}, initialDelaySeconds: " delay "}\n"
 #define CHECKED "  lifecycle: {preReload: {exec: {command: [check]}}}\n"
 #define FAR "---\n" WORKLOAD_HEAD("far") "  command: [far]\n  nodeSelector: {zone: attic}\n"
 #define REQUESTS(memory) "  resources: {requests: {memory: " memory "}}\n"
@@ -31,6 +40,11 @@ static struct {
     uint32_t ticket; /* of the last check of files */
     bool starts, stops, asks;
     struct node_event_port port; /* how web.0 listens */
+    struct {
+        uint32_t ticket; /* of the run to answer; 0: none */
+        bool fails;
+        uint16_t refusal;
+    } probes[HEALTH_PROBES];
 } seen;
 
 static void step_once(struct node_event event, int64_t ms)
@@ -44,6 +58,8 @@ static void step_once(struct node_event event, int64_t ms)
         seen.stops = seen.stops || e->type == EFFECT_STOP;
         seen.stop_count += e->type == EFFECT_STOP;
         seen.asks = seen.asks || e->type == EFFECT_PORT;
+        if (e->type == EFFECT_PROBE)
+            seen.probes[e->probe.which].ticket = e->probe.ticket;
         if (e->type == EFFECT_FILES && e->files.ticket != 0)
             seen.ticket = e->files.ticket;
         else if (e->type == EFFECT_FILES && !e->files.check)
@@ -51,10 +67,27 @@ static void step_once(struct node_event event, int64_t ms)
     }
 }
 
+static void answer_probes(void)
+{
+    for (enum health_probe which = 0; which < HEALTH_PROBES; which++) {
+        struct node_event event = {.type = NODE_PROBE,
+                                   .probe = {.instance = "web.0",
+                                             .which = which,
+                                             .ticket = seen.probes[which].ticket,
+                                             .success = !seen.probes[which].fails,
+                                             .refusal = seen.probes[which].refusal}};
+
+        seen.probes[which].ticket = 0;
+        if (event.probe.ticket != 0)
+            step_once(event, 0);
+    }
+}
+
 /* web.0 starts and stops as soon as it is told to. */
 static void step(struct node_event event, int64_t ms)
 {
     step_once(event, ms);
+    answer_probes();
     while (seen.starts || seen.stops) {
         event = (struct node_event){.type = seen.stops ? NODE_EXITED : NODE_STARTED,
                                     .instance = {"web.0", .pid = 9}};
@@ -95,9 +128,10 @@ static void push(const char *cluster, const char *app)
 
 static void answer_check(uint32_t ticket, const char *refusal)
 {
-    step((struct node_event){.type = NODE_PROBE,
-                             .probe = {"web.0", HEALTH_PROBES, ticket, refusal == NULL, refusal}},
-         0);
+    step(
+        (struct node_event){.type = NODE_PROBE,
+                            .probe = {"web.0", HEALTH_PROBES, ticket, refusal == NULL, refusal, 0}},
+        0);
 }
 
 static bool says(const char *text)
@@ -142,6 +176,103 @@ static int tear_down(void **state)
     (void)state;
     node_free(node);
     return 0;
+}
+
+static void a_version_that_refuses_visitors_fails(void **state)
+{
+    (void)state;
+    push(EARLY, VISITED("two", "a.lan"));
+    seen.probes[HEALTH_READINESS].refusal = 400;
+    serve(1, 0, 0, 0);
+    assert_true(says("0 of 1 replicas ready"));
+    serve(4, 0, 0, 0);
+    assert_true(has_failed("web answers http://a.lan/ with status 400"));
+}
+
+static void a_version_may_be_unavailable_while_it_starts(void **state)
+{
+    (void)state;
+    push(EARLY, VISITED("two", "a.lan"));
+    seen.probes[HEALTH_READINESS].refusal = 503;
+    serve(30, 0, 0, 0);
+    seen.probes[HEALTH_READINESS].refusal = 0;
+    serve(10, 0, 0, 0);
+    assert_true(says("All good"));
+}
+
+static void a_new_host_is_tried_without_a_restart(void **state)
+{
+    (void)state;
+    push(EARLY, VISITED("two", "a.lan"));
+    serve(22, 0, 0, 0);
+    seen.stop_count = 0;
+    push(EARLY, VISITED("two", "b.lan"));
+    seen.probes[HEALTH_READINESS].refusal = 301;
+    serve(5, 0, 0, 0);
+    assert_true(has_failed("web redirects http://b.lan/ to itself"));
+    assert_int_equal(seen.stop_count, 0);
+}
+
+static void a_good_version_that_answers_400_serves_and_can_be_updated(void **state)
+{
+    (void)state;
+    push(EARLY, VISITED("two", "a.lan"));
+    serve(20, 0, 0, 0);
+    seen.probes[HEALTH_READINESS].refusal = 400;
+    serve(60, 0, 0, 0);
+    assert_true(says("Running") && says("with status 400"));
+    push(EARLY, VISITED("three", "a.lan"));
+    serve(20, 0, 0, 0);
+    assert_true(says("Running"));
+    assert_false(says("health check"));
+}
+
+static void a_liveness_probe_that_never_passes_fails_the_commit(void **state)
+{
+    (void)state;
+    push(EARLY, LIVE("/ready", "0"));
+    serve(20, 0, 0, 0);
+    seen.probes[HEALTH_LIVENESS].fails = true;
+    push(EARLY, LIVE("/raedy", "0"));
+    serve(40, 0, 0, 0);
+    assert_true(has_failed("liveness probe of web.0 for /raedy"));
+}
+
+static void a_push_does_not_wait_for_the_delay_of_a_liveness_probe(void **state)
+{
+    (void)state;
+    push(EARLY, LIVE("/ready", "600"));
+    serve(15, 0, 0, 0);
+    assert_true(says("All good"));
+}
+
+static void a_liveness_probe_may_fail_during_its_delay(void **state)
+{
+    (void)state;
+    seen.probes[HEALTH_LIVENESS].fails = true;
+    push(EARLY, LIVE("/ready", "600"));
+    serve(590, 0, 0, 0);
+    assert_true(says("has not passed its health check yet"));
+    seen.probes[HEALTH_LIVENESS].fails = false;
+    serve(20, 0, 0, 0);
+    assert_true(says("All good"));
+}
+
+static void restarts_by_the_liveness_probe_are_reported(void **state)
+{
+    (void)state;
+    push(EARLY, LIVE("/ready", "0"));
+    for (int i = 0; i < PROBES_RESTARTS; i++) {
+        serve(400, 0, 0, 0);
+        assert_true(says("All good"));
+        seen.probes[HEALTH_LIVENESS].fails = true;
+        serve(32, 0, 0, 0);
+        seen.probes[HEALTH_LIVENESS].fails = false;
+    }
+    serve(60, 0, 0, 0);
+    assert_true(says("keeps restarting web.0"));
+    serve(PROBES_RESTART_MS / 1000, 0, 0, 0);
+    assert_true(says("All good"));
 }
 
 static void failing_requests_fail_the_commit(void **state)
@@ -248,6 +379,7 @@ static void refused_files_are_reported_without_a_trial(void **state)
 static void a_loopback_listener_fails_although_its_probe_finds_nothing(void **state)
 {
     (void)state;
+    seen.probes[HEALTH_READINESS].fails = true;
     seen.port.loopback = true;
     push(COMPARING, WEB("two", "a") "  readinessProbe: {httpGet: {path: /, port: http}}\n");
     serve(5, 0, 0, 0);
@@ -306,36 +438,24 @@ static void suspend_app(bool on)
 
 static void a_resumed_version_that_fits_no_node_stops_nothing(void **state)
 {
-    struct node_event loaded = {.type = NODE_DESIRED};
+    struct node_event pushed = {.type = NODE_DESIRED,
+                                .desired = {.place = 2, .changes = changes_create(1)}};
+    struct change *change = &pushed.desired.changes->items[pushed.desired.changes->count++];
 
     (void)state;
-    strcpy(flock_self(&node->flock)->head.version, "0.4.0");
-    suspend_app(true);
-    suspend_app(false);
-    loaded.desired.held.number = node->commits.holds_number;
-    loaded.desired.held.recipe = 1; /* it differs from the state that runs */
-    loaded.desired.desired =
+    pushed.desired.desired =
         accepted(FILES(FILE_OF("cluster.yaml", COMPARING),
                        FILE_OF("apps/a/a.yaml", WEB("two", "a") REQUESTS("600Mi"))));
-    memcpy(loaded.desired.desired->commit, node->desired->commit, COMMIT_TEXT);
-    step(loaded, 0);
+    memcpy(change->commit, pushed.desired.desired->commit, COMMIT_TEXT);
+    change->place = 2;
+    app_names_add(&change->apps, "a");
+    suspend_app(true);
+    step(pushed, 0);
+    assert_null(app_failed(revisions_find(&node->commits.revisions, "a")));
+    suspend_app(false);
     serve(5, 5, 0, 0);
     assert_int_equal(seen.stop_count, 0);
-    assert_non_null(
-        strstr(standings_find(&node->commits.standings, "a/web")->value.cause, "fits no"));
-}
-
-static void a_commit_from_before_the_latest_hold_keeps_the_former_one(void **state)
-{
-    const struct standing item = {
-        "a/web", {.held_at = "9", .former_at = "3", .former_until = 8, .failed = {{.inputs = 1}}}};
-    const struct standing former = standing_at(&item, 7);
-
-    (void)state;
-    assert_string_equal(former.value.held_at, "3");
-    assert_true(standing_holds(&former, node->desired, 7, false));
-    assert_false(standing_holds(&former, node->desired, 8, false));
-    assert_int_equal(standing_at(&item, 8).value.held_at[0], '9');
+    assert_non_null(strstr(revisions_find(&node->commits.revisions, "a")->value.cause, "fits no"));
 }
 
 static void a_label_of_the_same_commit_counts(void **state)
@@ -408,6 +528,14 @@ static void a_route_that_is_on_needs_its_sign_in(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_version_that_refuses_visitors_fails),
+        TEST(a_version_may_be_unavailable_while_it_starts),
+        TEST(a_new_host_is_tried_without_a_restart),
+        TEST(a_good_version_that_answers_400_serves_and_can_be_updated),
+        TEST(a_liveness_probe_that_never_passes_fails_the_commit),
+        TEST(a_push_does_not_wait_for_the_delay_of_a_liveness_probe),
+        TEST(a_liveness_probe_may_fail_during_its_delay),
+        TEST(restarts_by_the_liveness_probe_are_reported),
         TEST(failing_requests_fail_the_commit),
         TEST(a_version_that_has_just_become_good_is_the_measure),
         TEST(failing_requests_after_a_reload_fail_it_too),
@@ -422,7 +550,6 @@ int main(void)
         TEST(a_new_workload_must_fit_a_node),
         TEST(a_version_that_fits_no_node_stops_nothing),
         TEST(a_resumed_version_that_fits_no_node_stops_nothing),
-        TEST(a_commit_from_before_the_latest_hold_keeps_the_former_one),
         TEST(a_label_of_the_same_commit_counts),
         TEST(a_new_cron_is_waived),
         TEST(an_instance_is_outdated_while_its_next_version_starts),

@@ -1,10 +1,12 @@
-/* A commit that waits for its builds (agent/core/commit/gates.c, agent/core/work/builds.c). */
+/* A commit that waits for its builds (agent/core/commit/gates.c, agent/core/work/builds/builds.c).
+ */
 #include <stdio.h>
 
 #include "agent/core/commit/failure.h"
 #include "agent/core/commit/gates.h"
 #include "agent/core/node_parts.h"
 #include "tests/unit/desired_fixture.h"
+#include "tests/unit/mixing.h"
 
 #define WEB(more)                                                                                  \
     WORKLOAD_HEAD("web")                                                                           \
@@ -13,6 +15,7 @@
 
 static const node_id pi2 = {12};
 static struct node *node;
+static struct mixing mixing;
 static struct rollout_marks marks; /* as the store has them */
 static struct {
     unsigned starts, stops;
@@ -25,6 +28,7 @@ static struct {
 
 static void note_effect(const struct effect *e)
 {
+    mixing_note_effect(&mixing, e);
     seen.starts += e->type == EFFECT_START;
     seen.stops += e->type == EFFECT_STOP;
     if (e->type == EFFECT_MARKS)
@@ -46,14 +50,22 @@ static void note_effect(const struct effect *e)
     }
 }
 
-static void step(struct node_event event, int64_t ms)
+static void step_once(struct node_event event, int64_t ms)
 {
     struct node_out out;
 
+    mixing_note_event(&mixing, &event);
     event.wall = 1700000000 + node->core.now.ms / 1000;
     assert_int_equal(node_step(node, mono_add(node->core.now, ms), &event, &out), ERR_NONE);
     for (size_t i = 0; i < out.count; i++)
         note_effect(&out.effects[i]);
+}
+
+static void step(struct node_event event, int64_t ms)
+{
+    step_once(event, ms);
+    while (mixing_take_answer(&mixing, &event))
+        step_once(event, 0);
 }
 
 static void wait_s(int seconds)
@@ -122,7 +134,8 @@ static void create(void)
                                  .boot = 1,
                                  .seed = 7,
                                  .now = {100000},
-                                 .marks = &marks};
+                                 .marks = &marks,
+                                 .revisions = &mixing.stored};
 
     memset(&seen, 0, sizeof seen);
     assert_int_equal(node_create(&config, &node, NULL), ERR_NONE);
@@ -150,17 +163,18 @@ static int set_up(void **state)
 {
     (void)state;
     marks = (struct rollout_marks){0};
+    revisions_free(&mixing.stored);
     create();
     push(1, 1, WEB(""));
     report(seen.key, PREREQUISITE_INSTALLING);
     wait_s(2 * DESIRED_HEALTH_TIMEOUT_S);
     assert_int_equal(seen.starts, 0);
-    assert_int_equal(node->commits.rollout.state, ROLLOUT_WAITING);
+    assert_true(commits_awaits_verdict(&node->commits));
     report(seen.key, PREREQUISITE_MET);
     tell(NODE_STARTED);
     wait_s(30);
     assert_int_equal(seen.starts, 1);
-    assert_int_equal(node->commits.rollout.state, ROLLOUT_GOOD);
+    assert_false(commits_on_trial(&node->commits));
     assert_true(seen.may_prune);
     return 0;
 }
@@ -169,6 +183,7 @@ static int tear_down(void **state)
 {
     (void)state;
     node_free(node);
+    mixing_free(&mixing);
     return 0;
 }
 
@@ -194,10 +209,10 @@ static void the_old_version_runs_and_restarts_during_a_build(void **state)
 
 static bool lets_peers_go_on(unsigned commit)
 {
-    struct record_view record;
+    const struct group *next = commits_next(&node->commits);
 
-    return records_get(node->flock.records, node->core.config.self, "built", &record) == ERR_NONE &&
-           memcmp(record.value + 2, id_of(commit), COMMIT_TEXT - 1) == 0;
+    return next != NULL && next->state == CANDIDATE_BUILT &&
+           strcmp(next->commit, id_of(commit)) == 0;
 }
 
 static void a_blocked_build_fails_the_commit_after_its_last_try(void **state)
@@ -284,7 +299,6 @@ static void a_peers_failed_build_does_not_end_the_probation_before_it(void **sta
     push(2, 1, WEB("") "  restartPolicy: OnFailure\n");
     push(3, 2, WEB(""));
     memcpy(peer->commit.bad, id_of(3), COMMIT_TEXT);
-    failure_follow(&node->commits, peer);
     wait_s(1);
     assert_true(runs(2) && is_bad(3));
     assert_int_equal(node->commits.own.health, VALUE_HEALTH_TRYING);
@@ -324,7 +338,8 @@ static void a_commit_that_a_newer_build_replaces_is_not_loaded_again(void **stat
     assert_string_equal(seen.load, "");
     report(seen.key, PREREQUISITE_FAILED);
     assert_true(is_bad(3));
-    assert_string_equal(seen.load, id_of(2));
+    wait_s(1);
+    assert_string_equal(node->commits.own.next, id_of(2));
 }
 
 static void a_commit_that_is_good_elsewhere_is_not_failed(void **state)
@@ -345,12 +360,13 @@ static void a_new_commit_tries_a_failed_build_again(void **state)
     (void)state;
     node_free(node);
     marks = (struct rollout_marks){0};
+    revisions_free(&mixing.stored);
     create();
     push(1, 1, WEB(""));
     report(seen.key, PREREQUISITE_FAILED);
-    assert_int_equal(node->commits.rollout.state, ROLLOUT_UNHEALTHY);
+    assert_int_equal(node->commits.own.health, VALUE_HEALTH_UNHEALTHY);
     push(2, 1, WEB(""));
-    assert_int_equal(node->commits.rollout.state, ROLLOUT_WAITING);
+    assert_true(commits_awaits_verdict(&node->commits));
     assert_false(seen.may_start);
 }
 
@@ -362,7 +378,7 @@ static void a_present_peer_is_awaited_while_it_builds(void **state)
     push(2, 2, WEB(""));
     report(seen.key, PREREQUISITE_MET);
     assert_true(runs(1));
-    node->commits.held.since = mono_add(node->core.now, -UNBUILT_FETCH_MS);
+    node->commits.groups->since = mono_add(node->core.now, -UNBUILT_FETCH_MS);
     memcpy(peer->commit.next, id_of(2), COMMIT_TEXT);
     step((struct node_event){.type = NODE_TIMER}, 1);
     assert_true(runs(1));
@@ -378,9 +394,6 @@ static void a_restart_during_a_build_goes_back_to_the_old_commit(void **state)
     node_free(node);
     create();
     push(2, 2, WEB(""));
-    assert_null(node->desired);
-    assert_string_equal(seen.load, id_of(1));
-    load(1, 1, WEB(""), true);
     assert_true(runs(1));
     report(seen.key, PREREQUISITE_MET);
     assert_true(runs(2));

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "agent/daemon/api/deployments.h"
+#include "agent/daemon/api/deploy/deployments.h"
 
 #define STEPS_MAX 16
 

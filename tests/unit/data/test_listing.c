@@ -109,6 +109,25 @@ static void test_orphans_are_listed_and_empty_folders_are_not(void **state)
     assert_string_equal(choose_source(*state, NULL, "G", &err)->name, "old.0");
 }
 
+static void test_a_former_replica_leaves_the_name_to_the_present_one(void **state)
+{
+    list(state, "[" DB "]", "[" NODE("pi1", "1", FOLDER("db.1", "G")) "]");
+    assert_string_equal(choose_item(*state, "db", NULL)->name, "db.0");
+    assert_string_equal(choose_item(*state, "db.1", NULL)->name, "db.1");
+    assert_null(choose_sole_item(*state, "db", NULL));
+}
+
+static void test_the_earlier_folder_is_the_last_one(void **state)
+{
+    const struct listing_item *item = list(
+        state, "[" DB "]",
+        "[" NODE("pi1", "1", COPY("D", "1", "") "," COPY("E", "2", "") "," COPY("F", "3", "")) "]");
+    struct err err;
+
+    assert_null(choose_source(*state, item, NULL, &err));
+    assert_contains(err.text, "restore db.0 2@pi1");
+}
+
 /* old.0 was renamed. Its claim names the folder F on pi2, and pi1 has an outdated one. */
 #define OLD "[{'name':'old.0','node':'pi2','folder':'F','claim':{'nodeId':'2'}}]"
 
@@ -239,6 +258,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_folder_in_use, free_list),
+        cmocka_unit_test_teardown(test_a_former_replica_leaves_the_name_to_the_present_one,
+                                  free_list),
+        cmocka_unit_test_teardown(test_the_earlier_folder_is_the_last_one, free_list),
         cmocka_unit_test_teardown(test_new_card_of_the_same_name_is_another_node, free_list),
         cmocka_unit_test_teardown(test_orphans_are_listed_and_empty_folders_are_not, free_list),
         cmocka_unit_test_teardown(test_rename_takes_the_claimed_folder, free_list),

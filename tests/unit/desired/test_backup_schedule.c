@@ -104,6 +104,21 @@ static void a_failed_request_does_not_double_the_delay(void **state)
     assert_int_equal(backup.retry_at.ms, 1200000);
 }
 
+static void a_failed_request_is_repeated_before_the_next_tick(void **state)
+{
+    const struct backup_holder holder = {.id = {1}, .present = true, .newest = NOON};
+    const struct backup_plan plan = make_plan("@daily");
+    struct backup backup = {0};
+
+    (void)state;
+    assert_false(is_due(&plan, NOON, NOON + 2 * HOUR));
+    backup_note_request(&backup);
+    backup_begin(&backup, holder.id, NOON + HOUR);
+    backup_end(&backup, &plan, false, MONO_ZERO);
+    assert_int_equal(backup_step(&backup, &plan, &holder, 1, MONO_ZERO, NOON + HOUR), -1);
+    assert_int_equal(backup_step(&backup, &plan, &holder, 1, backup.retry_at, NOON + 2 * HOUR), 0);
+}
+
 static void every_schedule_becomes_overdue(void **state)
 {
     struct backup_plan plan = make_plan("0 */4 * * *");
@@ -129,6 +144,7 @@ int main(void)
         cmocka_unit_test(a_reboot_does_not_lose_copies),
         cmocka_unit_test(a_copy_that_a_full_report_drops_is_not_lost),
         cmocka_unit_test(a_failed_request_does_not_double_the_delay),
+        cmocka_unit_test(a_failed_request_is_repeated_before_the_next_tick),
         cmocka_unit_test(every_schedule_becomes_overdue),
     };
 

@@ -147,6 +147,27 @@ static void a_folder_has_a_limit(void **state)
     assert_refused(files, "expected at most 512");
 }
 
+static enum desired_data data_of_web(struct desired *desired)
+{
+    enum desired_data data = desired_workload(desired, "web")->data;
+
+    desired_free(desired);
+    return data;
+}
+
+#define DATA_OF(lines) data_of_web(accepted(FILES(DOCUMENT(PLAIN lines))))
+
+/* Release 0.4 kept such a folder from the start, and its manifests behave as they did. */
+static void only_once_written_fails_over_with_a_backup_or_a_worker(void **state)
+{
+    (void)state;
+    assert_int_equal(DATA_OF("  data: auto\n"), DESIRED_DATA_ONCE_WRITTEN);
+    assert_int_equal(DATA_OF("  data: auto\n  backup: {}\n"), DESIRED_DATA_KEEP);
+    assert_int_equal(DATA_OF("  data: auto\n---\n" SHARER), DESIRED_DATA_KEEP);
+    assert_int_equal(DATA_OF("  data: onceWritten\n  backup: {}\n---\n" SHARER),
+                     DESIRED_DATA_ONCE_WRITTEN);
+}
+
 static void a_shared_folder_has_one_owner(void **state)
 {
     struct desired *desired =
@@ -190,6 +211,7 @@ int main(void)
         cmocka_unit_test(hooks_get_files_and_variables),
         cmocka_unit_test(a_folder_brings_all_its_files),
         cmocka_unit_test(a_folder_has_a_limit),
+        cmocka_unit_test(only_once_written_fails_over_with_a_backup_or_a_worker),
         cmocka_unit_test(a_shared_folder_has_one_owner),
         cmocka_unit_test(names_cannot_be_options_of_apt),
     };

@@ -1,5 +1,6 @@
 /* Which changes of a Route open something, and what a rollback keeps. */
 #include "agent/desired/protection.h"
+#include "agent/desired/policy/policy.h"
 #include "tests/unit/desired_fixture.h"
 
 #define SERVER(name) WORKLOAD_HEAD(name) "  command: [x]\n  ports: [{name: http}]\n---\n"
@@ -42,6 +43,44 @@ static void expect_lines(reporter *report, const char *before, const char *next,
 static void expect_report(const char *before, const char *next, const char *words)
 {
     expect_lines(protection_report, before, next, words);
+}
+
+#define WEB_WITH(line)                                                                             \
+    WORKLOAD_HEAD("web") "  command: [x]\n  ports: [{name: http}]\n  " line "\n---\n"
+#define POLICY(rules) WEB_WITH("networkPolicy: {" rules "}")
+
+static void a_looser_policy_is_reported(void **state)
+{
+    (void)state;
+    expect_report(POLICY("ingress: {from: []}"), BASE, "open to every app");
+    expect_report(BASE ROUTE("a", AUTH),
+                  POLICY("ingress: {from: ['*']}") USERS("QUJD") ROUTE("a", AUTH), "to every app");
+    expect_report(POLICY("egress: {homeNetwork: false}"), BASE, "allows the home network");
+    expect_report(POLICY("egress: {internet: false}"), BASE, "allows the internet");
+    expect_report(BASE, POLICY("ingress: {from: []}, egress: {internet: false}"), NULL);
+}
+
+static void exceptions_without_a_limit_get_a_note(void **state)
+{
+    struct desired *alone = commit_of(POLICY("egress: {ipBlocks: [10.0.0.1]}"));
+    struct desired *limited = commit_of(POLICY("egress: {ipBlocks: [10.0.0.1], internet: false}"));
+
+    (void)state;
+    assert_int_equal(alone->note_count, limited->note_count + 1);
+    desired_free(alone);
+    desired_free(limited);
+}
+
+static void only_the_agents_targets_link_to_all(void **state)
+{
+    struct desired *own = commit_of(WEB_WITH("env: [{name: A, value: 'pi1:8800/v1/targets'}]"));
+    struct desired *other = commit_of(WEB_WITH("env: [{name: A, value: 'a.lan/api/v1/targets'}]"));
+
+    (void)state;
+    assert_true(own->workloads[0].links->to_all);
+    assert_false(other->workloads[0].links->to_all);
+    desired_free(own);
+    desired_free(other);
 }
 
 static void opening_is_reported(void **state)
@@ -185,6 +224,9 @@ static void a_stripped_prefix_may_not_lead_to_a_stricter_path(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_looser_policy_is_reported),
+        cmocka_unit_test(exceptions_without_a_limit_get_a_note),
+        cmocka_unit_test(only_the_agents_targets_link_to_all),
         cmocka_unit_test(opening_is_reported),
         cmocka_unit_test(a_sign_in_is_checked),
         cmocka_unit_test(other_changes_are_not),

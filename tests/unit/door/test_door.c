@@ -6,7 +6,6 @@
 
 #include "agent/door/plan/config.h"
 #include "agent/door/plan/rules.h"
-#include "agent/door/plan/stats.h"
 #include "agent/sys/os_child.h"
 #include "tests/unit/desired_fixture.h"
 
@@ -361,6 +360,44 @@ static void test_requests_wait_while_an_only_replica_restarts(void **state)
     assert_false(hold_at(5 + DOOR_HOLD_MS, &other)->holds);
 }
 
+static void test_a_silent_replica_is_checked_once_no_other_is_expected(void **state)
+{
+    (void)state;
+    load_files(FILES(
+        FILE_OF("cluster.yaml", CLUSTER), FILE_OF("apps/edge/a.yaml", VIP("front", "mode: solo")),
+        FILE_OF("apps/web/b.yaml", PORTS("b", "1", "{name: http, port: 5001}", PROBE))));
+    add_replica("b", 2, 5001, false);
+    hold_at(1, NULL);
+    replica_count = 0;
+    assert_int_equal(hold_at(2, NULL)->last.port, 0);
+    assert_int_equal(hold_at(1 + DOOR_HOLD_MS, NULL)->last.port, 0);
+    assert_int_equal(hold_at(2 + DOOR_HOLD_MS, NULL)->last.port, 5001);
+    validate_config();
+    replica_count = 1;
+    expect_commands("set server b.http/t1 addr 10.77.0.12 port 5001\n"
+                    "set server b.http/t1 state ready\n"
+                    "set server b.http/last state maint\n"
+                    "set map state.map b.http takes\\ no\\ requests\\ now\n");
+}
+
+static void test_stable_addresses_need_no_virtual_ip(void **state)
+{
+    struct text rules = {0};
+
+    (void)state;
+    load_files(FILES(
+        FILE_OF("cluster.yaml", CLUSTER "  defaults: {serviceAddress: Stable}\n"),
+        FILE_OF("apps/web/a.yaml", PORTS("a", "1", "{name: http}, {name: smtp}", PROBE)),
+        FILE_OF("apps/web/b.yaml",
+                WORKLOAD_HEAD("b") "  command: [b, '${service:a/http}', '${service:a/smtp}']\n")));
+    make_plan("14:05");
+    assert_int_equal(plan.listener_count, 2);
+    validate_config();
+    door_rules(&plan, &rules);
+    assert_int_equal(door_rules_count(rules.data), 0);
+    text_free(&rules);
+}
+
 /* It may be a standby by now, which would answer reads with old data. */
 static void test_a_former_primary_is_not_kept(void **state)
 {
@@ -514,63 +551,12 @@ static void test_users_that_haproxy_can_verify(void **state)
     expect_users("", "", NULL);
 }
 
-/* ---- statistics ---- */
-
-static void test_statistics(void **state)
-{
-    static const char stat[] = "# pxname,svname,scur,stot,econ,eresp,rate,hrsp_5xx,\n"
-                               "http,FRONTEND,9,9,9,9,9,9,\n"
-                               "api.http,h1,1,7,0,0,3,1,\n"
-                               "api.http,BACKEND,1,40,2,1,3,4,\n"
-                               "mail.smtp,BACKEND,0,5,2,,0,,\n\n";
-    static const char table[] =
-        "# table: spans, type: string, size:3, used:1\n"
-        "0x1: key=api.http use=0 exp=0 gpc0_rate(60000)=90 gpc1_rate(60000)=4 gpc2_rate(60000)=0 "
-        "gpc3_rate(60000)=6 gpc4_rate(60000)=0 gpc5_rate(60000)=0 gpc6_rate(60000)=0 "
-        "gpc7_rate(60000)=0 gpc8_rate(60000)=0 gpc9_rate(60000)=0 gpc10_rate(60000)=0 "
-        "gpc11_rate(60000)=0\n\n";
-    struct door_stats stats;
-    const struct door_stat *api;
-
-    (void)state;
-    assert_int_equal(door_stats_read(stat, table, &stats), ERR_NONE);
-    api = door_stats_find(&stats, "api.http");
-    assert_int_equal(stats.count, 2);
-    assert_int_equal(api->requests, 40);
-    assert_int_equal(api->errors, 4); /* three of the 5xx are HAProxy's own */
-    assert_int_equal(api->rate, 3);
-    assert_int_equal(api->p95_ms, 10);
-    assert_int_equal(door_stats_find(&stats, "mail.smtp")->requests, 5);
-    assert_int_equal(door_stats_find(&stats, "mail.smtp")->errors, 2);
-    assert_int_equal(door_stats_find(&stats, "mail.smtp")->p95_ms, -1);
-    door_stats_free(&stats);
-    assert_int_equal(door_stats_read("", "", &stats), ERR_INVALID);
-    assert_int_equal(door_stats_read("# pxname,svname,\nx", "key=", &stats), ERR_NONE);
-    assert_int_equal(stats.count, 0);
-    door_stats_free(&stats);
-}
-
-static void test_sessions_of_an_address(void **state)
-{
-    static const char sessions[] =
-        "0x5650322e5de0: [23/Dec/2026:13:03:14] id=3 proto=tcpv4 source=10.77.0.100:32886\n"
-        "  frontend=http (id=2 mode=http), listener=? (id=1) addr=10.77.0.50:80\n"
-        "  backend=api.http (id=4 mode=http) addr=10.77.0.11:54454\n"
-        "0xab: [23/Dec/2026:13:03:14] id=4 proto=tcpv4 source=10.77.0.50:32887\n"
-        "  frontend=http (id=2 mode=http), listener=? (id=1) addr=10.77.0.5:80\n"
-        "  backend=api.http (id=4 mode=http) addr=10.77.0.50:54454\n\n";
-    const struct addr vip = {.family = 4, .ip = {10, 77, 0, 50}};
-    struct text commands = {0};
-
-    (void)state;
-    door_sessions_end(sessions, &vip, 1, &commands);
-    assert_string_equal(commands.data, "shutdown session 0x5650322e5de0\n");
-    text_free(&commands);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_a_silent_replica_is_checked_once_no_other_is_expected,
+                                  tear_down),
+        cmocka_unit_test_teardown(test_stable_addresses_need_no_virtual_ip, tear_down),
         cmocka_unit_test_teardown(test_every_address_answers_on_every_port, tear_down),
         cmocka_unit_test_teardown(test_a_virtual_ip_names_its_ports, tear_down),
         cmocka_unit_test_teardown(test_services_route_to_pods, tear_down),
@@ -585,8 +571,6 @@ int main(void)
         cmocka_unit_test_teardown(test_paths_match_whole_segments, tear_down),
         cmocka_unit_test_teardown(test_nftables_rules, tear_down),
         cmocka_unit_test(test_users_that_haproxy_can_verify),
-        cmocka_unit_test(test_statistics),
-        cmocka_unit_test(test_sessions_of_an_address),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 /* The flock's repository, with real git: pushes, hostile trees, hooks. */
 #include "tests/unit/git/git_bench.h"
 
-#include "agent/git/os_git_frozen.h"
+#include "agent/git/os_git_mixed.h"
 
 #include <utime.h>
 
@@ -230,25 +230,33 @@ static void files_of_a_commit_are_read(void **state)
 }
 
 static void expect_mixed(const struct bench *bench, const char *commit,
-                         const struct git_frozen *frozen, size_t frozen_count, const char *wanted)
+                         const struct app_source *frozen, size_t frozen_count, const char *wanted)
 {
+    struct recipe *recipe = calloc(1, recipe_size(frozen_count));
     struct git_mixed mixed;
     struct err err = {0};
     char text[512] = "";
     size_t used = 0;
 
-    OK(git_mixed_read(&bench->one, commit, frozen, frozen_count, &mixed, &err));
+    assert_non_null(recipe);
+    memcpy(recipe->head, commit, COMMIT_TEXT);
+    recipe->count = frozen_count;
+    memcpy(recipe->sources, frozen, frozen_count * sizeof *frozen);
+    assert_int_equal(git_mixed_read(&bench->one, recipe, &mixed, &err),
+                     wanted != NULL ? ERR_NONE : ERR_INVALID);
+    free(recipe);
     for (const struct desired_file *f = mixed.files; f < mixed.files + mixed.count; f++)
         used += (size_t)snprintf(text + used, sizeof text - used, "%s=%.*s ", f->path, (int)f->size,
                                  f->data);
-    assert_string_equal(text, wanted);
+    if (wanted != NULL)
+        assert_string_equal(text, wanted);
     git_mixed_free(&mixed);
 }
 
 static void frozen_apps_stay_as_they_were(void **state)
 {
     const struct bench *bench = *state;
-    struct git_frozen frozen[2] = {{.app = "b"}, {.app = "c"}};
+    struct app_source frozen[2] = {{.app = "b"}, {.app = "c"}};
     char head[COMMIT_TEXT];
     struct err err = {0};
 
@@ -269,13 +277,12 @@ static void frozen_apps_stay_as_they_were(void **state)
                  "apps/a/x.yml=2 apps/b/new.yml=2 apps/b/x.yml=2 apps/bb/x.yml=2 apps/c/x.yml=2 ");
     expect_mixed(bench, head, frozen, 1,
                  "apps/a/x.yml=2 apps/bb/x.yml=2 apps/c/x.yml=2 apps/b/gone.yml=1 apps/b/x.yml=1 ");
-    /* It did not exist when it was suspended; one of a commit that is not here is not held back. */
+    /* It did not exist in that commit; a commit that is not here is an error. */
     memcpy(frozen[1].commit, frozen[0].commit, COMMIT_TEXT);
     expect_mixed(bench, head, frozen, 2,
                  "apps/a/x.yml=2 apps/bb/x.yml=2 apps/b/gone.yml=1 apps/b/x.yml=1 ");
     memset(frozen[1].commit, 'e', COMMIT_TEXT - 1);
-    expect_mixed(bench, head, &frozen[1], 1,
-                 "apps/a/x.yml=2 apps/b/new.yml=2 apps/b/x.yml=2 apps/bb/x.yml=2 apps/c/x.yml=2 ");
+    expect_mixed(bench, head, &frozen[1], 1, NULL);
     /* What does not come before the commit was never accepted for it. */
     person(bench,
            "git checkout -q --orphan other; printf evil >apps/b/x.yml; git add .; git commit -qm "
@@ -283,8 +290,7 @@ static void frozen_apps_stay_as_they_were(void **state)
            " git push -q one other; git checkout -q main",
            NULL);
     OK(git_resolve(&bench->one, "other", frozen[0].commit, &err));
-    expect_mixed(bench, head, frozen, 1,
-                 "apps/a/x.yml=2 apps/b/new.yml=2 apps/b/x.yml=2 apps/bb/x.yml=2 apps/c/x.yml=2 ");
+    expect_mixed(bench, head, frozen, 1, NULL);
 }
 
 /* Commits what @script left in the clone, pushes it, and expects that reading it is refused. */
@@ -456,7 +462,7 @@ static void git_runs_as_the_owner(void **state)
     struct stat st;
 
     if (geteuid() != 0)
-        return; /* only root can become somebody else; CI runs as root */
+        skip(); /* only root can become somebody else */
     assert_int_equal(chmod(bench->root, 0755), 0);
     push_first(bench);
     bench->two.set_ids = true;

@@ -55,10 +55,11 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void note_done(void *context, bool success, const char *reason)
+static void note_done(void *context, bool success, const char *reason, uint16_t refusal)
 {
     struct world *w = context;
 
+    assert_int_equal(refusal, 0); /* these probes have no origin */
     w->done++;
     w->success = success;
     snprintf(w->reason, sizeof w->reason, "%s", reason);

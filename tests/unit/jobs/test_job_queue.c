@@ -20,7 +20,7 @@ static bool is_k3s(enum job_kind kind)
     return kind == JOB_K3S_NOW || kind == JOB_K3S_COPY;
 }
 
-/* What docs/design/builds.md says; each pair is listed once. */
+/* What docs/design/builds.md says; each pair is listed once. The jobs are of one app. */
 static bool excludes(enum job_kind a, enum job_kind b)
 {
     enum job_kind low = a < b ? a : b, high = a < b ? b : a;
@@ -92,6 +92,63 @@ static void a_cancelled_job_keeps_its_place_until_its_process_exits(void **state
     assert_ptr_equal(start_next(&queue, NOW), &next);
 }
 
+static void hanging_jobs_delay_only_their_own_app(void **state)
+{
+    (void)state;
+    for (enum job_kind kind = JOB_DOWNLOAD; kind <= JOB_BUILD; kind++) {
+        struct queued_job jobs[JOB_PARALLEL_MAX + 1][2];
+        struct job_queue queue = {0};
+        size_t slot;
+
+        for (size_t app = 0; app <= JOB_PARALLEL_MAX; app++) {
+            jobs[app][0] = (struct queued_job){.kind = kind, .is_pending = true, .app = app};
+            jobs[app][1] = jobs[app][0];
+            job_queue_add(&queue, &jobs[app][0]);
+            job_queue_add(&queue, &jobs[app][1]);
+        }
+        for (size_t app = 0; app < JOB_PARALLEL_MAX; app++)
+            assert_ptr_equal(start_next(&queue, NOW), &jobs[app][0]);
+        assert_null(start_next(&queue, NOW));
+        slot = jobs[2][0].slot;
+        assert_ptr_equal(job_queue_take_line(&queue, slot, NOW, "ready").job, &jobs[2][0]);
+        queue.has_process[slot] = false;
+        assert_ptr_equal(start_next(&queue, NOW), &jobs[2][1]);
+    }
+}
+
+static void builds_share_the_memory_and_the_first_goes_on(void **state)
+{
+    struct job_queue queue = {.memory = {.total = 800, .available = 199}};
+    mono_t later = mono_add(NOW, 1);
+    struct queued_job jobs[3];
+
+    (void)state;
+    for (size_t app = 0; app < 3; app++) {
+        jobs[app] = (struct queued_job){.kind = JOB_BUILD, .is_pending = true, .app = app};
+        job_queue_add(&queue, &jobs[app]);
+    }
+    assert_ptr_equal(start_next(&queue, NOW), &jobs[0]);
+    assert_true(job_queue_has_rival_builds(&queue));
+    assert_null(start_next(&queue, NOW));
+    queue.memory.available = 200;
+    assert_ptr_equal(start_next(&queue, later), &jobs[1]);
+    assert_ptr_equal(start_next(&queue, later), &jobs[2]);
+    job_queue_add(&queue, &jobs[0]); /* a new commit changes the order */
+    queue.memory.available = 100;
+    assert_null(job_queue_relieve_memory(&queue, later));
+    queue.memory.available = 99;
+    for (size_t app = 2; app > 0; app--) {
+        assert_ptr_equal(job_queue_relieve_memory(&queue, later), &jobs[app]);
+        assert_null(job_queue_relieve_memory(&queue, later));
+        assert_null(job_queue_take_line(&queue, jobs[app].slot, later, "failed killed").job);
+        queue.has_process[jobs[app].slot] = false;
+    }
+    assert_null(job_queue_relieve_memory(&queue, later));
+    queue.memory.available = 400;
+    assert_null(start_next(&queue, later));
+    assert_ptr_equal(start_next(&queue, mono_add(later, JOB_RETRY_BUILD_MS)), &jobs[1]);
+}
+
 static void the_first_result_counts(void **state)
 {
     struct queued_job job = {.kind = JOB_INSTALL, .is_pending = true};
@@ -149,7 +206,8 @@ static void each_kind_waits_only_for_what_the_manual_says(void **state)
             struct job_queue queue = {0};
             mono_t at;
 
-            job_queue_begin(&queue, &first, running, NOW);
+            first.kind = running;
+            job_queue_start(&queue, &first, NOW);
             job_queue_set_due(&queue, &second, kind, true, NOW);
             if (job_queue_next(&queue, NOW, &at) == &second)
                 at = NOW;
@@ -157,6 +215,7 @@ static void each_kind_waits_only_for_what_the_manual_says(void **state)
                 fail_msg("kind %d waits %lld ms for kind %d", (int)kind,
                          (long long)mono_diff(at, NOW), (int)running);
             job_queue_end(&queue, &first);
+            queue.has_process[running] = false;
             assert_ptr_equal(job_queue_next(&queue, NOW, &at), &second);
         }
 }
@@ -370,6 +429,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stuck_download_delays_no_build),
         cmocka_unit_test(a_cancelled_job_keeps_its_place_until_its_process_exits),
+        cmocka_unit_test(hanging_jobs_delay_only_their_own_app),
+        cmocka_unit_test(builds_share_the_memory_and_the_first_goes_on),
         cmocka_unit_test(the_first_result_counts),
         cmocka_unit_test(delays_double_up_to_their_limit),
         cmocka_unit_test(each_kind_waits_only_for_what_the_manual_says),

@@ -22,8 +22,8 @@ static void long_claims_get_different_names_that_fit(void **state)
     storage_volume_name("monitoring", claim, second);
     assert_string_not_equal(first, second);
     assert_true(strlen("export_") + strlen(first) < INSTANCE_MAX);
-    assert_true(storage_is_name(first) && storage_is_name("k3s"));
-    assert_false(storage_is_name("k3s.0"));
+    assert_true(k3s_is_data_name(first) && k3s_is_data_name("k3s"));
+    assert_false(k3s_is_data_name("k3s.0"));
 }
 
 int main(void)

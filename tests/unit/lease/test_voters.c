@@ -277,6 +277,30 @@ static void a_node_adopts_only_what_is_newer_and_sound(void **state)
     assert_false(voters_adopt(&mine, &seen));
 }
 
+static bool enters_joint_stage(struct voter_set mine, uint32_t number)
+{
+    struct voters_state three = {
+        .current = {.number = number, .count = 3, .voters = {{1}, {2}, {3}}},
+        .previous = {.number = number - 1}};
+
+    voters_enter(&mine, &three);
+    return voters_joint(&three);
+}
+
+static void three_voters_that_may_have_been_two_begin_a_joint_stage(void **state)
+{
+    const struct voter_set none = {0};
+    const struct voter_set two = {.number = 2, .count = 2, .voters = {{1}, {2}}};
+    const struct voter_set four = {.number = 4, .count = 4, .voters = {{1}, {2}, {3}, {4}}};
+    (void)state;
+
+    assert_true(enters_joint_stage(two, 3));
+    assert_true(enters_joint_stage(none, 3)); /* the new node itself */
+    assert_true(enters_joint_stage(four, 7)); /* it has missed the sets between */
+    assert_false(enters_joint_stage(four, 5));
+    assert_false(enters_joint_stage(none, 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -291,6 +315,7 @@ int main(void)
         cmocka_unit_test_setup(a_member_that_is_behind_counts_beside_the_revoked, setup),
         cmocka_unit_test_setup(a_founder_without_a_memory_asks_first, setup),
         cmocka_unit_test_setup(a_node_adopts_only_what_is_newer_and_sound, setup),
+        cmocka_unit_test(three_voters_that_may_have_been_two_begin_a_joint_stage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

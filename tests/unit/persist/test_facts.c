@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "agent/persist/facts.h"
+#include "agent/persist/good_revisions.h"
 #include "tests/unit/store_dir.h"
 
 static struct known load_known(struct store *store)
@@ -95,10 +96,39 @@ static void invalid_values_are_skipped(void **state)
     store_close(store);
 }
 
+static void the_last_good_revisions_of_each_app_are_kept(void **state)
+{
+    const struct store_dir *dir = *state;
+    struct app apps[] = {{.name = "blog", .value.good = "abc"}, {.name = "shop"}};
+    struct good_revisions good;
+    struct store_opened opened;
+    struct store *store;
+    struct err err;
+
+    OK(store_open(dir->path, &store, &opened, &err));
+    for (int i = 0; i <= GOOD_REVISIONS_MAX; i++) {
+        snprintf(apps[1].value.good, COMMIT_TEXT, "%040d", i);
+        OK(good_revisions_update(store, apps, 2, &err));
+    }
+    OK(good_revisions_read(store, "shop", &good, &err));
+    assert_int_equal(good.count, GOOD_REVISIONS_MAX);
+    assert_string_equal(good.commits[0], apps[1].value.good);
+    assert_int_equal(strtol(good.commits[GOOD_REVISIONS_MAX - 1], NULL, 10), 1);
+
+    OK(good_revisions_update(store, apps, 1, &err));
+    OK(good_revisions_read(store, "shop", &good, &err));
+    assert_int_equal(good.count, 0);
+    OK(good_revisions_read(store, "blog", &good, &err));
+    assert_int_equal(good.count, 1);
+    store_close(store);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(facts_round_trip, store_dir_make, store_dir_remove),
+        cmocka_unit_test_setup_teardown(the_last_good_revisions_of_each_app_are_kept,
+                                        store_dir_make, store_dir_remove),
         cmocka_unit_test_setup_teardown(invalid_values_are_skipped, store_dir_make,
                                         store_dir_remove),
     };

@@ -38,6 +38,10 @@ static struct shim_record full_record(void)
     memset(r.instance, 'x', sizeof r.instance - 1);
     memset(r.note, 'n', sizeof r.note - 1);
     memset(r.text, '=', sizeof r.text - 1);
+    memset(r.conflicts.kept, 'f', OVERLAY_NAMES_MAX - 1);
+    memset(r.conflicts.replaced, 'f', OVERLAY_NAMES_MAX - 1);
+    memset(r.conflicts.returned, 'f', OVERLAY_NAMES_MAX - 1);
+    memset(r.conflicts.edited, 'f', OVERLAY_NAMES_MAX - 1);
     return r;
 }
 
@@ -55,6 +59,7 @@ static void a_record_comes_back(void **state)
     assert_string_equal(read.instance, record.instance);
     assert_string_equal(read.text, record.text);
     assert_string_equal(read.note, record.note);
+    assert_memory_equal(&read.conflicts, &record.conflicts, sizeof read.conflicts);
     assert_int_equal(shim_record_encode(&read, buffer), len);
     record.text[3] = '\n';
     len = shim_record_encode(&record, buffer);

@@ -83,6 +83,25 @@ static void one_never_heard_of_is_dead_without_a_word_to_others(void **state)
     assert_int_equal(f->changes, 1);
 }
 
+static void a_timeout_outlasts_a_stall(void **state)
+{
+    const struct membership_config config = {
+        .self = {SELF}, .addr = addr_of(SELF), .incarnation = BOOT, .timeout_ms = 8000};
+    struct fixture *f = *state;
+
+    membership_destroy(f->m);
+    assert_int_equal(membership_create(&config, f->now, &f->m), ERR_NONE);
+    admit(f, PEER);
+    ping(f, PEER);
+    warm_up(f, PEER, 60);
+    pass(f, 3500);
+    assert_int_equal(f->state, MEMBER_ALIVE);
+    pass(f, 4000);
+    assert_int_equal(f->state, MEMBER_SUSPECT);
+    pass(f, 3000);
+    assert_int_equal(f->state, MEMBER_DEAD);
+}
+
 static void silence_leads_to_suspicion_then_death(void **state)
 {
     struct fixture *f = *state;
@@ -403,6 +422,7 @@ int main(void)
         TEST(a_ping_is_answered_and_proves_life),
         TEST(one_never_heard_of_is_dead_without_a_word_to_others),
         TEST(silence_leads_to_suspicion_then_death),
+        TEST(a_timeout_outlasts_a_stall),
         TEST(a_late_answer_ends_a_suspicion_and_asks_for_refutation),
         TEST(a_packet_of_any_kind_is_life),
         TEST(own_suspicion_is_refuted_for_three_seconds),

@@ -9,8 +9,11 @@
 #include <string.h>
 
 #include "proto/record/value_codec.h"
+#include "proto/record/value_copy_before.h"
+#include "proto/record/value_revision.h"
 #include "tests/unit/golden.h"
 
+#define OTHER_COMMIT "fedcba9876543210fedcba9876543210fedcba98"
 #define COMMIT "0123456789abcdef0123456789abcdef01234567"
 
 /* Adds a value to the JSON array @forms, which test_released_bytes checks. */
@@ -395,6 +398,43 @@ static void test_turn(void **state)
     assert_int_equal(value_turn_encode(&turn, bytes, sizeof bytes, &len), ERR_INVALID);
 }
 
+static void test_copy_before(void **state)
+{
+    static const struct value_copy_before before = {UINT64_MAX, 2, UINT32_MAX, 4, 5};
+    struct value_copy_before back;
+
+    ROUND_TRIP(copy_before, before, back);
+    assert_memory_equal(&back, &before, sizeof back);
+}
+
+static void test_revision(void **state)
+{
+    static const struct value_revision revision = {
+        .good = COMMIT,
+        .good_place = 1,
+        .count = 2,
+        .candidates = {{OTHER_COMMIT, COMMIT, 4, UINT32_MAX, UINT64_MAX, 5, CANDIDATE_FAILED,
+                        .is_retry = true},
+                       {COMMIT, "", 2, 3, 6, 7, CANDIDATE_WAITING, .proven = true}},
+        .culprit = 8,
+        .inputs = 9,
+        .cause = "web.0 exited",
+    };
+    struct value_revision back;
+
+    ROUND_TRIP(revision, revision, back);
+    assert_memory_equal(&back, &revision, sizeof back);
+}
+
+static void test_revisions(void **state)
+{
+    static const struct value_revisions summary = {COMMIT, OTHER_COMMIT, 2, 1, UINT64_MAX, true};
+    struct value_revisions back;
+
+    ROUND_TRIP(revisions, summary, back);
+    assert_memory_equal(&back, &summary, sizeof back);
+}
+
 static void test_cron(void **state)
 {
     struct value_cron cron = {0}, back;
@@ -481,15 +521,16 @@ static void test_released_bytes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_head),           cmocka_unit_test(test_node),
-        cmocka_unit_test(test_commit),         cmocka_unit_test(test_instance),
-        cmocka_unit_test(test_small_ones),     cmocka_unit_test(test_clients),
-        cmocka_unit_test(test_admission),      cmocka_unit_test(test_turn),
-        cmocka_unit_test(test_service),        cmocka_unit_test(test_services),
-        cmocka_unit_test(test_suspend),        cmocka_unit_test(test_cron),
-        cmocka_unit_test(test_cron_process),   cmocka_unit_test(test_pool),
-        cmocka_unit_test(test_drift),          cmocka_unit_test(test_trouble),
-        cmocka_unit_test(test_released_bytes),
+        cmocka_unit_test(test_head),        cmocka_unit_test(test_node),
+        cmocka_unit_test(test_commit),      cmocka_unit_test(test_instance),
+        cmocka_unit_test(test_small_ones),  cmocka_unit_test(test_clients),
+        cmocka_unit_test(test_admission),   cmocka_unit_test(test_turn),
+        cmocka_unit_test(test_service),     cmocka_unit_test(test_services),
+        cmocka_unit_test(test_suspend),     cmocka_unit_test(test_cron),
+        cmocka_unit_test(test_copy_before), cmocka_unit_test(test_cron_process),
+        cmocka_unit_test(test_pool),        cmocka_unit_test(test_drift),
+        cmocka_unit_test(test_trouble),     cmocka_unit_test(test_revision),
+        cmocka_unit_test(test_revisions),   cmocka_unit_test(test_released_bytes),
     };
 
     if (keys_start(NULL) != ERR_NONE)

@@ -96,7 +96,7 @@ static void giving_spares_the_exception_and_the_targets_of_links(void **state)
 {
     (void)state;
     if (geteuid() != 0)
-        return;
+        skip();
     assert_int_equal(os_folder_make("give/hooks/x", 0755, 0755, NULL), ERR_NONE);
     assert_int_equal(os_folder_make("give/in/hooks", 0755, 0755, NULL), ERR_NONE);
     assert_int_equal(symlink("hooks", "give/link"), 0);

@@ -92,8 +92,7 @@ static void an_overdue_backup_is_not_healthy(void **state)
 
     (void)state;
     assert_true(status_fixture("healthy", &f));
-    f.status.apps[0].backup_overdue = 1;
-    strcpy(f.status.headline, "Running: 2 nodes; but the backup of db is overdue");
+    f.apps[1].backup_overdue = STATUS_FIXTURE_NOW;
     page = status_fixture_page(&f, NULL);
     assert_int_equal(page_render(&page, "/", &html, &size, NULL), ERR_NONE);
     assert_non_null(strstr(html, "<p class=\"health\">Warning</p>"));
@@ -369,6 +368,32 @@ static void a_route_is_a_link(void **state)
     status_fixture_end(&f);
 }
 
+static void what_a_browser_cannot_open_is_no_link(void **state)
+{
+    json_t *routes = json_pack("{s:[{s:s, s:s}, {s:s, s:s}]}", "items", "at", "127.77.0.1:80",
+                               "protocol", "http", "at", "https://*.shop.lan/", "protocol", "http");
+    struct desired_workload closed[] = {{.name = "metrics-app", .listen = DESIRED_LISTEN_LOCAL},
+                                        {.name = "rest-api", .listen = DESIRED_LISTEN_CLUSTER}};
+    struct desired desired = {.workloads = closed, .workload_count = 2};
+    struct status_fixture f;
+    struct page page;
+
+    (void)state;
+    assert_true(status_fixture("healthy", &f));
+    f.status.desired = &desired;
+    page = status_fixture_page(&f, routes);
+    for (const char *const *view = page_views(); *view != NULL; view++) {
+        char *html;
+        size_t size;
+
+        assert_int_equal(page_render(&page, *view, &html, &size, NULL), ERR_NONE);
+        assert_true(strstr(html, "href=\"http") > strstr(html, "<footer>"));
+        free(html);
+    }
+    json_decref(routes);
+    status_fixture_end(&f);
+}
+
 static void log_is_text(void **state)
 {
     static const char lines[] =
@@ -464,6 +489,7 @@ int main(void)
         cmocka_unit_test(figures_that_move_are_no_news),
         cmocka_unit_test(alerts_say_what_to_do),
         cmocka_unit_test(a_route_is_a_link),
+        cmocka_unit_test(what_a_browser_cannot_open_is_no_link),
         cmocka_unit_test(log_is_text),
         cmocka_unit_test(stream_carries_every_line),
     };

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "proto/base/quote.h"
 #include "tests/lib/status_fixture.h"
 
 #define NEXT "4444444444444444444444444444444444444444"
@@ -139,6 +140,85 @@ static void availability_names_the_time_that_was_measured(void **state)
     }
     render("/");
     expect("100.0 % up in 3 min");
+    expect("viewBox=\"47 0 1 1\"");
+    expect("<path class=\"ok\" d=\"M47 .5H48\"/>");
+}
+
+/* Leaves one app, whose newest push is @candidate. */
+static void push(struct status_candidate candidate)
+{
+    static struct status_revision revision;
+
+    revision = (struct status_revision){.app = "notes",
+                                        .revision = "aaaa",
+                                        .good = "9999",
+                                        .is_app = true,
+                                        .count = 1,
+                                        .candidates = {candidate}};
+    f.status.revisions = &revision;
+    f.status.revision_count = 1;
+    for (size_t i = 0; i < f.status.app_count; i++)
+        f.apps[i].app = "notes";
+    history_record(&f.history, &f.status);
+}
+
+static void a_starting_app_is_not_called_up(void **state)
+{
+    (void)state;
+    push((struct status_candidate){.commit = NEXT, .is_open = true});
+    render("/");
+    expect("% up in");
+    f.apps[1].ready = 0;
+    render("/");
+    expect("tile busy");
+    assert_null(strstr(html, "% up in"));
+    expect("Deploying</p><h1>notes: release");
+}
+
+static void a_failed_push_has_its_own_id(void **state)
+{
+    (void)state;
+    push((struct status_candidate){.commit = NEXT, .has_failed = true});
+    render("/");
+    expect("Release <code>aaaa</code> </p>");
+    expect("Last push <code>4444444444</code>");
+}
+
+static void render_trouble_of_both_nodes(const char *what)
+{
+    static struct status_trouble troubles[2];
+
+    for (size_t i = 0; i < 2; i++) {
+        troubles[i] = (struct status_trouble){.subject = "card", .node_name = f.nodes[i].name};
+        snprintf(troubles[i].value.what, sizeof troubles[i].value.what, "%s", what);
+    }
+    f.status.troubles = troubles;
+    f.status.trouble_count = 2;
+    render("/");
+}
+
+static void the_headline_ends_before_hidden_output(void **state)
+{
+    static const char *const cases[][2] = {
+        {"it failed: " QUOTE_BEGIN "MARK" QUOTE_END, "it failed</h1>"},
+        {"it failed: " QUOTE_BEGIN "MARK", "it failed</h1>"},
+        {"it failed: " QUOTE_BEGIN "MARK" QUOTE_END " twice", QUOTE_HIDDEN " twice</h1>"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        render_trouble_of_both_nodes(cases[i][0]);
+        expect(cases[i][1]);
+        assert_null(strstr(html, "MARK"));
+    }
+}
+
+static void nodes_share_the_entry_of_a_trouble(void **state)
+{
+    (void)state;
+    render_trouble_of_both_nodes("it failed");
+    expect(", <b>pi2</b>");
+    assert_null(strstr(html, "trouble-card-pi2"));
 }
 
 static void no_text_turns_the_words_after_it(void **state)
@@ -187,6 +267,10 @@ int main(void)
         TEST(usage_is_news_only_once),
         TEST(an_instance_is_lost_since_its_node_is_silent),
         TEST(availability_names_the_time_that_was_measured),
+        TEST(a_starting_app_is_not_called_up),
+        TEST(a_failed_push_has_its_own_id),
+        TEST(the_headline_ends_before_hidden_output),
+        TEST(nodes_share_the_entry_of_a_trouble),
         TEST(no_text_turns_the_words_after_it),
         TEST(a_log_is_searched_and_followed),
         TEST(apps_are_in_the_order_of_their_names),

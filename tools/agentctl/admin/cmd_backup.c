@@ -84,7 +84,7 @@ static int add_file(struct backup_job *s, const char *from, const char *to)
 /* Whether a file at the top of the state directory is backed up: keys, peers, revocations and users
  * are. Left out are the live database (its snapshot is used), the voter set, which a restored node
  * must learn again (docs/design/leases.md, rule 11), and the disk reserve
- * (agent/daemon/os_disk_reserve.h). */
+ * (agent/sys/os_disk_reserve.h). */
 static bool is_backed_up(const char *name)
 {
     return strncmp(name, "covey.db", strlen("covey.db")) != 0 && strcmp(name, "voters") != 0 &&
@@ -270,7 +270,8 @@ static int cmd_backup(const struct context *context, int argc, char **argv)
     int rc;
 
     if (argc != 1)
-        return usage("backup", "needs the file to write, or - for standard output");
+        return usage("backup", "needs the file to write, or - for standard output. To back up an "
+                               "app's data instead: agentctl data backup APP");
     rc = keys_start(&err);
     if (rc == ERR_NONE)
         rc = passphrase_read(file, true, &passphrase, &len, &err);
@@ -288,8 +289,10 @@ static const struct command_option backup_options[] = {
 const struct command backup_command = {
     .name = "backup",
     .arguments = "FILE [--passphrase-file FILE]",
-    .summary = "back up this node, so that it can be restored on a new SD card",
-    .help = "The backup contains the node's identity, the cluster key if this node holds it,\n"
+    .summary = "back up this node's identity (for an app's data, see: data backup)",
+    .help = "For the data of apps, see agentctl data (copies on another Pi) and agentctl\n"
+            "offsite (copies elsewhere). This backup restores a node on a new SD card.\n\n"
+            "The backup contains the node's identity, the cluster key if this node holds it,\n"
             "the list of whom it trusts, the repository and the store. It is encrypted with a\n"
             "passphrase, read from the terminal or from one line of standard input. Workload\n"
             "data is not included. Keep the file off this Pi. - is standard output.\n",

@@ -7,6 +7,7 @@
 #include "agent/desired/versions.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/unicode.h"
+#include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define TYPED_MAX 2048
@@ -184,6 +185,7 @@ static int cmd_join(const struct context *context, int argc, char **argv)
     char moved[TOKEN_TEXT_MAX];
     const char *token;
     const char *host = option_value(context, "--at");
+    bool new_key = option_given(context, "--new-key");
     struct err err;
     json_t *body;
     int status;
@@ -197,9 +199,11 @@ static int cmd_join(const struct context *context, int argc, char **argv)
     token = read_token(argv[0], buffer, sizeof buffer);
     if (host != NULL && token_at(host, token, moved, &err) != ERR_NONE)
         return fail(&err);
-    body = json_pack("{s:s}", "token", host != NULL ? moved : token);
+    body = json_pack("{s:s, s:b}", "token", host != NULL ? moved : token, "newKey", (int)new_key);
     status = post(&patient, "/v1/join", body, "message");
     fflush(stdout);
+    if (status == 0 && new_key)
+        return new_key_activate(context, &err) == ERR_NONE ? 0 : fail(&err);
     if (status == 0 && !await_voters(context))
         warn_of_absent_nodes(context, true);
     return status;
@@ -261,6 +265,7 @@ const struct command token_command = {
 
 static const struct command_option join_options[] = {
     {"--at", "HOST", .help = "contact this host instead of the address in the token"},
+    {"--new-key", .help = "on a member: accept the key that has replaced a lost cluster key"},
     {0},
 };
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/data/data.h"
 
 static void print_nodes(const struct context *context, const json_t *document)
@@ -27,7 +28,9 @@ static void print_nodes(const struct context *context, const json_t *document)
                                                    : TABLE_PLAIN,
                    "%s", state);
         table_cell(table, member[0] != '\0' ? state_color(member) : TABLE_PLAIN, "%s", member);
-        table_cell(table, TABLE_PLAIN, "%s", member_string(node, "fingerprint"));
+        /* A fingerprint covers the present cluster key, which a revoked node may never have had. */
+        table_cell(table, TABLE_PLAIN, "%s",
+                   strcmp(state, "revoked") == 0 ? "" : member_string(node, "fingerprint"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(node, "address"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(node, "id"));
         waiting = waiting || strcmp(state, "pending") == 0;
@@ -40,8 +43,12 @@ static void print_nodes(const struct context *context, const json_t *document)
 
 static int revoke_node(const struct context *context, const char *node)
 {
+    struct err err;
+
     if (!confirm_revocation(context, node, false))
         return err_exit_status(ERR_CONFLICT);
+    if (new_key_create_if_lost(context, node, &err) != ERR_NONE)
+        return fail(&err);
     return post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", node), "message");
 }
 
@@ -134,7 +141,9 @@ const struct command node_command = {
     .help = "Revoking a node removes it from the cluster permanently; the other nodes get new\n"
             "traffic keys within seconds. Run approve and revoke on the node that holds the\n"
             "cluster key. revoke first lists the data that exists only on that node.\n"
-            "Both revoke and replace refuse a node that is cut off but still running.\n",
+            "Both revoke and replace refuse a node that is cut off but still running.\n"
+            "If the failed node held the cluster key, run them as root on another node, which\n"
+            "creates a new key. In a cluster of more than two nodes, that needs --force.\n",
     .examples = "  agentctl node list\n"
                 "  agentctl node approve ABCD-EFGH-IJKL-MNOP-QRST\n"
                 "  agentctl node revoke pi3\n"

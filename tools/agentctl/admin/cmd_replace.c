@@ -2,6 +2,7 @@
  * name. */
 #include <stdio.h>
 
+#include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/data/data.h"
 
 #define TOKEN_S 86400 /* one day: writing a card takes a while */
@@ -34,7 +35,9 @@ int node_replace(const struct context *context, const char *node)
         return err_exit_status(ERR_CONFLICT);
     body = json_pack("{s:i, s:i, s:s}", "ttlSeconds", TOKEN_S, "uses", 1, "replaces", node);
     status = client_get(context, "/v1/status", NULL);
-    rc = revoke_node(context, node, &err);
+    rc = new_key_create_if_lost(context, node, &err);
+    if (rc == ERR_NONE)
+        rc = revoke_node(context, node, &err);
     if (rc == ERR_NONE)
         rc = client_request(context, "POST", "/v1/tokens", body, &token, NULL, &err);
     if (rc == ERR_NONE)

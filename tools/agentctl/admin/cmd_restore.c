@@ -108,8 +108,9 @@ static int restore_cluster_key(const struct restore_job *r, struct err *err)
         return rc;
     if (len != r->flock.len || memcmp(own, r->flock.bytes, len) != 0)
         rc = err_set(err, ERR_CONFLICT,
-                     "this node and the backup belong to different clusters. To restore a whole "
-                     "node, start with an empty state directory");
+                     "this node and the backup belong to different clusters, or the cluster key "
+                     "was replaced after the backup, which is then not needed. To restore a whole "
+                     "node, stop agentd and rename its state directory, which may hold data");
     else if (r->key.len == 0)
         rc = err_set(err, ERR_NOTFOUND,
                      "this node is already a member of that cluster, and the backup does not "
@@ -265,7 +266,8 @@ static int restore_from_file(const struct context *context, struct restore_job *
         puts(r->member ? "This node has the cluster key as soon as agentd has restarted: sudo "
                          "systemctl restart agentd"
                        : "Restored. Next: sudo systemctl start agentd. Never boot the old SD card "
-                         "again: it has the same identity");
+                         "again: it has the same identity.\nIf this node was revoked or replaced "
+                         "after the backup, the cluster will refuse it: see docs/sd-cards.md");
     return rc;
 }
 

@@ -7,14 +7,15 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "tools/agentctl/apps/apps.h"
-#include "tools/agentctl/apps/manifest.h"
+#include "tools/agentctl/shell/access.h"
+#include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/deploy/secret_file.h"
 
 #define USER "covey"
 #define FILE_MAX (256 * 1024) /* bytes of authorized_keys */
 #define OPTIONS "restrict"    /* no forwarding, no terminal: sshd(8) */
-#define LIMITED OPTIONS ",command=\"" APP_PUSH_ONLY
+#define FORCED OPTIONS ",command=\""
+#define FORCED_MAX 256
 #define PATH_SIZE 4096
 
 /* Finds the path of authorized_keys, and creates its folder if @make. Errors: ERR_NOTFOUND (the
@@ -80,18 +81,70 @@ static const char *find_line(const char *text, const char *key, size_t len)
     return NULL;
 }
 
-/* Copies the name of the app that the key of @line is limited to; "": it is not. */
-static const char *read_limit(const char *line, char app[NODE_NAME_MAX + 1])
+/* Reads the limit and the grants of the key of @line. */
+static struct access_key read_access(const char *line)
 {
-    const char *name = strncmp(line, LIMITED, strlen(LIMITED)) == 0 ? line + strlen(LIMITED) : "";
+    const char *command = text_starts_with(line, FORCED) ? line + strlen(FORCED) : "";
+    char forced[FORCED_MAX];
+    struct access_key access;
 
-    snprintf(app, NODE_NAME_MAX + 1, "%.*s", (int)strcspn(name, "\""), name);
-    return app;
+    snprintf(forced, sizeof forced, "%.*s", (int)strcspn(command, "\""), command);
+    (void)access_parse_forced(forced, &access, NULL);
+    return access;
 }
 
-/* Writes the keys of @added that are not in @known, limited to @app unless that is "". @added is
- * split in place. */
-static int add_lines(struct text *out, const char *known, char *added, const char *app,
+static void put_line(struct text *out, const struct access_key *access, const char *line)
+{
+    if (access->app[0] == '\0' && access->granted == 0) {
+        text_put(out, OPTIONS " %s\n", line);
+        return;
+    }
+    text_put(out, FORCED);
+    access_put_forced(out, access);
+    text_put(out, "\" %s\n", line);
+}
+
+/* Whether @line has only the options that put_line writes. */
+static bool has_own_options(const char *line)
+{
+    const struct access_key access = read_access(line);
+    struct text own = {0};
+    bool is_same;
+
+    put_line(&own, &access, "");
+    is_same = !own.failed && strncmp(line, own.data, own.size - strlen("\n")) == 0;
+    text_free(&own);
+    return is_same;
+}
+
+/* Writes @line, which has @key, to @out. A key that is there already gains the new grants. */
+static int add_line(struct text *out, const char *line, const char *key, size_t len,
+                    struct access_key access, unsigned *count, struct err *err)
+{
+    char *old = out->size > 0 ? (char *)find_line(out->data, key, len) : NULL;
+
+    if (old != NULL) {
+        const struct access_key had = read_access(old);
+        size_t old_size = strcspn(old, "\n") + 1;
+
+        if (strcmp(had.app, access.app) != 0)
+            return err_set(err, ERR_EXISTS, "may push to %s already: remove it first",
+                           had.app[0] != '\0' ? had.app : "every repository");
+        access.granted |= had.granted;
+        if (access.granted == had.granted)
+            return ERR_NONE;
+        if (!has_own_options(old))
+            return err_set(err, ERR_EXISTS, "has other options already: remove it first");
+        memmove(old, old + old_size, strlen(old + old_size));
+        text_truncate(out, out->size - old_size);
+    }
+    put_line(out, &access, line);
+    (*count)++;
+    return ERR_NONE;
+}
+
+/* Adds the keys of @added, which is split in place, to the whole lines of @out. */
+static int add_lines(struct text *out, char *added, const struct access_key *access,
                      unsigned *count, struct err *err)
 {
     char *rest = NULL;
@@ -100,8 +153,8 @@ static int add_lines(struct text *out, const char *known, char *added, const cha
 
     for (char *line = strtok_r(added, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
-        char limit[NODE_NAME_MAX + 1];
-        const char *key, *old;
+        struct err why;
+        const char *key;
         number++;
         line += strspn(line, " \t\r");
         if (*line == '\0' || *line == '#')
@@ -116,19 +169,9 @@ static int add_lines(struct text *out, const char *known, char *added, const cha
                            "line %d is not a valid public key; expected the format of ssh-keygen, "
                            "\"ssh-ed25519 AAAA… ann@laptop\"",
                            number);
-        old = find_line(known, key, len);
-        if (old != NULL && strcmp(read_limit(old, limit), app) != 0)
-            return err_set(err, ERR_EXISTS,
-                           "the key on line %d may push to %s already: remove it first", number,
-                           limit[0] != '\0' ? limit : "every repository");
-        if (old != NULL)
-            continue;
         line[strcspn(line, "\r")] = '\0';
-        if (app[0] != '\0')
-            text_put(out, LIMITED "%s\" %s\n", app, line);
-        else
-            text_put(out, OPTIONS " %s\n", line);
-        (*count)++;
+        if (add_line(out, line, key, len, *access, count, &why) != ERR_NONE)
+            return err_set(err, why.code, "the key on line %d %s", number, why.text);
     }
     return ERR_NONE;
 }
@@ -153,9 +196,9 @@ static unsigned copy_other_keys(struct text *out, char *known, const char *name)
 }
 
 /* If @adds, adds the keys in the file @argument; otherwise removes the keys named @argument. */
-static int edit_keys(const struct context *context, bool adds, const char *argument)
+static int edit_keys(const struct context *context, bool adds, const char *argument,
+                     const struct access_key *access)
 {
-    const char *app = option_value(context, "--app");
     char path[PATH_SIZE];
     char *known = NULL;
     char *added = NULL;
@@ -171,7 +214,7 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
         rc = read_authorized_keys(path, &known, &err);
     if (rc == ERR_NONE && adds) {
         text_put(&out, "%s%s", known, known[0] == '\0' || text_ends_with(known, "\n") ? "" : "\n");
-        rc = add_lines(&out, known, added, app != NULL ? app : "", &count, &err);
+        rc = add_lines(&out, added, access, &count, &err);
     } else if (rc == ERR_NONE) {
         count = copy_other_keys(&out, known, argument);
         if (count == 0)
@@ -207,12 +250,18 @@ static int list_keys(void)
          line = strtok_r(NULL, "\n", &rest)) {
         size_t len = 0;
         const char *key = find_key(line, &len);
-        char app[NODE_NAME_MAX + 1];
+        const struct access_key access = read_access(line);
+        struct text notes = {0};
         if (key == NULL)
             continue;
-        read_limit(line, app);
-        printf("%-30s …%.*s%s%s\n", key + len + strspn(key + len, " \t"), len > 12 ? 12 : (int)len,
-               key + (len > 12 ? len - 12 : 0), app[0] != '\0' ? "  only " : "", app);
+        if (access.app[0] != '\0')
+            text_put(&notes, "  only %s", access.app);
+        if (access.granted != 0)
+            text_put(&notes, "  allow ");
+        access_put_rights(&notes, access.granted);
+        printf("%-30s …%.*s%s\n", key + len + strspn(key + len, " \t"), len > 12 ? 12 : (int)len,
+               key + (len > 12 ? len - 12 : 0), notes.size > 0 ? notes.data : "");
+        text_free(&notes);
     }
     free(known);
     return 0;
@@ -223,20 +272,32 @@ static int cmd_ssh_key(const struct context *context, int argc, char **argv)
     bool adds = argc == 2 && strcmp(argv[0], "add") == 0;
     bool removes = argc == 2 && strcmp(argv[0], "remove") == 0;
     bool lists = argc == 1 && strcmp(argv[0], "list") == 0;
-    const char *app = option_value(context, "--app");
+    const char *app = option_value(context, "--app"), *rights;
+    struct access_key access = {0};
+    size_t cursor = 0;
     struct err err;
 
     if (app != NULL && manifest_check_name(app, &err) != ERR_NONE)
         return fail(&err);
+    snprintf(access.app, sizeof access.app, "%s", app != NULL ? app : "");
+    while ((rights = option_next(context, "--allow", &cursor)) != NULL) {
+        unsigned granted = 0;
+
+        if (access_parse_rights(rights, &granted, &err) != ERR_NONE)
+            return fail(&err);
+        access.granted |= granted;
+    }
     if (!adds && !removes && !lists)
         return usage("ssh-key", "needs add FILE, list, or remove NAME");
     if (option_given(context, "--all"))
         return others_ssh_key(context);
-    return lists ? list_keys() : edit_keys(context, adds, argv[1]);
+    return lists ? list_keys() : edit_keys(context, adds, argv[1], &access);
 }
 
 static const struct command_option ssh_key_options[] = {
     {"--app", "NAME", .verb = "add", .help = "the key may only push to NAME.git"},
+    {"--allow", "RIGHTS", .verb = "add",
+     .help = "grant all, or some of view,logs,restart,config,run,data,admin"},
     {"--all", .help = "on every Pi, over ssh: log in with ssh -A, and use no sudo"},
     {0},
 };
@@ -246,7 +307,11 @@ const struct command ssh_key_command = {
     .arguments = "add FILE | add - | list | remove NAME [--all]",
     .summary = "manage the ssh keys that may push to this node",
     .help = "These public keys may push to covey@THIS-PI:flock.git and to the repositories of\n"
-            "apps, and run config. Each node has its own list. NAME is the comment of a key.\n",
+            "apps, and run the commands that ssh covey@THIS-PI help lists. Each node has its\n"
+            "own list. NAME is the comment of a key.\n\n"
+            "A key with --app, and every key of a cluster that accepts only signed commits,\n"
+            "needs --allow for those commands. Add a key again to grant it more; remove it\n"
+            "first to grant it less.\n",
     .examples = "  sudo agentctl ssh-key add ann.pub\n"
                 "  cat ann.pub | ssh -A pi1 agentctl ssh-key add --all -\n",
     .options = ssh_key_options,

@@ -9,6 +9,7 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/desired/protection.h"
+#include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define SIGNERS_MAX 32768
@@ -141,10 +142,11 @@ static bool find_refusal(const struct context *context, const char *commit, char
     json_t *events = client_get(context, "/v1/events?limit=20", NULL);
     const json_t *event;
     bool found = false;
-    char id[11];
+    char id[sizeof "commit " + 10];
     size_t i;
 
-    snprintf(id, sizeof id, "%.10s", commit);
+    /* The refusal of another commit may name this one too, as the head that it does not follow. */
+    snprintf(id, sizeof id, "commit %.10s", commit);
     json_array_foreach(json_object_get(events, "items"), i, event)
     {
         if (strcmp(member_string(event, "severity"), "info") == 0 ||
@@ -173,9 +175,8 @@ static int await_commit(const struct context *context, const char *commit, struc
     return ERR_NONE;
 }
 
-/* Submits the commit that the agent has proposed. */
-static int submit_commit(const struct context *context, const json_t *proposal, json_t **done,
-                         struct err *err)
+int submit_commit(const struct context *context, const json_t *proposal, json_t **done,
+                  struct err *err)
 {
     static char signed_text[2 * SIGNATURE_MAX];
     const char *text = member_string(proposal, "text"), *key = option_value(context, "--key");
@@ -243,13 +244,23 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
     struct err err;
     int rc;
 
+    if (option_given(context, "--app") || (argc > 1 && apps_has_releases(context, revision)))
+        return apps_rollback(context, argc, argv);
     if (argc > 1)
         return usage("rollback", "does not understand \"%s\"", argv[1]);
     if (revision == NULL || strlen(revision) > 100 ||
         strcspn(revision, " ?#%&+") != strlen(revision))
-        return usage("rollback", "needs the commit to roll back to; see agentctl history");
+        return usage("rollback",
+                     "needs an app, or the commit to roll back to; see agentctl history");
     snprintf(path, sizeof path, "/v1/rollback?rev=%s", revision);
     rc = client_request(context, "GET", path, NULL, &document, NULL, &err);
+    if (apps_has_releases(context, revision)) {
+        json_decref(document);
+        if (rc != ERR_NONE)
+            return apps_rollback(context, argc, argv);
+        return usage("rollback", "%s names both an app and a commit: add --app, or write %s~0",
+                     revision, revision);
+    }
     if (rc == ERR_NONE && !again &&
         find_history(context, member_string(document, "to"), why, sizeof why) < 0)
         rc = err_set(&err, ERR_CONFLICT,
@@ -271,6 +282,7 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
 }
 
 static const struct command_option rollback_options[] = {
+    {"--app", .help = "the argument is an app, even if a commit has that name too"},
     {"--again", .help = "roll back even to a commit that has failed"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
     {0},
@@ -278,13 +290,18 @@ static const struct command_option rollback_options[] = {
 
 const struct command rollback_command = {
     .name = "rollback",
-    .arguments = "REV [--again] [--key FILE]",
-    .summary = "roll back to an earlier commit by creating a new one",
-    .help = "The commit is created on this node, on top of its branch. The command waits\n"
+    .arguments = "APP [RELEASE] | REV [--again] [--key FILE]",
+    .summary = "roll back one app or the whole cluster, by a new commit",
+    .help = "With APP, that app gets the code of its previous release, or of RELEASE, and the\n"
+            "command waits for its health check. If its last change has failed, only that is\n"
+            "taken back. A key that may push can run: ssh covey@PI rollback APP [RELEASE]\n\n"
+            "With REV, all apps and cluster.yaml go back to that commit.\n\n"
+            "The commit is created on this node, on top of its branch. The command waits\n"
             "until it is applied or refused. Rolling back to a commit that has failed\n"
             "requires --again. If the cluster accepts only signed commits, the commit is\n"
             "signed here with the key of an allowed signer.\n",
-    .examples = "  agentctl rollback main~1\n"
+    .examples = "  agentctl rollback shop\n"
+                "  agentctl rollback main~1\n"
                 "  agentctl rollback 1a2b3c4d5e --key ~/.ssh/id_ed25519\n",
     .options = rollback_options,
     .run = cmd_rollback,

@@ -73,6 +73,26 @@ static enum evidence weigh(const json_t *status, const char *id, int64_t waited_
                : EVIDENCE_PENDING;
 }
 
+/* A router that has fallen silent during one test looks like a node that still runs. */
+static bool is_confirmed(const json_t *items)
+{
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *item = json_array_get(items, i);
+
+        if (member_true(item, "defended") && !member_true(item, "unconfirmed"))
+            return true;
+    }
+    return false;
+}
+
+static bool is_final(const json_t *status, enum evidence evidence)
+{
+    if (evidence != EVIDENCE_CUT_OFF)
+        return evidence != EVIDENCE_PENDING;
+    return is_confirmed(json_object_get(status, "vips")) ||
+           is_confirmed(json_object_get(status, "apps"));
+}
+
 /* Waits until it is known whether the member @id runs. *@status is the last one seen, or NULL. */
 static enum evidence await_evidence(const struct context *context, const char *id, json_t **status)
 {
@@ -85,7 +105,7 @@ static enum evidence await_evidence(const struct context *context, const char *i
         json_decref(*status);
         *status = client_get(context, "/v1/status", NULL);
         evidence = weigh(*status, id, waited_ms);
-        if (evidence != EVIDENCE_PENDING || waited_ms >= EVIDENCE_MS)
+        if (is_final(*status, evidence) || waited_ms >= EVIDENCE_MS)
             return evidence;
         os_clock_sleep(LOOK_MS);
     }

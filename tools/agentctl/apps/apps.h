@@ -3,13 +3,15 @@
 #define COVEY_AGENTCTL_APPS_APPS_H
 
 #include "agent/desired/desired.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 /* How agentctl shell tells the hook of an app's repository what it is run for. */
 #define APP_VARIABLE "COVEY_APP"
 
-/* Begins the forced command of an ssh key that is limited to one app; its name follows. */
-#define APP_PUSH_ONLY "push-only "
+/* How often a commit is made anew because another one has moved the cluster's branch. One of the
+ * competing commits wins each time, so this many can arrive at once. */
+#define APP_COMMIT_TRIES_MAX 32
 
 /* ---- commit.c ---- */
 
@@ -21,9 +23,40 @@ int apps_get_repository(const struct context *context, bool can_sign, const char
 
 /* Commits @files, an object of contents by path in which null removes a file, on top of @before,
  * the answer to GET /v1/files or NULL. It checks the result as a push would, follows its health
- * check, and prints the URLs of @app. Returns the exit status. */
+ * check, and prints the URLs of @app. If other files have changed since @before, it commits on top
+ * of those changes. Returns the exit status. */
 int apps_commit_files(const struct context *context, json_t *before, json_t *files,
                       const char *subject, const char *app);
+
+/* The same, and prints the lines of @notice (may be NULL) between the commit and the wait. */
+int apps_commit_with_notice(const struct context *context, json_t *before, json_t *files,
+                            const char *subject, const char *app, const char *notice);
+
+/* Parses @before with @files into *@next, which the caller frees also after an error, and refuses
+ * what a push would refuse. @warns: it prints the warnings of that push. */
+int apps_check_files(json_t *before, json_t *files, bool warns, struct desired **next,
+                     struct err *err);
+
+/* Fills @platform for this cluster. The caller releases the result, from which it borrows. */
+struct recipe_platform;
+json_t *apps_read_platform(const struct context *context, struct recipe_platform *platform);
+
+/* The generated manifest in @before from which @w comes; NULL: its owner has written it. */
+const char *apps_find_generated(const json_t *before, const struct desired_workload *w);
+
+/* The same for the object @name in a @section of settings, such as "routes". */
+const char *apps_find_generated_object(const json_t *before, const char *app, const char *section,
+                                       const char *name);
+
+bool apps_is_below(const char *path, const char *folder);
+
+/* Adds a Settings document for the manifest @generated to @file, the text of @app's settings.yaml
+ * in @before, unless it has one. Errors: ERR_INVALID, ERR_LIMIT, ERR_NOMEM. */
+int apps_prepare_settings(const json_t *before, const char *app, const char *generated,
+                          struct text *file, struct err *err);
+
+/* Follows the health check of @commit, which has changed @app. Returns the exit status. */
+int apps_await_commit(const struct context *context, const char *commit, const char *app);
 
 /* Prints a line for each Route of @app, and with @explains how to trust the cluster's CA. */
 void apps_print_urls(const struct context *context, const struct desired *desired, const char *app,
@@ -33,12 +66,39 @@ void apps_print_urls(const struct context *context, const struct desired *desire
  * or is still in its health check. */
 bool apps_find_running(const struct context *context, const char *app, char commit[COMMIT_TEXT]);
 
-/* cmd_config.c: agentctl config, for words that come over ssh and hold no options. */
-int apps_config(const struct context *context, int argc, char **argv);
+/* cmd_config.c: the @name and @path of the secret that holds a sealed @variable of @app. */
+void apps_name_secret(const char *app, const char *variable, char name[NODE_NAME_MAX + 1],
+                      char path[DESIRED_PATH_MAX]);
 
-/* os_address.c: sets @chosen to the first of @count IPv4 @candidates that nothing answers for in
- * the network of @own. It takes three seconds. Errors: ERR_EXISTS (each is in use), ERR_IO. */
-int apps_find_free_address(const struct addr *own, const struct addr *candidates, size_t count,
-                           struct addr *chosen, struct err *err);
+bool apps_has_workloads(const struct desired *desired, const char *app); /* @desired may be NULL */
+
+/* Adds to @files, the changes to @before, what sets the variable @name for all workloads of @app,
+ * or for its first push. A NULL @value removes it. Errors: ERR_INVALID, ERR_LIMIT, ERR_NOMEM. */
+int apps_edit_variable(json_t *before, struct desired *desired, json_t *files, const char *app,
+                       const char *name, const char *value, struct err *err);
+
+/* cmd_import.c: finds the Git folder (@path holds PATH_MAX bytes) and the last commit of the clone
+ * of the cluster's repository whose top is the working folder. Errors: ERR_NOTFOUND. */
+int apps_open_clone(char *path, char head[COMMIT_TEXT], struct err *err);
+
+/* Commits @tree there as the user, and checks it out. Errors: ERR_CONFLICT, ERR_IO. */
+int apps_commit_in_clone(const char *head, const char *tree, const char *message, struct err *err);
+
+/* cmd_convert.c: agentctl config APP convert, on top of @before. Returns the exit status. */
+int apps_convert(const struct context *context, json_t *before, const char *app, bool is_dry_run);
+
+/* cmd_releases.c: agentctl rollback APP [RELEASE]. */
+int apps_rollback(const struct context *context, int argc, char **argv);
+bool apps_has_releases(const struct context *context, const char *app);
+
+/* If the branch has code of the pushed @app that has failed, commits the code that runs in its
+ * place. Errors: ERR_CONFLICT (it has other code that is still at a gate), and those of
+ * client_request and submit_commit. */
+int apps_withdraw_failed_code(const struct context *context, const char *app, struct err *err);
+
+/* os_address.c: tells for each of @count IPv4 @candidates whether it is in the network of @own and
+ * nothing answers for it. It takes three seconds. Errors: ERR_IO. */
+int apps_probe_addresses(const struct addr *own, const struct addr *candidates, size_t count,
+                         bool *is_free, struct err *err);
 
 #endif

@@ -6,31 +6,39 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/git/os_git_merge.h"
+#include "agent/git/os_git_releases.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/conflicts.h"
 #include "tools/agentctl/apps/os_import.h"
+#include "tools/agentctl/apps/os_repository.h"
+#include "tools/agentctl/apps/releases.h"
+#include "tools/agentctl/apps/summary.h"
 #include "tools/agentctl/deploy/os_push.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/limited_key.h"
 
 #define LINE_SIZE 1024
 #define ALTERNATES "GIT_ALTERNATE_OBJECT_DIRECTORIES"
-#define TRIES_MAX 3 /* of a push during which another one moves the cluster's branch */
 
-/* Reads the lines "<old> <new> <reference>". Tags may accompany one of the two branches. */
-static int read_references(char commit[COMMIT_TEXT], struct err *err)
+/* Reads the lines "<old> <new> <reference>". Tags may accompany one of the two branches. @restore
+ * gets the orders that give the references their old values. */
+static int read_references(char commit[COMMIT_TEXT], struct text *restore, struct err *err)
 {
-    char line[LINE_SIZE], id[COMMIT_TEXT], name[LINE_SIZE];
+    char line[LINE_SIZE], old[COMMIT_TEXT], id[COMMIT_TEXT], name[LINE_SIZE];
 
     while (fgets(line, sizeof line, stdin) != NULL) {
-        if (sscanf(line, "%*40s %40s %1023s", id, name) != 2)
+        if (sscanf(line, "%40s %40s %1023s", old, id, name) != 3)
             return err_set(err, ERR_INVALID,
                            "Git gave the hook a line that it does not understand");
+        text_put(restore, "update %s %s\n", name, old);
         if (strncmp(name, "refs/tags/", strlen("refs/tags/")) == 0)
             continue;
         if (strcmp(id, GIT_ZERO_ID) == 0)
-            return err_set(err, ERR_DENIED,
-                           "to remove an app, delete its folder in the cluster's repository");
+            return err_set(err, ERR_DENIED, "to remove an app, run: ssh covey@PI destroy APP");
         if (commit[0] != '\0' ||
             (strcmp(name, "refs/heads/main") != 0 && strcmp(name, "refs/heads/master") != 0))
             return err_set(err, ERR_DENIED,
@@ -78,29 +86,10 @@ static int add_cluster_objects(const struct git_repo *cluster, const char *own, 
     char folders[PATH_MAX];
     int rc = os_path_format(folders, err, "%s/objects:%s/objects", own, cluster->path);
 
+    (void)unsetenv("GIT_SHALLOW_FILE"); /* it is about the app's history */
     if (rc == ERR_NONE && (setenv(ALTERNATES, folders, 1) != 0 || unsetenv("GIT_QUARANTINE_PATH")))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     return rc;
-}
-
-static json_t *read_platform(const struct context *context, struct recipe_platform *platform)
-{
-    json_t *architectures = json_array(), *members = client_get(context, "/v1/members", NULL);
-    char release[LINE_SIZE] = "";
-    const json_t *member;
-    size_t i;
-
-    (void)os_file_read_into(AT_FDCWD, "/etc/debian_version", 0, release, sizeof release);
-    json_array_foreach(json_object_get(members, "items"), i, member)
-    {
-        if (member_string(member, "architecture")[0] != '\0' &&
-            !member_is(member, "role", "witness"))
-            json_array_append(architectures, json_object_get(member, "architecture"));
-    }
-    json_decref(members);
-    platform->debian = strtol(release, NULL, 10) >= 13 ? 13 : 12;
-    platform->architectures = architectures;
-    return architectures;
 }
 
 /* Git cannot refuse a push that loses what came by another Pi or by the cluster's repository. */
@@ -126,7 +115,8 @@ static void warn_of_replaced(const struct git_repo *cluster, const char *head,
     child_result_free(&last);
 }
 
-/* Whether the folder of @app runs as it is in @head, which may have failed for another app. */
+/* Whether the folder of @app runs as it is in @head, which may have failed for another app. After
+ * a conflict, the same files need a commit all the same, which settles it. */
 static bool is_running(const struct context *context, const struct git_repo *cluster,
                        const char *head, const char *app)
 {
@@ -135,8 +125,37 @@ static bool is_running(const struct context *context, const struct git_repo *clu
         .args = {"diff-tree", "-r", "--quiet", running, head, "--", folder}};
 
     snprintf(folder, sizeof folder, "apps/%s", app);
-    return apps_find_running(context, app, running) &&
+    return apps_find_running(context, app, running) && !git_has_conflict(cluster, app) &&
            git_do(cluster, &call, ERR_IO, NULL, "compare two commits") == ERR_NONE;
+}
+
+/* A limited key may make the first push of its app, but not undo the owner's removal of it. */
+static int check_not_removed(const struct git_repo *cluster, const char *head, const char *app,
+                             const char *source, struct err *err)
+{
+    const struct git_call call = {.args = {"rev-list", "-1", "--full-history", head, "--", source}};
+    struct child_result earlier;
+    int rc = import_run_git(cluster, &call, "read the app's history", &earlier, err);
+
+    if (rc == ERR_NONE && earlier.output_size > 0)
+        rc = err_set(err, ERR_DENIED,
+                     "the app %s was removed from the cluster, and this key cannot bring it back. "
+                     "Ask the cluster's owner to push it once, or to revert the removal",
+                     app);
+    child_result_free(&earlier);
+    return rc;
+}
+
+static void name_dropped(const struct context *context, const char *app,
+                         struct import_changes *changes)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const char *dropped = releases_find_unbuilt(status, app);
+
+    if (dropped != NULL)
+        text_join(changes->message, sizeof changes->message, "\n", GIT_DROPS_TRAILER ": %s",
+                  dropped);
+    json_decref(status);
 }
 
 /* Sets @commit to what is to be pushed, or to @head if the app runs with these files already. */
@@ -151,6 +170,12 @@ static int make_commit(const struct context *context, const struct git_repo *clu
 
     *is_first = changes.is_first;
     memcpy(commit, head, COMMIT_TEXT);
+    if (rc == ERR_NONE && changes.is_first && getenv(LIMITED_KEY_VARIABLE) != NULL)
+        rc = check_not_removed(cluster, head, import->name, changes.source, err);
+    if (rc == ERR_NONE && !changes.is_first)
+        name_dropped(context, import->name, &changes);
+    if (changes.is_unchanged)
+        text_join(changes.message, sizeof changes.message, "\n", "Retry: %s", import->name);
     if (rc == ERR_NONE && !changes.is_first && !changes.is_unchanged)
         warn_of_replaced(cluster, head, import, changes.source);
     if (rc == ERR_NONE &&
@@ -160,20 +185,59 @@ static int make_commit(const struct context *context, const struct git_repo *clu
         if (rc == ERR_NONE)
             rc = git_write_commit(cluster, text, strlen(text), commit, err);
     }
-    text_free(&changes.manifest);
+    import_changes_free(&changes);
     return rc;
+}
+
+/* Only before the commit can the data of a removed app be told from the new app's. */
+static void find_leftovers(const struct context *context, const char *app, struct text *lines)
+{
+    struct listing list = {0};
+
+    text_truncate(lines, 0);
+    if (client_get_data(context, "/v1/data", &list, NULL) == ERR_NONE)
+        summary_describe_leftovers(app, &list, lines);
+    listing_free(&list);
+}
+
+static void print_summary(const struct context *context, const struct desired *desired,
+                          const char *app)
+{
+    struct listing list = {0};
+    struct text lines = {0};
+    struct err err;
+
+    if (client_get_data(context, "/v1/data?all=1", &list, &err) == ERR_NONE)
+        summary_describe_app(desired, app, &list, &lines);
+    else
+        text_put(&lines, "cannot tell where its data is: %s. See agentctl data\n", err.text);
+    print_prefixed(VERDICT_PREFIX, lines.data);
+    text_free(&lines);
+    listing_free(&list);
+}
+
+static void print_conflicts(const struct context *context, const char *app, int64_t since_ms)
+{
+    json_t *events = client_get(context, CONFLICTS_EVENTS_PATH, NULL);
+    struct text lines = {0};
+
+    conflicts_describe(events, app, since_ms, &lines);
+    print_prefixed(VERDICT_PREFIX, lines.data);
+    text_free(&lines);
+    json_decref(events);
 }
 
 /* Errors: ERR_DEGRADED (the cluster's hook has said why), and others with a message. */
 static int deploy(const struct context *context, const struct git_repo *cluster,
-                  const struct import *import, struct err *err)
+                  const struct import *import, struct text *leftovers, struct err *err)
 {
     char head[COMMIT_TEXT], before[COMMIT_TEXT] = "", commit[COMMIT_TEXT];
     char refspec[COMMIT_TEXT + GIT_BRANCH_MAX + 16];
     struct push_result result = {0};
+    int64_t began_ms = os_clock_wall_ms();
     bool is_first = false;
 
-    for (int tries = 0; tries < TRIES_MAX && !result.accepted; tries++) {
+    for (int tries = 0; !result.accepted; tries++) {
         int rc = git_head(cluster, head, err);
 
         if (rc == ERR_NOTFOUND)
@@ -182,10 +246,14 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
                            "bootstrap on a Pi, and push again");
         if (rc == ERR_NONE && strcmp(head, before) == 0)
             break;
+        if (tries == APP_COMMIT_TRIES_MAX)
+            return err_set(err, ERR_CONFLICT, "too many pushes have arrived at once: push again");
         if (rc == ERR_NONE)
             rc = make_commit(context, cluster, head, import, commit, &is_first, err);
         if (rc != ERR_NONE)
             return rc;
+        if (is_first)
+            find_leftovers(context, import->name, leftovers);
         memcpy(before, head, COMMIT_TEXT);
         snprintf(refspec, sizeof refspec, "%s:refs/heads/%s", commit, cluster->branch);
         if (strcmp(commit, head) != 0) {
@@ -196,13 +264,29 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
             result.accepted = result.ready = true;
         }
     }
+    if (result.accepted)
+        print_prefixed(VERDICT_PREFIX, leftovers->data);
+    if (result.accepted)
+        print_conflicts(context, import->name, began_ms);
     if (result.ready) {
         struct desired *desired = git_load_desired(cluster, commit);
 
+        print_summary(context, desired, import->name);
         apps_print_urls(context, desired, import->name, is_first);
         desired_free(desired);
     }
     return result.accepted && !result.failed ? ERR_NONE : ERR_DEGRADED;
+}
+
+/* Git stores the push in the app's repository after this hook. That repository is only a cache. */
+static void warn_of_full_card(const char *path)
+{
+    uint64_t size, usable;
+
+    if (os_folder_space(path, &size, &usable, NULL) == ERR_NONE && usable == 0)
+        fprintf(stderr,
+                VERDICT_PREFIX "warning: this Pi's card has little or no room, so Git may "
+                               "now report an error. The cluster has this push all the same\n");
 }
 
 static int cmd_app_hook(const struct context *context, int argc, char **argv)
@@ -212,14 +296,15 @@ static int cmd_app_hook(const struct context *context, int argc, char **argv)
     struct git_repo cluster = {.in_hook = true};
     struct import import = {.name = getenv(APP_VARIABLE)};
     json_t *repository = NULL, *architectures;
+    struct text leftovers = {0}, restore = {0};
     struct err err;
     int rc;
 
     (void)argv;
     if (argc > 0 || import.name == NULL || getcwd(path, sizeof path) == NULL)
         return usage("app-hook", "is run by a push over ssh, as the user covey");
-    architectures = read_platform(context, &import.platform);
-    rc = read_references(import.commit, &err);
+    architectures = apps_read_platform(context, &import.platform);
+    rc = read_references(import.commit, &restore, &err);
     if (rc == ERR_NONE)
         rc = read_pushed(&own, &import, &err);
     if (rc == ERR_NONE)
@@ -229,10 +314,18 @@ static int cmd_app_hook(const struct context *context, int argc, char **argv)
     if (rc == ERR_NONE)
         rc = add_cluster_objects(&cluster, path, &err);
     if (rc == ERR_NONE)
-        rc = deploy(context, &cluster, &import, &err);
+        rc = deploy(context, &cluster, &import, &leftovers, &err);
     if (rc != ERR_NONE && rc != ERR_DEGRADED)
         fprintf(stderr, VERDICT_PREFIX "this push is refused, and nothing has changed:\n  %s\n",
                 err.text);
+    if (rc == ERR_NONE && !restore.failed &&
+        apps_restore_references(path, restore.data, &err) != ERR_NONE)
+        fprintf(stderr, VERDICT_PREFIX "warning: %s. The cluster has this push all the same\n",
+                err.text);
+    if (rc == ERR_NONE)
+        warn_of_full_card(path);
+    text_free(&restore);
+    text_free(&leftovers);
     json_decref(repository);
     json_decref(architectures);
     return err_exit_status(rc);

@@ -4,51 +4,125 @@
 
 #include "proto/base/text.h"
 #include "tools/agentctl/apps/apps.h"
-#include "tools/agentctl/apps/embedded.h"
+#include "tools/agentctl/manifest/embedded.h"
 
-#define CANDIDATES_MAX 24
-#define FROM_TOP 15 /* the first candidate is x.y.z.240: above the DHCP range of many routers */
+#define POOL_SIZE 8   /* the virtual IP, and one address for each pair and each singleton */
+#define STARTS_MAX 32 /* places that are tried for the pool */
+#define CANDIDATES_MAX (STARTS_MAX + POOL_SIZE)
+#define FROM_TOP 15 /* the first choice is x.y.z.240: above the DHCP range of many routers */
+#define RANGE_TEXT ((size_t)2 * ADDR_TEXT)
 
-/* Lists addresses downwards from near the end of the Pi's network, or of its part of 256. */
-static size_t list_candidates(const struct addr *own, long long prefix, struct addr *candidates)
+struct search {
+    struct addr first; /* the lowest address at which the pool may begin */
+    size_t starts;     /* it may begin at this many, of which the highest is preferred */
+    size_t size;       /* addresses that it should have */
+    size_t least;      /* and must have */
+};
+
+/* Searches near the end of the Pi's network, or of its part of 256. */
+static void plan_search(const struct addr *own, long long prefix, struct search *search)
 {
     unsigned mask = prefix > 24 ? 0xffU >> (prefix - 24) : 0xffU;
-    unsigned network = own->ip[3] & ~mask, host = mask > 4 * FROM_TOP ? mask - FROM_TOP : mask - 1;
-    size_t count = 0;
+    unsigned highest = mask > 4 * FROM_TOP ? mask - FROM_TOP : mask;
 
-    for (; host > 0 && count < CANDIDATES_MAX; host--) {
-        candidates[count] = *own;
-        candidates[count++].ip[3] = (uint8_t)(network | host);
-    }
-    return count;
+    search->starts = highest < STARTS_MAX ? highest : STARTS_MAX;
+    search->first = *own;
+    search->first.ip[3] = (uint8_t)((own->ip[3] & ~mask) | (highest + 1 - search->starts));
 }
 
-static int choose_address(const struct context *context, char text[ADDR_TEXT], struct err *err)
+static bool parse_ipv4(const char *text, struct addr *address)
+{
+    return addr_parse(text, 0, address, NULL) == ERR_NONE && address->family == 4;
+}
+
+/* @given is IP or FIRST-LAST. */
+static bool parse_given(const char *given, struct search *search)
+{
+    const char *dash = strchr(given, '-');
+    char first[ADDR_TEXT];
+    struct addr last;
+
+    snprintf(first, sizeof first, "%.*s", (int)strcspn(given, "-"), given);
+    if (!parse_ipv4(first, &search->first))
+        return false;
+    if (dash == NULL)
+        return true;
+    if (!parse_ipv4(dash + 1, &last) || memcmp(last.ip, search->first.ip, 3) != 0 ||
+        last.ip[3] < search->first.ip[3])
+        return false;
+    search->size = search->least = (size_t)last.ip[3] - search->first.ip[3] + 1;
+    return search->size <= CANDIDATES_MAX;
+}
+
+/* Sets @range to the longest row of free addresses. */
+static int find_pool(const struct addr *own, const struct search *search, char range[RANGE_TEXT],
+                     struct err *err)
+{
+    struct addr candidates[CANDIDATES_MAX] = {0};
+    bool is_free[CANDIDATES_MAX] = {0};
+    char first[ADDR_TEXT], last[ADDR_TEXT];
+    size_t count = 0, best = 0, best_size = 0;
+
+    for (; count < search->starts + search->size - 1 && search->first.ip[3] + count <= UINT8_MAX;
+         count++) {
+        candidates[count] = search->first;
+        candidates[count].ip[3] = (uint8_t)(search->first.ip[3] + count);
+    }
+    if (apps_probe_addresses(own, candidates, count, is_free, err) != ERR_NONE)
+        return err->code;
+    for (size_t start = search->starts; start-- > 0;) {
+        size_t size = 0;
+
+        while (size < search->size && is_free[start + size])
+            size++;
+        if (size > best_size) {
+            best = start;
+            best_size = size;
+        }
+    }
+    if (best_size < search->least)
+        return err_set(err, ERR_EXISTS,
+                       "%s is in use, or is not an address of this Pi's network. Choose another "
+                       "with --address",
+                       search->starts == 1 ? "an address that you gave"
+                                           : "each address that was tried");
+    if (best_size < POOL_SIZE)
+        fprintf(stderr,
+                "warning: the pool has room for %zu more beside the virtual IP. A PostgreSQL pair "
+                "and each singleton need an address to fail over\n",
+                best_size - 1);
+    addr_format_ip(&candidates[best], first);
+    addr_format_ip(&candidates[best + best_size - 1], last);
+    snprintf(range, RANGE_TEXT, "%s-%s", first, last);
+    return ERR_NONE;
+}
+
+static int choose_pool(const struct context *context, char range[RANGE_TEXT], struct err *err)
 {
     const char *given = option_value(context, "--address");
-    struct addr own, chosen, candidates[CANDIDATES_MAX];
+    struct search search = {.starts = 1, .size = POOL_SIZE, .least = 1};
     json_t *network = NULL;
-    size_t count = 1;
+    struct addr own;
     int rc = client_request(context, "GET", "/v1/network", NULL, &network, NULL, err);
 
-    if (rc == ERR_NONE && addr_parse(member_string(network, "address"), 0, &own, NULL) != ERR_NONE)
+    if (rc == ERR_NONE && !parse_ipv4(member_string(network, "address"), &own))
         rc = err_set(err, ERR_UNREACHABLE, "%s has no IPv4 address: connect this Pi first",
                      member_string(network, "interface"));
     if (rc == ERR_NONE && given == NULL)
-        count = list_candidates(&own, member_integer(network, "prefix"), candidates);
-    else if (rc == ERR_NONE &&
-             (addr_parse(given, 0, candidates, NULL) != ERR_NONE || candidates->family != 4))
-        rc = err_set(err, ERR_INVALID, "--address %.60s: expected one like 192.168.1.240", given);
+        plan_search(&own, member_integer(network, "prefix"), &search);
+    else if (rc == ERR_NONE && !parse_given(given, &search))
+        rc = err_set(err, ERR_INVALID,
+                     "--address %.60s: expected one like 192.168.1.240, or up to %d like "
+                     "192.168.1.240-192.168.1.249",
+                     given, CANDIDATES_MAX);
     if (rc == ERR_NONE)
-        rc = apps_find_free_address(&own, candidates, count, &chosen, err);
-    if (rc == ERR_NONE)
-        addr_format_ip(&chosen, text);
+        rc = find_pool(&own, &search, range, err);
     json_decref(network);
     return rc;
 }
 
 /* The example's cluster.yaml, and so its defaults, with this cluster's pool and members. */
-static json_t *write_cluster(const char *example, const char *address, const json_t *members)
+static json_t *write_cluster(const char *example, const char *pool, const json_t *members)
 {
     struct text out = {0};
     bool in_nodes = false;
@@ -60,7 +134,7 @@ static json_t *write_cluster(const char *example, const char *address, const jso
         in_nodes =
             text_starts_with(line, "  nodes:") || (in_nodes && text_starts_with(line, "    "));
         if (text_starts_with(line, "  pool:"))
-            text_put(&out, "  pool: %s-%s\n", address, address);
+            text_put(&out, "  pool: %s\n", pool);
         else if (!in_nodes && !text_starts_with(line, "  # logsTo:"))
             text_append(&out, line, strcspn(line, "\n") + 1);
     }
@@ -75,7 +149,7 @@ static json_t *write_cluster(const char *example, const char *address, const jso
     return text;
 }
 
-static json_t *write_files(const char *address, const json_t *members)
+static json_t *write_files(const char *pool, const json_t *members)
 {
     json_t *files = json_object();
 
@@ -85,7 +159,7 @@ static json_t *write_files(const char *address, const json_t *members)
 
         snprintf(path, sizeof path, "apps/%.*s/%s", (int)strcspn(name, "."), name, name);
         if (strcmp(name, "cluster.yaml") == 0)
-            json_object_set_new(files, name, write_cluster(text, address, members));
+            json_object_set_new(files, name, write_cluster(text, pool, members));
         else
             json_object_set_new(files, text_ends_with(name, ".yaml") ? path : name,
                                 json_string(text));
@@ -124,9 +198,9 @@ static int check_new(const struct context *context, json_t **members, struct err
     return rc;
 }
 
-static int commit_first(const struct context *context, const char *address, const json_t *members)
+static int commit_first(const struct context *context, const char *pool, const json_t *members)
 {
-    json_t *files = write_files(address, members);
+    json_t *files = write_files(pool, members);
     int exit_status = apps_commit_files(context, NULL, files, "Set up the cluster", "welcome");
     json_t *status = client_get(context, "/v1/status", NULL);
     const char *self = member_string(json_object_get(status, "self"), "name");
@@ -142,7 +216,7 @@ static int commit_first(const struct context *context, const char *address, cons
 
 static int cmd_bootstrap(const struct context *context, int argc, char **argv)
 {
-    char address[ADDR_TEXT];
+    char pool[RANGE_TEXT];
     json_t *members = NULL;
     struct err err;
     int status;
@@ -151,16 +225,17 @@ static int cmd_bootstrap(const struct context *context, int argc, char **argv)
     if (argc > 0)
         return usage("bootstrap", "takes no argument");
     if (check_new(context, &members, &err) != ERR_NONE ||
-        choose_address(context, address, &err) != ERR_NONE) {
+        choose_pool(context, pool, &err) != ERR_NONE) {
         json_decref(members);
         return fail(&err);
     }
-    printf("Nothing answers for %s, so it can be the cluster's virtual IP.\n"
-           "Keep it out of your router's DHCP range, or choose another with --address.\n",
-           address);
+    printf("Nothing answers for %s, so these can be the cluster's addresses.\n"
+           "The first is its virtual IP; the others let databases and singletons fail over.\n"
+           "Keep them out of your router's DHCP range, or choose others with --address.\n",
+           pool);
     fflush(stdout);
-    if (option_given(context, "--yes") || confirm("Make the first commit with this address?"))
-        status = commit_first(context, address, members);
+    if (option_given(context, "--yes") || confirm("Make the first commit with these addresses?"))
+        status = commit_first(context, pool, members);
     else
         status = fail_with(ERR_INVALID, "nothing has changed. Add --yes to make the first commit");
     json_decref(members);
@@ -168,7 +243,7 @@ static int cmd_bootstrap(const struct context *context, int argc, char **argv)
 }
 
 static const struct command_option bootstrap_options[] = {
-    {"--address", "IP", .help = "the virtual IP; default: one that nothing answers for"},
+    {"--address", "IP", .help = "the first of 8 addresses for the cluster, or FIRST-LAST"},
     {"--yes", .help = "commit without asking"},
     {"--no-wait", .help = "do not wait for the health check"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},

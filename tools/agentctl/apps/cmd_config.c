@@ -6,7 +6,8 @@
 
 #include "agent/desired/yaml/formats.h"
 #include "tools/agentctl/apps/apps.h"
-#include "tools/agentctl/apps/manifest.h"
+#include "tools/agentctl/manifest/manifest.h"
+#include "tools/agentctl/manifest/settings_file.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/deploy/verdict.h"
 
@@ -25,14 +26,21 @@ static bool is_own(const struct settings *s, const struct desired_workload *w)
     return strcmp(w->app, s->app) == 0;
 }
 
+bool apps_has_workloads(const struct desired *desired, const char *app)
+{
+    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
+        if (strcmp(desired->workloads[i].app, app) == 0)
+            return true;
+    return false;
+}
+
 static int read_settings(const struct context *context, struct settings *s, struct err *err)
 {
     s->desired = fetch_desired(context, "/v1/files?rev=branch", &s->before, err);
     if (s->desired == NULL && err->code != ERR_NOTFOUND)
         return err->code;
-    for (size_t i = 0; s->desired != NULL && i < s->desired->workload_count; i++)
-        if (is_own(s, &s->desired->workloads[i]))
-            return ERR_NONE;
+    if (apps_has_workloads(s->desired, s->app))
+        return ERR_NONE;
     return err_set(err, ERR_NOTFOUND,
                    "there is no app %s. Push it first, even if it fails without its settings",
                    s->app);
@@ -51,16 +59,29 @@ static void print_settings(const struct settings *s)
     }
 }
 
-static int edit_file(struct settings *s, const char *path, const char *name, const char *value,
-                     struct err *err)
+/* Edits the manifest of @w, or its app's settings if that is generated or @w is NULL. */
+static int edit_file(struct settings *s, const struct desired_workload *w, const char *name,
+                     const char *value, struct err *err)
 {
-    const json_t *texts = json_object_get(s->before, "files");
-    const char *old = member_string(json_object_get(s->files, path) ? s->files : texts, path);
+    const char *generated = w != NULL ? apps_find_generated(s->before, w) : "", *old;
+    char path[DESIRED_PATH_MAX];
     struct text text = {0};
-    int rc;
+    bool is_changed;
+    int rc = ERR_NONE;
 
+    if (generated != NULL)
+        settings_path(s->app, path);
+    else
+        snprintf(path, sizeof path, "%s", w->file);
+    is_changed = json_object_get(s->files, path) != NULL;
+    old = member_string(is_changed ? s->files : json_object_get(s->before, "files"), path);
     text_put(&text, "%s", old);
-    rc = manifest_set_variable(&text, path, name, value, err);
+    if (generated != NULL)
+        rc = apps_prepare_settings(s->before, s->app, generated, &text, err);
+    if (rc == ERR_NONE && generated != NULL)
+        rc = settings_file_set_variable(&text, path, generated, name, value, err);
+    else if (rc == ERR_NONE)
+        rc = manifest_set_variable(&text, path, name, value, err);
     if (rc == ERR_NONE &&
         (text.failed || (strcmp(text.data, old) != 0 &&
                          json_object_set_new(s->files, path, json_string(text.data)) != 0)))
@@ -69,10 +90,36 @@ static int edit_file(struct settings *s, const char *path, const char *name, con
     return rc;
 }
 
+static int edit_files(struct settings *s, const char *name, const char *value, struct err *err)
+{
+    int rc = ERR_NONE;
+
+    if (!apps_has_workloads(s->desired, s->app))
+        return edit_file(s, NULL, name, value, err);
+    /* The settings come last, because an edit for another workload in their file would undo the
+     * removal of a generated variable. */
+    for (int generated = 0; generated <= 1; generated++)
+        for (size_t i = 0; i < s->desired->workload_count && rc == ERR_NONE; i++) {
+            const struct desired_workload *w = &s->desired->workloads[i];
+
+            if (is_own(s, w) && (apps_find_generated(s->before, w) != NULL) == generated)
+                rc = edit_file(s, w, name, value, err);
+        }
+    return rc;
+}
+
+int apps_edit_variable(json_t *before, struct desired *desired, json_t *files, const char *app,
+                       const char *name, const char *value, struct err *err)
+{
+    struct settings s = {.app = app, .before = before, .desired = desired, .files = files};
+
+    return edit_files(&s, name, value, err);
+}
+
 /* Each sealed variable is a secret of its own, because nothing here can open one to add a value.
  * The hash keeps apart the names that differ only in case or after the cut. */
-static void name_secret(const char *app, const char *variable, char name[NODE_NAME_MAX + 1],
-                        char path[DESIRED_PATH_MAX])
+void apps_name_secret(const char *app, const char *variable, char name[NODE_NAME_MAX + 1],
+                      char path[DESIRED_PATH_MAX])
 {
     snprintf(name, NODE_NAME_MAX + 1, "%.20s-%.33s-%08x", app, variable,
              (unsigned)hash64_mix(hash64_string(app), hash64_string(variable)));
@@ -96,7 +143,7 @@ static int change_setting(const struct context *context, struct settings *s, con
     if ((value != NULL) != (strcmp(verb, "set") == 0))
         return err_set(err, ERR_INVALID, "%s",
                        value == NULL ? "set needs NAME=VALUE. Over ssh, quote a value with spaces "
-                                       "twice: 'GREETING=\"good morning\"'"
+                                       "twice: \"GREETING='good morning'\""
                                      : "give only the name; seal reads the value from standard "
                                        "input, where other users of the Pi cannot see it");
     if (value != NULL && (strstr(value, "$HOME") != NULL || strstr(value, "${HOME}") != NULL))
@@ -104,7 +151,10 @@ static int change_setting(const struct context *context, struct settings *s, con
                 VERDICT_PREFIX "warning: $HOME is not expanded in %s. For the app's data folder, "
                                "write ${self:home}\n",
                 name);
-    name_secret(s->app, name, secret, path);
+    if (value != NULL && strcmp(name, "HOME") == 0 && strstr(value, "${self:home}") == NULL)
+        fprintf(stderr, VERDICT_PREFIX "warning: Covey keeps and copies only what the app writes "
+                                       "below ${self:home}, and this HOME is elsewhere\n");
+    apps_name_secret(s->app, name, secret, path);
     if (strcmp(verb, "seal") == 0) {
         rc = secret_seal_input(context, secret, SECRET_KEY, &document, err);
         json_object_set_new(s->files, path, json_string(document));
@@ -114,10 +164,7 @@ static int change_setting(const struct context *context, struct settings *s, con
     } else if (desired_secret(s->desired, secret) != NULL) {
         json_object_set_new(s->files, path, json_null());
     }
-    for (size_t i = 0; i < s->desired->workload_count && rc == ERR_NONE; i++)
-        if (is_own(s, &s->desired->workloads[i]))
-            rc = edit_file(s, s->desired->workloads[i].file, name, value, err);
-    return rc;
+    return rc == ERR_NONE ? edit_files(s, name, value, err) : rc;
 }
 
 static int change_settings(const struct context *context, struct settings *s, int argc, char **argv)
@@ -135,6 +182,8 @@ static int change_settings(const struct context *context, struct settings *s, in
     }
     if (rc == ERR_NONE && subject.failed)
         rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE && json_object_size(s->files) > 0)
+        rc = apps_withdraw_failed_code(context, s->app, &err);
     if (rc != ERR_NONE)
         status = fail(&err);
     else if (json_object_size(s->files) == 0)
@@ -151,21 +200,27 @@ static int change_settings(const struct context *context, struct settings *s, in
     return status;
 }
 
-int apps_config(const struct context *context, int argc, char **argv)
+static int cmd_config(const struct context *context, int argc, char **argv)
 {
+    bool converts = argc == 2 && strcmp(argv[1], "convert") == 0;
+    bool is_dry_run = option_given(context, "--dry-run");
     struct settings s = {0};
     struct err err;
     int status = 0;
 
     if (argc < 1 || !name_valid(argv[0]) ||
-        !(argc == 1 || (argc == 3 && strcmp(argv[1], "seal") == 0) ||
+        !(argc == 1 || converts || (argc == 3 && strcmp(argv[1], "seal") == 0) ||
           (argc >= 3 && (strcmp(argv[1], "set") == 0 || strcmp(argv[1], "unset") == 0))))
         return usage("config", "needs an app, and then nothing, set NAME=VALUE..., unset NAME..., "
-                               "or seal NAME");
+                               "seal NAME, or convert");
+    if (is_dry_run && !converts)
+        return usage("config", "takes --dry-run only with convert");
     s.app = argv[0];
     s.files = json_object();
     if (read_settings(context, &s, &err) != ERR_NONE)
         status = fail(&err);
+    else if (converts)
+        status = apps_convert(context, s.before, s.app, is_dry_run);
     else if (argc == 1)
         print_settings(&s);
     else
@@ -177,6 +232,7 @@ int apps_config(const struct context *context, int argc, char **argv)
 }
 
 static const struct command_option config_options[] = {
+    {"--dry-run", .help = "with convert: only show the difference"},
     {"--no-wait", .help = "do not wait for the health check"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
     {0},
@@ -184,15 +240,17 @@ static const struct command_option config_options[] = {
 
 const struct command config_command = {
     .name = "config",
-    .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME]",
+    .arguments = "APP [set NAME=VALUE... | unset NAME... | seal NAME | convert]",
     .summary = "show or change the variables and secrets of an app",
     .help = "Each change is a commit to spec.env of all workloads in apps/APP, and is rolled\n"
             "back if they fail with it; the next change or push tries it again. A value that\n"
             "you set is plain text in Git. seal reads it from standard input and encrypts it\n"
             "for the nodes.\n\n"
+            "convert splits a pushed app's edited manifest into a generated one, which follows\n"
+            "each push, and your settings.yaml. It shows the fields that change.\n\n"
             "A key that may push can run this as: ssh covey@PI config APP ...\n",
     .examples = "  agentctl config shop set LOG_LEVEL=debug\n"
                 "  openssl rand -hex 32 | agentctl config shop seal SECRET_KEY\n",
     .options = config_options,
-    .run = apps_config,
+    .run = cmd_config,
 };

@@ -46,7 +46,10 @@ static int copy_objects(const struct git_repo *from, const struct git_repo *to,
     unpack.input = result.output;
     unpack.input_size = result.output_size;
     if (rc == ERR_LIMIT)
-        err_set(err, rc, "the app's files exceed the %d MiB of one push", GIT_PUSH_MAX >> 20);
+        err_set(err, rc,
+                "the app's files exceed the %d MiB of one push. Take the large ones out of Git, "
+                "and list them in downloads (docs/building.md)",
+                GIT_PUSH_MAX >> 20);
     if (rc == ERR_NONE)
         rc = git_do(to, &unpack, ERR_IO, err, "copy the app's files");
     child_result_free(&result);
@@ -130,7 +133,7 @@ static int run_own_git(const char *const *argv, struct child_result *result, str
 }
 
 /* The merge changes the working copy, and refuses to overwrite what is not committed. */
-static int commit_tree(const char *head, const char *tree, const char *message, struct err *err)
+int apps_commit_in_clone(const char *head, const char *tree, const char *message, struct err *err)
 {
     const char *const ask[] = {"git", "config", "--bool", "commit.gpgSign", NULL};
     const char *create[] = {"git", "commit-tree", tree, "-p", head, "-m", message, NULL, NULL};
@@ -155,12 +158,9 @@ static int commit_tree(const char *head, const char *tree, const char *message, 
     return rc;
 }
 
-static int import_app(const char *folder, struct import *import, struct err *err)
+int apps_open_clone(char *path, char head[COMMIT_TEXT], struct err *err)
 {
-    char path[PATH_MAX], head[COMMIT_TEXT], tree[COMMIT_TEXT];
     const struct git_repo cluster = {.path = path};
-    struct import_changes changes = {0};
-    int rc;
 
     if (access("cluster.yaml", F_OK) != 0 || access(".git", F_OK) != 0 ||
         find_repository(".", path, err) != ERR_NONE ||
@@ -168,7 +168,18 @@ static int import_app(const char *folder, struct import *import, struct err *err
         return err_set(err, ERR_NOTFOUND,
                        "run this at the top of a clone of the cluster's repository, which has a "
                        "cluster.yaml and a commit");
-    rc = read_app(&cluster, folder, import, err);
+    return ERR_NONE;
+}
+
+static int import_app(const char *folder, struct import *import, struct err *err)
+{
+    char path[PATH_MAX], head[COMMIT_TEXT], tree[COMMIT_TEXT];
+    const struct git_repo cluster = {.path = path};
+    struct import_changes changes = {0};
+    int rc = apps_open_clone(path, head, err);
+
+    if (rc == ERR_NONE)
+        rc = read_app(&cluster, folder, import, err);
     if (rc == ERR_NONE)
         rc = import_plan(&cluster, head, import, &changes, err);
     if (rc == ERR_NONE && changes.is_unchanged)
@@ -176,24 +187,38 @@ static int import_app(const char *folder, struct import *import, struct err *err
     else if (rc == ERR_NONE)
         rc = git_change_tree(&cluster, head, changes.list, changes.count, tree, err);
     if (rc == ERR_NONE && !changes.is_unchanged)
-        rc = commit_tree(head, tree, changes.message, err);
-    text_free(&changes.manifest);
+        rc = apps_commit_in_clone(head, tree, changes.message, err);
+    if (rc == ERR_NONE && changes.settings.size > 0)
+        printf("Its settings are in %s, which needs Covey 0.5 on every Pi.\n"
+               "If one still runs 0.4, drop this commit and import with --release 0.4.\n",
+               changes.settings_path);
+    import_changes_free(&changes);
     return rc;
 }
 
 static int cmd_import(const struct context *context, int argc, char **argv)
 {
     const char *debian = option_value(context, "--debian");
+    const char *release = option_value(context, "--release");
     struct import import = {.name = option_value(context, "--name"), .platform.debian = 12};
+    const char *bits = option_value(context, "--bits");
+    json_t *architectures;
     char folder[PATH_MAX];
     struct err err;
+    int rc;
 
+    if (bits != NULL && strcmp(bits, "32") != 0 && strcmp(bits, "64") != 0)
+        return usage("import", "takes --bits 32 or 64");
     if (argc != 1)
         return usage("import", "needs the folder of the app's repository");
     if (debian != NULL && strcmp(debian, "13") == 0)
         import.platform.debian = 13;
     else if (debian != NULL && strcmp(debian, "12") != 0)
         return usage("import", "takes --debian 12 or 13");
+    if (release != NULL && strcmp(release, "0.4") != 0)
+        return usage("import", "takes only --release 0.4; leave it out for later releases");
+    import.platform.edition = release != NULL ? EDITION_0_4 : EDITION_CURRENT;
+    import.converts = option_given(context, "--convert");
     if (realpath(argv[0], folder) == NULL) {
         err_errno(&err, ERR_NOTFOUND, errno, "open %.300s", argv[0]);
         return fail(&err);
@@ -202,12 +227,20 @@ static int cmd_import(const struct context *context, int argc, char **argv)
         import.name = strrchr(folder, '/') + 1;
     if (manifest_check_name(import.name, &err) != ERR_NONE)
         return usage("import", "needs --name: %s", err.text);
-    return import_app(folder, &import, &err) == ERR_NONE ? 0 : fail(&err);
+    architectures = json_pack("[s*, s*]", text_equals(bits, "64") ? NULL : "armhf",
+                              text_equals(bits, "32") ? NULL : "arm64");
+    import.platform.architectures = architectures;
+    rc = import_app(folder, &import, &err);
+    json_decref(architectures);
+    return rc == ERR_NONE ? 0 : fail(&err);
 }
 
 static const struct command_option import_options[] = {
     {"--name", "NAME", .help = "the app's name; default: that of DIR"},
     {"--debian", "RELEASE", .help = "the Pis' Debian, for its toolchains: 12 (default) or 13"},
+    {"--bits", "BITS", .help = "of the Pis' OS, 32 or 64; by default the manifest suits both"},
+    {"--release", "0.4", .help = "write the manifest of Covey 0.4, while a Pi still runs that"},
+    {"--convert", .help = "split an edited manifest into a generated one and settings.yaml"},
     {0},
 };
 
@@ -217,7 +250,7 @@ const struct command import_command = {
     .summary = "commit an app's repository to a clone of the cluster's",
     .help = "Run it at the top of that clone, and then git push. It makes the commit that\n"
             "git push covey@PI:NAME.git makes on a Pi: the files of DIR's last commit go to\n"
-            "apps/NAME/src, with a manifest the first time. Use it for an app with submodules\n"
+            "apps/NAME/src, and its manifest is generated. Use it for an app with submodules\n"
             "or in a subfolder, or if the cluster pulls from a remote or needs signatures.\n",
     .examples = "  agentctl import ../shop && git push\n",
     .options = import_options,

@@ -6,7 +6,8 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/apps/apps.h"
-#include "tools/agentctl/apps/manifest_build.h"
+#include "tools/agentctl/manifest/manifest_build.h"
+#include "tools/agentctl/manifest/settings_file.h"
 
 #define INSTEAD                                                                                    \
     "Give spec.build.revision, or cacheRevision, a new value in a clone of the cluster's "         \
@@ -27,11 +28,32 @@ static const struct desired_workload *find_owner(const struct desired *desired, 
     return build != NULL ? desired_workload(desired, build->owner) : NULL;
 }
 
+/* Sets spec.build.@field of @w in its manifest, or in its settings if that is generated. */
+static int set_revision(const json_t *before, const struct desired_workload *w, const char *field,
+                        const char *now, char path[DESIRED_PATH_MAX], struct text *file,
+                        struct err *err)
+{
+    const char *const keys[] = {"spec", "workloads", w->name, "build", field, NULL};
+    const char *generated = apps_find_generated(before, w);
+    const json_t *texts = json_object_get(before, "files");
+    int rc;
+
+    if (generated == NULL) {
+        snprintf(path, DESIRED_PATH_MAX, "%s", w->file);
+        return manifest_set_build_field(member_string(texts, path), path, w->name, field, now, file,
+                                        err);
+    }
+    settings_path(w->app, path);
+    text_put(file, "%s", member_string(texts, path));
+    rc = apps_prepare_settings(before, w->app, generated, file, err);
+    return rc == ERR_NONE ? settings_file_set(file, path, keys, now, err) : rc;
+}
+
 static int commit_revision(const struct context *context, json_t *before,
                            const struct desired_workload *w)
 {
     bool no_cache = option_given(context, "--no-cache");
-    char now[RFC3339_TEXT], subject[NODE_NAME_MAX + 64];
+    char now[RFC3339_TEXT], subject[NODE_NAME_MAX + 64], path[DESIRED_PATH_MAX];
     struct text manifest = {0};
     json_t *files;
     struct err err;
@@ -40,13 +62,12 @@ static int commit_revision(const struct context *context, json_t *before,
     (void)rfc3339_format(os_clock_wall_ms() * 1000, 3, now);
     snprintf(subject, sizeof subject, "Build %s again%s", w->name,
              no_cache ? ", without its cache" : "");
-    if (manifest_set_build_field(member_string(json_object_get(before, "files"), w->file), w->file,
-                                 w->name, no_cache ? "cacheRevision" : "revision", now, &manifest,
-                                 &err) != ERR_NONE) {
+    if (set_revision(before, w, no_cache ? "cacheRevision" : "revision", now, path, &manifest,
+                     &err) != ERR_NONE) {
         text_free(&manifest);
         return fail(&err);
     }
-    files = json_pack("{s:s}", w->file, manifest.data);
+    files = json_pack("{s:s}", path, manifest.data);
     status = apps_commit_files(context, before, files, subject, w->app);
     json_decref(files);
     text_free(&manifest);

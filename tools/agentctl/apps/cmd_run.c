@@ -6,7 +6,7 @@
 
 #include "agent/desired/desired.h"
 #include "agent/desired/versions.h"
-#include "tools/agentctl/apps/manifest.h"
+#include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define ENV_MAX 32
@@ -200,7 +200,7 @@ const struct command run_command = {
     .arguments = "NAME [OPTIONS] -- COMMAND...",
     .summary = "run a program without writing YAML",
     .help = "Prints the manifest of a workload, and offers to commit it to the cluster's\n"
-            "repository.\n",
+            "repository. To run a command once in an existing app, see agentctl one-off.\n",
     .examples = "  agentctl run hello --port 8080 -- python3 -m http.server 8080\n",
     .options = run_options,
     .run = cmd_run,

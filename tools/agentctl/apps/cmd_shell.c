@@ -1,18 +1,21 @@
 /* agentctl shell: the login shell of the user covey. It leaves the cluster's repository to
- * git-shell, and adds the repositories of apps and the command config. */
+ * git-shell, and adds the repositories of apps and the commands of shell/access.c. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
+#include "agent/git/os_git_merge.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/os_import.h"
+#include "tools/agentctl/apps/os_repository.h"
 #include "tools/agentctl/apps/words.h"
-
-#define WORDS_MAX 256
-#define HOOK "#!/bin/sh\nexec \"$COVEY_AGENTCTL\" app-hook\n"
+#include "tools/agentctl/lib/os_push_limit.h"
+#include "tools/agentctl/lib/limited_key.h"
+#include "tools/agentctl/shell/os_login.h"
 
 static bool is_repository(const char *name, const char *ending)
 {
@@ -37,23 +40,6 @@ static const char *find_app(char *path)
     return strchr(path, '/') == NULL && strcmp(path, "flock") != 0 ? path : NULL;
 }
 
-static int prepare_repository(const struct git_repo *repo, struct err *err)
-{
-    char hook[PATH_MAX], folder[PATH_MAX];
-    int rc = os_path_format(hook, err, "%s/hooks/pre-receive", repo->path);
-
-    if (rc != ERR_NONE || access(hook, X_OK) == 0)
-        return rc;
-    rc = git_init_bare(repo, NULL, err);
-    if (rc == ERR_NONE)
-        rc = os_path_format(folder, err, "%s/hooks", repo->path);
-    if (rc == ERR_NONE && mkdir(folder, 0755) != 0 && errno != EEXIST)
-        rc = err_errno(err, ERR_IO, errno, "create %.300s", folder);
-    return rc == ERR_NONE
-               ? os_file_replace(AT_FDCWD, hook, HOOK, strlen(HOOK), 0755, OS_DURABLE, err)
-               : rc;
-}
-
 /* A branch whose files the cluster does not have now, after a rollback or a push to another Pi,
  * would make Git say "Everything up-to-date". It is renamed, which keeps the next push small. */
 static int retire_branches(const struct git_repo *cluster, const struct git_repo *repo,
@@ -69,7 +55,8 @@ static int retire_branches(const struct git_repo *cluster, const struct git_repo
     int rc = import_run_git(repo, &list, "list the app's branches", &branches, err);
 
     snprintf(source, sizeof source, "%s:apps/%s/src", cluster->branch, app);
-    (void)import_read_id(cluster, &find, "", tree, NULL);
+    if (!git_has_conflict(cluster, app)) /* which a push of the same files must settle */
+        (void)import_read_id(cluster, &find, "", tree, NULL);
     for (char *rest = branches.output, *line; (line = strsep(&rest, "\n")) != NULL && rest;)
         if (strlen(line) > (size_t)2 * COMMIT_TEXT && strncmp(line, tree, COMMIT_TEXT - 1) != 0)
             text_put(&orders, "update refs/retired%s %.40s\ndelete %s\n", strrchr(line, '/'),
@@ -92,12 +79,17 @@ static int receive_app(const struct context *context, const json_t *repository, 
     const struct git_repo cluster = {.path = member_string(repository, "path"),
                                      .branch = member_string(repository, "branch")};
     const struct git_repo repo = {.path = path, .branch = "main"};
+    int lock = -1;
     int rc = os_path_format(path, err, "%s" GIT_APPS_SUFFIX "/%s.git", cluster.path, app);
 
     if (rc == ERR_NONE)
-        rc = prepare_repository(&repo, err);
+        rc = apps_prepare_repository(&repo, err);
     if (rc == ERR_NONE)
-        rc = retire_branches(&cluster, &repo, app, err);
+        rc = apps_lock_references(&repo, &lock, err);
+    if (rc != ERR_NONE)
+        return rc;
+    rc = retire_branches(&cluster, &repo, app, err);
+    (void)flock(lock, LOCK_UN);
     if (rc != ERR_NONE)
         return rc;
     if (realpath("/proc/self/exe", self) != NULL && setenv("COVEY_AGENTCTL", self, 1) == 0 &&
@@ -119,6 +111,8 @@ static int serve_git(const struct context *context, const char *line, int count,
 
     if (only != NULL && (!is_push || app == NULL || strcmp(app, only) != 0))
         return err_set(err, ERR_DENIED, "this key may only push to %.63s.git", only);
+    if (is_push && push_limit_watch(err) != ERR_NONE)
+        return err->code;
     if (app == NULL) {
         execlp("git", "git", "shell", "-c", line, (char *)NULL);
         return err_errno(err, ERR_IO, errno, "run git");
@@ -140,33 +134,43 @@ static int serve_git(const struct context *context, const char *line, int count,
     return rc;
 }
 
-static int cmd_shell(const struct context *context, int argc, char **argv)
+static int serve_line(const struct context *context, const struct access_key *key, const char *line)
 {
-    const char *line = argc == 1 ? argv[0] : "", *only = NULL;
-    char *words[WORDS_MAX], *copy;
+    const char *only = key->app[0] != '\0' ? key->app : NULL;
+    bool may_only_push = only != NULL && key->granted == 0;
+    char *words[LOGIN_WORDS_MAX], *copy = strdup(line);
+    int status, count = copy != NULL ? apps_split_words(copy, words, LOGIN_WORDS_MAX) : 0;
     struct err err;
-    int count, status;
 
-    if (strncmp(line, APP_PUSH_ONLY, strlen(APP_PUSH_ONLY)) == 0) {
-        only = line + strlen(APP_PUSH_ONLY);
-        line = getenv("SSH_ORIGINAL_COMMAND");
-    }
-    copy = line != NULL ? strdup(line) : NULL;
-    count = copy != NULL ? apps_split_words(copy, words, WORDS_MAX) : 0;
-    if (only == NULL && count > 0 && strcmp(words[0], "config") == 0) {
-        status = apps_config(context, count - 1, words + 1);
-    } else {
-        if (only != NULL || (count > 0 && strncmp(words[0], "git", 3) == 0))
-            serve_git(context, line, count, words, only, &err);
-        else
-            err_set(&err, ERR_INVALID,
-                    "%sthe user covey takes only git push, git clone of flock.git, and: config APP "
-                    "[set NAME=VALUE... | unset NAME... | seal NAME]",
-                    count < 0 ? "a quote is not closed, or there are too many words; " : "");
+    if (copy == NULL || (only != NULL && setenv(LIMITED_KEY_VARIABLE, only, 1) != 0)) {
+        status = fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    } else if (count < 0) {
+        status = fail_with(ERR_INVALID, "a quote is not closed, or there are more than %d words",
+                           LOGIN_WORDS_MAX);
+    } else if (may_only_push || (count > 0 && text_starts_with(words[0], "git"))) {
+        serve_git(context, line, count, words, only, &err);
         status = fail(&err);
+    } else {
+        status = login_serve(context, key, count, words);
     }
     free(copy);
     return status;
+}
+
+static int cmd_shell(const struct context *context, int argc, char **argv)
+{
+    const char *line = argc == 1 ? argv[0] : "";
+    struct access_key key;
+    struct err err;
+    int rc = access_parse_forced(line, &key, &err);
+
+    if (rc == ERR_INVALID)
+        return fail(&err);
+    /* sshd sets this only with a forced command, so a client that sends such a line itself has no
+     * command left to run with it. */
+    if (rc == ERR_NONE)
+        line = getenv("SSH_ORIGINAL_COMMAND");
+    return serve_line(context, &key, line != NULL ? line : "");
 }
 
 const struct command shell_command = {

@@ -3,7 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/parse/sources.h"
+#include "agent/desired/versions.h"
+#include "agent/sys/os_file.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/commit_files.h"
+#include "tools/agentctl/manifest/recipe.h"
+#include "tools/agentctl/manifest/settings_file.h"
 #include "tools/agentctl/deploy/verdict.h"
 
 int apps_get_repository(const struct context *context, bool can_sign, const char *instead,
@@ -19,6 +26,69 @@ int apps_get_repository(const struct context *context, bool can_sign, const char
     if (rc == ERR_NONE && member_true(*repository, "mustBeSigned") && !can_sign)
         return err_set(err, ERR_DENIED, "this cluster accepts only signed commits. %s", instead);
     return rc;
+}
+
+json_t *apps_read_platform(const struct context *context, struct recipe_platform *platform)
+{
+    json_t *architectures = json_array(), *members = client_get(context, "/v1/members", NULL);
+    char release[64] = "";
+    const json_t *member;
+    size_t i;
+
+    (void)os_file_read_into(AT_FDCWD, "/etc/debian_version", 0, release, sizeof release);
+    json_array_foreach(json_object_get(members, "items"), i, member)
+    {
+        if (member_string(member, "architecture")[0] != '\0' &&
+            !member_is(member, "role", "witness"))
+            json_array_append(architectures, json_object_get(member, "architecture"));
+    }
+    json_decref(members);
+    platform->debian = strtol(release, NULL, 10) >= 13 ? 13 : 12;
+    platform->architectures = architectures;
+    platform->edition = cluster_knows(context, SCHEMA_0_5) ? EDITION_CURRENT : EDITION_0_4;
+    return architectures;
+}
+
+const char *apps_find_generated(const json_t *before, const struct desired_workload *w)
+{
+    return apps_find_generated_object(before, w->app, "workloads", w->name);
+}
+
+const char *apps_find_generated_object(const json_t *before, const char *app, const char *section,
+                                       const char *name)
+{
+    const struct tree_document *documents = NULL;
+    char path[DESIRED_PATH_MAX];
+    struct arena arena = {0};
+    const char *text;
+    bool found;
+
+    generated_path(app, path);
+    text = member_string(json_object_get(before, "files"), path);
+    found = generated_state(text, strlen(text)) != GENERATED_NO &&
+            tree_parse(&arena, path, text, strlen(text), &documents, NULL) == ERR_NONE &&
+            settings_find_target(documents, section, name) != NULL;
+    arena_free(&arena);
+    return found ? text : NULL;
+}
+
+int apps_prepare_settings(const json_t *before, const char *app, const char *generated,
+                          struct text *file, struct err *err)
+{
+    const struct tree_document *documents = NULL;
+    char path[DESIRED_PATH_MAX];
+    struct arena arena = {0};
+    int rc;
+
+    settings_path(app, path);
+    if (json_object_get(json_object_get(before, "binaryFiles"), path) != NULL)
+        return err_set(err, ERR_INVALID, "Covey edits only UTF-8: save %s as that, and push it",
+                       path);
+    rc = tree_parse(&arena, path, file->size > 0 ? file->data : "", file->size, &documents, err);
+    if (rc == ERR_NONE && settings_find(documents) == NULL)
+        settings_file_write(file, app, generated, NULL);
+    arena_free(&arena);
+    return file->failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : rc;
 }
 
 void apps_print_urls(const struct context *context, const struct desired *desired, const char *app,
@@ -77,6 +147,9 @@ bool apps_find_running(const struct context *context, const char *app, char comm
     bool runs;
 
     snprintf(commit, COMMIT_TEXT, "%s", member_string(verdict_find_state(status, self), "commit"));
+    if (app_revisions_find(status, app) != NULL)
+        snprintf(commit, COMMIT_TEXT, "%s",
+                 member_string(app_revisions_find(status, app), "revision"));
     json_array_foreach(json_object_get(status, "apps"), i, item)
     {
         if (!member_is(item, "app", app))
@@ -92,29 +165,60 @@ bool apps_find_running(const struct context *context, const char *app, char comm
     return runs;
 }
 
-/* Parses @before with @files into *@next, and refuses what a push would refuse. */
-static int check_files(json_t *before, json_t *files, struct desired **next, struct err *err)
+/* The parser gets a marker in place of the files of a source folder. Any id will do for a check. */
+static void mark_source(json_t *texts, const char *app)
+{
+    char manifest[DESIRED_PATH_MAX], folder[DESIRED_PATH_MAX], marker[DESIRED_PATH_MAX];
+
+    generated_path(app, manifest);
+    if (sources_resolve(manifest, SOURCES_DEFAULT, folder, marker) == NULL)
+        json_object_set_new(texts, marker, json_string(NO_COMMIT));
+}
+
+bool apps_is_below(const char *path, const char *folder)
+{
+    return text_starts_with(path, folder) && path[strlen(folder)] == '/';
+}
+
+static void remove_path(json_t *files, const char *removed)
+{
+    const char *path;
+    json_t *content;
+    void *next;
+
+    json_object_foreach_safe(files, next, path, content)
+    {
+        if (strcmp(path, removed) == 0 || apps_is_below(path, removed))
+            json_object_del(files, path);
+    }
+}
+
+int apps_check_files(json_t *before, json_t *files, bool warns, struct desired **next,
+                     struct err *err)
 {
     json_t *document = before != NULL ? json_deep_copy(before) : json_pack("{s:{}}", "files");
     json_t *texts = json_object_get(document, "files"), *content;
     struct desired *old = NULL;
-    char *warnings = NULL;
+    char app[NODE_NAME_MAX + 1], *warnings = NULL;
     const char *path;
     int rc;
 
     (void)parse_commit_files(before, &old, NULL);
     json_object_foreach(files, path, content)
     {
-        json_object_del(json_object_get(document, "binaryFiles"), path);
+        remove_path(json_object_get(document, "binaryFiles"), path);
         if (json_is_null(content))
-            json_object_del(texts, path);
+            remove_path(texts, path);
+        else if (sources_is_in_default(path, app))
+            mark_source(texts, app);
         else
             json_object_set(texts, path, content);
     }
     rc = parse_commit_files(document, next, err);
     if (rc == ERR_NONE)
         rc = desired_admit(old, *next, false, NULL, &warnings, NULL, err);
-    print_prefixed(VERDICT_PREFIX "warning: ", warnings);
+    if (warns)
+        print_prefixed(VERDICT_PREFIX "warning: ", warnings);
     free(warnings);
     desired_free(old);
     json_decref(document);
@@ -122,13 +226,15 @@ static int check_files(json_t *before, json_t *files, struct desired **next, str
 }
 
 static int follow_commit(const struct context *context, const char *commit,
-                         const struct desired *desired, const char *app, bool is_first)
+                         const struct desired *desired, const char *app, bool is_first,
+                         const char *notice)
 {
     enum verdict verdict;
 
     fprintf(stderr, VERDICT_PREFIX "committed as %.10s\n", commit);
     if (option_given(context, "--no-wait"))
         return 0;
+    print_prefixed(VERDICT_PREFIX, notice);
     progress_follow(context, commit, 0);
     verdict = get_verdict(context, commit, app);
     if (verdict != VERDICT_GOOD)
@@ -137,21 +243,63 @@ static int follow_commit(const struct context *context, const char *commit,
     return 0;
 }
 
+int apps_await_commit(const struct context *context, const char *commit, const char *app)
+{
+    return follow_commit(context, commit, NULL, app, false, NULL);
+}
+
+/* The branch's files, if it has moved on from @before without a change to any of @files. */
+static json_t *fetch_newer_base(const struct context *context, const json_t *before, json_t *files)
+{
+    json_t *now = client_get(context, "/v1/files?rev=branch", NULL), *content;
+    bool fits = now != NULL && !member_is(now, "commit", member_string(before, "commit"));
+    const char *path;
+
+    json_object_foreach(files, path, content)
+    {
+        const char *old = member_string(json_object_get(before, "files"), path);
+
+        fits = fits && strcmp(member_string(json_object_get(now, "files"), path), old) == 0 &&
+               json_object_get(json_object_get(now, "binaryFiles"), path) == NULL;
+    }
+    if (fits)
+        return now;
+    json_decref(now);
+    return NULL;
+}
+
 int apps_commit_files(const struct context *context, json_t *before, json_t *files,
                       const char *subject, const char *app)
 {
-    json_t *done = NULL;
-    struct desired *next = NULL;
-    struct err err;
-    int status, rc = check_files(before, files, &next, &err);
+    return apps_commit_with_notice(context, before, files, subject, app, NULL);
+}
 
-    if (rc == ERR_NONE)
-        rc = submit_files(context, json_pack("{s:O, s:s}", "files", files, "subject", subject),
-                          member_string(before, "commit"), &done, &err);
-    status = rc != ERR_NONE
-                 ? fail(&err)
-                 : follow_commit(context, member_string(done, "commit"), next, app, before == NULL);
-    desired_free(next);
-    json_decref(done);
+int apps_commit_with_notice(const struct context *context, json_t *before, json_t *files,
+                            const char *subject, const char *app, const char *notice)
+{
+    json_t *base = json_incref(before);
+    int status = 0, tries = 0;
+
+    do {
+        json_t *done = NULL, *newer = NULL;
+        struct desired *next = NULL;
+        struct err err;
+        int rc = apps_check_files(base, files, true, &next, &err);
+
+        if (rc == ERR_NONE)
+            rc = submit_files(context, json_pack("{s:O, s:s}", "files", files, "subject", subject),
+                              member_string(base, "commit"), &done, &err);
+        if (rc == ERR_CONFLICT && base != NULL && ++tries < APP_COMMIT_TRIES_MAX)
+            newer = fetch_newer_base(context, base, files);
+        if (rc == ERR_NONE)
+            status = follow_commit(context, member_string(done, "commit"), next, app, base == NULL,
+                                   notice);
+        else if (newer == NULL)
+            status = fail(&err);
+        desired_free(next);
+        json_decref(done);
+        json_decref(base);
+        base = newer;
+    } while (base != NULL);
     return status;
 }

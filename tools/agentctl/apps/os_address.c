@@ -1,4 +1,4 @@
-/* Finds an unused address without privileges: a datagram makes the kernel ask for the address by
+/* Finds unused addresses without privileges: a datagram makes the kernel ask for an address by
  * ARP, which even a host with a firewall answers, and its table then shows the result. */
 #include <errno.h>
 #include <net/if_arp.h>
@@ -45,8 +45,8 @@ static bool is_unanswered(const char *table, const struct addr *address)
     return asked;
 }
 
-int apps_find_free_address(const struct addr *own, const struct addr *candidates, size_t count,
-                           struct addr *chosen, struct err *err)
+int apps_probe_addresses(const struct addr *own, const struct addr *candidates, size_t count,
+                         bool *is_free, struct err *err)
 {
     struct sockaddr_in from = make_address(own, 0);
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), rc = ERR_NONE;
@@ -68,14 +68,8 @@ int apps_find_free_address(const struct addr *own, const struct addr *candidates
         close(fd);
     if (rc != ERR_NONE)
         return rc;
-    for (i = 0; i < count && !is_unanswered(table.data, &candidates[i]);)
-        i++;
+    for (i = 0; i < count; i++)
+        is_free[i] = is_unanswered(table.data, &candidates[i]);
     text_free(&table);
-    if (i == count)
-        return err_set(err, ERR_EXISTS,
-                       "%s is in use, or is not an address of this Pi's network. Choose another "
-                       "with --address",
-                       count == 1 ? "that address" : "each address that was tried");
-    *chosen = candidates[i];
     return ERR_NONE;
 }

@@ -1,12 +1,14 @@
 /* Turns a commit of an app's own repository into changes of the cluster's: its files go to
- * apps/NAME/src, and a manifest is written unless the owner has one. */
+ * apps/NAME/src, and its manifest is generated unless the owner has one. */
 #ifndef COVEY_AGENTCTL_APPS_OS_IMPORT_H
 #define COVEY_AGENTCTL_APPS_OS_IMPORT_H
 
+#include "agent/desired/parse/sources.h"
 #include "agent/git/os_git_run.h"
-#include "tools/agentctl/apps/manifest.h"
+#include "tools/agentctl/manifest/manifest.h"
 
-#define IMPORT_TRAILER "Source-Commit"
+#define IMPORT_TRAILER SOURCES_TRAILER
+#define IMPORT_TOP "" /* in place of a path: the folder itself */
 #define IMPORT_PATH_SIZE (2 * APP_NAME_MAX + 16)
 #define IMPORT_LISTING_MAX ((size_t)32 << 20) /* bytes of the list of an app's files */
 
@@ -16,16 +18,19 @@ struct import {
     char tree[COMMIT_TEXT];   /* its files, which the cluster's repository must be able to read */
     struct git_commit info;
     struct recipe_platform platform;
+    bool converts; /* an edited manifest becomes a generated one and settings */
 };
 
 struct import_changes {
-    struct git_change list[2];
+    struct git_change list[3];
     size_t count;
-    bool is_first;     /* the app had no manifest */
-    bool is_unchanged; /* the cluster has these files already */
-    char message[GIT_SUBJECT_MAX + IMPORT_PATH_SIZE + 2 * COMMIT_TEXT];
-    char source[IMPORT_PATH_SIZE], manifest_path[IMPORT_PATH_SIZE];
-    struct text manifest;
+    bool is_first;       /* the app had no manifest */
+    bool is_unchanged;   /* the cluster has these files already */
+    bool is_converted;   /* its manifest had no checksum, and gets one */
+    bool awaits_upgrade; /* it gets the manifest of release 0.4 */
+    char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 3 * COMMIT_TEXT];
+    char source[IMPORT_PATH_SIZE], manifest_path[DESIRED_PATH_MAX], settings_path[DESIRED_PATH_MAX];
+    struct text manifest, settings;
 };
 
 /* Runs Git, which must succeed. Free @result with child_result_free, also after an error. @what
@@ -41,10 +46,24 @@ int import_read_id(const struct git_repo *repo, const struct git_call *call, con
 int import_list_submodules(const struct git_repo *repo, const char *tree,
                            struct child_result *result, struct err *err);
 
+/* Sets each key of @files to the content of that file in the @folder of @tree, with LF line ends,
+ * or to null. IMPORT_TOP gets the folder's id. */
+int import_read_files(const struct git_repo *repo, const char *tree, const char *folder,
+                      json_t *files, struct err *err);
+
+/* os_app_files.c: the same, and it adds the files that the globs of the recipes match. Those whose
+ * content no rule needs, or that are too large, count as empty. */
+int import_read_app(const struct git_repo *repo, const char *tree, const char *folder,
+                    enum recipe_edition edition, json_t *files, struct err *err);
+
+/* ---- os_plan.c ---- */
+
 /* Works out what @import changes in the commit @head of @repo, and prints notes on it to standard
- * error. The caller frees changes->manifest, also after an error. Errors: those of recipe_plan and
- * of Git; ERR_EXISTS (an app of this name is not built from its src). */
+ * error. The caller frees @changes, also after an error. Errors: those of recipe_plan and
+ * of Git; ERR_EXISTS (an app of this name is not built from its src); ERR_CONFLICT (an edit or the
+ * release step would be lost); ERR_VERSION. */
 int import_plan(const struct git_repo *repo, const char *head, const struct import *import,
                 struct import_changes *changes, struct err *err);
+void import_changes_free(struct import_changes *changes);
 
 #endif

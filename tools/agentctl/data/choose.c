@@ -13,8 +13,8 @@ bool item_has_name(const struct listing_item *item, const char *name)
     return strncmp(own, name, len) == 0 && (own[len] == '\0' || own[len] == '.');
 }
 
-const struct listing_item *choose_item(const struct listing *list, const char *name,
-                                       struct err *err)
+const struct listing_item *choose_sole_item(const struct listing *list, const char *name,
+                                            struct err *err)
 {
     const struct listing_item *found = NULL;
 
@@ -34,6 +34,21 @@ const struct listing_item *choose_item(const struct listing *list, const char *n
         err_set(err, ERR_NOTFOUND, "no data of %s was found. agentctl data lists all folders",
                 name);
     return found;
+}
+
+const struct listing_item *choose_item(const struct listing *list, const char *name,
+                                       struct err *err)
+{
+    const struct listing_item *found = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (item_has_name(&list->items[i], name) && list->items[i].state != LISTING_ORPHANED) {
+            found = &list->items[i];
+            count++;
+        }
+    }
+    return count == 1 ? found : choose_sole_item(list, name, err);
 }
 
 const struct listing_entry *choose_entry(const struct listing_item *item, const char *id,
@@ -62,18 +77,24 @@ const struct listing_entry *choose_entry(const struct listing_item *item, const 
     return found;
 }
 
-/* The copies are sorted newest first. Returns the newest one of a folder that was in use before the
- * present one had any copy, or NULL. */
+/* The copies are sorted newest first. Returns the newest one of the last folder that was in use
+ * before the present one had any copy, or NULL. */
 static const struct listing_entry *find_earlier_folder(const struct listing_item *item)
 {
-    const struct listing_entry *copy = item->copies;
-    const char *folder = copy != NULL ? copy[item->copy_count - 1].folder : item->folder;
+    const struct listing_entry *earlier = NULL;
 
-    if (copy == NULL || strcmp(item->folder, folder) == 0)
-        return NULL;
-    while (strcmp(copy->folder, folder) != 0)
-        copy++;
-    return copy;
+    for (const struct listing_entry *copy = item->copies; copy != NULL; copy = copy->next) {
+        if (strcmp(copy->folder, item->folder) == 0)
+            earlier = NULL;
+        else if (earlier == NULL)
+            earlier = copy;
+    }
+    /* That folder may have been restored since, and have newer copies. */
+    for (const struct listing_entry *copy = item->copies; earlier != NULL && copy != NULL;
+         copy = copy->next)
+        if (strcmp(copy->folder, earlier->folder) == 0)
+            return copy;
+    return NULL;
 }
 
 /* Whether @item's claim names another folder than @entry. A restore and a move keep the identity,
@@ -116,7 +137,13 @@ static const struct listing_entry *choose_newest(const struct listing *list,
     const char *name = item->name;
     bool waits = item->state == LISTING_WAITING;
 
-    if (earlier != NULL)
+    if (earlier != NULL && newest != NULL)
+        err_set(err, ERR_CONFLICT,
+                "%s also has copies of an earlier folder. For the present one: agentctl data "
+                "restore %s %s@%s. For the earlier folder: agentctl data restore %s %s@%s. "
+                "agentctl data list %s shows all",
+                name, name, newest->id, newest->node, name, earlier->id, earlier->node, name);
+    else if (earlier != NULL)
         err_set(err, ERR_CONFLICT,
                 "%s has copies of an earlier folder, so name the one to restore. For the earlier "
                 "folder: agentctl data restore %s %s@%s. agentctl data list %s shows all",
@@ -236,12 +263,14 @@ const char *choose_node(const struct listing_item *item, const char *wanted, con
     const char *any = json_string_value(json_array_get(item->nodes, 0));
     const char *name = item->name;
     const char *own = item->node;
+    const char *secret = item->unreadable_secret;
 
     if (wanted != NULL && !listing_has_name(item->nodes, wanted)) {
         err_set(err, ERR_CONFLICT,
                 "%s cannot run on %s. The node must be a live member that matches its nodeSelector "
-                "and can decrypt its secrets: see agentctl members",
-                name, wanted);
+                "and can decrypt %s%s: see agentctl members",
+                name, wanted, secret != NULL ? "the secret " : "its secrets",
+                secret != NULL ? secret : "");
         return NULL;
     }
     if (wanted != NULL)
@@ -250,10 +279,16 @@ const char *choose_node(const struct listing_item *item, const char *wanted, con
         return own;
     if (listing_has_name(item->nodes, preferred))
         return preferred;
-    if (any == NULL)
+    if (any == NULL && secret != NULL)
+        err_set(err, ERR_CONFLICT,
+                "no live node that may run %s can decrypt the secret %s. Seal its value again "
+                "(agentctl secret seal, or config APP seal for a pushed app), then repeat this",
+                name, secret);
+    else if (any == NULL)
         err_set(err, ERR_CONFLICT,
                 "no live node matches the nodeSelector of %s and can decrypt its secrets. Replace "
-                "the SD card (agentctl node replace %s), or give another node the label",
+                "the SD card (agentctl node replace %s), give another node the label, or seal its "
+                "secrets again",
                 name, own[0] != '\0' ? own : "NODE");
     return any;
 }

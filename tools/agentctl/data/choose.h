@@ -10,6 +10,10 @@
 bool item_has_name(const struct listing_item *item, const char *name);
 
 /* The item of the instance @name, or of the workload @name if it has only one. */
+const struct listing_item *choose_sole_item(const struct listing *list, const char *name,
+                                            struct err *err);
+
+/* The same, but beside a workload's one replica, the data of its former replicas does not count. */
 const struct listing_item *choose_item(const struct listing *list, const char *name,
                                        struct err *err);
 

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/k3s/storage/os_storage.h"
+#include "agent/k3s/k3s.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
 #include "tools/agentctl/data/data.h"
@@ -231,14 +231,14 @@ static int run_export(const struct call *call, struct err *err)
 {
     const char *to = option_value(call->context, "--to");
     bool live = call->argument == NULL && call->item->state == LISTING_IN_USE &&
-                !storage_is_name(call->name) && call->item->backup != LISTING_BACKUP_DUMP &&
+                !k3s_is_data_name(call->name) && call->item->backup != LISTING_BACKUP_DUMP &&
                 call->item->backup != LISTING_BACKUP_STOP;
     char path[DATA_PATH_MAX];
     const struct listing_entry folder = data_own_folder(call->item, path);
     const struct listing_entry *source = &folder, *newest = listing_newest_copy(call->item, NULL);
     char text[24];
 
-    if (storage_is_name(call->name))
+    if (k3s_is_data_name(call->name))
         source = data_k3s_copy(call->item, call->argument, err);
     else if (!live && call->argument == NULL && call->item->state == LISTING_ORPHANED)
         source = choose_source(call->list, NULL, call->name, err);
@@ -363,23 +363,6 @@ static const struct verb {
     {"cancel", "one workload", 1, 1, run_cancel},
 };
 
-int data_fetch_settled(const struct context *context, const char *name, struct listing *list,
-                       struct err *err)
-{
-    int64_t end_ms = os_clock_now().ms + DATA_SETTLE_MS;
-
-    for (;;) {
-        int rc = client_get_data(context, "/v1/data?all=1", list, err);
-        bool waits = name != NULL && item_is_unsettled(list, choose_item(list, name, NULL));
-
-        for (size_t i = 0; name == NULL && i < list->count; i++)
-            waits = waits || item_is_unsettled(list, &list->items[i]);
-        if (!waits || os_clock_now().ms >= end_ms)
-            return rc;
-        sleep(1);
-    }
-}
-
 /* A backup and a verification cannot be cancelled. */
 static int refuse_busy(const struct call *call, struct err *err)
 {
@@ -396,18 +379,25 @@ static int run_verb(const struct context *context, const struct verb *verb, char
     struct call call = {.context = context, .argument = argv[1]};
     struct listing list = {0};
     struct err err;
-    int rc = verb->run == run_restore || verb->run == run_new
-                 ? data_fetch_settled(context, argv[0], &list, &err)
-                 : client_get_data(context, "/v1/data?all=1", &list, &err);
+    bool needs_owner = verb->run != run_export && verb->run != run_cancel;
+    int rc;
+
+    if (needs_owner && data_await_first_commit(context, &err) != ERR_NONE)
+        return fail(&err);
+    rc = verb->run == run_restore || verb->run == run_new
+             ? data_fetch_settled(context, argv[0], &list, &err)
+             : client_get_data(context, "/v1/data?all=1", &list, &err);
 
     call.list = &list;
-    if (rc == ERR_NONE && storage_is_name(argv[0]) && verb->run != run_export &&
+    if (rc == ERR_NONE && k3s_is_data_name(argv[0]) && verb->run != run_export &&
         verb->run != run_remove && verb->run != run_cancel && verb->run != run_verify) {
         rc = data_k3s(context, &list, verb->name, argv[0], argv[1], &err);
         listing_free(&list);
         return rc == ERR_NONE ? 0 : fail(&err);
     }
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE && verb->run == run_remove) /* the user may mean a former replica */
+        call.item = choose_sole_item(&list, argv[0], &err);
+    else if (rc == ERR_NONE)
         call.item = choose_item(&list, argv[0], &err);
     call.name = call.item != NULL ? call.item->name : "";
     if (call.item == NULL)

@@ -119,4 +119,8 @@ int data_import(const struct context *context, const struct listing_item *item,
                 data_unpacker *unpack, void *unpack_context, const char *from,
                 struct listing_entry *copy, struct err *err);
 
+/* Waits up to DATA_SETTLE_MS on a node that has just joined, to which all data would seem to have
+ * no owner. Errors: ERR_BUSY. */
+int data_await_first_commit(const struct context *context, struct err *err);
+
 #endif

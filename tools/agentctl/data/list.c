@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/encoding.h"
+#include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
 
 #define AGE_TEXT 24
@@ -49,6 +50,7 @@ static const char *describe_entry(const struct listing_item *item,
                                   const struct listing_entry *entry)
 {
     bool earlier = strcmp(entry->folder, item->folder) != 0;
+    int64_t time = entry->time_us / RFC3339_SECOND;
 
     if (entry->damaged)
         return "damaged";
@@ -60,6 +62,10 @@ static const char *describe_entry(const struct listing_item *item,
         return "folder with dumps";
     if (entry->kind == LISTING_FOLDER)
         return "folder that is not in use";
+    if (!earlier && time != 0 && time == item->copy_before)
+        return "from before the last attempt to update";
+    if (!earlier && time != 0 && time == item->first_copy_before)
+        return "from before the first failed update";
     if (entry->kind == LISTING_DUMP)
         return earlier ? "dump of another folder" : "dump";
     return earlier ? "copy of another folder" : "copy";

@@ -6,6 +6,7 @@
 #include "proto/base/encoding.h"
 #include "proto/base/id.h"
 #include "tools/agentctl/deploy/builds.h"
+#include "tools/agentctl/lib/limited_key.h"
 
 #define FAILURE_LINES 30 /* of a log, in the output of git push */
 #define ID_PREFIX_MIN 4
@@ -22,6 +23,10 @@ static json_t *fetch_log(const struct context *context, const json_t *item, stru
 {
     char path[256];
 
+    if (!limited_key_may_read(context, member_string(item, "workload"))) {
+        err_set(err, ERR_DENIED, "this key may not read the log of another app");
+        return NULL;
+    }
     snprintf(path, sizeof path, "/v1/builds/log?node=%.64s&id=%.128s", member_string(item, "node"),
              member_string(item, "id"));
     return client_get(context, path, err);

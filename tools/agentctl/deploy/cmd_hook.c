@@ -6,6 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/git/os_git_changes.h"
+#include "agent/git/os_git_leftovers.h"
+#include "agent/git/os_git_run.h"
 #include "agent/sys/os_file.h"
 #include "agent/desired/desired.h"
 #include "agent/git/os_git.h"
@@ -13,11 +16,13 @@
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/lib/downloads.h"
+#include "tools/agentctl/lib/os_windows_names.h"
 
 #define PATH_SIZE 4096
 #define LINE_SIZE 1024
 #define NETWORK_S 2    /* that a push waits for an agent which hangs */
 #define CHECK_MS 20000 /* a push waits this long for the list of what is unsupported */
+#define SYNC_S 60 /* for the agent to load the push, and those that other nodes got meanwhile */
 #define COUNT_FILE "covey-unsupported" /* takes their number from one hook to the next */
 #define TAGS "refs/tags/"
 
@@ -171,6 +176,7 @@ static int check_commit(const struct context *context, const struct git_repo *re
     print_prefixed("covey: warning: ", warnings);
     free(warnings);
     if (rc == ERR_NONE) {
+        windows_names_warn(repo, old, commit);
         warn_of_unreachable(desired);
         warn_of_unsupported(repo, desired, commit, unsupported);
         fprintf(stderr, "covey: %zu workload%s and %zu virtual IP%s are valid%s%s\n",
@@ -284,31 +290,63 @@ static bool read_push_options(long *seconds)
     }
 }
 
-/* Reads the new commit of the branch from the lines "<old> <new> <reference>" of standard input. */
-static bool read_pushed_commit(char commit[COMMIT_TEXT])
+/* Reads the commits of the branch from the lines "<old> <new> <reference>" of standard input. */
+static bool read_pushed_commit(char before[COMMIT_TEXT], char commit[COMMIT_TEXT])
 {
     char line[LINE_SIZE];
 
     while (fgets(line, sizeof line, stdin) != NULL)
         if (strstr(line, " refs/heads/") != NULL)
-            return sscanf(line, "%*40s %40s", commit) == 1;
+            return sscanf(line, "%40s %40s", before, commit) == 2;
     return false;
+}
+
+static void sync_branch(void)
+{
+    char path[PATH_SIZE], branch[GIT_BRANCH_MAX];
+    const struct git_repo repo = {.path = path, .branch = branch};
+    struct err err;
+
+    if (this_repository(path, branch, &err) != ERR_NONE || git_sync_branch(&repo, &err) != ERR_NONE)
+        fprintf(stderr, "covey: warning: a power cut may undo this push: %s\n", err.text);
+}
+
+/* Each commit of a push gets a verdict of its own, unless there are too many to tell apart. */
+static void follow_push(const struct context *context, const char *before, const char *commit,
+                        long seconds)
+{
+    char path[PATH_SIZE];
+    const struct git_repo repo = {.path = path};
+    const struct git_call call = {.args = {"rev-list", "--skip=1", commit, "--not", before, "--"},
+                                  .commits = {before, commit},
+                                  .output_max = (size_t)CHANGES_COMMITS_MAX * COMMIT_TEXT};
+    struct child_result earlier;
+    bool is_listed = getcwd(path, sizeof path) != NULL &&
+                     git_read(&repo, &call, &earlier, NULL, "list the pushed commits") == ERR_NONE;
+
+    progress_follow_all(context, commit, is_listed ? earlier.output : "", seconds);
+    if (is_listed)
+        child_result_free(&earlier);
 }
 
 static int post_receive(const struct context *context)
 {
-    char commit[COMMIT_TEXT] = "";
+    char before[COMMIT_TEXT] = "", commit[COMMIT_TEXT] = "";
     long seconds;
-    bool follow = read_push_options(&seconds), has_commit = read_pushed_commit(commit);
+    bool follow = read_push_options(&seconds), has_commit = read_pushed_commit(before, commit);
     json_t *document = NULL;
     char unsupported[2 + KUBE_CHECK_COUNT_TEXT] = "; ";
+    struct context patient = *context;
     struct err err;
 
+    if (follow) /* without an answer, the push would end without its verdict */
+        patient.timeout_s = SYNC_S;
+    sync_branch();
     if (os_file_read_into(AT_FDCWD, COUNT_FILE, 0, unsupported + 2, KUBE_CHECK_COUNT_TEXT) > 0)
         unlink(COUNT_FILE);
     else
         unsupported[0] = '\0';
-    if (client_post(context, "/v1/sync", NULL, &document, &err) != ERR_NONE)
+    if (client_post(&patient, "/v1/sync", NULL, &document, &err) != ERR_NONE)
         fprintf(stderr, "covey: accepted, but not applied yet: %s%s\n", err.text, unsupported);
     else if (has_commit && member_string(document, "commit")[0] != '\0' &&
              !member_is(document, "commit", commit)) /* it may have failed already */
@@ -318,7 +356,7 @@ static int post_receive(const struct context *context)
         fprintf(stderr, "covey: accepted here; %s%s\n", member_string(document, "message"),
                 unsupported);
     if (follow && member_string(document, "commit")[0] != '\0' && has_commit)
-        progress_follow(context, commit, seconds);
+        follow_push(context, before, commit, seconds);
     json_decref(document);
     return 0;
 }

@@ -93,7 +93,7 @@ static int judge_push(const struct context *context, const struct push_result *r
 {
     if (result->ready)
         return 0;
-    if (result->failed)
+    if (result->failed || result->unhealthy)
         return err_exit_status(ERR_DEGRADED);
     if (result->pending)
         return err_exit_status(ERR_TIMEOUT);

@@ -5,10 +5,12 @@
 #include <time.h>
 
 #include "agent/sys/os_clock.h"
+#include "proto/base/filler.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define WAIT_S 300 /* the default of --timeout for this command */
 #define POLL_MS 300
+#define IDLE_POLLS 30 /* after so many in which no restart is under way, a request was lost */
 
 struct restart {
     const struct context *context;
@@ -17,12 +19,17 @@ struct restart {
     bool is_pair;      /* its two copies have the same name, and each stays on its node */
 };
 
+/* A restart ends only one kind of wait. */
+static bool can_restart(const json_t *instance)
+{
+    return !member_is(instance, "state", "waiting") || member_is(instance, "reason", FILLER_REASON);
+}
+
 static bool is_selected(const struct restart *r, const json_t *app, const json_t *instance)
 {
     return (strcmp(member_string(app, "name"), r->name) == 0 ||
             strcmp(member_string(instance, "name"), r->name) == 0) &&
-           member_true(instance, "nodeAlive") &&
-           strcmp(member_string(instance, "state"), "waiting") != 0;
+           member_true(instance, "nodeAlive") && can_restart(instance);
 }
 
 /* Fetches the current instances of @r->name; NULL: the request failed and @err is set. */
@@ -125,18 +132,45 @@ static int report_timeout(const struct restart *r, const json_t *now)
     return fail(&err);
 }
 
+static bool is_idle(const json_t *instances)
+{
+    for (size_t i = 0; i < json_array_size(instances); i++) {
+        const json_t *instance = json_array_get(instances, i);
+
+        if (!member_is(instance, "state", "ready") || member_true(instance, "outdated"))
+            return false;
+    }
+    return json_array_size(instances) > 0;
+}
+
+/* agentd forgets a request if it restarts before the process has stopped. */
+static void repeat_requests(const struct restart *r)
+{
+    for (size_t i = 0; i < json_array_size(r->instances); i++) {
+        const json_t *instance = json_array_get(r->instances, i);
+
+        (void)client_post(r->context, "/v1/restart",
+                          json_pack("{s:s, s:s}", "name", member_string(instance, "name"), "node",
+                                    member_string(instance, "node")),
+                          NULL, NULL);
+    }
+}
+
 static int wait_for_restarts(const struct restart *r)
 {
     long wait_s = r->context->timeout_given ? r->context->timeout_s : WAIT_S;
     time_t end = time(NULL) + wait_s;
     bool scheduled;
     struct err err;
-    int status = 0;
+    int status = 0, idle_polls = 0;
 
     while (json_array_size(r->instances) > 0 && status == 0) {
         json_t *now = fetch_instances(r, &scheduled, &err);
         if (now != NULL)
             remove_restarted(r, now);
+        idle_polls = is_idle(now) ? idle_polls + 1 : 0;
+        if (idle_polls == IDLE_POLLS)
+            repeat_requests(r);
         if (json_array_size(r->instances) > 0 && time(NULL) >= end)
             status = report_timeout(r, now);
         json_decref(now);
@@ -199,6 +233,20 @@ static int restart_workload(struct restart *r)
     return status;
 }
 
+static int refuse_name(const struct restart *r)
+{
+    json_t *document = client_get(r->context, "/v1/apps", NULL);
+    bool exists = member_find(json_object_get(document, "items"), "name", r->name) != NULL;
+
+    json_decref(document);
+    if (exists)
+        return fail_with(
+            ERR_NOTFOUND,
+            "%s runs on no Pi now, so there is nothing to restart. See agentctl status", r->name);
+    return fail_with(ERR_NOTFOUND,
+                     "there is no workload or instance %s to restart. See agentctl apps", r->name);
+}
+
 static int cmd_restart(const struct context *context, int argc, char **argv)
 {
     struct restart r = {.context = context};
@@ -213,9 +261,7 @@ static int cmd_restart(const struct context *context, int argc, char **argv)
     if (r.instances == NULL)
         return fail(&err);
     if (json_array_size(r.instances) == 0)
-        status =
-            fail_with(ERR_NOTFOUND,
-                      "there is no workload or instance %s to restart. See agentctl apps", r.name);
+        status = refuse_name(&r);
     else if (scheduled)
         status = fail_with(ERR_INVALID, "%s runs on a schedule: agentctl cron %s", r.name, r.name);
     else

@@ -23,10 +23,12 @@ struct sealing {
     const char *lists[DESIRED_SECRET_KEYS_MAX]; /* files of lines KEY=VALUE */
     const char *nodes[NODES_MAX + 1];           /* ends with NULL */
     size_t file_count, list_count, node_count;
-    bool all;  /* nodes; what seal does without --node */
-    bool keep; /* the data key */
+    bool all;            /* nodes; what seal does without --node */
+    bool keep;           /* the data key */
+    bool supports_scope; /* every member knows spec.scope */
     uint8_t key[SEAL_KEY];
-    json_t *data; /* values by name, sealed */
+    json_t *given; /* values by name, as secret_seal_values takes them; or NULL */
+    json_t *data;  /* values by name, sealed */
 };
 
 /* ---- arguments ---- */
@@ -124,8 +126,14 @@ static int read_input(struct sealing *s, struct err *err)
                 "note: standard input had %s, and was converted to plain UTF-8 with LF. To seal "
                 "the exact bytes, use --from-file KEY=-\n",
                 oddity);
+    secret_warn_of_lost_letters(text, oddity);
     if (len > 0 && text[len - 1] == '\n')
         text[--len] = '\0';
+    if (len == 0 && s->given != NULL) {
+        secret_free(text, len);
+        return err_set(err, ERR_INVALID,
+                       "standard input was empty: pipe the value to seal into it");
+    }
     if (len == 0) /* as when the command before a pipe has failed */
         fprintf(stderr, "warning: standard input was empty, so the value of %s is empty\n",
                 s->part);
@@ -194,8 +202,17 @@ static int read_list(struct sealing *s, const char *path, struct err *err)
 
 static int read_values(struct sealing *s, struct err *err)
 {
+    const char *key;
+    json_t *value;
     int rc = ERR_NONE;
 
+    json_object_foreach(s->given, key, value)
+    {
+        if (json_is_null(value))
+            s->part = key;
+        else if (rc == ERR_NONE)
+            rc = add_value(s, key, json_string_value(value), json_string_length(value), err);
+    }
     for (size_t i = 0; i < s->file_count && rc == ERR_NONE; i++)
         rc = read_file(s, s->files[i], err);
     for (size_t i = 0; i < s->list_count && rc == ERR_NONE; i++)
@@ -207,7 +224,7 @@ static int read_values(struct sealing *s, struct err *err)
 
 /* ---- nodes ---- */
 
-static int get_keys(const struct context *context, const struct sealing *s, json_t **keys,
+static int get_keys(const struct context *context, struct sealing *s, json_t **keys,
                     struct err *err)
 {
     json_t *document;
@@ -218,8 +235,20 @@ static int get_keys(const struct context *context, const struct sealing *s, json
     if (document == NULL)
         return err->code;
     *keys = json_incref(json_object_get(document, "items"));
+    s->supports_scope = member_true(document, "supportsScope");
     json_decref(document);
     return ERR_NONE;
+}
+
+/* Records whether the user has chosen the nodes, or means all, including those that join later. */
+static void set_scope(const struct sealing *s, json_t *secret)
+{
+    bool is_for_all = s->all || s->node_count == 0;
+
+    if (s->supports_scope)
+        json_object_set_new(secret, "scope", json_string(is_for_all ? "Cluster" : "Recipients"));
+    else
+        json_object_del(secret, "scope");
 }
 
 static int add_recipients(const struct sealing *s, const json_t *keys, json_t *recipients,
@@ -254,10 +283,11 @@ static int show_secret(const struct context *context, const json_t *secret, stru
 
     if (context->json) {
         print_document(context, "SealedSecret",
-                       json_pack("{s:{s:O}, s:{s:O, s:O}}", "metadata", "name",
+                       json_pack("{s:{s:O}, s:{s:O, s:O, s:O*}}", "metadata", "name",
                                  json_object_get(secret, "name"), "spec", "recipients",
                                  json_object_get(secret, "recipients"), "encryptedData",
-                                 json_object_get(secret, "encryptedData")));
+                                 json_object_get(secret, "encryptedData"), "scope",
+                                 json_object_get(secret, "scope")));
         return ERR_NONE;
     }
     text = secret_document(secret);
@@ -282,6 +312,8 @@ static int seal_values(const struct context *context, struct sealing *s, json_t 
     if (rc == ERR_NONE)
         *secret = json_pack("{s:s, s:O, s:O}", "name", s->name, "recipients", recipients,
                             "encryptedData", s->data);
+    if (rc == ERR_NONE)
+        set_scope(s, *secret);
     keys_wipe(s->key, sizeof s->key);
     json_decref(keys);
     json_decref(recipients);
@@ -303,20 +335,38 @@ static int seal(const struct context *context, int argc, char **argv)
     return status;
 }
 
-int secret_seal_input(const struct context *context, const char *name, const char *key,
-                      char **document, struct err *err)
+static int seal_document(const struct context *context, struct sealing *s, char **document,
+                         struct err *err)
 {
-    struct sealing s = {.name = name, .part = key, .data = json_object()};
     json_t *secret = NULL;
     int rc = keys_start(err);
 
+    s->data = json_object();
     if (rc == ERR_NONE)
-        rc = seal_values(context, &s, &secret, err);
+        rc = seal_values(context, s, &secret, err);
     if (rc == ERR_NONE && (*document = secret_document(secret)) == NULL)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     json_decref(secret);
-    json_decref(s.data);
+    json_decref(s->data);
     return rc;
+}
+
+int secret_seal_input(const struct context *context, const char *name, const char *key,
+                      char **document, struct err *err)
+{
+    struct sealing s = {.name = name, .part = key};
+
+    return seal_document(context, &s, document, err);
+}
+
+int secret_seal_values(const struct context *context, const char *name, json_t *values,
+                       char **document, struct err *err)
+{
+    struct sealing s = {.name = name, .given = values, .keys = option_value(context, "--keys")};
+
+    if (values == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return seal_document(context, &s, document, err);
 }
 
 /* The nodes of the file that are members still, or those that were named. */
@@ -338,7 +388,7 @@ static json_t *rotate_nodes(const struct sealing *s, const json_t *secret, const
     return nodes;
 }
 
-static int rotate_file(const struct context *context, const struct sealing *s, struct err *err)
+static int rotate_file(const struct context *context, struct sealing *s, struct err *err)
 {
     json_t *secret = NULL, *keys = NULL, *answer = NULL;
     char *text = NULL;
@@ -348,6 +398,9 @@ static int rotate_file(const struct context *context, const struct sealing *s, s
         rc = get_keys(context, s, &keys, err);
     if (rc == ERR_NONE) {
         json_object_set_new(secret, "keepKey", json_boolean(s->keep));
+        s->all = s->all || (s->node_count == 0 && member_is(secret, "scope", "Cluster"));
+        if (s->all || s->node_count > 0)
+            set_scope(s, secret);
         if (!s->all)
             json_object_set_new(secret, "nodes", rotate_nodes(s, secret, keys));
         rc = client_request(context, "POST", "/v1/secrets/reseal", secret, &answer, NULL, err);
@@ -428,7 +481,7 @@ const struct command secret_command = {
             "standard input (without echo on a terminal; one trailing newline is dropped),\n"
             "other values from files. Text on standard input and in an env file is converted\n"
             "to UTF-8 with LF and without a byte order mark; --from-file keeps the exact\n"
-            "bytes.\n\n"
+            "bytes. Without --node and --keys, nodes that join later can open it too.\n\n"
             "rotate rewrites FILE with a new data key, for those of its nodes that are still\n"
             "members. It needs an agent that can decrypt the secret, and shows no value.\n"
             "After revoking a node, also change the values themselves and seal them again.\n",

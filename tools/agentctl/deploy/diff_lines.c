@@ -54,8 +54,8 @@ static int run_diff(const struct desired_file *from, int from_fd, const struct d
     return rc;
 }
 
-static int compare_file(const struct desired_file *from, const struct desired_file *to,
-                        struct text *out, struct err *err)
+int diff_file(const struct desired_file *from, const struct desired_file *to, struct text *out,
+              struct err *err)
 {
     int fd, rc;
 
@@ -121,11 +121,11 @@ int diff_lines(const struct diff_tree *from, const struct diff_tree *to, struct 
         struct desired_file old = find_file(from, path);
 
         if (is_workload_file(path) || changes_files(from->desired, to->desired, path))
-            rc = compare_file(&old, &to->files[i], out, err);
+            rc = diff_file(&old, &to->files[i], out, err);
     }
     for (size_t i = 0; i < from->count && rc == ERR_NONE; i++)
         if (is_workload_file(from->files[i].path) &&
             find_file(to, from->files[i].path).path == NULL)
-            rc = compare_file(&from->files[i], &none, out, err);
+            rc = diff_file(&from->files[i], &none, out, err);
     return rc;
 }

@@ -20,4 +20,8 @@ struct diff_tree {
 int diff_lines(const struct diff_tree *from, const struct diff_tree *to, struct text *out,
                struct err *err);
 
+/* The same for two versions of one file. A version whose path is NULL does not exist. */
+int diff_file(const struct desired_file *from, const struct desired_file *to, struct text *out,
+              struct err *err);
+
 #endif

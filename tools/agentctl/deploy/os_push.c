@@ -63,13 +63,25 @@ static bool begins(const struct reader *reader, const char *text)
            memcmp(reader->line, text, strlen(text)) == 0;
 }
 
+/* Another push has moved the branch first. The caller of os_push_relay then pushes again. */
+static bool reports_lost_race(const struct reader *reader)
+{
+    return begins(reader, REMOTE "error: cannot lock ref") &&
+           memmem(reader->line, reader->size, "but expected", strlen("but expected")) != NULL;
+}
+
 static void relay_line(const struct reader *reader, bool whole)
 {
     size_t start = begins(reader, REMOTE) ? strlen(REMOTE) : 0, end = reader->size;
 
     if (begins(reader, "To ") || begins(reader, " ! [remote rejected]") ||
-        begins(reader, "error: failed to push") || begins(reader, "hint: ") || end == 0)
+        begins(reader, "error: failed to push") || begins(reader, "hint: ") ||
+        reports_lost_race(reader) || end == 0)
         return;
+    if (end > start && reader->line[end - 1] == '\r') { /* the next line replaces this progress */
+        (void)os_write_all(STDERR_FILENO, reader->line + start, end - start);
+        return;
+    }
     while (whole && end > start && strchr(" \r\n", reader->line[end - 1]) != NULL)
         end--;
     fprintf(stderr, "%.*s%s", (int)(end - start), reader->line + start, whole ? "\n" : "");
@@ -85,6 +97,7 @@ static void end_line(struct reader *reader, bool whole)
     result->ready |= begins(reader, HOOK_LINE VERDICT_READY_TEXT);
     result->failed |= begins(reader, HOOK_LINE VERDICT_FAILED_TEXT);
     result->pending |= begins(reader, HOOK_LINE VERDICT_PENDING_TEXT);
+    result->unhealthy |= begins(reader, HOOK_LINE VERDICT_UNHEALTHY_TEXT);
     if (reader->relay)
         relay_line(reader, whole);
     else if (!reader->no_options)

@@ -8,6 +8,7 @@
 struct push_result {
     bool accepted;
     bool ready, failed, pending; /* the hook's verdict; none: it does not follow pushes */
+    bool unhealthy;              /* it is pending after its timeout, and cannot be rolled back */
 };
 
 /* Runs @argv, which begins with "git"; its output is the user's. Returns its status, or 127. */

@@ -233,7 +233,7 @@ static int read_top(struct place *place)
     if (place->fd < 0)
         return err_errno(place->err, errno == ENOENT ? ERR_NOTFOUND : ERR_IO, errno, "open %s",
                          place->top);
-    rc = os_tree_find_sources(place->fd, sources, place->err);
+    rc = os_tree_find_sources(place->top, place->fd, sources, place->err);
     if (rc == 0)
         rc = read_folder(place);
     if (rc == 0)

@@ -28,7 +28,7 @@ const struct desired_file *os_tree_files(const struct os_tree *tree, size_t *cou
 void os_tree_free(struct os_tree *tree); /* NULL is allowed */
 
 /* For os_tree.c, in os_tree_sources.c. @top is the descriptor of @dir. */
-int os_tree_find_sources(int top, struct sources *sources, struct err *err);
+int os_tree_find_sources(const char *dir, int top, struct sources *sources, struct err *err);
 int os_tree_identify_source(const char *dir, struct source *source, struct err *err);
 
 #endif

@@ -75,7 +75,33 @@ static int scan_folder(int top, const char *folder, struct text *queue, struct s
     return rc;
 }
 
-int os_tree_find_sources(int top, struct sources *sources, struct err *err)
+static int run_for_id(const char *dir, const char *const *argv, struct child_result *result,
+                      struct err *err)
+{
+    const struct child_spec spec = {.argv = argv,
+                                    .env = (const char *const *)environ,
+                                    .cwd = dir,
+                                    .output_max = COMMIT_TEXT,
+                                    .timeout_ms = GIT_MS};
+
+    return child_run(&spec, result, err);
+}
+
+/* A working copy may have no history. The cluster, which decides, always has it. */
+static bool was_pushed(const char *dir, const char *folder)
+{
+    const char *const argv[] = {"git", SOURCES_FIND_PUSH, "HEAD", "--", folder, NULL};
+    struct child_result push;
+    bool found;
+
+    if (run_for_id(dir, argv, &push, NULL) != ERR_NONE)
+        return false;
+    found = push.output_size > 0;
+    child_result_free(&push);
+    return found;
+}
+
+int os_tree_find_sources(const char *dir, int top, struct sources *sources, struct err *err)
 {
     char folder[DESIRED_PATH_MAX];
     struct text queue = {0};
@@ -84,7 +110,9 @@ int os_tree_find_sources(int top, struct sources *sources, struct err *err)
     (void)text_append(&queue, "apps", sizeof "apps");
     for (size_t at = 0; rc == ERR_NONE && at < queue.size; at += strlen(folder) + 1) {
         snprintf(folder, sizeof folder, "%s", queue.data + at);
-        if (!sources_contain(sources, folder))
+        if (sources_is_unclaimed(sources, folder) && was_pushed(dir, folder))
+            rc = sources_add_pushed(sources, folder, err);
+        else if (!sources_contain(sources, folder))
             rc = scan_folder(top, folder, &queue, sources, err);
     }
     if (rc == ERR_NONE && queue.failed)
@@ -103,13 +131,8 @@ int os_tree_find_sources(int top, struct sources *sources, struct err *err)
 int os_tree_identify_source(const char *dir, struct source *source, struct err *err)
 {
     const char *const argv[] = {"sh", "-ec", identify_script, "sh", source->folder, NULL};
-    const struct child_spec spec = {.argv = argv,
-                                    .env = (const char *const *)environ,
-                                    .cwd = dir,
-                                    .output_max = COMMIT_TEXT,
-                                    .timeout_ms = GIT_MS};
     struct child_result result;
-    int rc = child_run(&spec, &result, err);
+    int rc = run_for_id(dir, argv, &result, err);
 
     if (rc != ERR_NONE)
         return rc;

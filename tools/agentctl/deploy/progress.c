@@ -2,11 +2,17 @@
  * It only reads the status, so ending it changes nothing. */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/sys/os_clock.h"
+#include "agent/sys/os_file.h"
 #include "proto/base/earlier.h"
 #include "proto/base/text.h"
+#include "tools/agentctl/deploy/progress/build_output.h"
+#include "tools/agentctl/deploy/progress/package_line.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/status_poll.h"
 
 #define SILENCE_MS 15000 /* a line at least so often, which also detects a client that has gone */
 #define AWAY_MS 10000    /* the agent may be unreachable so long, as during its restart */
@@ -17,14 +23,55 @@
 
 struct progress {
     const struct context *context;
-    const char *commit;
-    char successor[COMMIT_TEXT]; /* .commit, once a later push has taken this one along */
-    json_t *seen;                /* subject: its text at the previous look */
-    json_t *printed;             /* the lines that were printed, as keys */
+    json_t *last_status;          /* for status_poll */
+    const char *commit;           /* the one that is followed now */
+    const char *last, *earlier;   /* of the push, as given to progress_follow_all */
+    char unfinished[COMMIT_TEXT]; /* .commit, if that is one of .earlier */
+    char app[NODE_NAME_MAX + 1];  /* one that .last has changed; "": not known */
+    char successor[COMMIT_TEXT];  /* .last, once a later push has taken this one along */
+    json_t *seen;                 /* subject: its text at the previous look */
+    json_t *printed;              /* the lines that were printed, as keys */
     json_t *changed; /* the names of the workloads that the commit has changed, as keys */
     mono_t start, printed_at, applied_at;
     unsigned awaited_looks; /* in a row at which find_awaited had a reason */
+    struct build_output *builds;
+    struct package_line packages;
 };
+
+/* @update is package_line_draw or package_line_erase. */
+static void update_packages(struct progress *p,
+                            void (*update)(struct package_line *line, struct text *out))
+{
+    struct text out = {0};
+
+    update(&p->packages, &out);
+    if (out.size > 0 && os_write_all(STDERR_FILENO, out.data, out.size))
+        p->printed_at = os_clock_now();
+    text_free(&out);
+}
+
+static void report_builds(struct progress *p, const json_t *status)
+{
+    struct text lines = {0};
+
+    build_output_poll(p->builds, status, p->commit, &lines);
+    if (lines.size > 0) {
+        update_packages(p, package_line_erase);
+        fputs(lines.data, stderr);
+        p->printed_at = os_clock_now();
+    }
+    text_free(&lines);
+}
+
+/* Cuts the age out of "the newest copy is 5 s old", because a line is not new for that alone. */
+static void remove_age(char *line)
+{
+    char *start = strstr(line, "copy is ");
+    const char *end = start != NULL ? strstr(start, " old") : NULL;
+
+    if (end != NULL)
+        memmove(start, end, strlen(end) + 1);
+}
 
 /* Prints @text when it has lasted for two looks, so that short states are left out, and only once,
  * because a program that crashes passes the same states again and again. */
@@ -33,13 +80,21 @@ static void report(struct progress *p, const char *subject, const char *text)
     char line[2 * LINE_SIZE];
 
     snprintf(line, sizeof line, "%.500s: %.500s", subject, text);
+    remove_age(line);
     if (!member_is(p->seen, subject, text)) {
         json_object_set_new(p->seen, subject, json_string_nocheck(text));
     } else if (json_object_get(p->printed, line) == NULL) {
         json_object_set_new_nocheck(p->printed, line, json_true());
-        fprintf(stderr, VERDICT_PREFIX "  %s\n", line);
+        update_packages(p, package_line_erase);
+        fprintf(stderr, VERDICT_PREFIX "  %.500s: %.500s\n", subject, text);
         p->printed_at = os_clock_now();
     }
+}
+
+static void report_node(struct progress *p, const char *node, const char *reason)
+{
+    if (!package_line_take(&p->packages, node, reason))
+        report(p, node, reason);
 }
 
 static void report_instance(struct progress *p, const json_t *instance)
@@ -48,6 +103,8 @@ static void report_instance(struct progress *p, const json_t *instance)
     const char *reason = member_string(instance, "reason");
     char subject[LINE_SIZE], text[LINE_SIZE];
 
+    if (package_line_take(&p->packages, member_string(instance, "node"), reason))
+        return;
     snprintf(subject, sizeof subject, "%s on %s", member_string(instance, "name"),
              member_string(instance, "node"));
     if (strcmp(state, "ready") == 0 && member_true(instance, "outdated"))
@@ -76,13 +133,24 @@ static void report_object(struct progress *p, const json_t *app)
         report(p, subject, text);
 }
 
-static void report_apps(struct progress *p, const json_t *status)
+/* Whether the workload @item belongs to another push, which is checked at the same time. */
+static bool is_of_other_push(const struct progress *p, const json_t *status, const json_t *item)
+{
+    const json_t *app = app_revisions_find(status, member_string(item, "app"));
+
+    return json_is_object(json_object_get(app, "candidate")) &&
+           app_revisions_judge_app(app, p->commit).result == CHANGE_UNKNOWN;
+}
+
+static void report_apps(struct progress *p, const json_t *status, const char *running)
 {
     const json_t *app, *instance;
     size_t i, k;
 
     json_array_foreach(json_object_get(status, "apps"), i, app)
     {
+        if (is_of_other_push(p, status, app))
+            continue;
         if (json_object_get(app, "namespace") != NULL)
             report_object(p, app);
         if (member_true(app, "waived"))
@@ -95,7 +163,7 @@ static void report_apps(struct progress *p, const json_t *status)
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
             const json_t *state = verdict_find_state(status, member_string(instance, "node"));
-            if (verdict_names(state, "commit", p->commit))
+            if (verdict_names(state, "commit", running))
                 report_instance(p, instance);
         }
     }
@@ -121,12 +189,12 @@ static const json_t *report_held(struct progress *p, const json_t *status)
         if (!verdict_names(state, "next", p->commit))
             continue;
         holder = state;
-        report(p, member_string(node, "name"), member_string(state, "reason"));
+        report_node(p, member_string(node, "name"), member_string(state, "reason"));
     }
     return holder;
 }
 
-/* Lists the live nodes on which the commit has passed, or else those on which it has not. */
+/* Lists the live nodes: all if the commit has @passed, or else those on which it has not. */
 static void list_nodes(const struct progress *p, const json_t *status, bool passed,
                        char text[LINE_SIZE])
 {
@@ -137,8 +205,10 @@ static void list_nodes(const struct progress *p, const json_t *status, bool pass
     json_array_foreach(json_object_get(status, "nodes"), i, node)
     {
         const json_t *state = verdict_state(node);
-        if (state != NULL && passed == (verdict_names(state, "commit", p->commit) &&
-                                        member_is(state, "health", "good")))
+        bool is_good =
+            verdict_names(state, "commit", p->commit) && member_is(state, "health", "good");
+
+        if (state != NULL && (passed || !is_good))
             text_join(text, LINE_SIZE, ", ", "%s", member_string(node, "name"));
     }
 }
@@ -202,38 +272,46 @@ static void print_warnings(const json_t *status)
     }
 }
 
+static void print_pending(const struct progress *p, const char *why)
+{
+    fprintf(stderr,
+            VERDICT_PREFIX VERDICT_PENDING_TEXT
+            "%s\n" VERDICT_PREFIX
+            "the push is pending; to wait for it: agentctl wait healthy commit=%.10s\n",
+            why, p->commit);
+}
+
 /* A replica that no node can run does not fail the health check, but the push is not ready. */
 static void print_passed(const struct progress *p, const json_t *status)
 {
-    char nodes[LINE_SIZE];
+    struct change_outcome outcome = app_revisions_judge(status, p->commit);
+    char nodes[LINE_SIZE], why[LINE_SIZE];
     const json_t *app;
     size_t i;
 
     print_exceptions(status);
+    if (outcome.result == CHANGE_SUSPENDED) {
+        snprintf(why, sizeof why, "%s is suspended, and gets this change when it is resumed",
+                 member_string(outcome.app, "app"));
+        print_pending(p, why);
+        return;
+    }
     json_array_foreach(json_object_get(status, "apps"), i, app)
     {
         const char *name = member_string(app, "name");
         if (json_object_get(p->changed, name) == NULL || member_string(app, "pending")[0] == '\0')
             continue;
-        fprintf(stderr,
-                VERDICT_PREFIX VERDICT_FAILED_TEXT "commit %.10s is applied, but %s has %lld of "
-                                                   "%lld replicas ready: %s\n",
-                p->commit, name, member_integer(app, "ready"), member_integer(app, "desired"),
-                member_string(app, "pending"));
+        snprintf(why, sizeof why,
+                 "commit %.10s is applied, but %s has %lld of %lld replicas ready: %s", p->commit,
+                 name, member_integer(app, "ready"), member_integer(app, "desired"),
+                 member_string(app, "pending"));
+        print_pending(p, why);
         return;
     }
     list_nodes(p, status, true, nodes);
     fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "commit %.10s runs on %s\n", p->commit,
             nodes);
     print_warnings(status);
-}
-
-static void print_pending(const struct progress *p, const char *why)
-{
-    fprintf(stderr,
-            VERDICT_PREFIX VERDICT_PENDING_TEXT
-            "%s\n" VERDICT_PREFIX "to wait for it: agentctl wait healthy commit=%.10s\n",
-            why, p->commit);
 }
 
 /* Why a changed workload runs nowhere, if a node is away and the live ones have done their part.
@@ -249,67 +327,132 @@ static const char *find_awaited(const struct progress *p, const json_t *status)
         const json_t *state = verdict_state(item);
         if (state == NULL)
             away = away || !member_is(item, "role", "witness");
-        else if (!verdict_names(state, "commit", p->commit) || !member_is(state, "health", "ready"))
+        else if (!member_is(state, "health", "ready") && !member_is(state, "health", "good"))
             return NULL;
     }
     json_array_foreach(json_object_get(status, "apps"), i, item)
     {
-        if (away && member_true(item, "changed") && member_integer(item, "ready") == 0 &&
+        bool is_changed = member_true(item, "changed") && !is_of_other_push(p, status, item);
+
+        if (away && is_changed && member_integer(item, "ready") == 0 &&
             member_string(item, "pending")[0] != '\0')
             return member_string(item, "pending");
     }
     return NULL;
 }
 
-/* Reports @status. True: that was the last line. *@held: a node holds the commit back. */
+/* Follows the last commit of the push, and then each earlier one that has not passed. */
+static void choose_commit(struct progress *p, const json_t *status)
+{
+    struct change_outcome outcome = app_revisions_judge(status, p->last);
+
+    if (outcome.app != NULL)
+        snprintf(p->app, sizeof p->app, "%s", member_string(outcome.app, "app"));
+    p->commit = p->last;
+    if (verdict_of(status, p->last) != VERDICT_GOOD)
+        return;
+    for (const char *id = p->earlier; strnlen(id, COMMIT_TEXT) == COMMIT_TEXT; id += COMMIT_TEXT) {
+        memcpy(p->unfinished, id, COMMIT_TEXT - 1);
+        if (app_revisions_judge(status, p->unfinished).result > CHANGE_SUSPENDED) {
+            p->commit = p->unfinished;
+            return;
+        }
+    }
+}
+
+/* Returns whether there was a verdict to print. */
+static bool print_verdict(struct progress *p, const json_t *status)
+{
+    enum verdict verdict = verdict_of(status, p->commit);
+    const json_t *blocked = verdict_find_blocked(status, p->commit);
+    char why[LINE_SIZE];
+
+    if (verdict != VERDICT_PENDING)
+        update_packages(p, package_line_erase);
+    if (verdict == VERDICT_GOOD) {
+        print_passed(p, status);
+    } else if (verdict == VERDICT_REFUSED && blocked != NULL) { /* it may still go live */
+        snprintf(why, sizeof why, "%s has not applied commit %s", member_string(blocked, "name"),
+                 member_string(verdict_state(blocked), "reason"));
+        print_pending(p, why);
+    } else if (verdict != VERDICT_PENDING) {
+        verdict_print_failure(p->context, status, p->commit, VERDICT_PREFIX);
+    }
+    return verdict != VERDICT_PENDING;
+}
+
+/* A later commit has replaced this one. False: it is not followed, and that was the last line. */
+static bool follow_successor(struct progress *p, const json_t *status)
+{
+    const char *next = app_revisions_last_commit(app_revisions_find(status, p->app));
+    char subject[LINE_SIZE];
+    const json_t *conflict;
+
+    snprintf(subject, sizeof subject, "conflict/%s", p->app);
+    conflict = member_find(json_object_get(status, "troubles"), "subject", subject);
+    if (conflict != NULL) {
+        fprintf(stderr, VERDICT_PREFIX VERDICT_PENDING_TEXT "%s\n",
+                member_string(conflict, "what"));
+        return false;
+    }
+    if (next[0] != '\0') {
+        snprintf(p->successor, sizeof p->successor, "%s", next);
+    } else if (!verdict_find_successor(p->context, p->commit, p->successor)) {
+        fprintf(stderr, VERDICT_PREFIX VERDICT_PENDING_TEXT
+                "a later commit has replaced this one. To wait for it: agentctl wait healthy\n");
+        return false;
+    }
+    p->last = p->successor;
+    p->applied_at = os_clock_now();
+    fprintf(stderr,
+            VERDICT_PREFIX "a later push, %.10s, contains this one: they pass or fail together\n",
+            p->last);
+    return true;
+}
+
+/* Reports @status. True: that was the last line. *@held: the commit waits at a gate on a node. */
 static bool look(struct progress *p, const json_t *status, bool *held)
 {
     const char *self = member_string(json_object_get(status, "self"), "name");
     const json_t *own = verdict_find_state(status, self), *holder;
-    enum verdict verdict = verdict_of(status, p->commit);
+    struct change_outcome outcome;
     char nodes[LINE_SIZE];
     const char *reason;
+    bool runs;
 
-    if (verdict == VERDICT_GOOD)
-        print_passed(p, status);
-    else if (verdict != VERDICT_PENDING)
-        verdict_print_failure(p->context, status, p->commit, VERDICT_PREFIX);
-    if (verdict != VERDICT_PENDING)
+    choose_commit(p, status);
+    report_builds(p, status);
+    if (print_verdict(p, status))
         return true;
+    outcome = app_revisions_judge(status, p->commit);
     holder = report_held(p, status);
-    *held = holder != NULL;
-    if (*held && misses_canary(holder)) {
+    *held = holder != NULL || outcome.result == CHANGE_WAITING;
+    if (holder == NULL && member_string(outcome.candidate, "cause")[0] != '\0')
+        report_node(p, self, member_string(outcome.candidate, "cause"));
+    if (holder != NULL && misses_canary(holder)) {
         print_pending(p, member_string(holder, "reason"));
         return true;
     }
-    reason = find_awaited(p, status);
+    runs = outcome.result == CHANGE_CHECKING || verdict_names(own, "commit", p->commit);
+    reason = runs && !*held ? find_awaited(p, status) : NULL;
     p->awaited_looks = reason != NULL ? p->awaited_looks + 1 : 0;
     if (p->awaited_looks >= AWAITED_LOOKS) {
         print_pending(p, reason);
         return true;
     }
-    if (verdict_names(own, "commit", p->commit))
-        report_apps(p, status);
-    if (verdict_names(own, "commit", p->commit) || verdict_names(own, "next", p->commit) ||
+    if (runs)
+        report_apps(p, status, member_string(own, "commit"));
+    if (runs || *held || outcome.result != CHANGE_UNKNOWN ||
         member_string(own, "commit")[0] == '\0')
         p->applied_at = os_clock_now();
-    if (mono_diff(os_clock_now(), p->applied_at) >= REPLACED_MS) {
-        if (verdict_find_successor(p->context, p->commit, p->successor)) {
-            p->commit = p->successor;
-            p->applied_at = os_clock_now();
-            fprintf(stderr,
-                    VERDICT_PREFIX "a later push, %.10s, contains this one: they pass or fail "
-                                   "together\n",
-                    p->commit);
-            return false;
-        }
-        fprintf(stderr,
-                VERDICT_PREFIX VERDICT_PENDING_TEXT
-                "commit %.10s has replaced this one on %s. To wait for it: agentctl wait healthy\n",
-                member_string(own, "commit"), self);
-        return true;
-    }
-    if (mono_diff(os_clock_now(), p->printed_at) >= SILENCE_MS) {
+    if (mono_diff(os_clock_now(), p->applied_at) >= REPLACED_MS)
+        return !follow_successor(p, status);
+    update_packages(p, package_line_draw);
+    if (mono_diff(os_clock_now(), p->printed_at) < SILENCE_MS)
+        return false;
+    if (p->packages.shown[0] != '\0') {
+        update_packages(p, package_line_erase); /* the next look draws it again */
+    } else {
         list_nodes(p, status, false, nodes);
         p->printed_at = os_clock_now();
         fprintf(stderr, VERDICT_PREFIX "  still waiting for %s after %lld s\n", nodes,
@@ -326,7 +469,7 @@ static void follow(struct progress *p, long seconds)
     struct err err;
 
     while (!mono_reached(os_clock_now(), mono_min(end, limit)) && !ferror(stderr)) {
-        json_t *status = client_get(p->context, "/v1/status", &err);
+        json_t *status = status_poll(p->context, &p->last_status, &err);
         bool held = false, done = false;
 
         if (status != NULL) {
@@ -348,12 +491,21 @@ static void follow(struct progress *p, long seconds)
 
 void progress_follow(const struct context *context, const char *commit, long seconds)
 {
+    progress_follow_all(context, commit, "", seconds);
+}
+
+void progress_follow_all(const struct context *context, const char *commit, const char *earlier,
+                         long seconds)
+{
     mono_t now = os_clock_now();
     struct progress p = {.context = context,
                          .commit = commit,
+                         .last = commit,
+                         .earlier = earlier,
                          .seen = json_object(),
                          .printed = json_object(),
                          .changed = json_object(),
+                         .builds = build_output_new(context),
                          .start = now,
                          .printed_at = now,
                          .applied_at = now};
@@ -361,6 +513,9 @@ void progress_follow(const struct context *context, const char *commit, long sec
     fprintf(stderr, VERDICT_PREFIX "waiting for its health check. Ctrl-C ends only the waiting; "
                                    "git push -o no-wait skips it\n");
     follow(&p, seconds);
+    json_decref(p.last_status);
+    build_output_free(p.builds);
+    json_decref(p.packages.steps);
     json_decref(p.seen);
     json_decref(p.printed);
     json_decref(p.changed);

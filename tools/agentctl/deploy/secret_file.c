@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
-#include "agent/desired/desired.h"
+#include "agent/desired/kinds.h"
 #include "proto/keys/seal.h"
 #include "tools/agentctl/deploy/secret_text.h"
 #include "tools/agentctl/lib/commit_files.h"
@@ -18,6 +18,15 @@
 #define KEYS_FILE_MAX 65536
 
 /* ---- values ---- */
+
+void secret_warn_of_lost_letters(const char *text, const char *oddity)
+{
+    if (oddity != NULL && strchr(text, '?') != NULL)
+        fputs("warning: the value comes from Windows and has a question mark. PowerShell 5.1 pipes "
+              "each non-ASCII letter as one. If the value had such letters, repeat the command "
+              "after: $OutputEncoding = [Text.UTF8Encoding]::new()\n",
+              stderr);
+}
 
 void secret_free(char *text, size_t len)
 {
@@ -142,6 +151,8 @@ int secret_read_keys(const char *path, json_t **keys, struct err *err)
 
 static json_t *secret_json(const struct desired_secret *secret)
 {
+    static const char *const scopes[] = {
+        [SECRET_SCOPE_CLUSTER] = "Cluster", [SECRET_SCOPE_RECIPIENTS] = "Recipients"};
     json_t *recipients = json_array(), *data = json_object();
 
     for (size_t i = 0; i < secret->recipient_count; i++)
@@ -151,8 +162,8 @@ static json_t *secret_json(const struct desired_secret *secret)
     for (size_t i = 0; i < secret->data.count; i++)
         json_object_set_new(data, secret->data.pairs[i].name,
                             json_string(secret->data.pairs[i].value));
-    return json_pack("{s:s, s:o, s:o}", "name", secret->name, "recipients", recipients,
-                     "encryptedData", data);
+    return json_pack("{s:s, s:o, s:o, s:s*}", "name", secret->name, "recipients", recipients,
+                     "encryptedData", data, "scope", scopes[secret->spec->scope]);
 }
 
 int secret_read_document(const char *path, json_t **secret, struct err *err)
@@ -190,15 +201,18 @@ char *secret_document(const json_t *secret)
     const json_t *recipients = json_object_get(secret, "recipients");
     json_t *data = json_object_get(secret, "encryptedData");
     const json_t *recipient, *value;
+    const char *scope = json_string_value(json_object_get(secret, "scope"));
     const char *part;
     struct text out = {0};
     size_t i;
 
     text_put(&out,
-             "# Written by agentctl secret: the agents of these nodes alone can open it.\n"
-             "apiVersion: covey.dev/v1\nkind: SealedSecret\nmetadata:\n  name: \"%s\"\nspec:\n"
-             "  recipients:\n",
+             "# Written by agentctl secret: only agents of this cluster can open it.\n"
+             "apiVersion: covey.dev/v1\nkind: SealedSecret\nmetadata:\n  name: \"%s\"\nspec:\n",
              json_string_value(json_object_get(secret, "name")));
+    if (scope != NULL)
+        text_put(&out, "  scope: %s\n", scope);
+    text_put(&out, "  recipients:\n");
     json_array_foreach(recipients, i, recipient)
         text_put(&out, "    - node: \"%s\"\n      key: %s\n",
                  json_string_value(json_object_get(recipient, "node")),

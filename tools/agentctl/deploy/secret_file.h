@@ -17,6 +17,10 @@ int secret_file_read_text(const char *path, size_t max, char **text, size_t *len
                           const char **oddity, struct err *err);
 void secret_free(char *text, size_t len); /* wipes it first */
 
+/* Warns if the piped @text, which had @oddity, looks as Windows PowerShell leaves non-ASCII text.
+ */
+void secret_warn_of_lost_letters(const char *text, const char *oddity);
+
 /* Asks for the value @name without showing it. Errors: ERR_IO. */
 int secret_prompt(const char *name, char **text, size_t *len, struct err *err);
 
@@ -24,8 +28,8 @@ int secret_prompt(const char *name, char **text, size_t *len, struct err *err);
  * ERR_INVALID with the line. */
 int secret_read_keys(const char *path, json_t **keys, struct err *err);
 
-/* The SealedSecret that @path holds, alone: {"name", "recipients", "encryptedData"}. Errors: those
- * of desired_parse; ERR_INVALID it holds something else. */
+/* The SealedSecret that @path holds, alone: {"name", "recipients", "encryptedData", "scope"}.
+ * Errors: those of desired_parse; ERR_INVALID it holds something else. */
 int secret_read_document(const char *path, json_t **secret, struct err *err);
 
 /* The document of @secret, fit for Git. Freed by free; NULL: no memory. */
@@ -36,6 +40,11 @@ char *secret_document(const json_t *secret);
 struct context;
 int secret_seal_input(const struct context *context, const char *name, const char *key,
                       char **document, struct err *err);
+
+/* The same for the strings in the object @values, for the nodes of --keys if that is given. One
+ * value may be null: it is read from standard input, which must not be empty. */
+int secret_seal_values(const struct context *context, const char *name, json_t *values,
+                       char **document, struct err *err);
 
 /* Replaces @path as a whole. */
 int secret_file_write(const char *path, const char *text, struct err *err);

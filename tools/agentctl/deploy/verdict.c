@@ -9,7 +9,9 @@
 #include "proto/base/earlier.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/builds.h"
+#include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/failed_data.h"
+#include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/repeats.h"
 
 #define LOG_LINES 15      /* of the version that failed */
@@ -69,7 +71,8 @@ static const json_t *find_node(const json_t *status, const char *commit, enum ve
     return NULL;
 }
 
-enum verdict verdict_of(const json_t *status, const char *commit)
+/* By the records "commit" alone, which speak only of each node's newest commit. */
+static enum verdict judge_nodes(const json_t *status, const char *commit)
 {
     static const enum verdict order[] = {VERDICT_ROLLED_BACK, VERDICT_REFUSED, VERDICT_UNHEALTHY,
                                          VERDICT_PENDING, VERDICT_GOOD};
@@ -78,6 +81,36 @@ enum verdict verdict_of(const json_t *status, const char *commit)
         if (find_node(status, commit, order[i]) != NULL)
             return order[i];
     return VERDICT_PENDING;
+}
+
+enum verdict verdict_of(const json_t *status, const char *commit)
+{
+    enum verdict of_nodes = judge_nodes(status, commit);
+
+    switch (app_revisions_judge(status, commit).result) {
+    case CHANGE_UNKNOWN:
+        return of_nodes;
+    case CHANGE_FAILED:
+        return VERDICT_ROLLED_BACK;
+    case CHANGE_UNHEALTHY:
+        return VERDICT_UNHEALTHY;
+    case CHANGE_PASSED:
+    case CHANGE_SUSPENDED:
+        return VERDICT_GOOD;
+    default:
+        /* Another node's health may be that of another app, unless it names this commit. */
+        if (of_nodes == VERDICT_UNHEALTHY &&
+            verdict_names(json_object_get(status, "failure"), "commit", commit))
+            return of_nodes;
+        return of_nodes == VERDICT_REFUSED ? of_nodes : VERDICT_PENDING;
+    }
+}
+
+const json_t *verdict_find_blocked(const json_t *status, const char *commit)
+{
+    const json_t *node = find_node(status, commit, VERDICT_REFUSED);
+
+    return node != NULL && member_is(verdict_state(node), "state", "failed") ? node : NULL;
 }
 
 const char *verdict_on_probation(const json_t *status)
@@ -142,6 +175,10 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
     json_t *lines;
     size_t i;
 
+    if (!limited_key_may_read(context, log)) {
+        fprintf(stderr, "%sthis key may not read the log of another app\n", prefix);
+        return true;
+    }
     snprintf(path, sizeof path, "/v1/logs?name=%.128s&node=%.64s&lines=%d&since=%lld", log, node,
              LOG_SEARCHED, (long long)(since / 1000));
     if (client_request(context, "GET", path, NULL, NULL, &page, &err) != ERR_NONE) {
@@ -297,6 +334,13 @@ static const json_t *find_restored(const json_t *status, const char *failed)
     return restored;
 }
 
+static bool has_returned(const json_t *status, const char *commit)
+{
+    const json_t *app = app_revisions_judge(status, commit).app;
+
+    return json_object_get(app, "waitsFor") == NULL && find_restored(status, commit) != NULL;
+}
+
 /* Returns a new reference to a status in which the rollback of @commit is complete, or else to the
  * last one that was read. */
 static json_t *await_return(const struct context *context, const json_t *first, const char *commit)
@@ -304,7 +348,7 @@ static json_t *await_return(const struct context *context, const json_t *first, 
     json_t *status = json_incref((json_t *)first);
     json_t *next;
 
-    for (int i = 0; i < RETURN_POLLS && find_restored(status, commit) == NULL; i++) {
+    for (int i = 0; i < RETURN_POLLS && !has_returned(status, commit); i++) {
         os_clock_sleep(VERDICT_POLL_MS);
         next = client_get(context, "/v1/status", NULL);
         if (next == NULL)
@@ -315,13 +359,47 @@ static json_t *await_return(const struct context *context, const json_t *first, 
     return status;
 }
 
+/* Once a later commit runs, only the apps of the failed one are older. False: none is. */
+static bool print_held_back(const json_t *status, const char *commit, const char *prefix)
+{
+    const json_t *apps = json_object_get(status, "revisions");
+    char subject[NODE_NAME_MAX + sizeof "held/"];
+    bool found = false;
+
+    for (size_t i = 0; i < json_array_size(apps); i++) {
+        const json_t *app = json_array_get(apps, i);
+        const char *runs = member_string(app, "revision");
+
+        snprintf(subject, sizeof subject, "held/%s", member_string(app, "app"));
+        if (app_revisions_judge_app(app, commit).result != CHANGE_FAILED ||
+            member_find(json_object_get(status, "troubles"), "subject", subject) == NULL)
+            continue;
+        fprintf(stderr, "%scommit %.10s was rolled back, and %s %s%.10s. Push a fix on top of it\n",
+                prefix, commit, member_string(app, "app"),
+                runs[0] != '\0' ? "stays at " : "does not run", runs);
+        found = true;
+    }
+    return found;
+}
+
 static void print_outcome(const json_t *status, const char *commit, enum verdict verdict,
                           const char *prefix)
 {
     const json_t *restored = find_restored(status, commit);
     const json_t *failure = json_object_get(status, "failure");
-    const char *undone = member_string(restored, "reason");
+    const json_t *app = app_revisions_judge(status, commit).app;
+    /* While a commit waits at a gate, the reason is about that one. */
+    const char *undone =
+        member_string(restored, "next")[0] == '\0' ? member_string(restored, "reason") : "";
+    const char *runs = member_string(restored, "commit"), *own = member_string(app, "revision");
+    char subject[GIT_SUBJECT_MAX];
 
+    snprintf(subject, sizeof subject, "%s", member_string(restored, "subject"));
+    /* The newest commit that runs may be a push to another app. */
+    if (name_valid(member_string(app, "app")) && own[0] != '\0' && strcmp(own, runs) != 0) {
+        runs = own;
+        snprintf(subject, sizeof subject, "the previous revision of %s", member_string(app, "app"));
+    }
     if (verdict == VERDICT_UNHEALTHY)
         fprintf(stderr,
                 "%scommit %.10s stays applied, and may still become ready. See agentctl status, "
@@ -334,14 +412,12 @@ static void print_outcome(const json_t *status, const char *commit, enum verdict
         fprintf(stderr,
                 "%scommit %.10s was not applied, and %.10s (%s) keeps running. Push a fix on top "
                 "of it\n",
-                prefix, commit, member_string(restored, "commit"),
-                member_string(restored, "subject"));
+                prefix, commit, runs, subject);
     else
         fprintf(stderr,
                 "%scommit %.10s was rolled back, and %.10s (%s) runs again. %s%sPush a fix on top "
                 "of it\n",
-                prefix, commit, member_string(restored, "commit"),
-                member_string(restored, "subject"), undone, undone[0] != '\0' ? ". " : "");
+                prefix, commit, runs, subject, undone, undone[0] != '\0' ? ". " : "");
 }
 
 /* Somebody who pushes only an app has no clone of the cluster's repository. */
@@ -357,11 +433,31 @@ static void print_merge(const json_t *status, const char *other, const char *pre
                 prefix, self, other, prefix, self, prefix, other);
 }
 
+/* A revision that is good on one node cannot fail on another, because it may have changed data. */
+static void warn_of_silent_nodes(const json_t *status, const char *commit, const char *prefix)
+{
+    const json_t *nodes = json_object_get(status, "nodes");
+
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i), *state = json_object_get(node, "commit");
+        bool has_commit =
+            verdict_names(state, "commit", commit) || verdict_names(state, "next", commit);
+
+        if (has_commit && verdict_state(node) == NULL)
+            fprintf(stderr,
+                    "%swarning: %s got this commit and does not respond. If it passes there, it "
+                    "goes live after all, unless you push a fix or roll it back\n",
+                    prefix, member_string(node, "name"));
+    }
+}
+
 void verdict_print_failure(const struct context *context, const json_t *status, const char *commit,
                            const char *prefix)
 {
     enum verdict verdict = verdict_of(status, commit);
     const json_t *node = find_node(status, commit, verdict);
+    const char *cause = member_string(app_revisions_judge(status, commit).candidate, "cause");
+    const char *label = verdict == VERDICT_UNHEALTHY ? VERDICT_UNHEALTHY_TEXT : VERDICT_FAILED_TEXT;
     const json_t *failure;
     json_t *last;
 
@@ -380,19 +476,23 @@ void verdict_print_failure(const struct context *context, const json_t *status, 
     if (verdict_names(failure, "commit", commit)) {
         const json_t *culprit = json_object_get(failure, "culprit");
 
-        fprintf(stderr, "%s" VERDICT_FAILED_TEXT "%s\n", prefix, member_string(failure, "cause"));
+        fprintf(stderr, "%s%s%s\n", prefix, label, member_string(failure, "cause"));
         print_log(context, failure, prefix);
         if (has_failed_to_build(failure))
             builds_print_failure(context, member_string(failure, "node"),
                                  member_string(culprit, "workload"), prefix);
         print_earlier(context, commit, culprit, prefix);
         failed_data_print(context, failure, prefix);
+    } else if (cause[0] != '\0') { /* another app has failed since */
+        fprintf(stderr, "%s%s%s\n", prefix, label, cause);
     } else {
         fprintf(stderr,
-                "%s" VERDICT_FAILED_TEXT "the changes of commit %.10s were not ready in time: see "
-                "agentctl events\n",
-                prefix, commit);
+                "%s%sthe changes of commit %.10s were not ready in time: see agentctl events\n",
+                prefix, label, commit);
     }
-    print_outcome(last, commit, verdict, prefix);
+    if (!print_held_back(last, commit, prefix))
+        print_outcome(last, commit, verdict, prefix);
+    if (verdict == VERDICT_ROLLED_BACK)
+        warn_of_silent_nodes(last, commit, prefix);
     json_decref(last);
 }

@@ -17,6 +17,8 @@ enum verdict {
 };
 
 enum verdict verdict_of(const json_t *status, const char *commit);
+/* A live node that cannot apply @commit for now, as with a full card; or NULL. */
+const json_t *verdict_find_blocked(const json_t *status, const char *commit);
 
 /* The member "commit" of @node if that node is live and applies commits; else NULL. */
 const json_t *verdict_state(const json_t *node);
@@ -43,7 +45,8 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
                        int64_t since, int64_t until, const char *prefix);
 
 /* Prints to standard error why @commit has failed, the last log lines of what failed, and what
- * runs now. Each line begins with @prefix, and the first goes on with VERDICT_FAILED_TEXT. */
+ * runs now. Each line begins with @prefix, and the first goes on with VERDICT_FAILED_TEXT, or with
+ * VERDICT_UNHEALTHY_TEXT if the commit stays applied. */
 void verdict_print_failure(const struct context *context, const json_t *status, const char *commit,
                            const char *prefix);
 
@@ -55,11 +58,15 @@ void verdict_print_failure(const struct context *context, const json_t *status, 
 #define VERDICT_READY_TEXT "ready: "
 #define VERDICT_FAILED_TEXT "failed: "
 #define VERDICT_PENDING_TEXT "no verdict yet: "
+#define VERDICT_UNHEALTHY_TEXT VERDICT_PENDING_TEXT "unhealthy: "
 
 #define PROGRESS_WAIT_MAX_S 3600 /* the longest time for which a push is followed */
 
 /* Prints the progress of @commit to standard error, and then its outcome. It ends after @seconds.
  * 0: after VERDICT_WAIT_S, not counting the time for which a node holds the commit back. */
 void progress_follow(const struct context *context, const char *commit, long seconds);
+/* The same for a push of several commits. @earlier has the ids of the others, one a line. */
+void progress_follow_all(const struct context *context, const char *commit, const char *earlier,
+                         long seconds);
 
 #endif

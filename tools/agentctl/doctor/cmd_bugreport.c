@@ -127,6 +127,17 @@ static void add_file(const struct report *r, const char *path)
     fclose(in);
 }
 
+/* The file is beside the socket, so it is found while agentd does not answer too. */
+static void add_events_before_boot(const struct report *r)
+{
+    const char *socket = r->context->socket, *slash = strrchr(socket, '/');
+    int folder_length = slash != NULL ? (int)(slash + 1 - socket) : 0;
+    char path[PATH_MAX];
+
+    if (os_path_format(path, NULL, "%.*sevents-before-boot", folder_length, socket) == ERR_NONE)
+        add_file(r, path);
+}
+
 static void add_journal(const struct report *r)
 {
     static const char *const argv[] = {"journalctl", "-u", "agentd",    "-n", "200",
@@ -208,6 +219,7 @@ static void write_report(const struct report *r)
     add_file(r, "/etc/os-release");
     add_file(r, "/proc/device-tree/model");
     add_file(r, "/etc/covey/agent.yaml");
+    add_events_before_boot(r);
     add_journal(r);
 }
 

@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "agent/data/listing.h"
-#include "agent/k3s/storage/os_storage.h"
+#include "agent/k3s/k3s.h"
 #include "agent/sys/os_backup_age.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/text.h"
@@ -73,6 +73,8 @@ static void look_at_isolation(json_t *items, const json_t *status)
         if (word[0] != '\0')
             break;
     }
+    if (member_find(json_object_get(status, "troubles"), "subject", "tie-breaker") != NULL)
+        word = "none"; /* perhaps only for the other Pi */
     if (strcmp(word, "kept") == 0)
         add(items, "isolation", DOCTOR_OK, "", "the router can act as tie-breaker, as tested", "");
     else if (strcmp(word, "lost") == 0)
@@ -87,7 +89,8 @@ static void look_at_isolation(json_t *items, const json_t *status)
             "virtual IPs",
             "no router responds in this network, and there is no witness: a Pi that reaches no "
             "other host cannot tell whether it is itself cut off",
-            "set a default route to a router, or run a witness: agentd with role: witness on any "
+            "check the router and the default route of both Pis, or run a witness: agentd with "
+            "role: witness on any "
             "third host of the network");
     else if (strcmp(word, "untested") == 0)
         add(items, "isolation", DOCTOR_SKIPPED, "",
@@ -239,7 +242,7 @@ static void look_for_backup(json_t *items, const json_t *status)
         break;
     case BACKUP_MISSING:
         add(items, "backup", DOCTOR_WARNING,
-            "If this SD card fails, you cannot admit a new node or revoke this one",
+            "If this SD card fails, another node must create a new cluster key",
             "the cluster key is on this card, and agentctl backup was never run", fix);
         break;
     case BACKUP_OUTDATED:
@@ -261,6 +264,25 @@ static void look_for_backup(json_t *items, const json_t *status)
     }
 }
 
+static void look_at_data_copies(const json_t *status, json_t *items)
+{
+    struct text missing = {0};
+    const json_t *folder;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "data"), i, folder)
+    {
+        if (member_is(folder, "problem", "noBackup"))
+            text_put(&missing, "%s%s",
+                     missing.size > 0 ? ", " : "no backup: ", member_string(folder, "instance"));
+    }
+    if (missing.data != NULL)
+        add(items, "data-copies", DOCTOR_WARNING,
+            "a workload's data would be lost if its SD card fails", missing.data,
+            "add \"backup: {}\" to its spec, or \"backup: {suspend: true}\" if it needs none");
+    text_free(&missing);
+}
+
 /* k3s' datastore and volumes that have no copy on another card. */
 static void look_at_k3s_copies(const struct context *context, json_t *items)
 {
@@ -272,7 +294,7 @@ static void look_at_k3s_copies(const struct context *context, json_t *items)
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *item = &list.items[i];
 
-        if (!storage_is_name(item->name) || item->state != LISTING_IN_USE)
+        if (!k3s_is_data_name(item->name) || item->state != LISTING_IN_USE)
             continue;
         count++;
         if (listing_newest_copy(item, item->node) == NULL)
@@ -385,9 +407,9 @@ static int cmd_doctor(const struct context *context, int argc, char **argv)
     bool answers, good;
 
     (void)argv;
-    if (option_given(context, "--report"))
+    if (option_given(context, "--report") || option_given(context, "--power-cut"))
         return others_report(context);
-    if (argc > 0 || option_given(context, "--power-cut"))
+    if (argc > 0)
         return usage("doctor", "checks this machine, and takes no argument except --report");
     items = json_array();
     status = look_at_agent(context, items);
@@ -395,6 +417,7 @@ static int cmd_doctor(const struct context *context, int argc, char **argv)
     look_for_backup(items, status);
     if (is_in_cluster(status))
         look_at_k3s_copies(context, items);
+    look_at_data_copies(status, items);
     look_at_machine(items, status);
     good = all_good(items);
     if (context->json)
@@ -408,7 +431,7 @@ static int cmd_doctor(const struct context *context, int argc, char **argv)
 
 static const struct command_option doctor_options[] = {
     {"--report", .help = "also measure the hardware, and write a report"},
-    {"--power-cut", .help = "with --report: measure a failover after a power cut"},
+    {"--power-cut", .help = "measure a failover after a power cut; implies --report"},
     {0},
 };
 
@@ -422,7 +445,8 @@ const struct command doctor_command = {
             "checked).\n\n"
             "--report also measures the hardware (WiFi, broadcasts, the SD card) and writes\n"
             "one file without secrets that you can share. --power-cut first asks you to\n"
-            "unplug another Pi, and measures the time until its virtual IP answers again.\n",
+            "unplug another Pi, and measures the time until its virtual IP answers again.\n"
+            "It exits with 3 unless the virtual IP has failed over.\n",
     .examples = "  sudo agentctl doctor\n"
                 "  sudo agentctl doctor --report\n"
                 "  agentctl -o json doctor | jq '.items[] | select(.result == \"bad\")'\n",

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/text.h"
+#include "tools/agentctl/inspect/describe_policy.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define EVENTS_SHOWN 10
@@ -160,6 +161,7 @@ static void print_description(const struct context *context, const json_t *docum
     print_list(context, document, "members", show_members);
     print_list(context, document, "vips", show_vips);
     print_list(context, document, "workloads", show_apps);
+    describe_print_policy(context, document);
     if (json_array_size(events) > 0)
         printf("\nRecent events:\n");
     json_array_foreach(events, i, item) show_event(context, item);
@@ -191,6 +193,8 @@ static int cmd_describe(const struct context *context, int argc, char **argv)
         rc = err_set(&err, ERR_NOTFOUND,
                      "there is nothing called %s. See agentctl apps, builds, members, vip and get",
                      name);
+    if (rc == ERR_NONE)
+        rc = describe_add_policy(context, document, &err);
     if (rc == ERR_NONE && context->json)
         print_json(context, document);
     else if (rc == ERR_NONE)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/text.h"
-#include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/inspect/app_table.h"
 
 void show_members(const struct context *context, const json_t *document)
 {
@@ -20,7 +20,8 @@ void show_members(const struct context *context, const json_t *document)
     json_array_foreach(json_object_get(document, "items"), i, node)
     {
         const json_t *heard = json_object_get(node, "heardMs");
-        const json_t *rtt = json_object_get(node, "rttMs");
+        const json_t *rtt =
+            member_is(node, "state", "dead") ? NULL : json_object_get(node, "rttMs");
         const char *state = member_string(node, "state");
 
         table_cell(table, TABLE_PLAIN, "%s%s", member_string(node, "name"),
@@ -254,6 +255,12 @@ void show_apps(const struct context *context, const json_t *document)
         print_drift(json_object_get(app, "instances"));
 }
 
+static void show_apps_with_urls(const struct context *context, const json_t *document)
+{
+    show_apps(context, document);
+    app_table_print(context, json_object_get(document, "items"));
+}
+
 static int cmd_apps(const struct context *context, int argc, char **argv)
 {
     char path[256];
@@ -264,7 +271,7 @@ static int cmd_apps(const struct context *context, int argc, char **argv)
         return usage("apps", "\"%s\" is not a valid workload name", argv[0]);
     snprintf(path, sizeof path, argc == 1 ? "/v1/apps?pods=1&name=%s" : "/v1/apps?pods=1%s",
              argc == 1 ? argv[0] : "");
-    return show(context, path, show_apps);
+    return show(context, path, show_apps_with_urls);
 }
 
 const struct command members_command = {
@@ -292,7 +299,7 @@ const struct command net_command = {
 const struct command apps_command = {
     .name = "apps",
     .arguments = "[NAME] [-w]",
-    .summary = "list workloads: where each instance runs, or why it does not",
+    .summary = "list where each instance runs, and the URLs of the apps",
     .help = "NAME is a workload, or else an app: all workloads in the folder apps/NAME.\n",
     .examples = "  agentctl apps\n"
                 "  agentctl apps rest-api\n",

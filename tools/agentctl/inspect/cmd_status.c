@@ -1,11 +1,17 @@
 /* agentctl status: one screen about the whole flock. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/sys/os_terminal.h"
+#include "proto/base/advice.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/inspect/app_table.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/failed_data.h"
+#include "tools/agentctl/shell/os_login.h"
 
 static void print_nodes(const struct context *context, const json_t *nodes)
 {
@@ -17,7 +23,8 @@ static void print_nodes(const struct context *context, const json_t *nodes)
     json_array_foreach(nodes, i, node)
     {
         const json_t *commit = json_object_get(node, "commit");
-        const json_t *rtt = json_object_get(node, "rttMs");
+        const json_t *rtt =
+            member_is(node, "state", "dead") ? NULL : json_object_get(node, "rttMs");
         const char *state = member_string(node, "state");
 
         table_cell(table, TABLE_PLAIN, "%s%s", member_string(node, "name"),
@@ -208,26 +215,52 @@ static void print_drift(const json_t *drifts)
                member_string(drift, "what"));
 }
 
+static void print_summary_line(const char *label, const char *text)
+{
+    if (text[0] != '\0')
+        printf("%-9s %s\n", label, text);
+}
+
+/* A node outside a cluster, or of an older release, has only a headline. */
+static void print_summary(const struct context *context, const json_t *document)
+{
+    static const char *const colors[] = {[TABLE_GOOD] = TERMINAL_GREEN,
+                                         [TABLE_WARNING] = TERMINAL_YELLOW,
+                                         [TABLE_BAD] = TERMINAL_RED};
+    const json_t *summary = json_object_get(document, "summary");
+    const char *cause =
+        summary != NULL ? member_string(summary, "cause") : member_string(document, "headline");
+    const char *color = colors[state_color(member_string(document, "health"))];
+    const char *next = member_string(summary, "next");
+    char next_over_ssh[ADVICE_MAX];
+
+    if (member_is(summary, "state", "warning"))
+        color = TERMINAL_YELLOW;
+    if (context->color && !member_is(summary, "state", "deploying"))
+        printf("%s%s" TERMINAL_RESET "\n", color, cause);
+    else
+        printf("%s\n", cause);
+    print_summary_line("Affected:", member_string(summary, "affected"));
+    advice_for_ssh(next, member_string(json_object_get(document, "self"), "name"), next_over_ssh);
+    print_summary_line("Next:", getenv(LOGIN_VARIABLE) != NULL ? next_over_ssh : next);
+    print_summary_line("Also:", member_string(summary, "also"));
+}
+
 static void print_status(const struct context *context, const json_t *document)
 {
-    static const char *const color[] = {[TABLE_GOOD] = TERMINAL_GREEN,
-                                        [TABLE_WARNING] = TERMINAL_YELLOW,
-                                        [TABLE_BAD] = TERMINAL_RED};
-    const char *health = member_string(document, "health");
-
-    if (context->color)
-        printf("%s%s" TERMINAL_RESET "\n\n", color[state_color(health)],
-               member_string(document, "headline"));
-    else
-        printf("%s\n\n", member_string(document, "headline"));
+    print_summary(context, document);
+    app_table_print(context, json_object_get(document, "apps"));
+    printf("\n");
     print_nodes(context, json_object_get(document, "nodes"));
     print_vips(context, json_object_get(document, "vips"));
     print_apps(context, json_object_get(document, "apps"));
+    app_revisions_print(context, document);
     data_print_pairs(context, json_object_get(document, "pairs"));
     print_k3s(context, json_object_get(document, "k3s"));
     print_tunnels(json_object_get(document, "apps"));
     print_troubles(json_object_get(document, "troubles"));
     print_data(json_object_get(document, "data"));
+    failed_data_print_down(context, document);
     print_drift(json_object_get(document, "drift"));
     if (json_array_size(json_object_get(document, "waitingForK3s")) > 0)
         printf("\n%zu documents wait for k3s.\n",

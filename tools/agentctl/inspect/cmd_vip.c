@@ -168,7 +168,8 @@ const struct command vip_command = {
     .arguments = "[-w] | move ADDRESS NODE",
     .summary = "list or move virtual IPs: owner, epoch, lease, last move",
     .help = "move hands the virtual IP (given by address or by the name of its VirtualIP)\n"
-            "over to NODE, wherever it is held, and waits until NODE holds it.\n",
+            "over to NODE, wherever it is held, and waits until NODE holds it. It may move\n"
+            "back after a node has restarted, unless cluster.yaml has stickyVirtualIPs: true.\n",
     .examples = "  agentctl vip\n"
                 "  agentctl vip move 192.168.1.210 pi2\n"
                 "  agentctl vip move front pi2\n",

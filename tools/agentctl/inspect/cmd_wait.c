@@ -6,6 +6,7 @@
 
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/app_revisions.h"
 
 #define REMOTE_S 60 /* sync waits at least this long for the remotes */
 
@@ -14,7 +15,23 @@ struct condition {
     long members;       /* this many alive; 0: not asked */
     const char *commit; /* applied by every living node; NULL: not asked */
     bool drained;       /* the asked node holds no address and runs nothing */
+    bool settled;       /* no living node has pending work */
 };
+
+/* Errors: ERR_BUSY, with the first pending work; and those of the request. */
+static int check_settled(const struct context *context, struct err *err)
+{
+    json_t *list = NULL;
+    int rc = client_request(context, "GET", "/v1/pending", NULL, &list, NULL, err);
+    const json_t *first = json_array_get(json_object_get(list, "items"), 0);
+    const char *subject = member_string(first, "subject");
+
+    if (rc == ERR_NONE && first != NULL)
+        rc = err_set(err, ERR_BUSY, "%s has pending work: %s%s%s", member_string(first, "node"),
+                     member_string(first, "code"), subject[0] != '\0' ? ": " : "", subject);
+    json_decref(list);
+    return rc;
+}
 
 static bool is_drained(const struct context *context, const json_t *status)
 {
@@ -47,10 +64,38 @@ static bool is_drained(const struct context *context, const json_t *status)
     return empty;
 }
 
+/* The record of an app that runs something older than Git has because its change failed, if that
+ * keeps @c from holding; else NULL. Until the commit is here, it may bring the fix. */
+static const json_t *find_held_back(const struct condition *c, const json_t *status)
+{
+    const char *self = member_string(json_object_get(status, "self"), "name");
+
+    if (!c->healthy || c->commit == NULL)
+        return NULL;
+    if (!verdict_names(verdict_find_state(status, self), "commit", c->commit) &&
+        verdict_of(status, c->commit) != VERDICT_GOOD)
+        return NULL;
+    return app_revisions_find_state(status, "failed");
+}
+
+static int fail_held_back(const json_t *app)
+{
+    const json_t *candidate = json_object_get(app, "candidate");
+
+    return fail_with(
+        ERR_DEGRADED,
+        "%s is held back, because its revision %.10s has failed: %s. Push a fix for it",
+        member_string(app, "app"), member_string(candidate, "revision"),
+        member_string(candidate, "cause"));
+}
+
 static bool holds(const struct condition *c, const json_t *status)
 {
     const json_t *nodes = json_object_get(status, "nodes");
     const json_t *node;
+    /* A push to another app may have overtaken it. */
+    bool has_passed =
+        c->commit != NULL && app_revisions_judge(status, c->commit).result == CHANGE_PASSED;
     long alive = 0;
     size_t i;
 
@@ -60,10 +105,13 @@ static bool holds(const struct condition *c, const json_t *status)
         if (strcmp(member_string(node, "state"), "alive") != 0)
             continue;
         alive++;
-        if (c->commit != NULL && strcmp(member_string(node, "role"), "witness") != 0 &&
+        if (c->commit != NULL && !has_passed &&
+            strcmp(member_string(node, "role"), "witness") != 0 &&
             strncmp(member_string(commit, "commit"), c->commit, strlen(c->commit)) != 0)
             return false;
     }
+    if (find_held_back(c, status) != NULL || (c->healthy && app_revisions_are_open(status)))
+        return false;
     if ((c->members > 0 && alive < c->members) ||
         (c->healthy && verdict_on_probation(status) != NULL))
         return false;
@@ -102,6 +150,11 @@ static int await(const struct context *context, const struct condition *c)
         int rc = client_request(context, "GET", "/v1/status", NULL, &status, NULL, &err);
         bool met =
             rc == ERR_NONE && holds(c, status) && (!c->drained || is_drained(context, status));
+
+        if (met && c->settled) {
+            rc = check_settled(context, &err);
+            met = rc == ERR_NONE;
+        }
         const char *now = rc == ERR_NONE ? member_string(status, "headline") : err.text;
         const char *probation = c->healthy ? verdict_on_probation(status) : NULL;
         const char *failed = met ? NULL : find_rolled_back(context, c, status, tried);
@@ -110,6 +163,11 @@ static int await(const struct context *context, const struct condition *c)
             verdict_print_failure(context, status, failed, "agentctl: ");
             json_decref(status);
             return err_exit_status(ERR_DEGRADED);
+        }
+        if (probation == NULL && find_held_back(c, status) != NULL) {
+            rc = fail_held_back(find_held_back(c, status));
+            json_decref(status);
+            return rc;
         }
         if (probation != NULL)
             snprintf(tried, sizeof tried, "%s", probation);
@@ -142,12 +200,15 @@ static int cmd_wait(const struct context *context, int argc, char **argv)
     struct condition c = {0};
 
     if (argc < 1)
-        return usage("wait", "needs a condition: healthy, drained, members=N or commit=REV");
+        return usage("wait",
+                     "needs a condition: healthy, settled, drained, members=N or commit=REV");
     for (int i = 0; i < argc; i++) {
         if (strcmp(argv[i], "healthy") == 0)
             c.healthy = true;
         else if (strcmp(argv[i], "drained") == 0)
             c.drained = true;
+        else if (strcmp(argv[i], "settled") == 0)
+            c.settled = true;
         else if (strncmp(argv[i], "members=", 8) == 0 && strtol(argv[i] + 8, NULL, 10) > 0)
             c.members = strtol(argv[i] + 8, NULL, 10);
         else if (strncmp(argv[i], "commit=", 7) == 0 && strlen(argv[i]) > 10)
@@ -215,12 +276,15 @@ const struct command sync_command = {
 const struct command wait_command = {
     .name = "wait",
     .arguments = "CONDITION...",
-    .summary = "wait for conditions: healthy, drained, members=N, commit=REV",
+    .summary = "wait until: healthy, settled, drained, members=N, commit=REV",
     .help = "healthy: all is good, and the commit has passed its health check. Without\n"
             "--timeout, it waits up to five minutes while that check runs. If the commit is\n"
             "rolled back meanwhile, it prints the cause and exits with 3.\n"
             "commit=REV: every live node has applied that commit. Exits with 3 at once if\n"
-            "that commit was rolled back.\n"
+            "that commit was rolled back. With healthy, it also exits with 3 while an app\n"
+            "runs something older because its change has failed.\n"
+            "settled: no live node has pending work, such as a health check, a build, a\n"
+            "reload of the reverse proxy or a backup. A settled cluster may be unhealthy.\n"
             "drained: the node that agentctl talks to holds no virtual IP, and runs only\n"
             "instances that stay with their data.\n",
     .examples = "  agentctl --timeout 30 wait members=2 healthy\n"

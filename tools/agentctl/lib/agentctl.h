@@ -94,6 +94,10 @@ void show_suspended(const json_t *apps); /* a line for each suspended app */
 int submit_files(const struct context *context, json_t *body, const char *parent, json_t **done,
                  struct err *err);
 
+/* The same for a commit that the agent has prepared: @proposal has its "text". */
+int submit_commit(const struct context *context, const json_t *proposal, json_t **done,
+                  struct err *err);
+
 /* commit_files.c: parses @document, the answer to GET /v1/files. Free *@desired with desired_free.
  */
 struct desired;

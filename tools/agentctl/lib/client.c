@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
+#include "proto/base/quote.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/limited_key.h"
 
 #define ANSWER_MAX (32 * 1024 * 1024)
 #define HEADER_MAX 24576
@@ -177,6 +179,7 @@ static int request(const struct context *context, const char *method, const char
 {
     size_t payload_size = payload != NULL ? strlen(payload) : 0;
     bool server = is_address(context->socket);
+    const char *limit = getenv(LIMITED_KEY_VARIABLE) != NULL ? QUOTE_HIDE_HEADER ": 1\r\n" : "";
     char header[HEADER_MAX];
     char *data = NULL;
     size_t size = 0;
@@ -185,9 +188,10 @@ static int request(const struct context *context, const char *method, const char
     int rc;
 
     n = snprintf(header, sizeof header,
-                 "%s %s HTTP/1.%d\r\nHost: agent\r\nConnection: close\r\n"
+                 "%s %s HTTP/1.%d\r\nHost: agent\r\nConnection: close\r\n%s"
                  "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
-                 method, path, !server, payload_size); /* 1.0: the answer comes in one piece */
+                 method, path, !server, limit,
+                 payload_size); /* 1.0: the answer comes in one piece */
     if (n < 0 || (size_t)n >= sizeof header) {
         free(payload);
         return err_set(err, ERR_USAGE, "the request is too long");

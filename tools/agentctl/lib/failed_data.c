@@ -6,6 +6,7 @@
 
 #include "agent/desired/desired.h"
 #include "proto/base/rfc3339.h"
+#include "tools/agentctl/lib/app_revisions.h"
 
 struct versions { /* of a failed commit and of the good one before; NULL: unknown */
     struct desired *failed, *good;
@@ -88,47 +89,56 @@ static bool has_restarted(const json_t *status, const struct listing_item *folde
     return false;
 }
 
-/* The newest usable copy of @folder that began before @time, or NULL. */
+/* The newest usable copy of @folder up to @time, in Unix seconds; or NULL. */
 static const struct listing_entry *find_copy(const struct listing_item *folder, int64_t time)
 {
     for (const struct listing_entry *copy = folder->copies; copy != NULL; copy = copy->next) {
-        if (strcmp(copy->folder, folder->folder) == 0 && !copy->damaged && copy->time_us <= time)
+        if (strcmp(copy->folder, folder->folder) == 0 && !copy->damaged &&
+            copy->time_us / RFC3339_SECOND <= time)
             return copy;
     }
     return NULL;
 }
 
-/* A time before the start of the version that was applied at @applied. With backup.beforeUpdate,
- * that version has waited for the first copy since then. */
-static int64_t estimate_start(const struct listing_item *folder, int64_t applied)
-{
-    int64_t start = applied - RFC3339_SECOND;
-
-    for (const struct listing_entry *copy = folder->copies; copy != NULL; copy = copy->next) {
-        if (folder->before_update && copy->time_us >= applied - RFC3339_SECOND)
-            start = copy->time_us;
-    }
-    return start;
-}
-
-static void print_folder(const struct listing_item *folder, int64_t started, const char *prefix)
+static void print_folder(FILE *out, const struct listing_item *folder, const char *prefix)
 {
     const char *name = folder->name;
-    const struct listing_entry *copy = find_copy(folder, started);
+    const struct listing_entry *copy = find_copy(folder, folder->copy_before);
+    const struct listing_entry *first = find_copy(folder, folder->first_copy_before);
 
-    fprintf(stderr, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
+    fprintf(out, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
             name, folder->node);
     if (copy != NULL)
-        fprintf(stderr, "The newest copy from before is on %s: agentctl data restore %s %s\n",
+        fprintf(out, "The newest copy from before is on %s: agentctl data restore %s %s\n",
                 copy->node, name, copy->id);
-    else if (folder->before_update)
-        fprintf(stderr, "No copy from before is known: see agentctl data list %s\n", name);
+    else if (folder->before_update || folder->copies != NULL)
+        fprintf(out, "No copy from before is known: see agentctl data list %s\n", name);
     else
-        fprintf(stderr, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
-                        "before each update\n");
+        fprintf(out, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
+                     "before each update\n");
+    if (first != NULL && first != copy)
+        fprintf(out,
+                "%searlier versions have failed on that folder too. The copy from before the first "
+                "of them is on %s: agentctl data restore %s %s\n",
+                prefix, first->node, name, first->id);
 }
 
-/* The start of the failed version is known only for the instance that has failed. */
+/* Writes the name of the folder on which the process or release step @log has run. */
+static void name_folder(const struct versions *versions, const char *log, char name[INSTANCE_MAX])
+{
+    size_t length = strcspn(log, ".");
+    const struct desired_workload *w;
+
+    snprintf(name, INSTANCE_MAX, "%.*s", (int)length, log);
+    w = desired_workload(versions->failed, name);
+    if (log[length] == '.')
+        length += 1 + strspn(log + length + 1, "0123456789");
+    if (w != NULL && w->data_from != NULL)
+        snprintf(name, INSTANCE_MAX, "%s.0", w->data_from);
+    else
+        snprintf(name, INSTANCE_MAX, "%.*s", (int)length, log);
+}
+
 void failed_data_print(const struct context *context, const json_t *failure, const char *prefix)
 {
     const char *log = member_string(failure, "log"), *commit = member_string(failure, "commit");
@@ -140,28 +150,57 @@ void failed_data_print(const struct context *context, const json_t *failure, con
 
     if (log[0] == '\0') /* the version has not run */
         return;
-    snprintf(failed, sizeof failed, "%.*s", (int)strcspn(log, "_"), log);
     history = client_get(context, "/v1/history", NULL);
     status = client_get(context, "/v1/status", NULL);
     (void)client_get_data(context, "/v1/data", &list, NULL);
     deployments = json_object_get(history, "deployments");
     applied = member_time(member_find(deployments, "commit", commit), "time");
     versions = fetch_versions(context, deployments, commit);
+    name_folder(&versions, log, failed);
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
 
         if (folder->data != LISTING_KEEP || !folder->claim.exists)
             continue;
-        if (strcmp(folder->name, failed) == 0)
-            print_folder(folder, member_time(failure, "since") + RFC3339_SECOND, prefix);
-        else if (applied != 0 && has_restarted(status, folder, applied) &&
-                 may_differ(&versions, folder->workload) &&
-                 !has_stayed(status, folder->node, failure))
-            print_folder(folder, estimate_start(folder, applied), prefix);
+        if (strcmp(folder->name, failed) == 0 ||
+            (applied != 0 && has_restarted(status, folder, applied) &&
+             may_differ(&versions, folder->workload) && !has_stayed(status, folder->node, failure)))
+            print_folder(stderr, folder, prefix);
     }
     desired_free(versions.failed);
     desired_free(versions.good);
     json_decref(history);
     json_decref(status);
+    listing_free(&list);
+}
+
+static bool is_down_after_failure(const json_t *status, const json_t *workload)
+{
+    const json_t *app = app_revisions_find(status, member_string(workload, "app"));
+
+    return member_integer(workload, "ready") < member_integer(workload, "desired") &&
+           member_is(json_object_get(app, "candidate"), "state", "failed");
+}
+
+void failed_data_print_down(const struct context *context, const json_t *status)
+{
+    const json_t *workloads = json_object_get(status, "apps");
+    struct listing list = {0};
+    bool is_any_down = false;
+
+    for (size_t i = 0; i < json_array_size(workloads); i++)
+        is_any_down = is_any_down || is_down_after_failure(status, json_array_get(workloads, i));
+    if (is_any_down)
+        (void)client_get_data(context, "/v1/data", &list, NULL);
+    for (size_t i = 0; i < list.count; i++) {
+        const struct listing_item *folder = &list.items[i];
+        bool was_tried = folder->state == LISTING_IN_USE && folder->copy_before != 0;
+
+        if (was_tried &&
+            is_down_after_failure(status, member_find(workloads, "name", folder->workload))) {
+            printf("\nIf %s stays down after its rollback:\n", folder->workload);
+            print_folder(stdout, folder, "  ");
+        }
+    }
     listing_free(&list);
 }

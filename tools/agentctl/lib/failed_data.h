@@ -7,4 +7,8 @@
  * has run, with its newest copy from before. @failure is that member of the status. */
 void failed_data_print(const struct context *context, const json_t *failure, const char *prefix);
 
+/* Prints the same to standard output for each workload of @status that is down after a failed
+ * update. It asks the agent only if there may be one. */
+void failed_data_print_down(const struct context *context, const json_t *status);
+
 #endif

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
+#include "agent/overlay/spec.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -180,9 +181,17 @@ static int find_versions(struct search *search, const char *name, const char *id
     if (search->offsite.repository[0] != '\0' &&
         (why->code != ERR_NONE || find_outside(search, why) != ERR_NONE))
         fprintf(stderr, "The off-site snapshots are not known on this Pi: %s\n", why->text);
-    if (json_array_size(search->versions) == 0)
-        return err_set(err, ERR_NOTFOUND, "%s was found in no backup of %s", search->path, name);
-    return ERR_NONE;
+    if (json_array_size(search->versions) > 0)
+        return ERR_NONE;
+    if (text_starts_with(search->path, OVERLAY_MAIN "/"))
+        return err_set(err, ERR_NOTFOUND,
+                       "%s was found in no backup of %s. A pushed file that the app has not "
+                       "changed is only in Git",
+                       search->path, name);
+    return err_set(err, ERR_NOTFOUND,
+                   "%s was found in no backup of %s. If a pushed app has written it beside its "
+                   "code, its path is " OVERLAY_MAIN "/%s",
+                   search->path, name, search->path);
 }
 
 /* ---- list ---- */

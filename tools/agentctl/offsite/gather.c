@@ -7,7 +7,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "agent/k3s/storage/os_storage.h"
+#include "agent/k3s/k3s.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -94,13 +94,13 @@ static int add_source(const struct offsite *offsite, const struct listing_item *
 static bool needs_copy(const struct listing_item *item)
 {
     return item->backup == LISTING_BACKUP_DUMP || item->backup == LISTING_BACKUP_STOP ||
-           storage_is_name(item->name);
+           k3s_is_data_name(item->name);
 }
 
 /* A claim is made for kept data only. k3s' data is included if it is copied at all. */
 static bool is_wanted(const struct listing_item *item)
 {
-    if (storage_is_name(item->name))
+    if (k3s_is_data_name(item->name))
         return item->copies != NULL;
     return item->claim.exists && item->workload[0] != '\0';
 }
@@ -183,7 +183,7 @@ static int add_item(const struct offsite *offsite, struct gathering *gathering,
                     const struct listing_item *item, struct err *err)
 {
     const char *name = item->name;
-    const struct listing_entry *copy = storage_is_name(name) && item->folder[0] == '\0'
+    const struct listing_entry *copy = k3s_is_data_name(name) && item->folder[0] == '\0'
                                            ? data_k3s_copy(item, NULL, NULL)
                                            : listing_newest_copy(item, NULL);
     bool in_use = item->state == LISTING_IN_USE;

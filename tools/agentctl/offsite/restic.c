@@ -78,10 +78,14 @@ static const char *find_complaint(char *messages, bool may_vanish)
     char *rest = NULL;
 
     for (char *line = strtok_r(messages, "\r\n", &rest); line != NULL;
-         line = strtok_r(NULL, "\r\n", &rest))
+         line = strtok_r(NULL, "\r\n", &rest)) {
+        /* Debian 12's restic lacks "repair index", and later ones object to its old name. */
+        if (text_starts_with(line, "Command \"rebuild-index\" is deprecated"))
+            continue;
         if (!may_vanish || (strstr(line, "no such file or directory") == NULL &&
                             strstr(line, "at least one source file could not be read") == NULL))
             return line;
+    }
     return NULL;
 }
 

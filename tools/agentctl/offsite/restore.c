@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/data/os_offsite.h"
-#include "agent/k3s/storage/os_storage.h"
+#include "agent/k3s/k3s.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/offsite/offsite.h"
@@ -111,7 +111,7 @@ static int install_download(const struct listing_item *item, const struct listin
     const struct context *context = download->offsite->context;
     const char *name = download->name, *id = member_string(download->snapshot, "id");
     size_t damaged = json_object_size(download->damaged);
-    bool is_k3s = storage_is_name(name);
+    bool is_k3s = k3s_is_data_name(name);
     char text[AGE_TEXT];
 
     if (damaged > 0 &&
@@ -146,7 +146,7 @@ static int restore_item(const struct offsite *offsite, const struct listing_item
     struct download download = {offsite, snapshot, name,
                                 .is_dump = item->backup == LISTING_BACKUP_DUMP};
     const char *node =
-        storage_is_name(name) ? "" : choose_node(item, option_value(context, "--node"), NULL, err);
+        k3s_is_data_name(name) ? "" : choose_node(item, option_value(context, "--node"), NULL, err);
     struct listing_entry copy;
     int rc;
 
@@ -207,7 +207,7 @@ static int restore_if_lost(const struct offsite *offsite, const struct listing *
         return err_set(err, ERR_NOTFOUND, "%s%s has the data of %s: see sudo agentctl offsite",
                        id != NULL ? "no snapshot " : "no snapshot of this cluster",
                        id != NULL ? id : "", name);
-    if (storage_is_name(name))
+    if (k3s_is_data_name(name))
         return restore_item(offsite, item, snapshots, snapshot, err);
     if (item->data != LISTING_KEEP || item->workload[0] == '\0')
         return err_set(err, ERR_CONFLICT, "no workload with data: keep owns %s", name);
@@ -244,7 +244,7 @@ static int restore_all(const struct offsite *offsite, const struct listing *list
     {
         struct listing_item item = listing_find(list, json_string_value(name));
 
-        if (storage_is_name(item.name) && item.copies == NULL) {
+        if (k3s_is_data_name(item.name) && item.copies == NULL) {
             failures += try_restore(offsite, list, &item, snapshots);
             count++;
         }

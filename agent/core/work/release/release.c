@@ -2,36 +2,56 @@
  *
  * 1. The node that has the workload's first replica offers to run it. It starts when the peers
  *    have the builds too, and none of them offers or runs a step of that workload.
- * 2. A held commit waits for the step if that can run beside the applied commit. Otherwise the
- *    commit is applied first, and only the workload and those that share its build wait.
+ * 2. A group waits at its gate for the step if that can run beside what runs. Otherwise the
+ *    group is applied first, and only the workload and those that share its build wait.
  * 3. A version whose step has succeeded on any present node is done, so a rollback runs none. */
 #include "agent/core/work/release/release.h"
 
-#include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/work/builds.h"
+#include "agent/core/commit/exchange.h"
+#include "agent/core/work/builds/builds.h"
+#include "agent/core/work/release/step.h"
+#include "agent/core/work/update/recreate.h"
+#include "agent/core/work/update/update_copy.h"
 #include "proto/base/shorten.h"
 
 #define KEY "release/"
 
-void releases_create(struct work *work)
+bool releases_create(struct work *work)
 {
     const struct node_config *config = &work->core->config;
 
+    work->releases = calloc(1, sizeof *work->releases);
+    if (work->releases == NULL)
+        return false;
     for (size_t i = 0; i < config->release_count; i++) {
         struct release *release = release_add(work, config->releases[i].workload);
 
         if (release != NULL)
             release->own = config->releases[i];
     }
+    return true;
+}
+
+void releases_free(struct releases *releases)
+{
+    if (releases != NULL)
+        free(releases->items);
+    free(releases);
+}
+
+bool releases_exist(const struct work *work)
+{
+    return work->releases->count > 0;
 }
 
 void releases_forget_failures(struct work *work)
 {
-    for (size_t i = 0; i < work->release_count; i++)
-        work->releases[i].failed = work->releases[i].backed_up = 0;
+    for (size_t i = 0; i < work->releases->count; i++)
+        work->releases->items[i].failed = work->releases->items[i].backed_up = 0;
 }
 
 /* ---- what the peers say ---- */
@@ -70,19 +90,29 @@ static bool is_done(const struct work *work, const struct desired_workload *w)
 struct survey {
     const struct peer *runs, *offers;
     const struct peer *silent; /* it is about to say what it does about this version */
-    bool awaits_canary;        /* a peer holds the commit for one */
+    bool awaits_canary;        /* a peer waits at its gate for one */
 };
 
-static struct survey survey_peers(const struct work *work, const struct desired *desired,
+/* Whether @peer runs the version of the running workload @w that this node runs. */
+static bool runs_the_same(const struct work *work, const struct peer *peer,
+                          const struct desired_workload *w)
+{
+    const struct group *group = commits_find_group(work->commits, w);
+
+    return group == NULL || peer->self ||
+           candidate_runs(exchange_progress(work->commits, peer, group).state);
+}
+
+/* @waiting: the group at a gate whose plan has @w; NULL: @w runs. */
+static struct survey survey_peers(const struct work *work, const struct group *waiting,
                                   const struct desired_workload *w)
 {
     struct survey survey = {0};
 
-    assert(desired != NULL); /* @w is one of its workloads */
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
         struct value_release value = read_peer(work, peer, w->name);
-        bool has_commit = strcmp(peer->commit.commit, desired->commit) == 0;
+        bool runs_it;
 
         if (!is_consulted(peer))
             continue;
@@ -90,12 +120,15 @@ static struct survey survey_peers(const struct work *work, const struct desired 
             survey.runs = peer;
         if (value.role == VALUE_RELEASE_OFFERS)
             survey.offers = peer;
+        runs_it = waiting != NULL
+                      ? candidate_runs(exchange_progress(work->commits, peer, waiting).state)
+                      : peer->commit.commit[0] != '\0' && runs_the_same(work, peer, w);
         /* Version 0 is that of a peer whose record is still on its way. */
         if (value.version != result_release_version(w) &&
-            ((has_commit && value.version == 0) ||
-             (desired != work->core->desired && unbuilt_awaits(work->commits, peer))))
+            ((runs_it && value.version == 0) ||
+             (waiting != NULL && unbuilt_awaits(work->commits, waiting, peer))))
             survey.silent = peer;
-        survey.awaits_canary |= canary_holds(peer, desired->commit);
+        survey.awaits_canary |= waiting == NULL && canary_delays(work->commits, peer, w);
     }
     return survey;
 }
@@ -117,7 +150,6 @@ static const struct instance *find_first(const struct work *work, const char *wo
  * generation in a record includes what the references led to, so it tells only without them. */
 static bool is_changing(const struct work *work, const struct desired_workload *w)
 {
-    const char *commit = work->core->desired->commit;
     struct value_instance value;
     char name[INSTANCE_MAX];
 
@@ -126,17 +158,22 @@ static bool is_changing(const struct work *work, const struct desired_workload *
 
         for (uint32_t r = 0; flock_present(peer) && r < w->replicas; r++) {
             snprintf(name, sizeof name, "%s.%u", w->name, (unsigned)r);
-            if (canary_holds(peer, commit) || !instance_read(work, peer->id, name, &value) ||
-                value.state != VALUE_READY)
+            if (canary_delays(work->commits, peer, w) ||
+                !instance_read(work, peer->id, name, &value) || value.state != VALUE_READY)
                 continue;
-            if (outdated_read(work, peer, name, &value) ||
-                (!peer->self && strcmp(peer->commit.commit, commit) != 0 &&
-                 commits_just_changed(work->commits, w)) ||
+            if (outdated_read(work, peer, name, &value) || !runs_the_same(work, peer, w) ||
                 (!w->references && w->pair == NULL && value.generation != w->generation))
                 return true;
         }
     }
     return false;
+}
+
+/* A hook may make what the step needs, such as its database, without a restart. */
+static bool offers_the_same(const struct desired_workload *now, const struct desired_workload *next)
+{
+    return reload_has_files(next, DESIRED_CHANGE_HOOK) ? now->digest == next->digest
+                                                       : now->generation == next->generation;
 }
 
 /* Whether the step of @w, of @desired, has all that it needs here; if not, @reason says why. */
@@ -146,6 +183,8 @@ static bool is_provided(const struct work *work, const struct desired *desired,
 {
     const struct desired_workload *applied = first->workload;
 
+    if (w->backup.before_update && !applied->backup.before_update)
+        return false; /* backups follow the applied commit */
     /* Another user would take the folder from the version that runs. */
     if (kept_shared_folder(w) != kept_shared_folder(applied) ||
         strcmp(w->user != NULL ? w->user : "", applied->user != NULL ? applied->user : "") != 0 ||
@@ -159,7 +198,7 @@ static bool is_provided(const struct work *work, const struct desired *desired,
         const struct desired_workload *now = desired_workload(work->core->desired, *name);
 
         snprintf(reason, VALUE_REASON_MAX, "waits for %s to be ready", *name);
-        if (now == NULL || now->generation != desired_workload(desired, *name)->generation ||
+        if (now == NULL || !offers_the_same(now, desired_workload(desired, *name)) ||
             !work_ready(work, *name) || is_changing(work, now))
             return false;
     }
@@ -211,6 +250,9 @@ static uint8_t advance(struct work *work, struct release *release, const struct 
     if (awaits_backup(work, release, first, version))
         shorten_format(release->reason, sizeof release->reason,
                        "the release step of %s waits for a backup (backup.beforeUpdate)", w->name);
+    else if (recreate_delays_step(work, desired, w, first))
+        shorten_format(release->reason, sizeof release->reason,
+                       "the release step of %s waits until its data is not in use", w->name);
     else
         release_start(work, release, desired, w, first);
     return VALUE_RELEASE_RUNS;
@@ -244,8 +286,22 @@ static void publish(struct work *work, const struct release *release)
     flock_publish_value(work->flock, key, &value_release_codec, &release->own.value);
 }
 
-static void update_release(struct work *work, struct release *release, const struct desired *built)
+/* The group at a gate that changes the workload @name, once this node has its builds; or NULL. */
+static const struct group *find_built(const struct work *work, const char *name)
 {
+    for (const struct group *group = work->commits->groups; group != NULL; group = group->next) {
+        const struct desired_workload *w = desired_workload(gates_plan(group), name);
+
+        if (group->gate.has_builds && w != NULL && builds_concern(work, group, w))
+            return group;
+    }
+    return NULL;
+}
+
+static void update_release(struct work *work, struct release *release)
+{
+    const struct group *waiting = find_built(work, release->own.workload);
+    const struct desired *built = waiting != NULL ? gates_plan(waiting) : NULL;
     const struct desired *desired = work->core->desired;
     const struct desired_workload *w = find_with_step(desired, release->own.workload);
     const struct desired_workload *next = find_with_step(built, release->own.workload);
@@ -266,7 +322,7 @@ static void update_release(struct work *work, struct release *release, const str
     snprintf(release->reason, sizeof release->reason, "waits for the release step of %s",
              release->own.workload);
     if (is_due)
-        peers = survey_peers(work, desired, w);
+        peers = survey_peers(work, desired == built ? waiting : NULL, w);
     if (is_due && release->running == 0)
         value->role = advance(work, release, desired, w, &peers);
     if (release->older != 0 && (value->role != VALUE_RELEASE_RUNS || release->running != 0)) {
@@ -297,39 +353,48 @@ static void add_all(struct work *work, const struct desired *desired)
             (void)release_add(work, desired->workloads[i].name);
 }
 
+static bool is_planned(const struct work *work, const char *name)
+{
+    for (const struct group *group = work->commits->groups; group != NULL; group = group->next)
+        if (desired_workload(gates_plan(group), name) != NULL)
+            return true;
+    return false;
+}
+
 /* A workload that comes back may have lost its data, so its steps must run again. */
 static void forget_removed(struct work *work)
 {
-    const struct desired *held = unbuilt_commit(work->commits);
     char key[RECORD_KEY_MAX];
 
-    for (size_t i = work->release_count; i-- > 0;) {
-        struct release *release = &work->releases[i];
+    for (size_t i = work->releases->count; i-- > 0;) {
+        struct release *release = &work->releases->items[i];
         const char *name = release->own.workload;
 
         if (release->running != 0 || desired_workload(work->core->desired, name) != NULL ||
-            (held != NULL && desired_workload(held, name) != NULL))
+            is_planned(work, name))
             continue;
         snprintf(key, sizeof key, KEY "%s", name);
         flock_unpublish(work->flock, key);
         release->own.value.count = 0;
         release_store(work, release);
-        *release = work->releases[--work->release_count];
+        *release = work->releases->items[--work->releases->count];
     }
 }
 
-void releases_update(struct work *work, const struct desired *built, bool is_settled)
+void releases_update(struct work *work, bool is_settled)
 {
     bool changed = false;
 
     add_all(work, work->core->desired);
-    add_all(work, built);
-    for (size_t i = 0; i < work->release_count; i++) {
-        struct release *release = &work->releases[i];
+    for (const struct group *group = work->commits->groups; group != NULL; group = group->next)
+        if (group->gate.has_builds)
+            add_all(work, gates_plan(group));
+    for (size_t i = 0; i < work->releases->count; i++) {
+        struct release *release = &work->releases->items[i];
         uint64_t before = hash64_mix(hash64_string(release->reason), release->failed);
         uint64_t newest = release->own.value.done[0];
 
-        update_release(work, release, built);
+        update_release(work, release);
         changed |= newest != release->own.value.done[0] ||
                    before != hash64_mix(hash64_string(release->reason), release->failed);
     }
@@ -381,24 +446,41 @@ bool releases_is_stalled(const struct work *work, const struct desired_workload 
     return release != NULL && release->stalled;
 }
 
-void releases_find_progress(const struct work *work, const struct desired *desired,
+/* A step is never interrupted, so that of a dropped candidate can keep the running @w stopped. */
+static bool is_stopped_for_step(const struct work *work, const struct release *release,
+                                const struct desired_workload *w)
+{
+    return release->running != 0 && w->order == DESIRED_ORDER_RECREATE &&
+           !work_ready(work, w->name);
+}
+
+void releases_find_progress(const struct work *work, const struct group *group,
                             struct unbuilt_progress *progress)
 {
-    bool is_held = desired != work->core->desired;
+    bool is_at_gate = group->phase == GROUP_AT_GATE;
+    const struct desired *desired = is_at_gate ? gates_plan(group) : work->core->desired;
 
-    for (size_t i = 0; i < work->release_count && progress->state != PREREQUISITE_FAILED; i++) {
-        const struct release *release = &work->releases[i];
+    for (size_t i = 0; i < work->releases->count && progress->state != PREREQUISITE_FAILED; i++) {
+        const struct release *release = &work->releases->items[i];
         const struct desired_workload *w = find_with_step(desired, release->own.workload);
         uint64_t version = w != NULL ? result_release_version(w) : 0;
         bool has_failed = release->failed == version;
         uint8_t role = release->own.value.role;
+        const struct desired_workload *applied =
+            is_at_gate ? NULL : desired_workload(desired, release->own.workload);
 
-        if (w == NULL || is_done(work, w))
+        if (applied != NULL && builds_concern(work, group, applied) &&
+            is_stopped_for_step(work, release, applied)) {
+            *progress = (struct unbuilt_progress){.state = PREREQUISITE_INSTALLING,
+                                                  .item = {.workload = applied}};
+            memcpy(progress->item.text, release->reason, sizeof progress->item.text);
+        }
+        if (w == NULL || is_done(work, w) || !builds_concern(work, group, w))
             continue;
-        /* Its peers hold a commit as long as the node that runs the step does. */
+        /* Its peers wait at the gate as long as the node that runs the step does. */
         if (!has_failed &&
-            (is_held ? role == VALUE_RELEASE_WATCHES || release->own.value.version != version
-                     : role != VALUE_RELEASE_RUNS && !release->elsewhere))
+            (is_at_gate ? role == VALUE_RELEASE_WATCHES || release->own.value.version != version
+                        : role != VALUE_RELEASE_RUNS && !release->elsewhere))
             continue;
         *progress = (struct unbuilt_progress){.state = has_failed ? PREREQUISITE_FAILED
                                                                   : PREREQUISITE_INSTALLING,
@@ -414,12 +496,12 @@ bool releases_use_folder(const struct work *work, const char *name)
 {
     char first[INSTANCE_MAX], folder[INSTANCE_MAX];
 
-    for (size_t i = 0; i < work->release_count; i++) {
-        const char *workload = work->releases[i].own.workload;
+    for (size_t i = 0; i < work->releases->count; i++) {
+        const char *workload = work->releases->items[i].own.workload;
         const struct desired *desired = work->core->desired;
         const struct desired_workload *w = desired_workload(desired, workload);
 
-        if (work->releases[i].running == 0)
+        if (work->releases->items[i].running == 0)
             continue;
         snprintf(first, sizeof first, "%s.0", workload);
         if (w != NULL)

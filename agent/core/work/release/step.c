@@ -1,11 +1,14 @@
 /* The process of a release step, and the memory of the steps that have succeeded. The process has a
  * shim like a replica, so it outlives agentd, but nothing supervises or repeats it. */
+#include "agent/core/work/release/step.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/exit_reason.h"
 #include "agent/core/work/release/release.h"
 #include "agent/desired/results.h"
@@ -14,9 +17,9 @@
 
 struct release *release_find(const struct work *work, const char *workload)
 {
-    for (size_t i = 0; i < work->release_count; i++)
-        if (strcmp(work->releases[i].own.workload, workload) == 0)
-            return &work->releases[i];
+    for (size_t i = 0; i < work->releases->count; i++)
+        if (strcmp(work->releases->items[i].own.workload, workload) == 0)
+            return &work->releases->items[i];
     return NULL;
 }
 
@@ -26,13 +29,13 @@ struct release *release_add(struct work *work, const char *workload)
 
     if (release != NULL)
         return release;
-    release = realloc(work->releases, (work->release_count + 1) * sizeof *release);
+    release = realloc(work->releases->items, (work->releases->count + 1) * sizeof *release);
     if (release == NULL) {
         work->outbox->no_memory = true;
         return NULL;
     }
-    work->releases = release;
-    release += work->release_count++;
+    work->releases->items = release;
+    release += work->releases->count++;
     *release = (struct release){0};
     snprintf(release->own.workload, sizeof release->own.workload, "%s", workload);
     return release;
@@ -47,6 +50,21 @@ bool release_lists(const struct value_release *value, uint64_t version)
 }
 
 /* The version moves to the front, so one that stays applied is never the one to be forgotten. */
+bool release_is_done(const struct work *work, const char *workload, uint64_t version)
+{
+    const struct release *release = release_find(work, workload);
+
+    return release != NULL && release_lists(&release->own.value, version);
+}
+
+bool release_is_due_here(const struct work *work, const char *workload, uint64_t version)
+{
+    const struct release *release = release_find(work, workload);
+
+    return release != NULL && release->own.value.role == VALUE_RELEASE_RUNS &&
+           release->failed != version;
+}
+
 void release_set_done(struct work *work, struct release *release, uint64_t version)
 {
     struct value_release *value = &release->own.value;
@@ -118,6 +136,7 @@ void release_start(struct work *work, struct release *release, const struct desi
         start.lease_until = mono_add(work->core->now, (int64_t)w->release.hook.timeout_s * 1000);
         start.folder = claim != NULL && claim->state == DATA_KEPT ? claim->folder : 0;
         start.quotes_error = true;
+        copy_before_note_start(work, desired, w, first);
         outbox_add(work->outbox, EFFECT_START)->start = start;
         outbox_app_event(work->outbox, EFFECT_INFO, w->name, "%s runs its release step", w->name);
     } else if (rc == ERR_NOMEM) {

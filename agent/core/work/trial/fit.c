@@ -6,11 +6,6 @@
 #include "agent/core/commit/gates.h"
 #include "proto/base/shorten.h"
 
-static uint64_t bit_of(const char *workload)
-{
-    return UINT64_C(1) << hash64_string(workload) % 64;
-}
-
 /* Whether a node could run @w, if it ran nothing else: a @usable one, or one away or drained. */
 static bool fits_empty_node(const struct work *work, const struct desired_workload *w, bool usable)
 {
@@ -57,14 +52,15 @@ static const struct desired_workload *find_unfit(const struct work *work,
     return fits_empty_node(work, w, false) ? NULL : w;
 }
 
-void fit_note_good(struct work *work)
+/* What has no place in the good state is not the fault of a later one. */
+static void note_unfit(const struct work *work)
 {
     const struct placement *p = &work->placement;
 
     work->commits->unfit = 0;
     for (size_t i = 0; i < p->pending_count; i++)
         if (find_unfit(work, &p->pending[i]) != NULL)
-            work->commits->unfit |= bit_of(p->pending[i].workload);
+            work->commits->unfit |= revisions_workload_bit(p->pending[i].workload);
 }
 
 /* Whether @w requests more memory or CPU than it did in @before. */
@@ -103,7 +99,7 @@ static const struct desired_workload *find_at_fault(const struct work *work,
 static bool has_outgrown(const struct work *work, const struct desired *before,
                          const struct desired_workload *w, struct evidence *item)
 {
-    if (before == NULL || w->cron || !has_grown(before, w))
+    if (w->cron || !has_grown(before, w))
         return false;
     for (uint32_t r = 0; r < w->replicas; r++) {
         const struct data_claim *claim = kept_binding(work, w, r);
@@ -132,8 +128,8 @@ enum fit {
     FIT_NO,
 };
 
-/* Whether @row, whose state @work has placed, fits the nodes. If not, @item says why. */
-static enum fit examine(const struct work *work, const struct commit_row *row,
+/* Whether the state that @work has placed fits the nodes as @before did. If not, @item says why. */
+static enum fit examine(const struct work *work, const struct desired *before,
                         struct evidence *item)
 {
     const struct commits *commits = work->commits;
@@ -145,16 +141,15 @@ static enum fit examine(const struct work *work, const struct commit_row *row,
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
 
-        if (has_outgrown(work, commits_find_before(commits, row, w), w, item))
+        if (has_outgrown(work, before, w, item))
             return FIT_NO;
     }
     for (size_t i = 0; fit != FIT_NO && i < p->pending_count; i++) {
         const struct desired_workload *w = find_unfit(work, &p->pending[i]);
-        const struct desired *before = w != NULL ? commits_find_before(commits, row, w) : NULL;
-        bool is_new = before != NULL && desired_workload(before, w->name) == NULL;
+        bool is_new = w != NULL && desired_workload(before, w->name) == NULL;
 
         /* A new workload takes nothing away, so it may wait for a node that is about to join. */
-        if (before == NULL || (commits->unfit & bit_of(w->name)) != 0 ||
+        if (w == NULL || (commits->unfit & revisions_workload_bit(w->name)) != 0 ||
             (is_new && (fit == FIT_NOT_YET || fits_future_node(work, w))))
             continue;
         fit = is_new ? FIT_NOT_YET : FIT_NO;
@@ -171,34 +166,44 @@ static enum fit examine(const struct work *work, const struct commit_row *row,
 
 void fit_view(const struct work *work, struct commit_view *view)
 {
+    const struct desired *before = state_desired(work->commits->baseline);
     struct evidence item;
-    enum fit fit = examine(work, work->commits->choice.run, &item);
+    enum fit fit;
 
+    if (before == NULL || view->group->proven || view->group->phase != GROUP_ON_TRIAL)
+        return;
+    fit = examine(work, before, &item);
     if (fit == FIT_NOT_YET)
-        item.at = mono_add(work->desired_at, GATES_KNOWN_MS);
-    if (fit != FIT_YES)
+        item.at = mono_add(view->group->since, GATES_KNOWN_MS);
+    if (fit != FIT_YES && commits_find_trial(work->commits, item.workload) == view->group)
         commits_add_evidence(work->commits, view, &item);
 }
 
-/* Places the unchecked state in copies of the core and of @work, which nothing acts on. */
-void fit_update(const struct work *work)
+/* Places the plan of @group in copies of the core and of @work, which nothing acts on. */
+static void place_plan(const struct work *work, struct group *group)
 {
-    struct commit_row *row = gates_find_unplaced(work->commits);
+    struct core core = *work->core;
+    struct work plan = *work;
     struct evidence item;
-    struct core core;
-    struct work plan;
     enum fit fit;
 
-    if (row == NULL)
-        return;
-    core = *work->core;
-    core.desired = row->desired;
-    plan = *work;
+    core.desired = gates_plan(group);
     plan.core = &core;
     plan.placement = (struct placement){.is_plan = true};
     if (!placement_compute(&plan))
         return;
-    fit = examine(&plan, row, &item);
+    fit = examine(&plan, group->gate.before->desired, &item);
     placement_free(&plan.placement);
-    gates_place(work->commits, row, fit != FIT_YES ? &item : NULL, fit == FIT_NOT_YET);
+    gates_place(work->commits, group, fit != FIT_YES ? &item : NULL, fit == FIT_NOT_YET);
+}
+
+void fit_update(const struct work *work)
+{
+    struct commits *commits = work->commits;
+
+    if (commits->running != NULL && commits->running == commits->fallback)
+        note_unfit(work);
+    for (struct group *g = commits->groups; g != NULL && !commits_are_stale(commits); g = g->next)
+        if (gates_needs_placing(commits, g))
+            place_plan(work, g);
 }

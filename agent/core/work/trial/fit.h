@@ -6,8 +6,6 @@
 
 #include "agent/core/work/work.h"
 
-/* Remembers the workloads of the good state that fit no node; they cannot fail a commit by that. */
-void fit_note_good(struct work *work);
 void fit_update(const struct work *work); /* the first gate; call it before commits_choose */
 void fit_view(const struct work *work, struct commit_view *view);
 

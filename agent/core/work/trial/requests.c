@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/exchange.h"
+#include "agent/core/work/trial/state.h"
+
 #define KEY "requests"
 #define TROUBLE "failing/requests"
 
@@ -65,7 +68,7 @@ static void report_failing(struct work *work, const struct desired_workload *w)
 
 static bool is_any_trial(const struct work *work)
 {
-    bool found = work->commits->rollout.state == ROLLOUT_WAITING;
+    bool found = commits_awaits_verdict(work->commits);
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
@@ -75,6 +78,20 @@ static bool is_any_trial(const struct work *work)
                            peer->commit.health == VALUE_HEALTH_READY));
     }
     return found;
+}
+
+/* Whether any node may be trying a new version of @w. */
+static bool is_on_trial(const struct work *work, const struct desired_workload *w)
+{
+    if (commits_may_undo(work->commits, w))
+        return true;
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        if (flock_present(peer) && exchange_is_trying(work->commits, peer, w->app))
+            return true;
+    }
+    return false;
 }
 
 bool requests_are_urgent(const struct work *work)
@@ -106,7 +123,7 @@ static uint64_t identify_replicas(const struct work *work, const struct desired_
 static void note_good_version(const struct work *work, const struct desired_workload *w,
                               struct traffic *t, uint64_t replicas)
 {
-    if (strcmp(work->core->desired->commit, work->commits->marks.good[0]) != 0)
+    if (commits_find_trial(work->commits, w) != NULL)
         return;
     if (w->digest != t->good_digest)
         compare_promote(&t->comparison);
@@ -122,7 +139,7 @@ static bool serves_old(const struct work *work, const struct desired_workload *w
                        const struct traffic *t, uint64_t replicas)
 {
     return replicas == t->good_replicas && (w->generation != t->good_generation ||
-                                            (w->digest == t->good_digest && !is_any_trial(work)));
+                                            (w->digest == t->good_digest && !is_on_trial(work, w)));
 }
 
 static void count_version(const struct work *work, const struct desired_workload *w,
@@ -138,7 +155,7 @@ static void count_version(const struct work *work, const struct desired_workload
         t->comparison.next.good += reading.good;
         t->comparison.next.failed += reading.failed;
     }
-    if (!is_any_trial(work)) {
+    if (!is_on_trial(work, w)) {
         note_good_version(work, w, t, replicas);
         t->is_published = false;
     } else if (w->digest != t->good_digest &&
@@ -155,9 +172,9 @@ static struct traffic find_traffic(const struct work *work, const struct desired
 {
     struct traffic t = {.name = hash64_string(w->name)};
 
-    for (size_t i = 0; i < work->traffic_count; i++)
-        if (work->traffic[i].name == t.name)
-            t = work->traffic[i];
+    for (size_t i = 0; i < work->trials->traffic_count; i++)
+        if (work->trials->traffic[i].name == t.name)
+            t = work->trials->traffic[i];
     if (t.digest != w->digest) {
         t.digest = w->digest;
         t.period_all = t.period_failed = t.bad_periods = 0;
@@ -216,9 +233,9 @@ void work_requests(struct work *work, const struct node_event_requests *event)
             size += COMPARE_BYTES;
         }
     }
-    free(work->traffic);
-    work->traffic = list;
-    work->traffic_count = count;
+    free(work->trials->traffic);
+    work->trials->traffic = list;
+    work->trials->traffic_count = count;
     report_failing(work, failing);
     if (size > 0)
         flock_publish(work->flock, KEY, value, size);
@@ -274,14 +291,15 @@ static enum compare_verdict update_watch(const struct work *work, const struct d
 void requests_examine(const struct work *work, struct instance *instance, bool disturbed,
                       struct evidence *item)
 {
-    struct request_watch *watch = &instance->watch;
+    struct request_watch *watch = &instance->trial->watch;
     const struct compare_counts *seen = &watch->seen;
+    uint64_t trial = commits_find_trial(work->commits, instance->workload)->number;
     mono_t now = work->core->now;
 
     if (!work->core->desired->sync.compare_requests)
         return;
-    if (watch->desired_number != work->core->desired_number)
-        *watch = (struct request_watch){.desired_number = work->core->desired_number,
+    if (watch->trial != trial)
+        *watch = (struct request_watch){.trial = trial,
                                         .since = mono_add(now, REQUESTS_WARM_UP_MS),
                                         .last_at = now,
                                         .until = mono_add(now, REQUESTS_WATCH_MS)};

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/work/trial/probes.h"
+#include "agent/core/work/trial/state.h"
 #include "agent/core/work/trial/trial.h"
 
 #define TROUBLE "failing/replica"
@@ -24,15 +26,16 @@ static bool must_be_reachable(const struct work *work, const struct desired_work
 
 static bool has_answer(const struct process *process)
 {
-    return process->port_count > 0 && !mono_before(process->asked_at, process->machine.started_at);
+    return process->port_count > 0 &&
+           !mono_before(process->trial->asked_at, process->machine.started_at);
 }
 
 static void ask_listeners(struct work *work, struct process *process)
 {
     const struct desired_workload *w = process->instance->workload;
     const struct supervise *m = &process->machine;
-    mono_t last = mono_max(process->asked_at, m->started_at);
-    bool is_new = m->state == SUPERVISE_READY && mono_before(process->asked_at, m->since);
+    mono_t last = mono_max(process->trial->asked_at, m->started_at);
+    bool is_new = m->state == SUPERVISE_READY && mono_before(process->trial->asked_at, m->since);
 
     if ((m->state != SUPERVISE_READY && m->state != SUPERVISE_RUNNING) ||
         process->judge_generation != w->generation ||
@@ -40,7 +43,7 @@ static void ask_listeners(struct work *work, struct process *process)
         return;
     if (!has_answer(process))
         process->loopback = 0; /* that was about an earlier run */
-    process->asked_at = work->core->now;
+    process->trial->asked_at = work->core->now;
     for (uint8_t k = 0; k < process->port_count; k++)
         outbox_add(work->outbox, EFFECT_PORT)->port =
             (struct effect_port){process->name, w, process->ports[k].port};
@@ -52,7 +55,8 @@ void serving_ask_listeners(struct work *work)
         struct instance *instance = work->instances[i];
         const struct desired_workload *w = instance->workload;
 
-        if (w == NULL || !must_be_reachable(work, w) || !commits_changed(work->commits, w))
+        if (w == NULL || commits_find_trial(work->commits, w) == NULL ||
+            !must_be_reachable(work, w))
             continue;
         if (!handover_under_way(instance))
             ask_listeners(work, instance->process);
@@ -135,7 +139,7 @@ void serving_exited(const struct work *work, const struct process *process,
                     const struct node_event_instance *event)
 {
     const struct supervise *m = &process->machine;
-    struct crash_tally *crashes = &process->instance->crashes;
+    struct crash_tally *crashes = &process->instance->trial->crashes;
     int64_t run_ms = mono_diff(work->core->now, m->started_at);
 
     if (process != process->instance->process || !is_crash(m, event) || run_ms < TRIAL_WATCH_MS)
@@ -149,8 +153,8 @@ static bool keeps_crashing(const struct work *work, const struct instance *insta
 {
     const struct desired_workload *w = instance->workload;
 
-    return instance->crashes.count >= SERVING_CRASHES && w != NULL && !w->cron &&
-           instance->crashes.generation == w->generation &&
+    return instance->trial->crashes.count >= SERVING_CRASHES && w != NULL && !w->cron &&
+           instance->trial->crashes.generation == w->generation &&
            mono_diff(work->core->now, instance->process->machine.started_at) < SERVING_RUN_MAX_MS;
 }
 
@@ -164,6 +168,8 @@ static bool describe_trouble(const struct work *work, const struct instance *ins
         memcpy(what, item.text, VALUE_REASON_MAX);
         return true;
     }
+    if (probes_describe_trouble(work, instance, what))
+        return true;
     if (!keeps_crashing(work, instance))
         return false;
     snprintf(what, VALUE_REASON_MAX, "%.45s keeps crashing; see agentctl logs -p %.45s",
@@ -178,9 +184,9 @@ void serving_report_trouble(struct work *work)
 
     for (size_t i = 0; !found && i < work->instance_count; i++)
         found = describe_trouble(work, work->instances[i], what);
-    if (!found && !work->reports_trouble)
+    if (!found && !work->trials->reports_trouble)
         return;
-    work->reports_trouble = found;
+    work->trials->reports_trouble = found;
     flock_trouble(work->flock,
                   &(struct node_event_trouble){.subject = TROUBLE, .what = found ? what : NULL});
 }

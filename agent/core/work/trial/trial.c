@@ -1,33 +1,35 @@
-/* How the instances that a commit changed are doing while it is on probation. */
+/* How the instances that a group has changed are doing during its trial. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/apps.h"
+#include "agent/core/commit/exchange.h"
 #include "agent/core/commit/gates.h"
-#include "agent/core/work/builds.h"
+#include "agent/core/work/builds/builds.h"
 #include "agent/core/work/pairs.h"
+#include "agent/core/work/trial/probes.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/fit.h"
 #include "agent/core/work/trial/requests.h"
 #include "agent/core/work/trial/serving.h"
 #include "agent/core/work/trial/trial.h"
+#include "agent/core/work/trial/state.h"
 #include "agent/core/work/turns.h"
-#include "proto/base/earlier.h"
 
 /* ---- exits ---- */
 
 struct survey {
-    bool served;   /* a replica is ready on a peer that has applied the surveyed commit */
+    bool served;   /* a replica is ready on a peer that runs the surveyed group */
     bool placed;   /* a process runs or has run, and is not just leaving its node */
-    bool tried;    /* the same, on a node that has applied this commit */
-    bool passed;   /* the same, and that peer has found the commit ready */
+    bool tried;    /* the same, on a node that runs the group */
+    bool passed;   /* the same, and that peer has found the group ready */
     bool starting; /* a process runs that is not ready yet */
     bool outdated; /* a process serves while its next version is not ready */
 };
 
-static struct survey survey_commit(const struct work *work, const char *workload,
-                                   const char *commit)
+/* @group may be NULL. */
+static struct survey survey_group(const struct work *work, const char *workload,
+                                  const struct group *group)
 {
     struct survey survey = {0};
     char prefix[RECORD_KEY_MAX];
@@ -41,17 +43,17 @@ static struct survey survey_commit(const struct work *work, const char *workload
         const char *name = walk.record.key + strlen("instance/");
         const struct instance *own = instance_find(work, name);
         uint32_t replica = (uint32_t)strtoul(strrchr(name, '.') + 1, NULL, 10);
-        bool has_commit = !peer->self && strcmp(peer->commit.commit, commit) == 0;
+        struct peer_progress progress = {0};
         bool placed = value.state != VALUE_WAITING &&
                       (peer->self ? own != NULL && placement_is_here(own->placement)
                                   : !placement_is_elsewhere(work, workload, replica, peer));
 
+        if (group != NULL && !peer->self)
+            progress = exchange_progress(work->commits, peer, group);
         survey.placed |= placed;
-        survey.tried |=
-            placed && (peer->self || strcmp(peer->commit.commit, work->commits->own.commit) == 0);
-        survey.passed |= placed && has_commit &&
-                         (peer->commit.health == VALUE_HEALTH_READY || commits_peer_proven(peer));
-        survey.served |= has_commit && value.state == VALUE_READY;
+        survey.tried |= placed && (peer->self || candidate_runs(progress.state));
+        survey.passed |= placed && peer_has_tried(progress);
+        survey.served |= candidate_runs(progress.state) && value.state == VALUE_READY;
         survey.starting |= value.state == VALUE_STARTING || value.state == VALUE_RUNNING;
         survey.outdated |= outdated_read(work, peer, name, &value);
     }
@@ -60,20 +62,38 @@ static struct survey survey_commit(const struct work *work, const char *workload
 
 static struct survey survey_workload(const struct work *work, const char *name)
 {
-    return survey_commit(work, name, work->commits->own.commit);
+    return survey_group(work, name, NULL);
 }
 
-bool trial_runs_on_peer(const struct work *work, const char *name, const char *commit)
+bool trial_runs_on_peer(const struct work *work, const char *name, const struct group *group)
 {
-    return survey_commit(work, name, commit).served;
+    return survey_group(work, name, group).served;
+}
+
+/* The group at a gate here with which a peer already serves a newer version of @w, or NULL. */
+static const struct group *find_ahead(const struct work *work, const struct desired_workload *w)
+{
+    for (const struct group *group = work->commits->groups; group != NULL; group = group->next) {
+        const struct desired *plan = gates_plan(group);
+        bool is_late = plan != NULL && group->state != CANDIDATE_AWAITING_CANARY;
+
+        if (is_late && w->pair == NULL && group_has(work->commits, group, w->app) &&
+            commits_differs(plan, w) && trial_runs_on_peer(work, w->name, group))
+            return group;
+    }
+    return NULL;
 }
 
 bool trial_is_outdated(const struct work *work, const struct desired_workload *w)
 {
-    const struct commit_row *ahead = work->commits->ahead, *next = work->commits->choice.prepare;
+    return find_ahead(work, w) != NULL;
+}
 
-    return ahead != NULL && next != NULL && w->pair == NULL && standing_differs(next->desired, w) &&
-           trial_runs_on_peer(work, w->name, ahead->id);
+bool trial_must_stop(const struct work *work, const struct desired_workload *w)
+{
+    const struct group *group = find_ahead(work, w);
+
+    return group != NULL && group->proven && unbuilt_is_waiting(group);
 }
 
 /* Whether something that @process declares is not ready, or not in the applied version. A suspect
@@ -104,10 +124,15 @@ static bool is_app_starting(const struct work *work, const struct desired_worklo
         installing = installing || prerequisites_peer_installs(work, &work->flock->peers[i]);
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *other = &desired->workloads[i];
-        if (other != w && !other->cron && other->replicas > 0 && strcmp(other->app, w->app) == 0 &&
-            !work_ready(work, other->name) &&
-            ((installing && (other->packages != NULL || other->result_count > 0)) ||
-             survey_workload(work, other->name).starting))
+        bool is_sibling = other != w && strcmp(other->app, w->app) == 0;
+        bool may_install = installing && (other->packages != NULL || other->result_count > 0);
+        struct survey survey;
+
+        if (!is_sibling || other->cron || other->replicas == 0 || work_ready(work, other->name))
+            continue;
+        survey = survey_workload(work, other->name);
+        /* If it has run, the installation is for another app. */
+        if (survey.starting || (may_install && !survey.placed))
             return true;
     }
     return false;
@@ -118,12 +143,13 @@ static int64_t wall_at(const struct work *work, mono_t time)
     return work->core->wall - mono_diff(work->core->now, time) / 1000;
 }
 
-/* The exits of @instance that count against the applied commit; NULL: none. */
+/* The exits of @instance that count in its trial; NULL: none. */
 static const struct exit_tally *find_exits(const struct work *work, const struct instance *instance)
 {
-    const struct exit_tally *exits = &instance->exits;
+    const struct exit_tally *exits = &instance->trial->exits;
+    const struct group *group = commits_find_trial(work->commits, instance->workload);
 
-    return exits->count > 0 && exits->desired_number == work->core->desired_number ? exits : NULL;
+    return exits->count > 0 && group != NULL && exits->trial == group->number ? exits : NULL;
 }
 
 void trial_exited(const struct work *work, const struct process *process,
@@ -132,23 +158,24 @@ void trial_exited(const struct work *work, const struct process *process,
     struct instance *instance = process->instance;
     const struct desired_workload *w = instance->workload;
     const struct supervise *m = &process->machine;
+    const struct group *group = w != NULL ? commits_find_trial(work->commits, w) : NULL;
 
-    if (w == NULL || !w->fail_early || work->commits->rollout.state != ROLLOUT_WAITING ||
+    if (group == NULL || !w->fail_early || group->rollout.state != ROLLOUT_WAITING ||
         process->judge_generation != w->generation || exit->kind == SUPERVISE_EXIT_LEASE ||
         (m->state == SUPERVISE_STOPPING && !m->unhealthy))
         return;
     if (lacks_dependency(work, process)) {
-        instance->exits.count = 0;
+        instance->trial->exits.count = 0;
         return;
     }
     if (is_app_starting(work, w))
         return;
     if (find_exits(work, instance) == NULL)
-        instance->exits = (struct exit_tally){.desired_number = work->core->desired_number,
-                                              .first = work->core->now,
-                                              .since = m->pid != 0 ? wall_at(work, m->started_at)
-                                                                   : work->core->wall};
-    instance->exits.count++;
+        instance->trial->exits = (struct exit_tally){
+            .trial = group->number,
+            .first = work->core->now,
+            .since = m->pid != 0 ? wall_at(work, m->started_at) : work->core->wall};
+    instance->trial->exits.count++;
 }
 
 /* Whether @process has ended with an error, and its restart policy leaves it so. */
@@ -173,23 +200,34 @@ static mono_t find_failure_time(const struct work *work, const struct instance *
 
 /* ---- readiness ---- */
 
+/* Whether an earlier version keeps running because the new one cannot be rendered, as when a
+ * service that it names has no address yet. */
+static bool is_unrendered(const struct work *work, const struct instance *instance)
+{
+    const struct process *process = instance->process;
+
+    return process->rendered != work->core->desired &&
+           process->judge_generation != instance->workload->generation;
+}
+
 /* A standby does not count, however long its copy takes. If the document keeps it from running, the
  * primary stays outdated. */
 static bool is_ready(const struct work *work, const struct instance *instance)
 {
     const struct supervise *m = &instance->process->machine;
     const struct pair_copy *copy = pairs_find(work, instance->workload);
+    bool can_start = !instance->unprovided && !is_unrendered(work, instance);
 
     if (copy != NULL)
         return copy->machine.mark.role == PAIR_ROLE_STANDBY ||
                copy->machine.mark.role == PAIR_ROLE_DAMAGED ||
-               (copy->machine.wants.serves && !instance->unprovided &&
+               (copy->machine.wants.serves && can_start &&
                 m->run_generation == instance->process->rendering.generation);
     if (m->policy.needs_lease && !m->leased) /* another node runs it, or will */
         return true;
     if (instance->workload->fail_early && has_failed_for_good(instance->process))
         return false;
-    return m->run_generation == instance->process->wished && !instance->unprovided &&
+    return m->run_generation == instance->process->wished && can_start &&
            instance->placement == PLACEMENT_HERE &&
            (m->state == SUPERVISE_READY || (m->state == SUPERVISE_COMPLETED && !supervise_left(m)));
 }
@@ -198,7 +236,7 @@ static bool is_ready(const struct work *work, const struct instance *instance)
 static mono_t find_stable_time(const struct work *work, const struct instance *instance)
 {
     const struct supervise *m = &instance->process->machine;
-    int64_t timeout_ms = work->commits->rollout.timeout_ms;
+    int64_t timeout_ms = (int64_t)work->core->desired->sync.health_timeout_s * 1000;
 
     if (!instance->workload->fail_early || m->state != SUPERVISE_READY ||
         (m->policy.probed && find_exits(work, instance) == NULL))
@@ -207,17 +245,18 @@ static mono_t find_stable_time(const struct work *work, const struct instance *i
 }
 
 /* Whether the commit is good only after a node has tried @w. */
-static bool is_strict(const struct work *work, const struct desired_workload *w)
+static bool is_strict(const struct work *work, const struct group *group,
+                      const struct desired_workload *w)
 {
-    return w->fail_early && w->replicas > 0 && commits_changed(work->commits, w);
+    return w->fail_early && w->replicas > 0 && commits_find_trial(work->commits, w) == group;
 }
 
-static bool has_strict_workload(const struct work *work)
+static bool has_strict_workload(const struct work *work, const struct group *group)
 {
     const struct desired *desired = work->core->desired;
 
     for (size_t i = 0; i < desired->workload_count; i++)
-        if (is_strict(work, &desired->workloads[i]))
+        if (is_strict(work, group, &desired->workloads[i]))
             return true;
     return false;
 }
@@ -237,7 +276,7 @@ static mono_t find_time_after_peers(const struct work *work, bool only_present, 
 
 /* Until when to wait for a changed workload that no present node tries, because its node has just
  * failed or joined. It starts after the hold-down at the latest. 0 ms: there is none. */
-static mono_t find_failover_time(const struct work *work)
+static mono_t find_failover_time(const struct work *work, const struct group *group)
 {
     const struct desired *desired = work->core->desired;
     int64_t wait_ms = (int64_t)desired->hold_down_s * 1000 + TRIAL_WATCH_MS;
@@ -245,7 +284,7 @@ static mono_t find_failover_time(const struct work *work)
 
     for (size_t i = 0; !mono_reached(work->core->now, until) && i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
-        if (is_strict(work, w) && work_pending(work, w->name) == NULL &&
+        if (is_strict(work, group, w) && work_pending(work, w->name) == NULL &&
             !survey_workload(work, w->name).placed)
             return until;
     }
@@ -254,34 +293,39 @@ static mono_t find_failover_time(const struct work *work)
 
 /* When all nodes know of the newest member, to which a changed replica may have moved. A node that
  * does not know it yet would not wait for its verdict. 0 ms: no such workload has changed. */
-static mono_t find_known_time(const struct work *work)
+static mono_t find_known_time(const struct work *work, const struct group *group)
 {
     mono_t until = find_time_after_peers(work, true, GATES_KNOWN_MS);
 
-    return mono_before(work->core->now, until) && has_strict_workload(work) ? until : (mono_t){0};
+    return mono_before(work->core->now, until) && has_strict_workload(work, group) ? until
+                                                                                   : (mono_t){0};
 }
 
 /* A canary that only waits for other nodes counts as ready (probation.c). But its turn may merely
  * be late, until the replicas of an absent node run elsewhere. Returns when that is over. */
-static mono_t find_turn_time(const struct work *work)
+static mono_t find_turn_time(const struct work *work, const struct group *group)
 {
-    return mono_add(work->desired_at, (int64_t)work->core->desired->hold_down_s * 1000 +
-                                          work->commits->rollout.timeout_ms);
+    return mono_add(group->since,
+                    (int64_t)work->core->desired->hold_down_s * 1000 + group->rollout.timeout_ms);
 }
 
 /* Whether a peer may still find that the commit fails. It has a deadline of its own, which can be
  * later than this node's: it may have restarted, or got the commit late. A peer that tries another
- * commit counts too, because it has not finished with this one. */
-static bool is_peer_trying(const struct work *work)
+ * revision counts too, because it has not finished with this one. */
+static bool is_peer_trying(const struct work *work, const struct group *group)
 {
     bool trying = false;
 
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
-        trying = trying ||
-                 (!peer->self && flock_present(peer) && peer->commit.health == VALUE_HEALTH_TRYING);
+        struct peer_progress progress;
+
+        if (!peer_applies_commits(peer) || !flock_present(peer))
+            continue;
+        progress = exchange_progress(work->commits, peer, group);
+        trying = trying || progress.state == CANDIDATE_TRYING || progress.tries_other;
     }
-    return trying && has_strict_workload(work);
+    return trying && has_strict_workload(work, group);
 }
 
 /* Whether the first attempt of its preStart hook runs, which has a timeout of its own. */
@@ -306,81 +350,25 @@ static bool is_blocked(const struct work *work, const struct instance *instance)
 
 /* Finds the peers with the same commit that wait for a turn or for packages, and those whose health
  * timeout is running. */
-static void view_peer_timeouts(const struct work *work, struct rollout_view *seen)
+static void view_peer_timeouts(const struct work *work, const struct group *group,
+                               struct rollout_view *seen)
 {
-    const char *commit = work->commits->own.commit;
-
     for (size_t i = 0; i < work->flock->peer_count; i++) {
         const struct peer *peer = &work->flock->peers[i];
-        if (peer->self || peer->head.role == VALUE_ROLE_WITNESS || !flock_present(peer) ||
-            strcmp(peer->commit.commit, commit) != 0)
+        uint8_t state = CANDIDATE_NONE;
+
+        if (peer_applies_commits(peer) && flock_present(peer))
+            state = exchange_progress(work->commits, peer, group).state;
+        if (!candidate_runs(state))
             continue;
         if (turn_awaited(work, peer) || prerequisites_peer_installs(work, peer))
             seen->peers_wait = true;
-        else if (peer->commit.health == VALUE_HEALTH_TRYING)
+        else if (state == CANDIDATE_TRYING)
             seen->peers_timed |= UINT64_C(1) << (i % 64);
     }
 }
 
 /* ---- descriptions ---- */
-
-static const char *describe_start(const struct process *process)
-{
-    const struct desired_workload *w = process->instance->workload;
-
-    if (process->machine.state == SUPERVISE_STARTING && w->pre_start.command != NULL)
-        return "runs its preStart hook";
-    if (process->machine.state == SUPERVISE_STARTING)
-        return "is being started";
-    if (process->machine.state != SUPERVISE_RUNNING)
-        return "";
-    if (w->startup.kind != DESIRED_PROBE_NONE && !process->health.started)
-        return "waits for its startup probe to pass";
-    return w->readiness.kind != DESIRED_PROBE_NONE ? "waits for its readiness probe to pass"
-                                                   : "is starting";
-}
-
-const char *trial_describe_next(const struct instance *instance)
-{
-    const struct process *newest = instance_newest(instance);
-
-    if (instance->workload == NULL || instance->workload->cron)
-        return NULL;
-    if (newest != instance->process)
-        return describe_start(newest)[0] != '\0' ? describe_start(newest) : "is starting";
-    if (instance->placement == PLACEMENT_WAITING)
-        return "waits for its turn";
-    return instance->placement == PLACEMENT_RENEWING &&
-                   newest->machine.run_generation != newest->rendering.generation
-               ? "waits for an earlier process to stop"
-               : NULL;
-}
-
-void trial_describe(const struct instance *instance, char text[VALUE_REASON_MAX])
-{
-    const char *next = trial_describe_next(instance);
-
-    if (next != NULL)
-        snprintf(text, VALUE_REASON_MAX, EARLIER_NEXT_VERSION "%s", next);
-    else if (instance->workload != NULL && !instance->workload->cron)
-        snprintf(text, VALUE_REASON_MAX, "%s", describe_start(instance->process));
-}
-
-/* Why the standby of a pair's primary does not run, which the primary waits for; "": not known. */
-static const char *describe_standby(const struct work *work, const struct instance *instance,
-                                    char text[VALUE_REASON_MAX])
-{
-    const struct pair_copy *copy = pairs_find(work, instance->workload);
-    const struct peer *peer =
-        copy != NULL ? flock_find(work->flock, copy->machine.peer.node) : NULL;
-    struct value_pair standby;
-
-    if (peer == NULL || !pairs_read(work, peer, copy->workload, &standby) ||
-        standby.role != PAIR_ROLE_STANDBY || standby.detail[0] == '\0')
-        return "";
-    snprintf(text, VALUE_REASON_MAX, "its standby %.140s", standby.detail);
-    return text;
-}
 
 /* Writes the text and the log of @item, which is about the unready @instance. */
 static void describe_unready(const struct work *work, const struct instance *instance,
@@ -398,13 +386,15 @@ static void describe_unready(const struct work *work, const struct instance *ins
     if (reason[0] == '\0' && process == instance->process && instance->next_reason[0] != '\0')
         reason = instance->published.reason;
     if (reason[0] == '\0')
-        reason = describe_standby(work, instance, standby);
+        reason = trial_describe_standby(work, instance, standby);
+    if (reason[0] == '\0' && !instance->unprovided && is_unrendered(work, instance))
+        reason = "its new version waits for a service that it names";
     if (reason[0] == '\0' && has_run &&
         process->before_generation == process->machine.run_generation)
         reason = process->before;
     if (reason[0] == '\0')
         reason = instance->placement == PLACEMENT_WAITING ? "waits for its turn"
-                                                          : describe_start(process);
+                                                          : trial_describe_start(process);
     if (keeps_exiting && exits->count > 1)
         snprintf(item->text, sizeof item->text, "%.60s on %.30s failed %u times", instance->name,
                  node, exits->count);
@@ -412,7 +402,7 @@ static void describe_unready(const struct work *work, const struct instance *ins
         snprintf(item->text, sizeof item->text, "%.60s on %.30s failed", instance->name, node);
     else
         snprintf(item->text, sizeof item->text, "%.60s on %.30s is not ready after %lld s",
-                 instance->name, node, (long long)work->commits->rollout.timeout_ms / 1000);
+                 instance->name, node, (long long)work->core->desired->sync.health_timeout_s);
     used = strlen(item->text);
     snprintf(item->text + used, sizeof item->text - used, " (%s)",
              reason[0] != '\0' ? reason : "no reason known");
@@ -471,74 +461,88 @@ static struct evidence examine_instance(const struct work *work, const struct in
     return item;
 }
 
-/* Only the commit that changes a workload waits for its node. If later commits waited too, one
- * rollback could undo all pushes of the days for which a node is off. */
-static bool is_awaited(const struct work *work, const struct desired_workload *w)
+/* Whether this node has stopped a replica of @w to copy its folder. It starts again afterwards. */
+static bool has_held_replica(const struct work *work, const struct desired_workload *w)
 {
-    return is_strict(work, w) && commits_just_changed(work->commits, w) &&
-           !apps_is_untried(work->commits, w);
+    char name[INSTANCE_MAX];
+
+    for (uint32_t replica = 0; !w->cron && replica < w->replicas; replica++) {
+        snprintf(name, sizeof name, "%.100s.%u", w->name, replica);
+        if (kept_is_held(work, w, name))
+            return true;
+    }
+    return false;
 }
 
-static struct evidence examine_workload(const struct work *work, const struct desired_workload *w)
+static struct evidence examine_workload(const struct work *work, const struct group *group,
+                                        const struct desired_workload *w)
 {
-    struct survey survey = survey_workload(work, w->name);
+    struct survey survey = survey_group(work, w->name, group);
+    bool is_awaited = is_strict(work, group, w) && !commits_is_untried(work->commits, w);
     struct evidence item = {.why = survey.passed ? WHY_ELSEWHERE : WHY_UNREADY, .workload = w};
 
-    if (!survey.tried)
-        item.why = is_awaited(work, w) ? WHY_NODE_AWAITED : WHY_NODE_AWAY;
+    if (is_awaited && has_held_replica(work, w)) {
+        item.why = WHY_INSTALLING; /* the health timeout stands still */
+        snprintf(item.text, sizeof item.text, "%.60s is stopped while its data is copied", w->name);
+    } else if (!survey.tried) {
+        item.why = is_awaited ? WHY_NODE_AWAITED : WHY_NODE_AWAY;
+    }
     return item;
 }
 
 static void view_workloads(const struct work *work, struct commit_view *view)
 {
     const struct desired *desired = work->core->desired;
+    const struct group *group = view->group;
     struct rollout_view *seen = &view->rollout;
     struct evidence item;
     bool ready = true;
 
     for (size_t i = 0; i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];
+        bool disturbed;
 
         if (!placement_is_here(instance->placement) || instance->workload == NULL ||
-            !commits_changed(work->commits, instance->workload))
+            commits_find_trial(work->commits, instance->workload) != group)
             continue;
         item = examine_instance(work, instance);
+        disturbed =
+            lacks_dependency(work, instance->process) || is_app_starting(work, instance->workload);
+        probes_examine(work, instance, disturbed, &item);
         if (item.why == WHY_READY || item.why == WHY_SIGNALLED)
-            requests_examine(work, instance,
-                             lacks_dependency(work, instance->process) ||
-                                 is_app_starting(work, instance->workload),
-                             &item);
+            requests_examine(work, instance, disturbed, &item);
         ready = ready && evidence_result(&item) <= EVIDENCE_NOT_TRIED;
         if (instance->placement == PLACEMENT_WAITING)
-            seen->stable_at = find_turn_time(work);
+            seen->stable_at = find_turn_time(work, group);
         commits_add_evidence(work->commits, view, &item);
     }
     /* What runs on other nodes matters only once this node has done its part. */
     for (size_t i = 0; ready && i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
 
-        if (w->replicas == 0 || !commits_changed(work->commits, w))
+        if (w->replicas == 0 || commits_find_trial(work->commits, w) != group)
             continue;
-        item = examine_workload(work, w);
+        item = examine_workload(work, group, w);
         commits_add_evidence(work->commits, view, &item);
     }
     if (ready)
-        seen->stable_at = mono_max(find_failover_time(work), find_known_time(work));
-    seen->waits = turns_restart_timeout(work);
-    seen->peers_trying = is_peer_trying(work);
+        seen->stable_at = mono_max(find_failover_time(work, group), find_known_time(work, group));
+    seen->waits = turns_restart_timeout(work, group);
+    seen->peers_trying = is_peer_trying(work, group);
     seen->peers_wait = seen->peers_trying;
-    view_peer_timeouts(work, seen);
+    view_peer_timeouts(work, group, seen);
 }
 
-/* Whether an untried workload runs here at last. */
-static bool can_try_now(const struct work *work)
+/* Whether an untried workload of @group runs here at last. */
+static bool can_try_now(const struct work *work, const struct group *group)
 {
     for (size_t i = 0; i < work->instance_count; i++) {
         const struct instance *instance = work->instances[i];
         enum evidence_why why;
 
         if (!placement_is_here(instance->placement) || instance->workload == NULL ||
-            !apps_is_untried(work->commits, instance->workload))
+            instance->workload->cron ||
+            commits_find_group(work->commits, instance->workload) != group)
             continue;
         why = examine_instance(work, instance).why;
         if (why != WHY_ELSEWHERE && why != WHY_SIGNALLED && why != WHY_NODE_AWAY)
@@ -547,27 +551,29 @@ static bool can_try_now(const struct work *work)
     return false;
 }
 
+static void judge_group(struct work *work, struct group *group)
+{
+    struct commit_view view = {.group = group};
+
+    if (group->phase == GROUP_UNTRIED && !group_is_checked(group) && can_try_now(work, group))
+        commits_begin_trial(work->commits, group);
+    if (!group_is_checked(group))
+        return;
+    serving_ask_listeners(work);
+    view_workloads(work, &view);
+    fit_view(work, &view);
+    builds_view(work, &view);
+    commits_evaluate(work->commits, &view);
+}
+
 void work_judge(struct work *work)
 {
     struct commits *commits = work->commits;
-    bool on_trial = commits_on_trial(commits);
-    struct commit_view view = {0};
 
-    /* Workloads that a shutdown stops say nothing about the commit. */
-    if (work->core->desired != NULL && work->shutdown.phase == SHUTDOWN_NONE) {
-        if (!on_trial && strcmp(commits->own.commit, commits->marks.good[0]) == 0) {
-            fit_note_good(work);
-            on_trial = can_try_now(work);
-            if (on_trial)
-                commits_reopen(commits);
-        }
-        if (on_trial) {
-            serving_ask_listeners(work);
-            view_workloads(work, &view);
-            fit_view(work, &view);
-            builds_view(work, &view);
-            commits_evaluate(commits, &view);
-        }
-        serving_report_trouble(work);
-    }
+    /* Workloads that a shutdown stops say nothing about their revisions. */
+    if (work->core->desired == NULL || work->shutdown.phase != SHUTDOWN_NONE)
+        return;
+    for (struct group *g = commits->groups; g != NULL && commits_can_judge(commits); g = g->next)
+        judge_group(work, g);
+    serving_report_trouble(work);
 }

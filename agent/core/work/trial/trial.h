@@ -13,12 +13,27 @@
 void trial_exited(const struct work *work, const struct process *process,
                   const struct supervise_exit *exit);
 
-/* Whether a present peer has applied @commit, and has a ready replica of the workload @name. */
-bool trial_runs_on_peer(const struct work *work, const char *name, const char *commit);
+/* Whether a present peer runs @group, and has a ready replica of the workload @name. */
+bool trial_runs_on_peer(const struct work *work, const char *name, const struct group *group);
 
 /* Whether a present peer serves a newer version of @w, for which this node is not ready yet. */
 bool trial_is_outdated(const struct work *work, const struct desired_workload *w);
+/* The same, if that version is proven and this node still has to build it. */
+bool trial_must_stop(const struct work *work, const struct desired_workload *w);
 
+/* ---- state.c; NULL: no memory ---- */
+
+struct trials *trials_create(void);
+void trials_free(struct trials *trials);
+struct instance_trial *trial_create_for_instance(void); /* the caller frees it */
+struct process_trial *trial_create_for_process(void);   /* the caller frees it */
+
+/* ---- describe.c ---- */
+
+const char *trial_describe_start(const struct process *process); /* "": it is not starting */
+/* Why the standby of a pair's primary does not run, which the primary waits for; "": not known. */
+const char *trial_describe_standby(const struct work *work, const struct instance *instance,
+                                   char text[VALUE_REASON_MAX]);
 /* What the next version of @instance is doing while the old one runs; NULL: there is none. */
 const char *trial_describe_next(const struct instance *instance);
 /* Writes what an instance that is starting or being replaced is doing; "": neither is the case. */

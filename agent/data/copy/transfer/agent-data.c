@@ -183,6 +183,12 @@ static int end_verification(const char *state_dir, const char *line, struct err 
     return os_copies_set_verdict(state_dir, name, folder, &verdict, err);
 }
 
+static void sweep(const char *state_dir, const char *run_dir)
+{
+    os_copies_sweep(state_dir);
+    os_copies_sweep(run_dir); /* it has the snapshots of a full card */
+}
+
 static int run_job(const char *verb, const char *state_dir, const char *run_dir, const char *line)
 {
     struct err err;
@@ -202,7 +208,7 @@ static int run_job(const char *verb, const char *state_dir, const char *run_dir,
     else if (strcmp(verb, "verify-end") == 0)
         rc = end_verification(state_dir, line, &err);
     else if (strcmp(verb, "sweep") == 0)
-        os_copies_sweep(state_dir);
+        sweep(state_dir, run_dir);
     else
         return print_usage();
     if (rc != ERR_NONE)
@@ -215,12 +221,13 @@ static int run_snapshot(const char *from, const char *name, const char *to)
 {
     struct tree_entry entry = {
         .dir = open(from, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .name = name, .path = name};
+    uint64_t budget = UINT64_MAX;
     bool made = false;
     struct err err;
 
     if (entry.dir < 0 || os_fstatat(entry.dir, name, &entry.stat, AT_SYMLINK_NOFOLLOW) != 0)
         err_errno(&err, ERR_IO, errno, "open %s/%s", from, name);
-    else if (os_sqlite_snapshot(&entry, to, &made, &err) == ERR_NONE && !made)
+    else if (os_sqlite_snapshot(&entry, to, &budget, &made, &err) == ERR_NONE && !made)
         err_set(&err, ERR_INVALID, "%s/%s is not an SQLite database", from, name);
     if (entry.dir >= 0)
         close(entry.dir);

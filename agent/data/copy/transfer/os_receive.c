@@ -241,8 +241,11 @@ static int choose_time(const struct receiver *r, int64_t *time, struct err *err)
 static int finish_copy(struct receiver *r, struct err *err)
 {
     const char *previous = r->previous[0] != '\0' ? r->previous : NULL;
-    const struct retention retention = {r->request->keep, r->request->keep_daily,
-                                        r->request->keep_weekly, r->max_bytes};
+    const struct retention retention = {r->request->keep,
+                                        r->request->keep_daily,
+                                        r->request->keep_weekly,
+                                        r->max_bytes,
+                                        {r->request->pinned[0], r->request->pinned[1]}};
     struct copy_info *info = &r->result;
     struct tree_digest digest;
     struct tree_sum sum;

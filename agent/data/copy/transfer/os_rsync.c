@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/overlay/os_layer.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
 
@@ -80,18 +81,39 @@ static void close_all(const int *fds, size_t count)
 
 /* ---- the sender ---- */
 
-/* With numeric ids and no reverse lookup, rsync loads no NSS library from inside the chroot. */
-static int write_configuration(const char *path, bool is_copy, struct err *err)
+/* Writes the patterns of overlay_matches as rsync reads them. */
+static void put_caches(struct text *text, const char *layer, const char *patterns)
 {
-    char text[512];
+    for (const char *at = patterns; *at != '\0'; at += strspn(at, " ")) {
+        int length = (int)strcspn(at, " ");
 
-    snprintf(text, sizeof text,
+        text_put(text, " /%s%s%.*s", layer, at[0] == '/' ? "" : "/", length, at);
+        if (memchr(at, '/', (size_t)length) == NULL)
+            text_put(text, " /%s/**/%.*s", layer, length, at);
+        at += length;
+    }
+}
+
+/* With numeric ids and no reverse lookup, rsync loads no NSS library from inside the chroot. */
+static int write_configuration(const char *path, const struct rsync_serve *serve, struct err *err)
+{
+    struct text text = {0};
+    int rc;
+
+    text_put(&text,
              "log file = /dev/null\nreverse lookup = no\nforward lookup = no\n"
              "[data]\npath = %%COVEY_SOURCE%%\nread only = yes\nnumeric ids = yes\n"
-             "munge symlinks = %s\n%s",
-             is_copy ? "yes" : "no",
+             "munge symlinks = %s\n%sexclude =",
+             serve->is_copy ? "yes" : "no",
              geteuid() == 0 ? "use chroot = yes\nuid = 0\ngid = 0\n" : "use chroot = no\n");
-    return os_file_replace(AT_FDCWD, path, text, strlen(text), 0600, OS_VOLATILE, err);
+    for (size_t i = 0; i < OVERLAY_LAYERS; i++)
+        put_caches(&text, overlay_layer_name(i), serve->caches->patterns[i]);
+    text_put(&text, "\n");
+    rc = text.failed
+             ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM))
+             : os_file_replace(AT_FDCWD, path, text.data, text.size, 0600, OS_VOLATILE, err);
+    text_free(&text);
+    return rc;
 }
 
 static int run_daemon(struct relay *relay, const struct rsync_serve *serve, const char *option,
@@ -130,7 +152,7 @@ int rsync_serve(struct relay *relay, const struct rsync_serve *serve, struct err
         os_path_format(option, err, "--config=%s/rsyncd-%ld.conf", serve->run_dir, (long)getpid());
 
     if (rc == ERR_NONE)
-        rc = write_configuration(path, serve->is_copy, err);
+        rc = write_configuration(path, serve, err);
     if (rc != ERR_NONE)
         return rc;
     rc = run_daemon(relay, serve, option, err);

@@ -7,7 +7,10 @@
 #include "agent/data/copy/transfer/os_relay.h"
 #include "proto/base/text.h"
 
+struct layer_caches;
+
 struct rsync_serve {
+    const struct layer_caches *caches; /* of the source; they are left out */
     const char *source;
     bool is_copy;        /* its symbolic links are munged */
     const char *run_dir; /* for the daemon's configuration: the source's disk may be full */

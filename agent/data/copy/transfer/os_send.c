@@ -10,6 +10,8 @@
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_sqlite.h"
 #include "agent/data/copy/transfer/os_transfer.h"
+#include "agent/overlay/os_layer.h"
+#include "agent/overlay/os_overlay.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -19,10 +21,12 @@ struct sender {
     bool is_copy;
     char source[PATH_MAX];
     char snapshots[PATH_MAX]; /* "" until a SQLite file is found */
+    uint64_t budget;          /* bytes that further snapshots may take */
     int top;                  /* the source */
     int lock;                 /* of the copy that is read, or of the snapshots */
     uint64_t files, bytes, disk_bytes;
     unsigned databases;
+    struct layer_caches caches;
 };
 
 static int open_directory(const char *path, int *fd, struct err *err)
@@ -47,10 +51,26 @@ static int open_copy(struct sender *s, struct err *err)
     return rc == ERR_NONE ? os_path_format(s->source, err, "%s/files", copy) : rc;
 }
 
+/* Returns where the snapshots go, and sets their budget. Data must be able to leave a full card, so
+ * they then go to the run directory, which is in memory. Half of that stays free for the leases. */
+static const char *choose_snapshot_place(struct sender *s)
+{
+    const uint64_t memory_max = (uint64_t)SNAPSHOT_MEMORY_MIB << 20;
+    uint64_t size, on_card, in_memory;
+
+    (void)os_folder_space(s->transfer->state_dir, &size, &on_card, NULL);
+    (void)os_folder_space(s->transfer->run_dir, &size, &in_memory, NULL);
+    s->budget = in_memory / 2 < memory_max ? in_memory / 2 : memory_max;
+    if (s->budget > on_card)
+        return s->transfer->run_dir;
+    s->budget = UINT64_MAX;
+    return s->transfer->state_dir;
+}
+
 static int prepare_snapshots(struct sender *s, struct err *err)
 {
     char dir[PATH_MAX];
-    int rc = os_copies_lock(s->transfer->state_dir, "snapshots", s->request->name,
+    int rc = os_copies_lock(choose_snapshot_place(s), "snapshots", s->request->name,
                             copy_kind_name(s->request->kind), dir, &s->lock, err);
 
     if (rc == ERR_NONE)
@@ -75,6 +95,27 @@ static int open_source(struct sender *s, struct err *err)
     return rc == ERR_NONE ? open_directory(s->source, &s->top, err) : rc;
 }
 
+/* A program's locks are on the files of its overlay. In the layer itself, SQLite would think that
+ * it is alone, and would remove the write-ahead log from under the program. */
+static int take_snapshot(struct sender *s, const struct tree_entry *entry, bool *made,
+                         struct err *err)
+{
+    size_t layer = 0;
+    const char *inside = overlay_split_path(entry->path, &layer);
+    struct tree_entry shared = *entry;
+    struct overlay_view view;
+    int rc;
+
+    if (inside == NULL || inside[0] == '\0' || !text_starts_with(s->request->source, "instances/"))
+        return os_sqlite_snapshot(entry, s->snapshots, &s->budget, made, err);
+    rc = os_overlay_open_view(s->source, layer, inside, &view, err);
+    shared.dir = view.dir;
+    if (rc == ERR_NONE)
+        rc = os_sqlite_snapshot(&shared, s->snapshots, &s->budget, made, err);
+    os_overlay_close_view(&view);
+    return rc == ERR_NOTFOUND ? ERR_NONE : rc; /* the program has just removed the directory */
+}
+
 static int plan_entry(void *context, const struct tree_entry *entry, struct err *err)
 {
     struct sender *s = context;
@@ -83,6 +124,8 @@ static int plan_entry(void *context, const struct tree_entry *entry, struct err 
     bool is_database = false;
     int rc = ERR_NONE;
 
+    if (os_layer_is_cache(&s->caches, entry->path) || os_layer_is_whiteout(st))
+        return WALK_SKIP;
     if (sizeof st->st_mtime == 4 && st->st_mtime == INT32_MAX) /* as os_stat reports a later time */
         return err_set(err, ERR_LIMIT,
                        "%.200s is dated after 2038, which the rsync of a 32-bit Debian 12 cannot "
@@ -96,7 +139,7 @@ static int plan_entry(void *context, const struct tree_entry *entry, struct err 
     if (s->snapshots[0] == '\0')
         rc = prepare_snapshots(s, err);
     if (rc == ERR_NONE)
-        rc = os_sqlite_snapshot(entry, s->snapshots, &is_database, err);
+        rc = take_snapshot(s, entry, &is_database, err);
     if (rc != ERR_NONE || !is_database)
         return rc;
     if (++s->databases > TRANSFER_DATABASES_MAX)
@@ -108,8 +151,10 @@ static int plan_entry(void *context, const struct tree_entry *entry, struct err 
 static int send_plan(struct sender *s, struct err *err)
 {
     char text[64];
-    int rc = os_folder_walk(s->top, 0, plan_entry, s, err);
+    int rc;
 
+    os_layer_read_caches(s->top, &s->caches);
+    rc = os_folder_walk(s->top, 0, plan_entry, s, err);
     snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64, s->files, s->bytes,
              s->disk_bytes);
     return rc == ERR_NONE ? relay_send(s->transfer->relay, RELAY_PLAN, text, err) : rc;
@@ -143,6 +188,7 @@ static int serve_sessions(struct sender *s, struct err *err)
 {
     struct relay *relay = s->transfer->relay;
     struct rsync_serve serve = {.is_copy = s->is_copy,
+                                .caches = &s->caches,
                                 .run_dir = s->transfer->run_dir,
                                 .progress = on_progress,
                                 .context = s};

@@ -53,14 +53,34 @@ static bool confine(const struct tree_entry *entry)
            setuid(entry->stat.st_uid) == 0 && prctl(PR_SET_DUMPABLE, 0) == 0;
 }
 
+/* Returns SQLite's extended result. */
+static int copy_pages(const char *name, sqlite3 *to, bool exclusive)
+{
+    sqlite3 *from = NULL;
+    int rc = sqlite3_open_v2(name, &from, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOFOLLOW, NULL);
+
+    if (rc == SQLITE_OK)
+        rc = sqlite3_busy_timeout(from, SNAPSHOT_BUSY_S * 1000);
+    if (rc == SQLITE_OK && exclusive)
+        rc = sqlite3_exec(from, "PRAGMA locking_mode = EXCLUSIVE", NULL, NULL, NULL);
+    if (rc == SQLITE_OK) {
+        sqlite3_backup *backup = sqlite3_backup_init(to, "main", from, "main");
+
+        /* One step: in several, each write of the program would restart the backup. */
+        rc = backup != NULL ? sqlite3_backup_step(backup, -1) : sqlite3_errcode(to);
+        sqlite3_backup_finish(backup);
+    }
+    sqlite3_close(from);
+    return rc;
+}
+
 /* Returns SQLite's result. The target is opened first, because the chroot hides it. The source is
  * opened for writing, as any client would open it: it may have a journal to roll back. */
 static int write_snapshot(const struct tree_entry *entry, const char *target)
 {
     const int flags = SQLITE_OPEN_READWRITE;
     char name[NAME_MAX + 3];
-    sqlite3 *from = NULL, *to = NULL;
-    sqlite3_backup *backup;
+    sqlite3 *to = NULL;
     int rc;
 
     snprintf(name, sizeof name, "./%s", entry->name);
@@ -71,15 +91,11 @@ static int write_snapshot(const struct tree_entry *entry, const char *target)
         !confine(entry))
         return SQLITE_IOERR;
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    rc = sqlite3_open_v2(name, &from, flags | SQLITE_OPEN_NOFOLLOW, NULL);
-    if (rc != SQLITE_OK)
-        return rc;
-    sqlite3_busy_timeout(from, SNAPSHOT_BUSY_S * 1000);
-    backup = sqlite3_backup_init(to, "main", from, "main");
-    /* One step: in several, each write of the program would restart the backup. */
-    rc = backup != NULL ? sqlite3_backup_step(backup, -1) : sqlite3_errcode(to);
-    sqlite3_backup_finish(backup);
-    sqlite3_close(from);
+    rc = copy_pages(name, to, false);
+    /* A full disk has no room for the index of a write-ahead log. With an exclusive lock, SQLite
+     * keeps that index in memory. */
+    if (rc == SQLITE_IOERR_SHMSIZE)
+        rc = copy_pages(name, to, true);
     return sqlite3_close(to) == SQLITE_OK ? rc : SQLITE_IOERR;
 }
 
@@ -222,14 +238,17 @@ static int explain_result(int result, const char *path, struct err *err)
         return err_set(err, ERR_BUSY, "the SQLite file %.60s stays locked: set backup.stop: true",
                        path);
     case SQLITE_FULL:
-        return err_set(err, ERR_NOSPACE, "the disk has no room for a snapshot of %.100s", path);
+        return err_set(
+            err, ERR_NOSPACE,
+            "the disk has no room for a snapshot of %.60s. agentctl data move needs none", path);
     default:
         return err_set(err, ERR_IO, "copy the SQLite file %.100s: %s", path,
                        sqlite3_errstr(result));
     }
 }
 
-int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, bool *made, struct err *err)
+int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t *budget,
+                       bool *made, struct err *err)
 {
     char temporary[PATH_MAX];
     int result = SQLITE_FULL;
@@ -244,12 +263,13 @@ int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, bool *ma
         return rc;
     (void)unlink(temporary);
     rc = os_folder_space(dir, &size, &usable, err);
-    if (rc == ERR_NONE && (uint64_t)st.st_size <= usable)
+    if (rc == ERR_NONE && (uint64_t)st.st_size <= usable && (uint64_t)st.st_size <= *budget)
         rc = run_child(entry, temporary, &result, err);
     if (rc == ERR_NONE)
         rc = explain_result(result, entry->path, err);
     *made = rc == ERR_NONE && result == SQLITE_DONE;
     if (*made) {
+        *budget -= (uint64_t)st.st_size;
         copy_attributes(entry, temporary);
         rc = place_snapshot(temporary, dir, entry->path, &st, err);
     }

@@ -6,16 +6,17 @@
 
 #define SNAPSHOT_BUSY_S 30     /* the longest wait for a program's lock */
 #define SNAPSHOT_TIMEOUT_S 900 /* for one file */
+#define SNAPSHOT_MEMORY_MIB 64 /* for the snapshots of one folder on a full card */
 
 bool os_sqlite_has_header(const struct tree_entry *entry);
 
 /* Writes a snapshot of such a file to @dir/PATH with its owner, permissions
- * and time, and sets *@made. @dir must exist and belong to root alone. SQLite runs in a child
- * process, as the file's owner and chrooted to the file's directory. A file that only looks like a
- * database gets no snapshot. Blocks. Errors: ERR_BUSY (it stays locked), ERR_NOSPACE, ERR_TIMEOUT,
- * ERR_IO, ERR_LIMIT. */
-int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, bool *made,
-                       struct err *err);
+ * and time, sets *@made, and takes its bytes from *@budget. @dir must exist and belong to root
+ * alone. SQLite runs in a child process, as the file's owner and chrooted to the file's directory.
+ * A file that only looks like a database gets no snapshot. Blocks. Errors: ERR_BUSY (it stays
+ * locked), ERR_NOSPACE, ERR_TIMEOUT, ERR_IO, ERR_LIMIT. */
+int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t *budget,
+                       bool *made, struct err *err);
 
 /* Runs SQLite's integrity check on @entry if it is a database, confined as a snapshot is. It may
  * roll back a journal, so use it on a scratch copy. A database that needs an extension passes if

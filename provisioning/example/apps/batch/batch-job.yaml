@@ -1,4 +1,4 @@
-# Runs every minute. API_URL is an endpoint of rest-api that is ready, wherever it runs.
+# Runs every minute. API_URL leads to a ready replica of rest-api, wherever it runs.
 apiVersion: covey.dev/v1
 kind: CronWorkload
 metadata:

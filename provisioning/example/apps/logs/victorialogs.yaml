@@ -10,8 +10,9 @@ metadata:
 spec:
   replicas: 0 # on: 1
   # It stays with its logs. There is no copy: they are kept for days only, and each Pi has its own recent
-  # ones. For a copy add "backup: {stop: true}". After a dead card: agentctl data new victorialogs
+  # ones. For a copy use "backup: {stop: true}". After a dead card: agentctl data new victorialogs
   data: keep
+  backup: {suspend: true}
   nodeSelector: {data: "true"}
   command:
     - /bin/sh

@@ -9,8 +9,9 @@ metadata:
 spec:
   replicas: 0 # on: 1
   # It stays with its logs. There is no copy: they are kept for days only, and each Pi has its own recent
-  # ones. For a copy add "backup: {stop: true}". After a dead card: agentctl data new loki
+  # ones. For a copy use "backup: {stop: true}". After a dead card: agentctl data new loki
   data: keep
+  backup: {suspend: true}
   nodeSelector: {data: "true"}
   command: [loki]
   args: ["-config.file=${file:loki.yaml}", -config.expand-env=true]

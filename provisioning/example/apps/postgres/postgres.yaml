@@ -24,6 +24,9 @@ spec:
       source: backup.sh
       template: false
     - {path: settings.conf, source: settings.conf, template: false}
+    - {path: links.sh, source: links.sh, template: false}
+    - {path: db.sh, source: db.sh, template: false}
+    - {path: links, source: links, onChange: Hook}
   env:
     - {name: POSTGRES_USER, value: covey}
     - {name: POSTGRES_DB, value: covey}
@@ -35,7 +38,10 @@ spec:
     preStart:
       exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/postgres.sh" init']}
       timeoutSeconds: 600
-  # A dump of the whole server each night on another Pi,. "agentctl data restore postgres" goes back to it.
+    preReload:
+      exec: {command: [/bin/sh, "${file:links.sh}", reload]}
+      timeoutSeconds: 100
+  # A dump of the whole server each night on another Pi. "agentctl data restore postgres" goes back to it.
   backup:
     exec: {command: [/bin/sh, "${file:backup.sh}", run, "${service:postgres/postgres}"]}
     restore:

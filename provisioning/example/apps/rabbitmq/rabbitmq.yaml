@@ -12,6 +12,7 @@ spec:
   # Queued messages wait for their Pi and are lost with its card. There is no copy, because an old one
   # would deliver finished orders again. After a dead card: agentctl data new rabbitmq
   data: keep
+  backup: {suspend: true}
   nodeSelector: {data: "true"}
   packages: [rabbitmq-server]
   user: rabbitmq
@@ -20,6 +21,12 @@ spec:
     - path: rabbitmq.sh
       source: rabbitmq.sh
       template: false
+    - {path: db.sh, source: db.sh, template: false}
+    - {path: links, source: links, onChange: Hook}
+  lifecycle:
+    preReload:
+      exec: {command: [/bin/sh, "${file:rabbitmq.sh}", reload]}
+      timeoutSeconds: 100
   env:
     - {name: RABBITMQ_USER, value: covey}
     # - {name: RABBITMQ_PASSWORD, value: "${secret:rabbitmq/password}"}

@@ -437,6 +437,7 @@ COMMIT;
 EOF
     } | sql
     remember_password || : # a full disk must not prevent a failover
+    [ ! -e "$CONFIG_DIR/links.sh" ] || /bin/sh "$CONFIG_DIR/postgres.sh" links
 }
 
 case ${1:-} in

@@ -2,10 +2,10 @@
 # PostgreSQL of Debian's package as a workload (docs/postgresql.md): postgres.sh COMMAND
 #   init      makes the data folder if there is none, with the user $POSTGRES_USER and the database $POSTGRES_DB
 #   run       starts the server with settings.conf
-#   ready     the probe; the first one after a start gives the users their sealed passwords
+#   ready     the probe, which logs in; the first one after a start gives the users their sealed passwords
 #   restore   makes a data folder with the newest installed PostgreSQL, and loads the dump in $BACKUP_DIR
 #   verify    starts a restored folder and queries each of its databases
-#   prepare, roles   the parts of "run" that pair.sh needs too
+#   prepare, session, roles, links   the parts that pair.sh and links.sh need too
 set -eu
 umask 077
 data=$HOME/data
@@ -83,8 +83,8 @@ take_settings_from_git() {
     rm -f "$altered.new"
 }
 
-# Prints the statements that give the users their passwords. No log or statistic may keep one.
-roles() {
+# Prints the settings of a session that sets passwords. No log or statistic may keep one.
+session() {
     cat <<'SQL'
 SET default_transaction_read_only = off;
 SET statement_timeout = 0;
@@ -94,6 +94,11 @@ SET log_min_error_statement = panic;
 SET pg_stat_statements.track = none;
 SET password_encryption = 'scram-sha-256';
 SQL
+}
+
+# Prints the statements that give the users their passwords.
+roles() {
+    session
     [ -z "${POSTGRES_PASSWORD:-}" ] || cat <<'SQL'
 \getenv user POSTGRES_USER
 \getenv database POSTGRES_DB
@@ -111,6 +116,11 @@ SELECT CASE WHEN to_regrole('covey_backup') IS NULL THEN 'CREATE' ELSE 'ALTER' E
 SQL
 }
 
+# A link that fails must not keep the server from the other apps.
+links() {
+    [ ! -e "$CONFIG_DIR/links.sh" ] || sh "$CONFIG_DIR/links.sh" apply || echo "the linked apps' logins were not updated" >&2
+}
+
 # ---- a single server ----
 
 # The users of a former pair may no longer log in.
@@ -122,12 +132,26 @@ set_passwords() {
 SELECT format('ALTER ROLE %I NOLOGIN', rolname) FROM pg_roles WHERE rolname IN ('covey_pair', 'covey_replication') \gexec
 SQL
     } | "$bin/psql" -qAtX -v ON_ERROR_STOP=1 -h /tmp -p "$PORT" postgres
+    links
     rm -f "$settings/passwords-due"
+}
+
+# pg_isready also passes if the server answers each login with an error, as it does on a full card.
+# The linked apps' databases are left out, because an app could close its own.
+log_in() {
+    said=$("$bin/psql" -qAtX -v ON_ERROR_STOP=1 -v main="${POSTGRES_DB:-}" -h /tmp -p "$PORT" postgres 2>&1 <<'SQL'
+SET statement_timeout = 0;
+SELECT count(*) > 0 AS has_main FROM pg_database WHERE datname = :'main' AND datallowconn \gset
+\if :has_main
+\connect :"main"
+\endif
+SQL
+    ) || fail "PostgreSQL refuses connections: $(printf '%s\n' "$said" | sed 's/.*failed: \(FATAL: *\)\{0,1\}//;q')"
 }
 
 # A standby is ready even if its primary does not answer.
 ready() {
-    "$bin/pg_isready" --quiet --host=/tmp --port="$PORT"
+    log_in
     [ ! -e "$settings/passwords-due" ] || set_passwords
     [ ! -e "$data/standby.signal" ] || timeout 3 sh "$CONFIG_DIR/pair.sh" carry || :
 }
@@ -215,6 +239,8 @@ prepare)
     take_settings_from_git
     rm -f "$settings/passwords-due"
     ;;
+session) session ;;
 roles) roles ;;
+links) links ;;
 *) echo "usage: postgres.sh init|run|ready|restore|verify" >&2 && exit 2 ;;
 esac

@@ -1,8 +1,10 @@
 #!/bin/sh
-# RabbitMQ of Debian's package as a workload: rabbitmq.sh run|ready|ctl ARGUMENT...
+# RabbitMQ of Debian's package as a workload: rabbitmq.sh run|ready|reload|ctl ARGUMENT...
 # Everything that is kept lies in $HOME. Erlang's ports answer on 127.0.0.1 alone. At each start the user
 # $RABBITMQ_USER gets the password $RABBITMQ_PASSWORD and all permissions; without a password there is
 # only RabbitMQ's own guest, who may come from 127.0.0.1.
+# The app my-shop is linked if $CONFIG_DIR/links/my-shop holds its password (docs/databases.md). It gets the
+# user and the virtual host app_my_shop. An app that is no longer linked loses its user, but its queues stay.
 set -eu
 scripts=/usr/lib/rabbitmq/bin
 if [ ! -x "$scripts/rabbitmq-server" ]; then
@@ -25,14 +27,61 @@ export RES_OPTIONS="timeout:1 attempts:1"
 export ERL_INETRC="$HOME/inetrc"
 export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1}"
 
+linked_users() {
+    for file in "${CONFIG_DIR:-}"/links/*; do
+        case ${file##*/} in *[!a-z0-9-]*) continue ;; esac
+        echo "app_${file##*/}" | tr - _
+    done
+}
+
+add_user() { # NAME PASSWORD TAG VIRTUAL_HOST
+    password=$(printf %s "$2" | sed 's/[\\"]/\\&/g')
+    hosts="$hosts, {\"name\": \"$4\"}"
+    users="$users, {\"name\": \"$1\", \"password\": \"$password\", \"tags\": \"$3\"}"
+    permit "$1" "$4"
+}
+
+permit() { # USER VIRTUAL_HOST
+    permissions="$permissions, {\"user\": \"$1\", \"vhost\": \"$2\", \"configure\": \".*\", \"write\": \".*\", \"read\": \".*\"}"
+}
+
 # Users and permissions as RabbitMQ reads them when it starts.
 definitions() {
-    password=$(printf %s "$RABBITMQ_PASSWORD" | sed 's/[\\"]/\\&/g')
-    cat <<TEXT
-{"vhosts": [{"name": "/"}],
- "users": [{"name": "$RABBITMQ_USER", "password": "$password", "tags": "administrator"}],
- "permissions": [{"user": "$RABBITMQ_USER", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}
-TEXT
+    hosts='' users='' permissions=''
+    add_user "$RABBITMQ_USER" "$RABBITMQ_PASSWORD" administrator /
+    for user in $(linked_users); do
+        add_user "$user" "$(tr -d '\r\n' <"$CONFIG_DIR/links/$(echo "${user#app_}" | tr _ -)")" covey_app "$user"
+        permit "$RABBITMQ_USER" "$user"
+    done
+    printf '{"vhosts": [%s], "users": [%s], "permissions": [%s]}\n' "${hosts#, }" "${users#, }" "${permissions#, }"
+}
+
+# The file "linked" has each user that may exist. It saves most starts a run of rabbitmqctl.
+note_linked_users() {
+    linked_users >>"$HOME/linked"
+    sort -u -o "$HOME/linked" "$HOME/linked"
+}
+
+delete_unlinked_users() {
+    linked=$(linked_users)
+    grep -qsvxF -e "$linked" "$HOME/linked" || return 0
+    all=$("$scripts/rabbitmqctl" --quiet list_users)
+    for user in $(echo "$all" | sed -n 's/\t\[covey_app\]$//p' | grep -vxF -e "$linked"); do
+        "$scripts/rabbitmqctl" --quiet delete_user "$user"
+    done
+    linked_users >"$HOME/linked"
+}
+
+listens() {
+    bash -c ": </dev/tcp/127.0.0.1/$PORT" 2>/dev/null
+}
+
+reload() {
+    until listens; do sleep 1; done
+    rm -f "$HOME/unlinked-due" # a probe would go by the old files
+    note_linked_users
+    definitions | "$scripts/rabbitmqctl" --quiet import_definitions
+    delete_unlinked_users
 }
 
 # The workload's limit in bytes, by cgroup v2 or v1; nothing, or a huge number: it has none.
@@ -78,6 +127,9 @@ TEXT
     rm -f "$HOME/definitions.json" # of earlier versions
     [ -z "${RABBITMQ_PASSWORD:-}" ] || definitions >"$private/definitions.json"
     settings >"$RABBITMQ_CONFIG_FILE.conf"
+    echo "$PORT_DIST $PORT_EPMD" >"$HOME/ports" # for db.sh
+    note_linked_users
+    touch "$HOME/unlinked-due"
 )
 
 case $1 in
@@ -87,12 +139,15 @@ run)
     ;;
 ready)
     # The tool takes a second of processor time or more, which would slow a broker that is starting.
-    if ! bash -c ": </dev/tcp/127.0.0.1/$PORT" 2>/dev/null; then
+    if ! listens; then
         echo "rabbitmq: the broker does not listen on port $PORT" >&2
         exit 1
     fi
-    exec "$scripts/rabbitmq-diagnostics" --quiet check_running
+    "$scripts/rabbitmq-diagnostics" --quiet check_running
+    [ ! -e "$HOME/unlinked-due" ] || delete_unlinked_users
+    rm -f "$HOME/unlinked-due"
     ;;
+reload) reload ;;
 ctl)
     shift
     exec "$scripts/rabbitmqctl" "$@"

@@ -1,0 +1,66 @@
+/* The checks of data folders and their backups. */
+#include <stdio.h>
+
+#include "agent/core/health/conditions_inside.h"
+
+/* Only a workload that waits for its data changes the health and the exit status. */
+bool check_data(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_data *d = &status->data[i];
+
+    if (d->problem != out->condition->data)
+        return false;
+    out->health = d->problem == STATUS_DATA_WAITS ? STATUS_FAILED : STATUS_OK;
+    return describe_finding(out, d->claim->instance, "%s", d->text);
+}
+
+/* One finding for all folders, in the last scope, so that it hides no more urgent note. */
+bool check_no_backup(const struct status *status, size_t i, struct finding *out)
+{
+    const char *first = NULL;
+    size_t count = 0;
+
+    (void)i;
+    for (size_t k = 0; k < status->data_count; k++)
+        if (status->data[k].problem == STATUS_DATA_NO_BACKUP && count++ == 0)
+            first = status->data[k].claim->instance;
+    if (count == 0)
+        return false;
+    out->health = STATUS_OK;
+    snprintf(out->next, sizeof out->next,
+             "Add \"backup: {}\" to the workload's spec, and push it.");
+    if (count == 1)
+        return describe_finding(out, "", "the data of %s has no backup", first);
+    return describe_finding(out, "", "the data of %s and of %zu more has no backup", first,
+                            count - 1);
+}
+
+bool check_backup_age(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_app *a = &status->apps[i];
+
+    if (a->backup_overdue == 0 || a->schedule == NULL)
+        return false;
+    out->health = STATUS_OK;
+    out->since = a->backup_overdue;
+    return describe_finding(out, a->name, "%s has not succeeded on schedule", a->name);
+}
+
+bool check_backup_overdue(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_app *a = &status->apps[i];
+    long long minutes = (status->now - a->backup_newest) / 60;
+
+    if (a->backup_overdue == 0 || a->schedule != NULL)
+        return false;
+    out->health = STATUS_OK;
+    out->since = a->backup_overdue;
+    snprintf(out->summary, sizeof out->summary, "The backup of %s is overdue", a->name);
+    snprintf(out->next, sizeof out->next, "To see why, run: agentctl data backup %s", a->name);
+    if (a->backup_newest == 0)
+        return describe_finding(out, a->name, "the backup of %s is overdue: none was found",
+                                a->name);
+    return describe_finding(out, a->name, "the backup of %s is overdue: the newest is %lld %s old",
+                            a->name, minutes < 120 ? minutes : minutes / 60,
+                            minutes < 120 ? "minutes" : "hours");
+}

@@ -1,0 +1,40 @@
+/* What a full disk and a silent router mean for the owner. */
+#include <stdio.h>
+
+#include "agent/core/health/conditions_inside.h"
+#include "proto/base/shorten.h"
+
+/* The record, whose format is released, tells a full disk from a failing one only in its text. */
+bool check_disk(const struct status *status, size_t i, struct finding *out)
+{
+    const char *node = status->troubles[i].node_name;
+
+    if (strstr(status->troubles[i].value.what, " is full:") == NULL)
+        return true;
+    shorten_format(out->cause, sizeof out->cause, "The disk of %s is full", node);
+    shorten_format(out->effect, sizeof out->effect,
+                   "Apps on %s cannot save data, and pushes are not deployed.", node);
+    shorten_format(out->next, sizeof out->next,
+                   "Free some space on %s. To see the sizes of the apps' data, run: agentctl data",
+                   node);
+    return true;
+}
+
+bool check_tie_breaker(const struct status *status, size_t i, struct finding *out)
+{
+    const char *node = status->troubles[i].node_name;
+    size_t count = 0;
+
+    for (size_t k = 0; k < status->trouble_count; k++)
+        count += strcmp(status->troubles[k].subject, status->troubles[i].subject) == 0;
+    out->health = STATUS_OK;
+    shorten_format(out->cause, sizeof out->cause, "The router does not answer %s",
+                   count > 1 ? "either Pi" : node);
+    shorten_format(out->effect, sizeof out->effect, "If a Pi fails now, %s cannot take over.",
+                   count > 1 ? "the other one" : node);
+    shorten_format(out->next, sizeof out->next,
+                   "Check the router, or restart it. If that does not help, run sudo agentctl "
+                   "doctor on %s.",
+                   node);
+    return true;
+}

@@ -1,0 +1,32 @@
+/* What conditions.c shares with the files that have some of its checks. */
+#ifndef COVEY_CORE_HEALTH_CONDITIONS_INSIDE_H
+#define COVEY_CORE_HEALTH_CONDITIONS_INSIDE_H
+
+#include "agent/core/health/conditions.h"
+
+__attribute__((format(printf, 3, 4))) bool
+describe_finding(struct finding *out, const char *subject, const char *format, ...);
+
+/* ---- conditions_apps.c ---- */
+bool check_object_drift(const struct status *status, size_t i, struct finding *out);
+bool check_replicas(const struct status *status, size_t i, struct finding *out);
+bool check_singleton(const struct status *status, size_t i, struct finding *out);
+bool check_route(const struct status *status, size_t i, struct finding *out);
+bool check_suspended_replicas(const struct status *status, size_t i, struct finding *out);
+bool check_object_failing(const struct status *status, size_t i, struct finding *out);
+bool check_crash_loop(const struct status *status, size_t i, struct finding *out);
+
+/* ---- conditions_secrets.c ---- */
+bool check_secret_on_one_card(const struct status *status, size_t i, struct finding *out);
+
+/* ---- conditions_data.c ---- */
+bool check_data(const struct status *status, size_t i, struct finding *out);
+bool check_no_backup(const struct status *status, size_t i, struct finding *out);
+bool check_backup_age(const struct status *status, size_t i, struct finding *out);
+bool check_backup_overdue(const struct status *status, size_t i, struct finding *out);
+
+/* ---- conditions_hardware.c ---- */
+bool check_disk(const struct status *status, size_t i, struct finding *out);
+bool check_tie_breaker(const struct status *status, size_t i, struct finding *out);
+
+#endif

@@ -1,0 +1,64 @@
+/* What trials remember of each process, of each instance and of the node. Private to trial/. */
+#ifndef COVEY_CORE_WORK_TRIAL_STATE_H
+#define COVEY_CORE_WORK_TRIAL_STATE_H
+
+#include "agent/core/work/trial/compare.h"
+#include "agent/core/work/work.h"
+
+struct visit {    /* the readiness probe's latest answer for the host of its Route (probes.c) */
+    uint64_t url; /* as a hash; 0: none */
+    bool is_answered;
+    uint16_t refusal;   /* see struct node_event_probe */
+    mono_t first, last; /* of the answers in a row with that refusal */
+};
+
+struct exit_tally { /* the exits of a new version that count against its commit (trial.c) */
+    uint64_t trial; /* .number of its group */
+    unsigned count;
+    mono_t first;
+    int64_t since; /* Unix seconds: the start of the run that exited first */
+};
+
+struct crash_tally { /* the latest crashes of a version that had been ready (serving.c) */
+    uint64_t generation;
+    unsigned count;
+};
+
+struct restart_tally { /* the latest restarts of one version by its liveness probe (probes.c) */
+    uint64_t digest;
+    unsigned count;
+    mono_t last;
+    uint64_t trial;  /* .number of its group at that time */
+    bool has_passed; /* the probe passed in the run that was ended last, or since */
+};
+
+struct request_watch { /* the answers since a new version became ready (requests.c) */
+    uint64_t trial;    /* .number of its group */
+    mono_t since, until;
+    unsigned proxies;           /* that publish counts */
+    struct answers first, last; /* the sums of those counts at .since, and now */
+    mono_t first_at, last_at;
+    struct compare_counts seen;
+    enum compare_verdict verdict;
+};
+
+struct process_trial {
+    struct visit visit;
+    mono_t asked_at; /* when serving.c last asked where it listens */
+};
+
+struct instance_trial {
+    struct exit_tally exits;
+    struct crash_tally crashes;
+    struct restart_tally restarts;
+    uint64_t bad_request_url; /* the visit.url that its good version answers with 400; 0: none */
+    struct request_watch watch;
+};
+
+struct trials {
+    bool reports_trouble;    /* serving.c */
+    struct traffic *traffic; /* requests.c */
+    size_t traffic_count;
+};
+
+#endif

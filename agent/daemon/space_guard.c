@@ -1,0 +1,328 @@
+#include "agent/daemon/space_guard.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/core/node_troubles.h"
+#include "agent/runtime/task.h"
+#include "agent/sys/os_file.h"
+#include "proto/base/filler.h"
+
+#define CHECK_MS 2000
+#define CHECK_SOON_MS 200 /* when fewer than NEAR_RESERVES times the reserve are free */
+#define NEAR_RESERVES 4
+#define STOP_MS 3000 /* replaces the grace period, during which it may go on writing */
+#define SPARE_MAX (UINT64_C(64) << 20)
+#define MARGIN_PART 4              /* of the reserve, which must be free beyond it to end a stop */
+#define STOPS_PATH "%s/disk-stops" /* in the state directory, with lines "WORKLOAD VERSION" */
+
+struct stopped_workload {
+    struct stopped_workload *next;
+    char name[NODE_NAME_MAX + 1];
+    uint64_t version; /* see find_version */
+};
+
+struct measure_job {
+    struct space_guard *guard;
+    bool wants_spare;
+    bool is_complete;
+    struct os_space_disk disk; /* after the measurement */
+};
+
+struct save_job {
+    struct space_guard *guard;
+    bool is_saved;
+};
+
+/* One call of fallocate can fill a disk between two checks. The spare lets the others go on then.
+ */
+static uint64_t spare_bytes(const struct space *space)
+{
+    return space->reserve / 2 < SPARE_MAX ? space->reserve / 2 : SPARE_MAX;
+}
+
+static void free_spare(struct space_guard *guard)
+{
+    if (guard->spare >= 0)
+        close(guard->spare);
+    guard->spare = -1;
+}
+
+static bool has_room(const struct space *space, uint64_t available)
+{
+    return available >= space->reserve + space->reserve / MARGIN_PART + spare_bytes(space);
+}
+
+/* ---- stopping and resuming ---- */
+
+static void report_filler(struct space_guard *guard, const char *name, const char *what)
+{
+    char subject[FILLER_SUBJECT_MAX];
+
+    filler_format_subject(name, subject);
+    queue_trouble(guard->queue, subject, what);
+}
+
+/* It changes with each workload that uses the data folder of @owner. 0: there is none. */
+static uint64_t find_version(const struct desired *desired, const char *owner)
+{
+    uint64_t version = 0;
+
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (text_equals(w->name, owner) || text_equals(w->data_from, owner))
+            version += w->generation;
+    }
+    return version;
+}
+
+static void add_stop(struct space_guard *guard, const char *name, uint64_t version)
+{
+    struct stopped_workload *stopped = calloc(1, sizeof *stopped);
+    char what[VALUE_REASON_MAX + NODE_NAME_MAX * 2];
+
+    if (stopped == NULL)
+        return;
+    snprintf(stopped->name, sizeof stopped->name, "%.*s", NODE_NAME_MAX, name);
+    stopped->version = version;
+    stopped->next = guard->stopped;
+    guard->stopped = stopped;
+    snprintf(what, sizeof what,
+             "%s " FILLER_REASON ". Its data is kept. To make room: ssh "
+             "covey@%.20s.local run %s rm FILE",
+             stopped->name, guard->self->name, stopped->name);
+    report_filler(guard, name, what);
+}
+
+/* agentctl restart ends a stop in the node, by removing the trouble. */
+static bool is_still_stopped(const struct space_guard *guard, const char *name)
+{
+    char subject[FILLER_SUBJECT_MAX];
+
+    filler_format_subject(name, subject);
+    return node_has_trouble(guard->self->node, subject);
+}
+
+/* A new version may be the fix, so it gets its chance on a disk without room too. */
+static void resume_fillers(struct space_guard *guard, const struct desired *desired, bool all)
+{
+    struct stopped_workload **at = &guard->stopped;
+
+    while (*at != NULL) {
+        struct stopped_workload *stopped = *at;
+        bool is_unchanged = find_version(desired, stopped->name) == stopped->version;
+
+        if (!all && is_unchanged && is_still_stopped(guard, stopped->name)) {
+            at = &stopped->next;
+            continue;
+        }
+        *at = stopped->next;
+        guard->has_unsaved_stops = true;
+        report_filler(guard, stopped->name, NULL);
+        free(stopped);
+    }
+}
+
+static void stop_filler(struct space_guard *guard, const struct desired *desired, const char *name)
+{
+    /* This includes cron runs, release steps and one-off commands, also of an unapplied app. */
+    uv_instances_stop_writers(guard->instances, desired, name, STOP_MS);
+    if (desired_workload(desired, name) == NULL || is_still_stopped(guard, name))
+        return;
+    guard->has_unsaved_stops = true;
+    add_stop(guard, name, find_version(desired, name));
+}
+
+/* Whether the newest stop is complete. Until then, that workload would take the spare too. */
+static bool has_filler_ended(const struct space_guard *guard, const struct desired *desired)
+{
+    return guard->stopped != NULL &&
+           !uv_instances_have_writer(guard->instances, desired, guard->stopped->name);
+}
+
+static void report_space(struct space_guard *guard, uint64_t available)
+{
+    const struct space_user *largest = space_find_largest(&guard->space);
+    uint64_t reserve = guard->space.reserve;
+    bool is_low = available < reserve + (guard->reported ? reserve / MARGIN_PART : 0);
+    char what[VALUE_REASON_MAX];
+
+    if (is_low == guard->reported)
+        return;
+    guard->reported = is_low;
+    snprintf(what, sizeof what, "its disk is nearly full%s%s",
+             largest != NULL ? "; the largest data folder is that of " : "",
+             largest != NULL ? largest->workload : "");
+    queue_trouble(guard->queue, "space", is_low ? what : NULL);
+}
+
+/* ---- the worker ---- */
+
+static void start_job(struct space_guard *guard, void (*run)(void *job, struct store *store),
+                      void (*done)(void *job), const void *job, size_t size)
+{
+    if (guard->worker == NULL &&
+        worker_create(guard->self->loop, NULL, &guard->worker, NULL) != ERR_NONE)
+        return;
+    guard->is_working = task_start(guard->worker, run, done, job, size, NULL) == ERR_NONE;
+}
+
+/* ---- saving the stops, because each start would let a filler take more of the reserve ---- */
+
+static void run_save(void *value, struct store *store)
+{
+    struct save_job *job = value;
+    struct text lines = {0};
+    char path[PATH_MAX];
+
+    (void)store;
+    if (os_path_format(path, NULL, STOPS_PATH, job->guard->self->config->state_dir) != ERR_NONE)
+        return;
+    for (const struct stopped_workload *one = job->guard->stopped; one != NULL; one = one->next)
+        text_put(&lines, "%s %" PRIx64 "\n", one->name, one->version);
+    job->is_saved =
+        !lines.failed && os_file_replace(AT_FDCWD, path, lines.size > 0 ? lines.data : "",
+                                         lines.size, 0600, OS_DURABLE, NULL) == ERR_NONE;
+    text_free(&lines);
+}
+
+/* On a full disk the saving fails until the spare is freed. */
+static void on_saved(void *value)
+{
+    const struct save_job *job = value;
+
+    job->guard->is_working = false;
+    job->guard->has_unsaved_stops = !job->is_saved;
+}
+
+static void load_stops(struct space_guard *guard)
+{
+    char path[PATH_MAX], name[NODE_NAME_MAX + 1], digits[17];
+    FILE *file;
+
+    if (os_path_format(path, NULL, STOPS_PATH, guard->self->config->state_dir) != ERR_NONE)
+        return;
+    file = fopen(path, "re");
+    if (file == NULL)
+        return;
+    while (fscanf(file, "%63s %16[0-9a-f]", name, digits) == 2 && name_valid(name))
+        add_stop(guard, name, strtoull(digits, NULL, 16));
+    fclose(file);
+}
+
+/* ---- measuring ---- */
+
+static void run_measure(void *value, struct store *store)
+{
+    struct measure_job *job = value;
+    struct space_guard *guard = job->guard;
+    const char *dir = guard->self->config->state_dir;
+
+    (void)store;
+    if (job->wants_spare)
+        guard->spare = os_space_hold(dir, spare_bytes(&guard->space));
+    job->is_complete =
+        os_space_measure(dir, &guard->is_closed, &guard->space) && os_space_read(dir, &job->disk);
+}
+
+/* Other apps depend on such a server, and it must run for anybody to delete its data. */
+static bool is_exempt(const struct desired_workload *w)
+{
+    return w != NULL && (w->pair != NULL || w->oom_score_adjust < 0);
+}
+
+static void on_measured(void *value)
+{
+    const struct measure_job *job = value;
+    struct space_guard *guard = job->guard;
+    struct space *space = &guard->space;
+    const struct space_user *filler;
+    const struct desired *desired;
+
+    guard->is_working = false;
+    if (!job->is_complete || guard->self->stopping)
+        return;
+    desired = node_desired(guard->self->node);
+    for (size_t i = 0; i < space->count; i++)
+        space->users[i].is_exempt = is_exempt(desired_workload(desired, space->users[i].workload));
+    filler = space_judge(space, job->disk.available);
+    if (filler != NULL)
+        stop_filler(guard, desired, filler->workload);
+}
+
+static void start_measuring(struct space_guard *guard, uint64_t available)
+{
+    struct measure_job job = {guard, .wants_spare =
+                                         guard->spare < 0 && has_room(&guard->space, available)};
+
+    start_job(guard, run_measure, on_measured, &job, sizeof job);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct space_guard *guard = timer->data;
+    const struct desired *desired = node_desired(guard->self->node);
+    struct space *space = &guard->space;
+    struct os_space_disk disk;
+
+    if (desired == NULL || guard->is_working ||
+        !os_space_read(guard->self->config->state_dir, &disk))
+        return;
+    space->reserve = desired->disk_reserve;
+    if (space->reserve > disk.size / SPACE_RESERVE_PART)
+        space->reserve = disk.size / SPACE_RESERVE_PART;
+    uv_timer_set_repeat(timer,
+                        disk.available < NEAR_RESERVES * space->reserve ? CHECK_SOON_MS : CHECK_MS);
+    uv_timer_again(timer);
+    if (space->reserve == 0 || has_filler_ended(guard, desired))
+        free_spare(guard);
+    resume_fillers(guard, desired, has_room(space, disk.available));
+    if (space->reserve > 0 && space_needs_measuring(space, disk.available)) {
+        start_measuring(guard, disk.available);
+        return;
+    }
+    report_space(guard, disk.available);
+    if (guard->has_unsaved_stops)
+        start_job(guard, run_save, on_saved, &(struct save_job){.guard = guard},
+                  sizeof(struct save_job));
+}
+
+void space_guard_open(struct space_guard *guard, struct self *self, struct queue *queue,
+                      struct uv_instances *instances)
+{
+    *guard = (struct space_guard){self, queue, instances, .spare = -1};
+    uv_timer_init(self->loop, &guard->timer);
+    guard->timer.data = guard;
+    uv_timer_start(&guard->timer, on_timer, CHECK_MS, CHECK_MS);
+    load_stops(guard);
+}
+
+static void on_worker_stopped(void *context)
+{
+    struct space_guard *guard = context;
+
+    free_spare(guard);
+    space_free(&guard->space);
+    while (guard->stopped != NULL) {
+        struct stopped_workload *stopped = guard->stopped;
+
+        guard->stopped = stopped->next;
+        free(stopped);
+    }
+}
+
+void space_guard_close(struct space_guard *guard)
+{
+    if (guard->self == NULL)
+        return;
+    atomic_store(&guard->is_closed, true);
+    uv_close((uv_handle_t *)&guard->timer, NULL);
+    if (guard->worker != NULL)
+        worker_stop(guard->worker, on_worker_stopped, guard);
+    else
+        on_worker_stopped(guard);
+}

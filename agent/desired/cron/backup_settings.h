@@ -1,0 +1,32 @@
+/* The part of desired.h for a workload's spec.backup, and the hooks that it shares with others. */
+#ifndef COVEY_DESIRED_CRON_BACKUP_SETTINGS_H
+#define COVEY_DESIRED_CRON_BACKUP_SETTINGS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct desired_hook {
+    const char *const *command; /* NULL: no hook */
+    uint32_t timeout_s;
+};
+
+#define DESIRED_VERIFY_SCHEDULE "30 4 * * 0" /* the default of backup.verify.schedule */
+
+struct desired_backup {
+    const char *schedule;  /* NULL: the workload has no spec.backup */
+    const char *time_zone; /* NULL: UTC */
+    bool folder;        /* the data folder is copied; else the CronWorkload NAME-backup dumps it */
+    bool stop;          /* the instance is stopped while its folder is copied */
+    uint32_t keep;      /* copies of one folder on one node; at least 1 */
+    uint64_t max_bytes; /* of those copies; 0: the default */
+    uint64_t max_rate;  /* bytes a second; 0: no fixed limit */
+    struct desired_hook restore;      /* its command may hold references */
+    uint32_t keep_daily, keep_weekly; /* days and weeks of which one more copy is kept */
+    const char *verify_schedule;      /* NULL: copies are not verified */
+    struct desired_hook verify;       /* its command may hold references, or be NULL */
+    bool verify_restores;             /* the verification of a dump runs .restore */
+    bool before_update;               /* a new version waits for a fresh copy */
+    bool suspend;                     /* the manifest declines backups; all else is then zero */
+};
+
+#endif

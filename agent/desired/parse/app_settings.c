@@ -1,0 +1,178 @@
+/* Finds and checks an app's Settings while a commit is read. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/desired/parse/files.h"
+#include "agent/desired/settings/settings.h"
+
+/* An error in the YAML is reported when the file's own turn comes. */
+static const struct tree_document *parse_file(struct build *build, const struct desired_file *file,
+                                              struct arena *trees)
+{
+    const struct tree_document *documents = NULL;
+    int rc = file != NULL ? tree_parse(trees, file->path, file->data, file->size, &documents, NULL)
+                          : ERR_NOTFOUND;
+
+    if (rc == ERR_NOMEM)
+        report_no_memory(&build->report);
+    return rc == ERR_NONE ? documents : NULL;
+}
+
+static const struct desired_file *find_generated(const struct build *build, const char *app)
+{
+    char path[DESIRED_PATH_MAX];
+    const struct desired_file *file;
+
+    generated_path(app, path);
+    file = files_find(build, path);
+    return file != NULL && generated_state(file->data, file->size) != GENERATED_NO ? file : NULL;
+}
+
+const struct tree_node *app_settings_find(struct build *build, const char *app, struct arena *trees)
+{
+    char path[DESIRED_PATH_MAX];
+
+    settings_path(app, path);
+    return settings_find(parse_file(build, files_find(build, path), trees));
+}
+
+struct app_settings app_settings_load(struct build *build, const struct desired_file *file,
+                                      struct arena *trees)
+{
+    enum generated_state state = generated_state(file->data, file->size);
+    const char *name = files_base_name(file->path);
+    char app[NODE_NAME_MAX + 1], path[DESIRED_PATH_MAX];
+
+    snprintf(app, sizeof app, "%.*s", (int)strcspn(name, "."), name);
+    if (state == GENERATED_NO || find_generated(build, app) != file)
+        return (struct app_settings){0};
+    settings_path(app, path);
+    if (state == GENERATED_EDITED)
+        note_add(build, true, file->path, NULL, "",
+                 "this file was edited, but Covey generates it. Undo the edit and make it in %s "
+                 "(docs/app-settings.md). To maintain the whole file yourself, delete its first "
+                 "line",
+                 path);
+    return (struct app_settings){.file = build_text(build, build->arena, "%s", path),
+                                 .root = app_settings_find(build, app, trees)};
+}
+
+/* Whether @node is a map or has no value. If not, that is reported. */
+static bool check_map(const struct object *object, const struct tree_node *node)
+{
+    if (patch_is_empty(node) || node->kind == TREE_MAP)
+        return true;
+    report_add(&object->build->report, ERR_INVALID, object->file, node->key_line,
+               "%.63s: expected indented lines of the form \"name: value\"", node->key);
+    return false;
+}
+
+static void check_keys(const struct object *object, const struct tree_node *map,
+                       const char *const *known, const char *advice)
+{
+    if (!check_map(object, map))
+        return;
+    for (const struct tree_node *field = patch_first(map); field != NULL; field = field->next)
+        if (!text_list_has(known, field->key))
+            report_add(&object->build->report, ERR_INVALID, object->file, field->key_line,
+                       "%.63s: no such field; %s", field->key, advice);
+}
+
+/* A process may leave the Procfile and return, so its settings do not hold up a push. */
+static void report_unused(const struct object *object, const char *section,
+                          const struct tree_node *entry, const struct tree_document *generated)
+{
+    bool may_return = strcmp(section, "workloads") == 0 &&
+                      text_starts_with(entry->key, object->app) &&
+                      entry->key[strlen(object->app)] == '-';
+    char names[REPORT_LINE / 2] = "", message[REPORT_LINE];
+
+    for (; generated != NULL; generated = generated->next)
+        if (strcmp(settings_section(generated->root), section) == 0)
+            text_join(names, sizeof names, ", ", "%s", settings_name_of(generated->root));
+    snprintf(message, sizeof message,
+             "spec.%s.%.63s has no effect: rename or remove it. The generated %s are: %s", section,
+             entry->key, section, names[0] != '\0' ? names : "none");
+    if (may_return)
+        note_line(object->build, object->file, entry->key_line, "%s", message);
+    else
+        report_add(&object->build->report, ERR_INVALID, object->file, entry->key_line, "%s",
+                   message);
+}
+
+static void check_section(const struct object *object, const char *section,
+                          const struct desired_file *manifest, struct arena *trees)
+{
+    const struct tree_node *entries = tree_get(tree_get(object->root, "spec"), section);
+    const struct tree_document *generated = NULL; /* parsed only if an entry needs it */
+
+    if (!check_map(object, entries))
+        return;
+    for (const struct tree_node *entry = patch_first(entries); entry != NULL; entry = entry->next) {
+        if (patch_is_empty(entry))
+            continue;
+        if (generated == NULL)
+            generated = parse_file(object->build, manifest, trees);
+        if (settings_find_target(generated, section, entry->key) == NULL)
+            report_unused(object, section, entry, generated);
+        else if (entry->count > SCHEMA_FIELDS_MAX)
+            report_add(&object->build->report, ERR_LIMIT, object->file, entry->key_line,
+                       "%.63s: more than %d fields", entry->key, SCHEMA_FIELDS_MAX);
+        else if (!patch_is_removal(entry))
+            check_map(object, entry);
+    }
+}
+
+/* An app may get variables before its first push, such as the address of its database. */
+static bool awaits_first_push(const struct object *object)
+{
+    const struct build *build = object->build;
+    char app[NODE_NAME_MAX + 1];
+    size_t files = 0;
+
+    for (size_t i = 0; i < build->source_count; i++)
+        files += desired_app_of_path(build->sources[i]->path, app) && strcmp(app, object->app) == 0;
+    return files == 1 && tree_get(tree_get(object->root, "spec"), "env") != NULL;
+}
+
+static void check_document(const struct object *object, struct arena *trees)
+{
+    static const char *const top[] = {"apiVersion", "kind", "metadata", "spec", NULL};
+    static const char *const sections[] = {"env", "workloads", "routes", NULL};
+    struct build *build = object->build;
+    const struct desired_file *manifest = find_generated(build, object->app);
+    const struct tree_node *first;
+    char path[DESIRED_PATH_MAX];
+
+    settings_path(object->app, path);
+    first = settings_find(parse_file(build, files_find(build, path), trees));
+    if (strcmp(object->file, path) != 0 || first == NULL || first->line != object->root->line) {
+        object_error(object, "kind", "an app has one Settings document, which belongs in %s", path);
+        return;
+    }
+    if (manifest == NULL && !awaits_first_push(object)) {
+        generated_path(object->app, path);
+        object_error(object, "kind",
+                     "Settings change only a generated manifest, and %s is missing or lacks "
+                     "Covey's first line. Restore it, or move the settings into your own manifest "
+                     "and delete this document",
+                     path);
+        return;
+    }
+    check_keys(object, object->root, top, "settings belong below spec");
+    check_keys(object, tree_get(object->root, "spec"), sections,
+               "expected env, workloads or routes. The fields of a Workload belong below "
+               "workloads.NAME, and those of a Route below routes.NAME");
+    check_section(object, "workloads", manifest, trees);
+    check_section(object, "routes", manifest, trees);
+}
+
+int app_settings_check(const struct object *object)
+{
+    unsigned known = object->build->report.count;
+    struct arena trees = {0};
+
+    check_document(object, &trees);
+    arena_free(&trees);
+    return report_failed(&object->build->report, known) ? ERR_INVALID : 0;
+}

@@ -1,0 +1,70 @@
+/* What becomes of a commit whose history has diverged from the branch, and the report of the
+ * versions that merges have set aside. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/git/uv_sync_inside.h"
+#include "proto/base/text.h"
+
+enum outcome uv_sync_merge(struct uv_sync *sync, const char *head)
+{
+    const struct git_repo *repo = sync->config.repo;
+    /* A remote would lack the merge, and no allowed signer has signed it. */
+    bool may_commit = sync->config.remote_count == 0 && !git_is_strict(repo);
+    const struct git_failed_versions failed = {sync->load.failed, LOAD_FAILED_MAX};
+    char merged[COMMIT_TEXT];
+    int rc;
+
+    if (!may_commit || sync->load.merge == LOAD_MERGE_NEVER) {
+        err_set(&sync->err, ERR_CONFLICT,
+                "it is not a descendant of %.10s, which this node has accepted. Merge both and "
+                "push the merge",
+                head);
+        return OUTCOME_DIVERGED;
+    }
+    /* A node that waits for another one tries too, so that each reports what cannot be merged. */
+    rc = git_merge(repo, head, sync->commit, failed, merged, &sync->err);
+    if (rc == ERR_CONFLICT) {
+        err_wrap(&sync->err, "merge it with %.10s by hand", head);
+        return OUTCOME_DIVERGED;
+    }
+    if (rc != ERR_NONE)
+        return OUTCOME_BLOCKED;
+    if (sync->load.merge == LOAD_MERGE_LATER)
+        return OUTCOME_UNREACHABLE;
+    rc = git_advance(repo, head, merged, &sync->err);
+    if (rc == ERR_CONFLICT) /* a push has just moved the branch */
+        return OUTCOME_UNREACHABLE;
+    return rc == ERR_NONE ? OUTCOME_MERGED : OUTCOME_BLOCKED;
+}
+
+/* Posts the trouble of @app, or its end. */
+static void report_app(const struct uv_sync *sync, const char *app)
+{
+    char subject[RECORD_KEY_MAX], what[2 * VALUE_REASON_MAX], set_aside[COMMIT_TEXT] = "";
+    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = subject};
+
+    snprintf(subject, sizeof subject, "conflict/%.63s", app);
+    for (size_t i = 0; i < sync->conflicts.count; i++) {
+        const struct git_conflict *conflict = &sync->conflicts.items[i];
+
+        if (strcmp(conflict->app, app) != 0)
+            continue;
+        text_join(set_aside, sizeof set_aside, " and ", "%.10s", conflict->set_aside);
+        snprintf(what, sizeof what,
+                 "%.63s was pushed to different Pis: %.10s was taken, and %s set aside. Its next "
+                 "push settles that; see agentctl releases %.63s",
+                 app, conflict->taken, set_aside, app);
+        event.trouble.what = what;
+    }
+    sync->config.post.event(sync->config.post.context, &event);
+}
+
+void uv_sync_report_conflicts(struct uv_sync *sync)
+{
+    for (size_t i = 0; i < sync->reported.count; i++)
+        report_app(sync, sync->reported.items[i].app);
+    for (size_t i = 0; i < sync->conflicts.count; i++)
+        report_app(sync, sync->conflicts.items[i].app);
+    sync->reported = sync->conflicts;
+}

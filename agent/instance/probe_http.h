@@ -1,0 +1,25 @@
+/* The request of an HTTP probe, and what its answer means. Pure. An @origin is that of struct
+ * desired_probe, or NULL for a request that names the replica's address as its host. */
+#ifndef COVEY_INSTANCE_PROBE_HTTP_H
+#define COVEY_INSTANCE_PROBE_HTTP_H
+
+#include "proto/base/id.h"
+
+#define PROBE_PATH_MAX 1500    /* bytes of a path that are sent */
+#define PROBE_REQUEST_MAX 2048 /* holds such a path and any host name */
+
+struct probe_answer {
+    uint16_t status; /* 0: the answer is not HTTP */
+    bool is_refusal; /* a visitor gets no page: 400, 421, a 5xx, or a redirect to the same URL */
+};
+
+void probe_http_format_request(const char *origin, const struct addr *target, const char *path,
+                               char request[PROBE_REQUEST_MAX]);
+
+/* Whether @text, the start of an answer, is enough for probe_http_read_answer. */
+bool probe_http_is_complete(const char *origin, const char *text);
+
+/* Only a request with an @origin can get a refusal. */
+struct probe_answer probe_http_read_answer(const char *origin, const char *path, const char *text);
+
+#endif

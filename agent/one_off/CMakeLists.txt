@@ -1,0 +1,1 @@
+covey_layer(one_off LINKS covey_runtime PkgConfig::JANSSON)

@@ -1,0 +1,27 @@
+/* The pipes between agentd and a one-off command. No call blocks. */
+#ifndef COVEY_ONE_OFF_OS_PIPES_H
+#define COVEY_ONE_OFF_OS_PIPES_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "proto/base/err.h"
+
+#define STREAM_COUNT 3
+
+struct pipes {
+    int fd[STREAM_COUNT]; /* by STDIN_FILENO and so on; -1: closed */
+};
+
+static const struct pipes pipes_closed = {{-1, -1, -1}};
+
+/* Both must be closed before. Close both after a failure too. Errors: ERR_IO. */
+int pipes_open(struct pipes *own, struct pipes *command, struct err *err);
+void pipes_close(struct pipes *streams);
+
+/* Moves the bytes of one exchange (proto/wire/one_off.h). *@is_drained: the output was read, and
+ * there was none. Errors: ERR_INVALID, ERR_NOMEM. */
+int pipes_exchange(struct pipes *own, const json_t *request, json_t *answer, bool *is_drained,
+                   struct err *err);
+
+#endif

@@ -1,0 +1,1 @@
+covey_layer(overlay LINKS covey_sys)

@@ -1,0 +1,133 @@
+#include "agent/overlay/os_mount.h"
+
+#include <errno.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/overlay/os_layer.h"
+#include "agent/overlay/os_locks.h"
+
+/* Each of these features would tie the layer to one build, or store less than whole files. */
+#define PLAIN_FILES "index=off,metacopy=off,redirect_dir=off,xino=off"
+#define BY_FD "/proc/self/fd/%d"
+#define PROC_PATH_MAX 48
+
+static int explain(const char *step, struct err *err)
+{
+    bool is_unsupported = errno == EINVAL || errno == ENODEV || errno == ENOSYS || errno == EPERM;
+
+    return err_errno(err, is_unsupported ? ERR_DENIED : ERR_IO, errno, "%s", step);
+}
+
+static bool map_root(pid_t pid, const char *map, unsigned long id)
+{
+    char path[PROC_PATH_MAX], line[32];
+
+    snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, map);
+    snprintf(line, sizeof line, "0 %lu 1", id);
+    return os_file_set(AT_FDCWD, path, line);
+}
+
+/* The kernel takes a mount's mapping from a user namespace, which only a process can make. Returns
+ * -1 with errno. */
+static int open_mapping(const struct stat *owner)
+{
+    char path[PROC_PATH_MAX];
+    int status = 0, fd = -1;
+    pid_t pid = fork();
+
+    if (pid == 0) {
+        if (unshare(CLONE_NEWUSER) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
+            (void)raise(SIGSTOP);
+        _exit(0);
+    }
+    if (pid < 0 || waitpid(pid, &status, WUNTRACED) != pid)
+        return -1;
+    if (!WIFSTOPPED(status)) {
+        errno = EPERM;
+        return -1;
+    }
+    snprintf(path, sizeof path, "/proc/%d/ns/user", (int)pid);
+    if (map_root(pid, "uid_map", owner->st_uid) && map_root(pid, "gid_map", owner->st_gid))
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+    (void)kill(pid, SIGKILL);
+    (void)waitpid(pid, NULL, 0);
+    return fd;
+}
+
+/* A build belongs to root. This shows it as @owner's, without a write to the card. */
+static int map_build(const char *build, const struct stat *owner, struct err *err)
+{
+    struct mount_attr attributes = {.attr_set = MOUNT_ATTR_IDMAP | MOUNT_ATTR_RDONLY};
+    int mapping = open_mapping(owner);
+    int tree, rc = ERR_NONE;
+
+    if (mapping < 0)
+        return explain("create a user namespace", err);
+    attributes.userns_fd = (unsigned)mapping;
+    tree = open_tree(AT_FDCWD, build, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    if (tree < 0 || mount_setattr(tree, "", AT_EMPTY_PATH, &attributes, sizeof attributes) != 0 ||
+        move_mount(tree, "", AT_FDCWD, build, MOVE_MOUNT_F_EMPTY_PATH) != 0)
+        rc = explain("create an idmapped mount", err);
+    if (tree >= 0)
+        close(tree);
+    close(mapping);
+    return rc;
+}
+
+/* The kernel gets descriptors, because the program could replace a directory by a link. */
+static int mount_layers(const char *build, int home, size_t layer, const char *work,
+                        struct err *err)
+{
+    enum { LOWER, UPPER, WORK, TARGET, DIRECTORIES };
+    const int fds[DIRECTORIES] = {os_layer_open(AT_FDCWD, build),
+                                  os_layer_open(home, overlay_layer_name(layer)),
+                                  os_layer_open(AT_FDCWD, work), os_layer_open(home, OVERLAY_MAIN)};
+    char options[256], target[PROC_PATH_MAX];
+    int rc = ERR_NONE;
+
+    snprintf(options, sizeof options,
+             "lowerdir=" BY_FD ",upperdir=" BY_FD ",workdir=" BY_FD "," PLAIN_FILES, fds[LOWER],
+             fds[UPPER], fds[WORK]);
+    snprintf(target, sizeof target, BY_FD, fds[TARGET]);
+    if (mount("overlay", build, "overlay", MS_NOSUID | MS_NODEV, options) != 0 ||
+        mount(build, target, NULL, MS_BIND, NULL) != 0)
+        rc = explain("mount an overlay", err);
+    /* Without a work directory the kernel mounts it read-only, and it would stay so. */
+    if (rc == ERR_NONE && access(build, W_OK) != 0 && errno == EROFS)
+        rc = err_set(err, ERR_NOSPACE, "its folder cannot be made writable; is the disk full?");
+    for (size_t i = 0; i < DIRECTORIES; i++)
+        if (fds[i] >= 0)
+            close(fds[i]);
+    return rc;
+}
+
+int os_mount_overlay(const struct overlay_spec *spec, size_t layer, struct err *err)
+{
+    char work[PATH_MAX];
+    struct stat owner;
+    int home;
+    int rc = os_locks_format_path(spec->home, overlay_layer_name(layer), work, err);
+
+    if (rc == ERR_NONE)
+        rc = os_folder_make(work, 0700, 0700, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
+        return explain("create a mount namespace", err);
+    home = open(spec->home, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (home < 0 || os_fstat(home, &owner) != 0)
+        rc = err_errno(err, ERR_IO, errno, "open its data folder");
+    else if (owner.st_uid != 0)
+        rc = map_build(spec->build, &owner, err);
+    if (rc == ERR_NONE)
+        rc = mount_layers(spec->build, home, layer, work, err);
+    if (home >= 0)
+        close(home);
+    return rc;
+}

@@ -1,0 +1,144 @@
+#include "agent/overlay/rules.h"
+
+#include <assert.h>
+#include <string.h>
+
+const char *overlay_layer_name(size_t layer)
+{
+    assert(layer < OVERLAY_LAYERS);
+    return layer == 0 ? OVERLAY_MAIN : OVERLAY_SECOND;
+}
+
+const char *overlay_split_path(const char *path, size_t *layer)
+{
+    size_t length = strcspn(path, "/");
+
+    for (size_t i = 0; i < OVERLAY_LAYERS; i++) {
+        const char *name = overlay_layer_name(i);
+
+        if (strlen(name) == length && memcmp(name, path, length) == 0) {
+            *layer = i;
+            return path + length + (path[length] == '/');
+        }
+    }
+    return NULL;
+}
+
+/* ---- patterns ---- */
+
+/* Matches the first name of @path by the first name of @pattern. fnmatch would add the locale's
+ * tables to the static agent-shim. */
+static bool matches_name(const char *pattern, const char *path)
+{
+    const char *end = pattern + strcspn(pattern, "/ ");
+    const char *after_star = NULL, *retry = path;
+
+    while (*path != '\0' && *path != '/') {
+        if (pattern < end && *pattern == '*') {
+            after_star = ++pattern;
+            retry = path;
+        } else if (pattern < end && (*pattern == '?' || *pattern == *path)) {
+            pattern++;
+            path++;
+        } else if (after_star != NULL) {
+            pattern = after_star;
+            path = ++retry;
+        } else {
+            return false;
+        }
+    }
+    return pattern + strspn(pattern, "*") == end;
+}
+
+static const char *skip_name(const char *path)
+{
+    const char *slash = strchr(path, '/');
+
+    return slash != NULL ? slash + 1 : NULL;
+}
+
+static bool matches_from_top(const char *pattern, const char *path)
+{
+    for (; path != NULL && matches_name(pattern, path); path = skip_name(path)) {
+        pattern += strcspn(pattern, "/ ");
+        if (*pattern++ != '/')
+            return true;
+    }
+    return false;
+}
+
+static bool matches_pattern(const char *pattern, const char *path)
+{
+    if (pattern[strcspn(pattern, "/ ")] == '/')
+        return matches_from_top(pattern + (pattern[0] == '/'), path);
+    while (path != NULL && !matches_name(pattern, path))
+        path = skip_name(path);
+    return path != NULL;
+}
+
+bool overlay_matches(const char *patterns, const char *path)
+{
+    for (const char *at = patterns; *at != '\0'; at += strspn(at, " ")) {
+        if (matches_pattern(at, path))
+            return true;
+        at += strcspn(at, " ");
+    }
+    return false;
+}
+
+bool overlay_is_data_path(const char *path)
+{
+    return overlay_matches("/data /instance /storage /uploads", path);
+}
+
+/* ---- files ---- */
+
+enum overlay_action overlay_judge_file(const struct overlay_file *file)
+{
+    /* The kernel also copies a file to the layer for a chmod, or when it is opened for writing. */
+    bool is_unchanged = file->equals_base && !file->is_marked && !file->has_log;
+    bool yields = (file->is_code || file->hides_directory) && !file->is_database && !file->has_log;
+    /* The owner has stopped tracking a file that the program uses, which must not start empty. */
+    bool is_untracked_data =
+        file->is_removed && !yields && (file->is_database || file->is_rewritten);
+
+    assert(!(file->equals_build && file->hides_directory));
+    if (file->is_cache || (is_unchanged && !is_untracked_data))
+        return OVERLAY_DROP;
+    /* The owner has committed a copy of the file. A rollback must not take the file along. */
+    if (file->equals_build && yields)
+        return file->is_pushed ? OVERLAY_SAVE : OVERLAY_DROP;
+    if (file->equals_build)
+        return OVERLAY_MARK;
+    if (!file->is_pushed)
+        return OVERLAY_KEEP;
+    return yields ? OVERLAY_SET_ASIDE : OVERLAY_OVERRIDE;
+}
+
+/* ---- layers ---- */
+
+static bool find_use(const enum overlay_use uses[OVERLAY_LAYERS], enum overlay_use use,
+                     size_t *layer)
+{
+    for (size_t i = 0; i < OVERLAY_LAYERS; i++) {
+        if (uses[i] == use) {
+            *layer = i;
+            return true;
+        }
+    }
+    return false;
+}
+
+enum overlay_step overlay_choose_step(const enum overlay_use uses[OVERLAY_LAYERS], size_t *layer)
+{
+    *layer = 0;
+    if (find_use(uses, OVERLAY_SAME, layer))
+        return OVERLAY_JOIN;
+    if (find_use(uses, OVERLAY_CLOSING, layer))
+        return OVERLAY_WAIT;
+    if (find_use(uses, OVERLAY_OTHER_WITH_DATA, layer))
+        return OVERLAY_BLOCKED;
+    if (!find_use(uses, OVERLAY_OTHER, layer))
+        return OVERLAY_MOUNT_ALONE;
+    return find_use(uses, OVERLAY_FREE, layer) ? OVERLAY_MOUNT_BESIDE : OVERLAY_BLOCKED;
+}

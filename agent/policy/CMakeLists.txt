@@ -1,0 +1,1 @@
+covey_layer(policy LINKS covey_door covey_instance)

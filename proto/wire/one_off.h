@@ -1,0 +1,23 @@
+/* POST /v1/one-off: the client of a one-off command repeats one exchange until the command has
+ * ended. Only the command's node keeps state; another one passes each exchange on.
+ *
+ * Request: node; id, a number that the client chooses; sequence, from 0. With sequence 0: name,
+ * command, and optionally the app to which that workload must belong. Later: stdin (base64), close
+ * (after that input), read (the client has room for output), stop (the last request).
+ *
+ * Answer: state; written, the bytes of stdin that were taken; stdout and stderr (base64).
+ *
+ *   starting, running
+ *   elsewhere   begin again on its node
+ *   ended       with status, as a shell has it, and perhaps a message; all output was delivered
+ *   failed      with code (enum err_code) and message
+ *
+ * Nothing starts before sequence 1. A request that repeats its sequence gets the same answer again,
+ * so a lost answer neither loses nor doubles a byte. */
+#ifndef COVEY_WIRE_ONE_OFF_H
+#define COVEY_WIRE_ONE_OFF_H
+
+#define ONE_OFF_CHUNK 32768      /* bytes of one stream in one exchange, and of the command */
+#define ONE_OFF_SILENCE_MS 30000 /* without an exchange; then the command is stopped */
+
+#endif

@@ -1,0 +1,3 @@
+summary: a job that calls rest-api every minute
+from: example/apps/batch
+needs: [web]

@@ -1,0 +1,2 @@
+summary: smartbiz, orders, web, batch and monitoring together
+needs: [smartbiz, orders, web, batch, monitoring]

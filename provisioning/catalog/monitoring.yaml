@@ -1,0 +1,2 @@
+summary: metrics, alert rules and dashboards (prometheus and grafana)
+needs: [prometheus, grafana]

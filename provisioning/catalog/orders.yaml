@@ -1,0 +1,15 @@
+summary: the order pipeline on RabbitMQ, with payments, fulfillment and notifications
+from: example/apps/orders
+needs: [rabbitmq]
+spec:
+  env: [{name: RABBITMQ_PASSWORD, value: "${secret:rabbitmq/password}"}]
+  workloads:
+    order-generator:
+      replicas: 1
+      backup: {suspend: true} # an old copy of its unsent orders would send them again
+      ports: [{name: http, port: 8004}] # metrics-app has 8000
+    payment-service: {replicas: 2}
+    fulfillment-service: {replicas: 1}
+    notification-service: {replicas: 1}
+notes: |
+  the services of orders are on ports 8001 to 8004 of the virtual IP

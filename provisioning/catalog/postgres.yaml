@@ -1,0 +1,37 @@
+summary: PostgreSQL with a nightly dump; on two Pis, a pair that fails over
+from: example/apps/postgres
+secrets:
+  - {name: postgres, key: password, user: covey}
+  - {name: postgres-backup, key: password}
+spec:
+  workloads:
+    postgres:
+      replicas: 1
+      nodeSelector: null
+      env:
+        - {name: POSTGRES_PASSWORD, value: "${secret:postgres/password}"}
+        - {name: BACKUP_PASSWORD, value: "${secret:postgres-backup/password}"}
+variants:
+  - when: several-pis
+    secrets:
+      - {name: postgres-replication, key: password}
+    spec:
+      workloads:
+        postgres:
+          replicas: 2
+          command: [/bin/sh, "${file:pair.sh}", run]
+          files: [{path: pair.sh, source: pair.sh, template: false}]
+          env: [{name: REPLICATION_PASSWORD, value: "${secret:postgres-replication/password}"}]
+          lifecycle:
+            preStart: {exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/pair.sh" init']}}
+          pair:
+            follow: {exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/pair.sh" follow']}}
+            keepsUp: {exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/pair.sh" keeps-up']}}
+            pair: {exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/pair.sh" pair']}}
+            alone: {exec: {command: [/bin/sh, -c, 'exec /bin/sh "$CONFIG_DIR/pair.sh" alone']}}
+link:
+  default: true
+  variable: DATABASE_URL
+  url: "postgresql://@USER@:@PASSWORD@@${service:postgres/postgres}/@USER@"
+  script: db.sh
+  dump: backups/server/databases/@USER@.dump

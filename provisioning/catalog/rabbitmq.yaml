@@ -1,0 +1,19 @@
+summary: RabbitMQ, a message broker
+from: example/apps/rabbitmq
+secrets:
+  - {name: rabbitmq, key: password, user: covey}
+spec:
+  env: [{name: RABBITMQ_PASSWORD, value: "${secret:rabbitmq/password}"}]
+  workloads:
+    rabbitmq: {replicas: 1, nodeSelector: null}
+  routes:
+    rabbitmq: {tls: {issuer: cluster}}
+link:
+  variable: AMQP_URL
+  url: "amqp://@USER@:@PASSWORD@@${service:rabbitmq/amqp}/@USER@"
+  script: db.sh
+  refuses:
+    export: RabbitMQ has no dumps, because an old one would deliver finished messages again
+    import: RabbitMQ has no dumps to import
+    restore: RabbitMQ has no dumps to restore
+    undo: RabbitMQ has no dumps, so there is no import to undo

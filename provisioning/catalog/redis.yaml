@@ -1,0 +1,23 @@
+summary: Redis with a nightly dump; --for APP gives an app its own
+from: recipes/redis
+secrets:
+  - {name: "@NAME@", key: password}
+  - {name: "admin-of-@NAME@", key: password}
+spec:
+  workloads:
+    redis:
+      metadata: {name: "@NAME@"}
+      env:
+        - {name: REDIS_PASSWORD, value: "${secret:@NAME@/password}"}
+        - {name: ADMIN_PASSWORD, value: "${secret:admin-of-@NAME@/password}"}
+      backup:
+        exec: {command: [/bin/sh, "${file:redis.sh}", dump, "${service:@NAME@/redis}"]}
+link:
+  # All users of one Redis share its channels, whatever their numbered database is.
+  ownServer: true
+  variable: REDIS_URL
+  url: "redis://default:@PASSWORD@@${service:@SERVER@/redis}"
+  script: redis.sh
+  dump: dump.rdb
+  refuses:
+    delete: "the app has a Redis of its own. To remove it: destroy @SERVER@"

@@ -1,0 +1,201 @@
+#!/bin/sh
+# One app's database, for "agentctl db" (docs/databases.md). It runs beside the server, or a pair's primary.
+#   db.sh list                     prints each app that has a database, a tab, and the size
+#   db.sh open APP [ARGUMENT...]   psql, as the app
+#   db.sh export APP               writes a dump in pg_dump's custom format
+#   db.sh import APP               replaces the database by the dump on standard input
+#   db.sh undo APP                 exchanges the database with the one that the last import has replaced
+#   db.sh delete APP               deletes the database and the role of an app that is not linked
+# An import fills NAME.import, and renames it only when it is complete. The old database becomes NAME.previous.
+set -eu
+umask 077
+
+fail() {
+    echo "$*" >&2
+    exit 1
+}
+
+[ -s "$HOME/data/postmaster.pid" ] || fail "PostgreSQL is not running. See: status"
+read -r major <"$HOME/data/PG_VERSION"
+bin=/usr/lib/postgresql/$major/bin
+PGPORT=$(sed -n 4p "$HOME/data/postmaster.pid")
+export PGPORT PGHOST=127.0.0.1 PGCONNECT_TIMEOUT=30
+verb=${1:-} app=${2:-}
+name=app_$(printf %s "$app" | tr - _)
+work=$HOME/import/$app
+
+# The settings of an app's database must not apply to a superuser.
+as_superuser() { # COMMAND...
+    PGUSER=covey_backup PGPASSWORD=$BACKUP_PASSWORD PGOPTIONS="-c search_path=pg_catalog -c statement_timeout=0 \
+        -c default_transaction_read_only=off -c client_min_messages=warning" "$@"
+}
+
+as_app() { # COMMAND...
+    PGUSER=$name PGPASSWORD=$(tr -d '\r\n' <"$CONFIG_DIR/links/$app") "$@"
+}
+
+sql() { # [DATABASE], with statements on standard input
+    as_superuser "$bin/psql" -qAtXw -v ON_ERROR_STOP=1 -v name="$name" -v import="$name.import" \
+        -v previous="$name.previous" -v replaced="$name.replaced" "${1:-postgres}"
+}
+
+has_database() { # name|previous
+    count=$(echo "SELECT count(*) FROM pg_database WHERE datname = :'$1'" | sql) || exit 1
+    [ "$count" = 1 ]
+}
+
+require_database() {
+    databases=$(list)
+    echo "$databases" | cut -f1 | grep -qxF -- "$app" || fail "$app has no database in PostgreSQL. See: db list"
+}
+
+require_link() {
+    [ -e "$CONFIG_DIR/links/$app" ] || fail "$app is not linked to PostgreSQL. Run: add postgres --for $app"
+}
+
+lock() {
+    mkdir -p "$HOME/import"
+    exec 9>"$work.lock"
+    flock -n 9 || fail "another command is changing the database of $app. Try again when it has ended"
+}
+
+list() {
+    sql <<'SQL'
+SELECT replace(substr(datname, 5), '_', '-') || E'\t' || pg_size_pretty(pg_database_size(d.oid))
+FROM pg_database AS d JOIN pg_auth_members ON member = datdba AND roleid = to_regrole('covey_apps')
+WHERE datname = pg_get_userbyid(datdba) ORDER BY 1
+SQL
+}
+
+# ---- importing ----
+
+begins_with() { # HEXADECIMAL
+    [ "$(od -An -tx1 -N $((${#1} / 2)) "$work/dump" | tr -d ' ')" = "$1" ]
+}
+
+convert() { # COMMAND...
+    "$@" <"$work/dump" >"$work/converted"
+    mv "$work/converted" "$work/dump"
+}
+
+receive() {
+    cat >"$work/dump"
+    ! begins_with 1f8b || convert gzip -d
+    ! begins_with fffe || fail "the dump is UTF-16, so PowerShell's > has altered it. Make it again inside cmd /c"
+    [ -s "$work/dump" ] || fail "the dump on standard input is empty"
+}
+
+# Extensions that a superuser has given the app stay, because the app could not create them again.
+create_empty() {
+    sql <<'SQL'
+DROP DATABASE IF EXISTS :"import" WITH (FORCE);
+CREATE DATABASE :"import" OWNER :"name" TEMPLATE template0;
+REVOKE ALL ON DATABASE :"import" FROM PUBLIC;
+SQL
+    sql "$name" >"$work/extensions.sql" <<'SQL'
+SELECT format('CREATE EXTENSION IF NOT EXISTS %I SCHEMA %s CASCADE;', extname, extnamespace::regnamespace)
+FROM pg_extension WHERE extowner <> :'name'::regrole AND extnamespace::regnamespace::text IN ('public', 'pg_catalog')
+ORDER BY oid
+SQL
+    sql "$name.import" <"$work/extensions.sql"
+}
+
+# Dumps from hosted servers have entries that hold no data, and that only a superuser could restore.
+load_archive() {
+    "$bin/pg_restore" --list "$work/dump" >"$work/all" ||
+        fail "the dump is damaged, or from a newer pg_dump than version $major"
+    sed -E '/^[0-9]+; [0-9]+ [0-9]+ (COMMENT - EXTENSION|EXTENSION - pg_stat_statements|EVENT TRIGGER) /d' \
+        "$work/all" >"$work/list"
+    as_app "$bin/pg_restore" --no-password --no-owner --no-privileges --no-tablespaces --single-transaction \
+        --use-list="$work/list" --dbname="$name.import" "$work/dump"
+}
+
+# psql takes the end of a file for the end of a table's rows, so only the last comment shows that a dump is whole.
+load_text() {
+    if head -n 5 "$work/dump" | grep -aq '^-- PostgreSQL database dump'; then
+        tail -n 10 "$work/dump" | grep -aq '^-- PostgreSQL database dump complete' || fail "the dump is cut off"
+    fi
+    ! grep -aqE '^\\(c|connect) |^CREATE DATABASE ' "$work/dump" ||
+        fail "the dump chooses its own database. Make it with pg_dump --format=custom"
+    as_app "$bin/psql" -qXw -v ON_ERROR_STOP=1 --single-transaction -f - "$name.import" <"$work/dump" >/dev/null ||
+        fail "the dump cannot be loaded. One of pg_dump --format=custom loads whoever owned its tables"
+}
+
+# A rename keeps new sessions out, and waits five seconds for the others, which this ends meanwhile.
+# The nightly dump leaves out NAME.previous, because it accepts no connections.
+replace_by() { # import|previous
+    sql <<SQL &
+BEGIN;
+ALTER DATABASE :"name" RENAME TO :"replaced";
+ALTER DATABASE :"$1" RENAME TO :"name";
+SELECT format('ALTER DATABASE %I RENAME TO %I', datname, :'import') FROM pg_database WHERE datname = :'previous' \\gexec
+ALTER DATABASE :"replaced" RENAME TO :"previous";
+ALTER DATABASE :"name" ALLOW_CONNECTIONS true;
+ALTER DATABASE :"previous" ALLOW_CONNECTIONS false;
+COMMIT;
+SQL
+    renamer=$!
+    while kill -0 $renamer 2>/dev/null; do
+        sql >/dev/null <<'SQL'
+SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname IN (:'name', :'import');
+SELECT pg_sleep(0.1);
+SQL
+    done
+    wait $renamer
+}
+
+clean_up() {
+    rm -rf "$work"
+    echo 'DROP DATABASE IF EXISTS :"import" WITH (FORCE)' | sql || :
+    $is_loaded || echo "Nothing was imported: the database of $app is as it was." >&2
+}
+
+import() {
+    is_loaded=false
+    trap clean_up EXIT
+    trap 'exit 1' HUP INT TERM
+    mkdir -p "$work"
+    receive
+    create_empty
+    if begins_with 5047444d50; then load_archive; else load_text; fi # "PGDMP"
+    as_app "$bin/psql" -qXw -c 'SET client_min_messages = error' -c ANALYZE "$name.import"
+    is_loaded=true
+    replace_by import
+    echo "The database of $app is replaced. To get the one before it back: db undo $app"
+}
+
+undo() {
+    has_database previous || fail "no import or restore has replaced the database of $app"
+    replace_by previous
+    echo "$app has its previous database again. A second undo takes that back."
+}
+
+delete() {
+    [ ! -e "$CONFIG_DIR/links/$app" ] || fail "$app still uses its database. First run: db unlink $app"
+    sql <<'SQL'
+DROP DATABASE IF EXISTS :"import" WITH (FORCE);
+DROP DATABASE IF EXISTS :"previous";
+DROP DATABASE :"name" WITH (FORCE);
+DROP OWNED BY :"name";
+DROP ROLE :"name";
+SQL
+    echo "The database of $app is deleted. The nightly dumps have it until they expire."
+}
+
+case $verb in
+open | import | undo) require_link ;;
+export | delete) require_database ;;
+esac
+case $verb in
+list) list ;;
+open)
+    shift 2
+    as_app "$bin/psql" -Xw -v ON_ERROR_STOP=1 --dbname="$name" "$@"
+    ;;
+export) as_superuser "$bin/pg_dump" --no-password --format=custom "$name" ;;
+import | undo | delete)
+    lock
+    "$verb"
+    ;;
+*) echo "usage: db.sh list | open|export|import|undo|delete APP" >&2 && exit 2 ;;
+esac

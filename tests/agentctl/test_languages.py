@@ -1,0 +1,200 @@
+"""What agentctl import makes of an app's files, and what it says about them.
+
+    test_languages.py AGENTCTL
+"""
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import yaml
+
+ROOT = Path(__file__).resolve().parents[2]
+ENVIRONMENT = {**os.environ, "GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1",
+               **{f"GIT_{who}_{what}": "test" for who in ("AUTHOR", "COMMITTER")
+                  for what in ("NAME", "EMAIL")}}
+PAGE = {"index.html": "page"}
+FLASK = {"app.py": "app = Flask(__name__)\n"}
+VITE = {"dev": "vite", "build": "vite build"}
+MAIN = 'if __name__ == "__main__":\n    init_db()\n    app.run()\n'
+
+Files = dict[str, str | bytes]
+
+
+def package(scripts: dict[str, str] | None = None, **fields: object) -> Files:
+    return {"package.json": json.dumps({"scripts": scripts or {"start": "node a"}, **fields})}
+
+
+def python(*requirements: str) -> Files:
+    return {**FLASK, "requirements.txt": "\n".join(requirements)}
+
+
+class Languages(unittest.TestCase):
+    def call(self, folder: Path, *words: object, succeeds: bool = True) -> str:
+        done = subprocess.run(list(map(str, words)), cwd=folder, text=True, check=False,
+                              env={**ENVIRONMENT, "COVEY_SOCKET": str(folder / "none")},
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.assertEqual(done.returncode == 0, succeeds, done.stdout)
+        return done.stdout
+
+    def commit(self, folder: Path, files: Files) -> None:
+        for name, text in files.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_bytes(text.encode() if isinstance(text, str) else text)
+        self.call(folder, "sh", "-ec", "git init -q --template=; git add -A; git commit -qm change")
+
+    def setUp(self) -> None:
+        self.top = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.app, self.clone = self.top / "case/shop", self.top / "case/flock"
+        self.commit(self.top / "empty",
+                    {"cluster.yaml": (ROOT / "provisioning/example/cluster.yaml").read_text()})
+
+    def start(self, files: Files) -> None:
+        shutil.rmtree(self.top / "case", ignore_errors=True)
+        shutil.copytree(self.top / "empty", self.clone)
+        self.commit(self.app, files)
+
+    def gets(self, files: Files, pattern: str, *options: str, lacks: str = r"\0") -> str:
+        """Both patterns are for the messages, followed by the manifest. Returns the build."""
+        self.start(files)
+        said = self.call(self.clone, PROGRAM, "import", self.app, *options)
+        self.assertNotIn("shop.yaml", self.call(self.clone, PROGRAM, "validate", "."))
+        manifest = (self.clone / "apps/shop/shop.yaml").read_text()
+        self.assertRegex(said + manifest, pattern)
+        self.assertNotRegex(said + manifest, lacks)
+        script = next(yaml.safe_load_all(manifest))["spec"]["build"]["command"][2]
+        self.call(self.app, "sh", "-nc", script)
+        return script
+
+    def refuses(self, files: Files, pattern: str, *options: str) -> None:
+        self.start(files)
+        self.assertRegex(self.call(self.clone, PROGRAM, "import", self.app, *options,
+                                   succeeds=False), pattern)
+
+    def test_a_guess_publishes_no_source(self) -> None:
+        for name, text in (("Dockerfile", ""), ("a/b/Settings.PY", ""), ("notes.db", ""),
+                           ("api/mail.js", "require('express')"), ("a/.htaccess", "Deny from all")):
+            self.refuses({**PAGE, name: text}, f'also {name}.*"web: COMMAND".*"static: FOLDER"')
+        self.refuses({**PAGE, "$(a b).py": ""}, "also __a_b_.py")
+        self.refuses({**PAGE, **package({"start": "vite --host"})}, "Add a build script")
+        self.gets({**PAGE, "forms/contact.php": ""}, r"\(PHP\)")
+        self.gets({**PAGE, **package(VITE), "public/contact.php": ""}, r"\(Node.js\)")
+        self.gets({**PAGE, ".github/check.py": "", "app.js": "alert()"}, r"\(static files\)")
+
+    def test_the_advised_line_settles_it(self) -> None:
+        others = dict.fromkeys(["go.mod", "Cargo.toml", "main.py", "index.php", "main.c", "pom.xml",
+                                "CMakeLists.txt", "server.js"], "")
+        self.gets({**others, "Procfile": "static: www"}, r"(?s)\(static files\).*ln -s www .site")
+        self.gets({**package(VITE), "Procfile": "static: www"}, r"run build\s+ln -s www .site")
+        self.refuses({**PAGE, "Procfile": "static: ../.."}, 'expected "static: FOLDER"')
+
+    def test_an_unclear_app_is_told_its_choices(self) -> None:
+        self.refuses({"Dockerfile": ""}, "(?s)builds no images.*Procfile.*k3s")
+        self.refuses({"api/go.mod": ""}, "subtree push --prefix api")
+        self.refuses({**PAGE, "Procfile.txt": "web: a"}, "git mv Procfile.txt Procfile")
+        self.refuses({**PAGE, "package.json": "{,}"}, "not valid JSON")
+        self.refuses(package(VITE, dependencies={"express": "5"}), "has express, but no start")
+        self.refuses({**package(VITE), "requirements.txt": ""}, "also has requirements.txt")
+
+    def test_a_missing_file_is_named(self) -> None:
+        flask = {"app.py": "from flask import Flask\n" + FLASK["app.py"]}
+        self.refuses(flask, "app.py needs flask.*pip freeze > requirements.txt")
+        self.gets({**flask, "requirements.txt": "flask"}, "gunicorn app:app")
+        self.refuses({"manage.py": "DJANGO_SETTINGS_MODULE"}, "needs Django.*requirements.txt")
+        self.refuses({"files.php": ""}, 'no index.php.*"php: .".*/files.php')
+
+    def test_collectstatic_at_a_start(self) -> None:
+        django = {"manage.py": "", "requirements.txt": "django"}
+        self.gets({**django, "Procfile": "web: python manage.py collectstatic && gunicorn a"},
+                  "warning: the build runs collectstatic")
+        self.gets({**django, "Procfile": "web: gunicorn a"}, "gunicorn a", lacks="the build runs")
+
+    def test_the_web_command(self) -> None:
+        self.gets(package({**VITE, "start": "node a"}), "npm start")
+        self.gets(package({**VITE, "start": "vite build && node a"}), "npm start")
+        self.gets(package({"start": "ng serve", "build": "ng build"}), "apache2", lacks="npm start")
+        self.gets({"setup.py": "", "src/a/b.py": FLASK["app.py"]}, "gunicorn a.b:app")
+        self.gets({"requirements.txt": "Flask", "a/__init__.py": "def create_app():"},
+                  r"'a:create_app\(\)'")
+        self.gets({"main.py": "", "alive.py": FLASK["app.py"]}, "python main.py")
+        self.gets({"app.py": FLASK["app.py"] + MAIN}, ".serve.py app")
+        self.gets({"app.py": FLASK["app.py"] + MAIN, "schema.sql": "DROP TABLE a"},
+                  "warning: the main block", lacks="waitress")
+        self.gets({**FLASK, "a/settings.py": "ALLOWED_HOSTS = [\n  'a.org',\n]"}, 'adds ".local"')
+        self.gets({"go.mod": "", "a.go": "func main() {}"}, r"(?s)-ldflags=-w.*go install \./\.\n")
+
+    def test_declarations_are_honoured(self) -> None:
+        self.gets(package(packageManager="yarn@4.9.1"), "(?s)cli-dist@4.9.1.*--immutable")
+        self.gets(package(packageManager="pnpm@9.1.0+sha512.1"), r"pnpm@9.1.0\n.*pnpm install")
+        library = {"require": {"php": "8", "ext-intl": "*"}, "require-dev": {"ext-ldap": "*"}}
+        self.gets({"index.php": "", "composer.lock": json.dumps({"packages": [library]}, indent=4)},
+                  "php-intl", lacks="php-ldap")
+        self.gets({"Procfile": "web: heroku-php-apache2 -C a.conf -i b.ini www/"},
+                  r'(?s)"-i b.ini" has no effect.*PWD/www/ .*Include \$PWD/a.conf')
+        self.refuses({"Procfile": "web: heroku-php-nginx -C a.conf"}, "a.conf is for nginx")
+
+    def test_an_app_that_needs_another_scheme_is_told_so(self) -> None:
+        strict = {"index.php": "getenv('DATABASE_URL');", "lib/db.php": "case 'postgres':"}
+        self.gets(strict, "warning: .*--scheme postgres\n")
+        self.gets({**strict, "lib/url.php": "case 'postgresql':"}, "PHP", lacks="--scheme")
+        self.gets({**strict, "index.php": ""}, "PHP", lacks="--scheme")
+        self.gets(python("SQLAlchemy", "asyncpg==0.29"), r"--scheme postgresql\+asyncpg\n")
+        self.gets(python("SQLAlchemy", "psycopg2-binary"), "Python", lacks="--scheme")
+
+    def test_settings_can_name_another_source_folder(self) -> None:
+        self.gets(FLASK, "Python")
+        self.commit(self.clone, {
+            "apps/shop/other/app.py": "",
+            "apps/shop/settings.yaml": "apiVersion: covey.dev/v1\nkind: Settings\n"
+                                       "spec: {workloads: {shop: {build: {source: other}}}}\n"})
+        self.call(self.clone, PROGRAM, "validate", ".")
+
+    def test_a_later_declaration_is_named_though_the_manifest_stays(self) -> None:
+        self.gets({**package(), "package-lock.json": ""}, "npm ci", lacks="warning")
+        for name in ("yarn.lock", "bun.lockb", "Aptfile"):
+            self.commit(self.app, {name: ""})
+            self.assertIn(f"warning: {name} is not",
+                          self.call(self.clone, PROGRAM, "import", self.app))
+
+    def test_version_ranges(self) -> None:
+        for wanted, chosen in ((">=3.12", "Debian's 3.13"), (">=3.9,<3.13", "the pinned 3.12")):
+            self.gets({**FLASK, "pyproject.toml": f'requires-python = "{wanted}"'}, chosen,
+                      "--debian", "13", lacks="warning")
+        for wanted, said in (("~22.99.1", "warning: .*pinned 22"), ("14.x", "warning: .*Debian's"),
+                             ("24", "pinned 22.*64-bit"), ("new", "does not understand")):
+            self.gets(package(engines={"node": wanted}), said)
+        self.gets(package(engines={"node": "24"}), "pinned 24", "--bits", "64")
+
+    def test_32_bits(self) -> None:
+        libraries = python("Pillow==11", "cffi", "numpy>=2", "psycopg2-binary")
+        self.gets(libraries, "(?s)libopenjp2.*libopenblas0.*libpq-dev.*libffi-dev", "--bits", "32")
+        self.gets(libraries, "pip install", "--bits", "64", lacks="gcc")
+        self.refuses(python("psycopg[pool,binary]"), "plain psycopg.*64-bit", "--bits", "32")
+        self.gets({**FLASK, "uv.lock": 'name = "pillow"'}, "(?s)libtiff6.*export", "--bits", "32")
+        for files in (package(dependencies={"next": "16.5.0"}), python("torch"),
+                      package(dependencies={"astro": "^7.5.0"})):
+            self.refuses(files, "32 bits.*64-bit", "--bits", "32")
+        self.gets(python("torch"), "warning: .*nodeSelector")
+
+    def test_the_encodings_of_windows(self) -> None:
+        texts = {"requirements.txt": "psycopg2\r\n# č\r\n", ".python-version": "3.14\r\n",
+                 "Procfile": "web: serve č\r\n"}
+        for mark, encoding in (("\ufeff", "utf-8"), ("\ufeff", "utf-16-le"),
+                               ("\ufeff", "utf-16-be"), ("", "utf-16-le")):
+            files = {name: (mark + text).encode(encoding) for name, text in texts.items()}
+            script = self.gets(files, '(?s)serve č".*libpq-dev.*cpython-3.14')
+            conversion = [line for line in script.splitlines() if line.startswith("to_utf8")]
+            self.call(self.app, "env", f"TMPDIR={self.top}", "LANG=C.UTF-8", "sh", "-ec",
+                      "\n".join(conversion))
+            self.assertEqual((self.app / "requirements.txt").read_bytes(),
+                             texts["requirements.txt"].encode())
+        self.refuses({"go.mod": b"\xff\xfea"}, "go.mod is not valid UTF-16")
+
+
+if __name__ == "__main__":
+    PROGRAM = Path(sys.argv.pop(1)).resolve()
+    unittest.main()

@@ -1,0 +1,153 @@
+"""What the owner does. Faults happen meanwhile, so each command may fail; the apps record what
+Covey has promised. A command takes a Pi, the name of an app and a random generator."""
+
+import itertools
+import re
+import time
+
+import apps
+from apps import App
+from flock import eventually
+from house import require
+
+PATIENCE = ("--timeout", "240")
+
+
+class Owner:
+    def __init__(self, house):
+        self.house = house
+        self.apps = {name: App(name) for name in apps.NAMES}
+        self.serial = itertools.count(1)
+        self.key_holder = house.pi1
+        self.to_undo = []  # commands for the end of the round
+        self.failed_moves = []  # the app and the Pi that it was to go to
+
+    def push_version(self, pi, name, kind="v"):
+        """Returns the change, with its verdict."""
+        app, folder = self.apps[name], self.house.folder / "own" / name
+        with app.lock:
+            if not folder.exists():
+                self.house.git("init", "-q", "-b", "main", folder, folder=self.house.folder)
+            version = f"{kind}{next(self.serial)}"
+            commit = self.house.write(apps.list_sources(name, version), version, folder=folder)
+        change = app.versions.begin(version)
+        change.end(self.house.type(f"git push {pi.name}:{name} ({version})", "git", "-C", folder,
+                                   "push", f"covey@{pi.name}:{name}.git",
+                                   f"{commit}:refs/heads/main").stderr)
+        if apps.is_defective(version):
+            require(change.verdict != "ready", "verdicts are true", f"{version} was called ready")
+        elif change.verdict != "failed":
+            app.usable.add(version)
+        return change
+
+    def set_value(self, pi, name):
+        change = self.apps[name].settings.begin(f"s{next(self.serial)}")
+        words = ("seal", "SETTING") if name == "shop" else ("set", f"SETTING={change.value}")
+        change.end(self.house.shell(pi, "config", name, *words, text=change.value).stderr)
+        return change
+
+    # ---- the commands of a round ----
+
+    def push(self, pi, name, _):
+        self.push_version(pi, name)
+
+    def bad_push(self, pi, name, random):
+        self.push_version(pi, name, random.choice(apps.DEFECTS[name]))
+
+    def config(self, pi, name, _):
+        self.set_value(pi, name)
+
+    def rollback(self, pi, name, _):
+        change = self.apps[name].versions.begin(apps.EARLIER)
+        change.end(self.house.shell(pi, "rollback", name).stderr)
+
+    def restart(self, pi, name, _):
+        self.house.agentctl(pi, "restart", name)
+
+    def suspend(self, pi, name, _):
+        self.house.agentctl(pi, "suspend", name, "--reason", "a test")
+        self.to_undo.append(("resume", name))
+
+    def drain(self, pi, *_):
+        self.house.agentctl(pi, "drain")
+        self.to_undo.append(("undrain",))
+
+    def move_address(self, pi, _, random):
+        self.house.agentctl(pi, "vip", "move", "front", random.choice(self.house.names))
+
+    def rotate_keys(self, *_):
+        self.house.agentctl(self.key_holder, "keys", "rotate")
+
+    def move_data(self, pi, name, random):
+        others = [one.name for one in self.house.pis if f"{name}.0" not in dict(one.processes())]
+        move = (name, random.choice(others))
+        if self.house.agentctl(pi, *PATIENCE, "data", "move", *move).returncode != 0:
+            self.failed_moves.append(move)
+
+    def backup(self, pi, name, _):
+        """Returns the id of the new copy, or None."""
+        done = self.house.agentctl(pi, *PATIENCE, "data", "backup", name)
+        return re.search(r"\d+T\d+Z", done.stdout)[0] if done.returncode == 0 else None
+
+    def restore(self, pi, name, random):
+        """Only the notes between its backup and its end may be lost."""
+        app = self.apps[name]
+        copied = app.listed_at if apps.STORES[name] == "memory" else time.monotonic()
+        if copy := self.backup(pi, name, random):
+            span = app.allow_loss(copied)
+            if self.house.agentctl(pi, *PATIENCE, "data", "restore", name, copy).returncode == 0:
+                span[1] = time.monotonic()
+
+    # ---- after the faults ----
+
+    def undo(self):
+        """On each Pi, because not all may have heard of a suspension yet."""
+        while self.to_undo:
+            words = self.to_undo.pop()
+            for pi in self.house.pis:
+                self.house.agentctl(pi, *words)
+
+    def finish_moves(self):
+        """A move that was cut off at its last step leaves a folder on both Pis. Covey keeps both,
+        and the manual says to run the move again."""
+        pi = self.house.pi1
+        while self.failed_moves:
+            name, target = self.failed_moves.pop()
+            if f"folder-on-{target}" in self.house.insist(pi, "data", "list", name):
+                self.house.insist(pi, *PATIENCE, "data", "move", name, target)
+
+    def back_up_all(self):
+        """Returns the time up to which all notes are copied."""
+        began = time.monotonic()
+        for name in apps.STORES:
+            self.house.insist(self.house.pi1, *PATIENCE, "data", "backup", name)
+        return began
+
+    def replace_card(self, pi, copied):
+        """As docs/nodes.md says: one command, one join, and the restores that Covey names."""
+        if pi is self.key_holder:
+            self.key_holder = self.house.other(pi)
+        survivor = self.key_holder
+        eventually(lambda: survivor.member(pi.name)["state"] not in ("alive", "suspect"),
+                   survivor.headline, pause=1)
+        token = self.house.insist(survivor, "-q", "node", "replace", pi.name)
+        self.house.insist(pi, "join", "-", text=token)
+        self.house.insist(survivor, *PATIENCE, "wait", f"members={len(self.house.pis)}")
+        self.undo()
+        waiting = [item["workload"] for item in survivor.items("data")
+                   if item["state"] == "waiting"]
+        for name in waiting:
+            span = self.apps[name].allow_loss(copied)
+            done = self.house.agentctl(survivor, *PATIENCE, "data", "restore", name)
+            if done.returncode != 0:  # just after a move, the previous folder is the newest
+                advice = re.search(r"agentctl (data restore \S+ aside-[\d-]+)", done.stderr)
+                require(advice, "commands work", f"data restore {name}: {done.stderr}")
+                self.house.insist(survivor, *PATIENCE, *advice[1].split())
+            span[1] = time.monotonic()
+
+
+# How often each is chosen.
+WEIGHTS = {Owner.push: 6, Owner.bad_push: 3, Owner.config: 2, Owner.rollback: 1, Owner.restart: 1,
+           Owner.suspend: 1, Owner.drain: 1, Owner.move_address: 1, Owner.rotate_keys: 1,
+           Owner.move_data: 3, Owner.backup: 1, Owner.restore: 1}
+FIT_THE_SITE = (Owner.push, Owner.rollback, Owner.restart, Owner.suspend)

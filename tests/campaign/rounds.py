@@ -1,0 +1,165 @@
+"""A cluster on the README's path, and the rounds that are played on it."""
+
+import shutil
+import tempfile
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor, wait
+from dataclasses import dataclass
+from pathlib import Path
+from random import Random
+
+import apps
+import faults
+import owner
+from checks import Checks
+from client import Client
+from house import House, require
+
+DEAD_CARD_EVERY = 8  # rounds; the third is the first
+COMMANDS_S = 5  # the commands of a round begin within this time
+FAULT_AFTER_S = (-2, 0.2, 0.5, 1, 2, 4, 6)  # the beginning of a command
+FAULT_S = (1, 6, 14)
+
+
+@dataclass
+class Step:
+    at: float  # seconds after the beginning of the round
+    action: Callable
+    pi: int
+    app: str = ""  # of a command
+    seconds: float = 0  # of a fault
+
+    def __str__(self):
+        detail = self.app or f"{self.seconds} s"
+        return f"{self.at:.1f} {self.action.__name__} (pi{self.pi + 1}, {detail})"
+
+
+def choose(random, weights, without, count):
+    kinds = [kind for kind in weights if kind.__name__ not in without]
+    return random.choices(kinds, [weights[kind] for kind in kinds], k=count)
+
+
+def plan_round(random, number, pis, without):
+    """Returns its steps in order. Half of the commands concern one app, so that they collide."""
+    favorite = random.choice(["shop", *apps.STORES])
+
+    def plan_command(at, action, pi):
+        names = apps.NAMES if action in owner.FIT_THE_SITE else tuple(apps.STORES)
+        return Step(at, action, pi, app=random.choice((favorite, random.choice(names))))
+
+    commands = [plan_command(random.uniform(0, COMMANDS_S), action, random.randrange(pis))
+                for action in choose(random, owner.WEIGHTS, without, random.randint(2, 3))]
+    kinds = choose(random, faults.WEIGHTS, without, random.randint(1, 2))
+    if number % DEAD_CARD_EVERY == 3 and "dead_card" not in without:
+        kinds = [faults.dead_card, *(kind for kind in kinds[1:] if kind not in faults.CUT_POWER)]
+    steps = list(commands)
+    for kind in dict.fromkeys(kinds):
+        at = max(0, random.choice(commands).at + random.choice(FAULT_AFTER_S))
+        # Among three Pis, the key holder is replaced by other steps: see lab.survivor.
+        first = 1 if kind is faults.dead_card and pis > 2 else 0
+        steps.append(Step(at, kind, random.randrange(first, pis), seconds=random.choice(FAULT_S)))
+        if kind is faults.partition and random.random() < 0.5:
+            steps += [plan_command(at + 0.5, owner.Owner.push, pi) for pi in range(pis)]
+    return sorted(steps, key=lambda step: step.at)
+
+
+class Campaign:
+    def __init__(self, stack, pis):
+        """@stack ends the cluster, and with it the commands that still run."""
+        self.stack = stack
+        self.pool = stack.enter_context(ThreadPoolExecutor(16))
+        self.house = House(pis)
+        stack.callback(self.house.down)
+        self.owner = owner.Owner(self.house)
+        self.apps = self.owner.apps
+
+    def set_up(self):
+        house = self.house
+        house.insist(house.pi1, "bootstrap", "--yes")
+        self.client = Client(house)
+        self.stack.callback(self.client.stop)
+        self.checks = Checks(house, self.client)
+        house.git("pull", "-q", "covey@pi1:flock.git", "main")
+        house.push(apps.list_manifests())
+        self.push_all(dict.fromkeys(apps.NAMES, house.pi1))
+        for name in apps.STORES:  # only an app with a file stays with its Pi
+            self.client.get(name, "/add/first")
+            self.client.get(name, "/notes")
+        require(self.owner.set_value(house.pi1, "shop").verdict == "ready", "commands work", "seal")
+        self.client.start(self.apps)
+        house.await_votes()
+        self.finish_round(merged=())
+
+    def push_all(self, pis):
+        """@pis has a Pi for the name of each app that is pushed."""
+        for push in [self.pool.submit(self.checks.push_works, self.owner, pi, name)
+                     for name, pi in pis.items()]:
+            push.result()
+
+    def take_steps(self, steps, random):
+        """Returns the commands, which may still run, when all faults have ended."""
+        moments = [(step.at, step, None) for step in steps if step.app]
+        for step in (step for step in steps if not step.app):
+            fault = step.action(self.house, self.house.pis[step.pi])
+            moments += [(step.at, step, fault), (step.at + step.seconds, step, fault)]
+        commands, before = [], 0
+        for at, step, fault in sorted(moments, key=lambda moment: moment[0]):
+            time.sleep(at - before)
+            before, pi = at, self.house.pis[step.pi]
+            if fault is None:
+                commands.append(self.pool.submit(
+                    step.action, self.owner, pi if pi.is_on else self.house.other(pi), step.app,
+                    Random(random.random())))
+            else:
+                self.house.note(f"{'fault' if at == step.at else 'end of'}: {step}")
+                next(fault, None)
+        return commands
+
+    def play(self, steps, random):
+        house = self.house
+        base = house.head(house.pi1)
+        dead = next((house.pis[s.pi] for s in steps if s.action is faults.dead_card), None)
+        copied = self.owner.back_up_all() if dead else None
+        if any(step.action in faults.LOSE_MEMORY for step in steps):
+            self.apps["list"].allow_loss(self.apps["list"].listed_at)
+        commands = self.take_steps(steps, random)
+        if dead:
+            self.owner.replace_card(dead, copied)
+        while wait(commands, timeout=3).not_done:  # a push may wait for the end of a drain
+            self.owner.undo()
+        self.owner.undo()
+        for command in commands:
+            command.result()
+
+        self.checks.converges()
+        self.owner.finish_moves()
+        log = house.git("log", f"{base}..main", folder=house.pi1.repository).stdout
+        merged = [name for name in apps.NAMES if f"Set-Aside: {name} " in log]
+        for name, app in self.apps.items():
+            self.checks.serves_what_was_promised(app, name in merged)
+        names = [name for name, app in self.apps.items() if app.is_unfinished() or name in merged]
+        self.push_all({name: random.choice(house.pis)
+                       for name in names or [random.choice(apps.NAMES)]})
+        self.finish_round(merged)
+
+    def finish_round(self, merged):
+        self.checks.becomes_all_good()
+        for name, app in self.apps.items():
+            served = self.checks.serves_what_was_promised(app, name in merged)
+            app.versions, app.settings = map(apps.Changes, served)
+            if name in apps.STORES:
+                self.checks.keeps_notes(app)
+        self.checks.ran_once()
+
+    def keep_evidence(self):
+        """Returns the folder with the commands' output, and each agent's log and state."""
+        folder = Path(tempfile.mkdtemp(prefix="covey-soak-"))
+        shutil.copy(self.house.diary, folder)
+        for pi in self.house.pis:
+            shutil.copy(pi.log, folder / f"{pi.name}.log")
+            (folder / f"{pi.name}.json").write_text(pi.ctl("-o", "json", "status").stdout)
+            (folder / f"{pi.name}.txt").write_text("\n".join(
+                pi.ctl(*words.split()).stdout for words in (
+                    "status", "apps", "vip", "history", *(f"data list {n}" for n in apps.STORES))))
+        return folder

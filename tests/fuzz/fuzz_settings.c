@@ -1,0 +1,53 @@
+/* An app's settings.yaml, which is merged and edited, and a manifest that is converted. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/desired/desired.h"
+#include "tests/fuzz/fuzz.h"
+#include "tools/agentctl/manifest/settings_file.h"
+
+static const char manifest[] =
+    "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: shop}\n"
+    "spec: {command: [a], env: [{name: A}], packages: [git], ports: [{name: http}], backup: {}}\n"
+    "---\napiVersion: covey.dev/v1\nkind: Route\nmetadata: {name: shop}\n"
+    "spec: {hosts: [shop.local], service: {name: shop}}\n";
+
+static void merge(const struct text *generated, const struct text *settings)
+{
+    const struct desired_file files[] = {
+        {"apps/shop/shop.yaml", generated->data, generated->size},
+        {"apps/shop/settings.yaml", settings->data, settings->size}};
+    struct desired *desired = NULL;
+
+    (void)desired_parse("", files, 2, &desired, NULL, NULL);
+    desired_free(desired);
+}
+
+static void convert(const char *edited)
+{
+    const struct settings_versions versions = {"shop", edited, manifest, manifest, manifest};
+    struct text file = {0}, difference = {0};
+
+    (void)settings_extract(&versions, &file, &difference, NULL);
+    text_free(&file);
+    text_free(&difference);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const char *const hosts[] = {"spec", "routes", "shop", "hosts", NULL};
+    struct text generated = {0}, input = {0};
+
+    generated_write(manifest, &generated);
+    text_append(&input, data, size);
+    if (input.size > 0) {
+        (void)generated_state((const char *)data, size);
+        merge(&generated, &input);
+        convert(input.data);
+        (void)settings_file_set(&input, "f", hosts, "[a.local]", NULL);
+        (void)settings_file_set_variable(&input, "f", manifest, "A", NULL, NULL);
+    }
+    text_free(&generated);
+    text_free(&input);
+    return 0;
+}

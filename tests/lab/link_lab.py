@@ -1,0 +1,58 @@
+"""Apps with a database of their own, on the README's path."""
+
+import subprocess
+import urllib.parse
+from pathlib import Path
+
+from app_lab import AppTest, Done, Files
+from flock import eventually
+
+PSQL = max(Path("/usr/lib/postgresql").glob("*/bin/psql"))  # starts faster than Debian's wrapper
+# It answers /COMMAND with the output of that shell command.
+SERVER = """import http.server, os, subprocess, urllib.parse
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        said = subprocess.getoutput(urllib.parse.unquote(self.path[1:]))
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(said.encode())
+http.server.ThreadingHTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
+"""
+PLAIN: Files = {"serve": SERVER, "Procfile": "web: python3 serve\n"}
+MIGRATES: Files = {
+    "serve": SERVER,
+    "Procfile": "web: python3 serve\nrelease: sh migrate\n",
+    "migrate": f"{PSQL} ${{DATABASE_URL:?}} -c 'CREATE TABLE IF NOT EXISTS notes (note text)'\n",
+}
+
+
+class LinkTest(AppTest):
+    def inside(self, app: str, command: str) -> str:
+        """The output of a shell command that the app's own process runs."""
+        self.expect(app, "/echo%20up", "up")
+        return self.get(app, "/" + urllib.parse.quote(command, safe=""))
+
+    def sql(self, app: str, statement: str, url: str = "$DATABASE_URL") -> str:
+        return self.inside(app, f'{PSQL} -qAtXw "{url}" -c "{statement}"')
+
+    def db(self, *words: str, **options: object) -> Done:
+        return self.shell("db", *words, **{"input": "", **options})
+
+    def db_with_bytes(self, *words: str, dump: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+        return subprocess.run([self.ssh, "covey@pi2", "db", *words], input=dump,
+                              capture_output=True, check=False)
+
+    def refused(self, reason: str, *words: str) -> None:
+        before = self.in_cluster("rev-parse", "main")
+        done = self.shell(*words, check=False, input="")
+        self.assertNotEqual(done.returncode, 0, done.stderr)
+        self.assertIn(reason, done.stderr)
+        self.assertEqual(self.in_cluster("rev-parse", "main"), before)
+
+    def await_pair(self) -> None:
+        eventually(lambda: all(pi.status()["pairs"][0]["state"] == "paired"
+                               for pi in self.flock.pis), self.pi1.headline, 180)
+
+    def pids(self, *workloads: str) -> set[int]:
+        return {instance["pid"] for pi in self.flock.pis for name in workloads
+                for instance in pi.app(name)["instances"]}

@@ -1,0 +1,92 @@
+"""Pushed apps behind their real servers, and what a push says about its size and its file names."""
+
+import json
+import random
+import shutil
+import unittest
+from pathlib import Path
+
+import flock
+from app_lab import AppTest
+from flock import eventually
+
+SCRIPT = '<?php $password = "hidden"; echo "sent ", $_SERVER["HTTPS"];'
+PRINTER = '#include <stdio.h>\n#include <unistd.h>\nint main(void) { puts("from C"); pause(); }\n'
+
+
+class Languages(AppTest):
+    def describe(self, app: str, path: str, field: str = "%{http_code}") -> str:
+        return self.get(app, path, "-o", "/dev/null", "-w", field)
+
+    def test_a_static_site(self) -> None:
+        types = {"a.mjs": "text/javascript", "a.wasm": "application/wasm", "a.svg": "image/svg+xml",
+                 "a.webmanifest": "application/manifest+json", "a.woff2": "font/woff2"}
+        said = self.push("site", {"index.html": "top", "about.html": "us", "a b/index.html": "in",
+                                  "aux.txt": "", "12:30": "", "A.svg": "", "auxiliary": "",
+                                  **dict.fromkeys(types, "")})
+        self.assertRegex(said, r'(?s)12:30".*A.svg".* in case.*aux.txt".*rename 4 such files')
+        self.expect("site", "/jobs/1", "top")
+        self.assertEqual(self.get("site", "/users/j.doe", "-H", "Accept: text/html"), "top")
+        self.assertEqual(self.get("site", "/about"), "us")
+        self.assertEqual(self.get("site", "/a%20b", "--location"), "in")
+        self.assertEqual(self.describe("site", "/gone.js"), "404")
+        for name, expected in types.items():
+            self.assertIn(expected, self.describe("site", f"/{name}", "%{content_type}"))
+
+        said = self.push("site", {"404.html": "lost", "Procfile": "static: .", "a.php": SCRIPT})
+        self.assertNotIn("Windows", said)
+        for path in ("/jobs/1", "/gone.js", "/a.php", "/a.php/b", "/Procfile", "/.site/about.html"):
+            eventually(lambda path=path: self.get("site", path, "-w", "%{http_code}") == "lost404",
+                       f"{path} does not get the site's own page")
+
+    def test_a_push_above_the_limit(self) -> None:
+        folder = self.commit("film", {"index.html": "film"})
+        self.flock.git("config", "core.compression", "0", folder=folder)
+        (folder / "film.mp4").write_bytes(random.Random(1).randbytes(66 << 20))
+        self.assertRegex(self.push("film", {}, succeeds=False), "(?s)limit of 64 MiB.*--depth 1")
+        self.commit("film", {"film.mp4": None})
+        self.flock.git("clone", "--depth", "1", "--no-local", ".", "../small", folder=folder)
+        self.push("small", None)
+        self.push("small", {"index.html": "next"})
+
+    def test_output_reaches_the_log_at_once(self) -> None:
+        self.push("native", {"main.c": PRINTER, "Procfile": "worker: ./server"})
+        self.push("script", {"Procfile": "a: perl -le 'print q(from ), q(Perl); sleep'\n"
+                                         "b: python3 -c 'print(\"from\", \"Python\"); "
+                                         "import signal; signal.pause()'\n"})
+        for name, line in (("native", "from C"), ("script", "from Perl"),
+                           ("script-b", "from Python")):
+            eventually(lambda name=name, line=line:
+                       line in self.flock.must(self.pi1, "logs", name).stdout, f"no line {line}")
+
+    @unittest.skipUnless(shutil.which("npm"), "provisioning/packages.sh recipes")
+    def test_a_setting_that_the_build_reads(self) -> None:
+        build = "mkdir dist && printf page$VITE_NAME >dist/index.html && echo lost >dist/404.html"
+        package = json.dumps({"scripts": {"start": "vite", "build": build}})
+        folder = self.commit("spa", {"index.html": "source"})
+        (folder / "package.json").write_text(package, "utf-16")
+        self.push("spa", {})
+        self.expect("spa", "/jobs/1", "page")
+        self.config("spa", "set", "VITE_NAME=2")
+        self.expect("spa", "/", "page2")
+
+    @unittest.skipUnless(Path("/usr/share/doc/php-pgsql").exists(),
+                         "provisioning/packages.sh recipes")
+    def test_php_runs_and_its_data_stays_closed(self) -> None:
+        closed = ("data/users.txt", "notes.db", "notes.sqlite-wal", "settings.inc", "a.php.bak")
+        self.push("club", {
+            "index.html": "top", "contact.php": SCRIPT, "form.phtml": SCRIPT,
+            "data/.htaccess": "<IfModule mod_alias.c>\nRedirectMatch 403 .*\n</IfModule>\n",
+            ".htaccess": "RewriteEngine On\nRewriteRule ^export.sql$ contact.php\n",
+            **dict.fromkeys(closed, "hidden")})
+        for path in ("/contact.php", "/form.phtml", "/export.sql"):
+            self.expect("club", path, "sent on")
+        for path in closed:
+            self.assertEqual(self.describe("club", f"/{path}"), "403", path)
+        self.push("club", {"Procfile": "web: heroku-php-apache2 -C rules.conf",
+                           "rules.conf": "DirectoryIndex disabled\nDirectoryIndex contact.php\n"})
+        self.expect("club", "/", "sent on")
+
+
+if __name__ == "__main__":
+    flock.main()

@@ -1,0 +1,181 @@
+"""Listing an app's releases and rolling it back, and pushes beside a build that hangs."""
+
+import os
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import flock
+from app_lab import AppTest, server
+from flock import eventually
+
+
+class Releases(AppTest):
+    def results(self, pi: flock.Pi, app: str = "shop") -> list[str]:
+        """Of the app's releases, the newest first; * marks the one that runs."""
+        return [item["result"] + "*" * item["running"]
+                for item in pi.json("releases", app)["items"]]
+
+    def builds(self) -> dict[Path, int]:
+        return {path: path.stat().st_mtime_ns
+                for path in self.flock.folder.glob("pi?/state/builds/logs/*")}
+
+    def test_one_app_goes_back_on_either_pi(self) -> None:
+        self.push("shop", {**server("v1"), "Procfile": "web: MODE=old python3 serve\n"})
+        self.assertIn("no earlier release", self.shell("rollback", "shop", check=False).stderr)
+        self.push("shop", {"serve": "exit(1)"}, succeeds=False)
+        self.push("shop", {**server("v2"), "Procfile": "web: MODE=new python3 serve\n"})
+        self.config("shop", "set", "COLOUR=red")
+        self.push("site", {"index.html": "stays"})
+        self.push("shop", {"serve": "exit(2)"}, succeeds=False)
+        expected = ["failed", "ready*", "ready", "failed", "ready"]
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: self.results(pi) == expected, lambda pi=pi: self.results(pi))
+        failed, _, second, *_ = self.pi1.json("releases", "shop")["items"]
+        self.assertIn(second["sourceCommit"][:7], self.shell("releases", "shop").stdout)
+        builds = self.builds()
+        self.assertTrue(builds)
+
+        self.assertIn("keeps running", self.shell("rollback", "shop", pi="pi2").stderr)
+        self.expect("shop", "/MODE", "v2 new")
+        self.shell("rollback", "shop")
+        self.expect("shop", "/MODE", "v1 old")
+        self.expect("shop", "/COLOUR", "v1 red")
+        done = self.pi2.ctl("rollback", "shop", second["sourceCommit"][:7])
+        self.assertEqual(done.status, 0, done)
+        self.expect("shop", "/MODE", "v2 new")
+        self.expect("site", "/", "stays")
+        self.assertEqual(self.builds(), builds)
+
+        head = self.in_cluster("rev-parse", "main")
+        for words, why in ((["shop", failed["commit"]], "has failed"), (["main"], "no app main"),
+                           (["main~1"], "needs an app"), (["shop", "nothing"], "no release")):
+            self.assertIn(why, self.shell("rollback", *words, check=False).stderr)
+        limited = {**os.environ, "FORCED": "push-only site"}
+        self.assertIn("may only push",
+                      self.shell("rollback", "shop", check=False, env=limited).stderr)
+        self.assertEqual(self.in_cluster("rev-parse", "main"), head)
+
+    def test_a_release_that_has_passed_with_a_later_commit_comes_back(self) -> None:
+        web = "web: touch ~/hangs; until [ -e ~/go ]; do sleep 0.1; done; python3 serve\n"
+        self.push("late", {**server("v1"), "Procfile": web}, "-o", "no-wait", "main")
+        [mark] = eventually(
+            lambda: list(self.flock.folder.glob("pi?/state/instances/late.0/hangs")),
+            "the app has not started", 120)
+        self.pull()
+        self.flock.git("commit", "-qm", "Take it along", "--allow-empty")
+        self.flock.git("push", "-o", "no-wait", "covey@pi1:flock.git", "main")
+        commit = self.in_cluster("rev-parse", "main").strip()
+        eventually(lambda: all(node["commit"]["commit"] == commit
+                               for node in self.pi1.json("status")["nodes"]), self.pi1.headline)
+        mark.with_name("go").touch()
+        self.flock.must(self.pi1, "--timeout", "120", "wait", "healthy", f"commit={commit}")
+        self.push("late", server("v2"))
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: self.results(pi, "late") == ["ready*", "ready"],
+                       lambda pi=pi: self.results(pi, "late"))
+        self.shell("rollback", "late")
+        self.expect("late", "/X", "v1 None")
+
+    def test_a_setting_applies_to_the_code_that_runs(self) -> None:
+        self.push("blog", {**server("v1"), "Procfile": "web: printenv A && python3 serve\n"},
+                  succeeds=False)
+        self.config("blog", "set", "A=1")
+        self.push("blog", {**server("v2"), "Procfile": "web: printenv B && python3 serve\n"},
+                  succeeds=False)
+        self.config("blog", "set", "B=2")
+        self.assertEqual(self.get("blog", "/B"), "v1 2")
+        self.push("blog", None)
+        self.expect("blog", "/B", "v2 2")
+
+    def test_commits_that_arrive_at_once_are_all_taken(self) -> None:
+        self.push("wiki", {**server("v1"), "Procfile": "web: python3 serve\n"})
+        with ThreadPoolExecutor(5) as pool:
+            pushes = [pool.submit(self.push, f"page{i}", {"index.html": "up"}) for i in range(5)]
+            for i in range(3):
+                self.config("wiki", "set", f"A={i}")
+        for push in pushes:
+            self.assertNotIn("but expected", push.result())
+        self.expect("wiki", "/A", "v1 2")
+
+    def test_a_rollback_waits_for_the_step_that_has_stopped_the_app(self) -> None:
+        web = "web: echo 1 > $HOME/data; python3 serve\n"
+        self.push("till", {**server("v1"), "Procfile": web})
+        step = "release: cd; touch hangs; while [ -e hangs ]; do sleep 0.1; done\n"
+        self.push("till", {"Procfile": web + step}, "-o", "no-wait", "main")
+        [mark] = eventually(
+            lambda: list(self.flock.folder.glob("pi?/state/instances/till.0/hangs")),
+            "the step has not begun")
+        with ThreadPoolExecutor(1) as pool:
+            rollback = pool.submit(self.shell, "rollback", "till")
+            try:
+                eventually(lambda: "Roll till" in self.in_cluster("log", "-1", "main"), "no commit")
+                for text in ("one", "two"):  # later commits get their verdicts meanwhile
+                    self.push("aside", {"index.html": text})
+                self.assertFalse(rollback.done())
+            finally:
+                mark.unlink()
+        self.assertIn("ready: ", rollback.result().stderr)
+        self.assertEqual(self.get("till", "/X"), "v1 None")
+
+    def test_git_accepts_both_of_two_overlapping_pushes(self) -> None:
+        def all_wait() -> bool:
+            return all(node["commit"].get("next") for node in self.pi1.json("status")["nodes"])
+
+        self.push("twice", {**server("v1"), "Procfile": "web: python3 serve\n"})
+        with ThreadPoolExecutor(1) as pool:
+            first = pool.submit(self.push, "twice", {"a.c": "", "Makefile": "a: a.c\n\tsleep 1d\n"})
+            try:
+                eventually(all_wait, self.pi1.headline)
+            finally:
+                self.push("twice", {**server("v3"), "a.c": None, "Makefile": None})
+        self.assertIn("ready: ", first.result())
+        self.assertEqual(self.results(self.pi1, "twice"), ["ready*", "dropped", "ready"])
+        self.shell("rollback", "twice")
+        self.expect("twice", "/X", "v1 None")
+
+    def test_the_rollback_of_a_failed_merge_keeps_what_runs(self) -> None:
+        def hanging() -> list[Path]:
+            return list(self.flock.folder.glob("pi?/state/builds/jobs/both/hangs"))
+
+        self.push("both", {**server("v1"), "Procfile": "web: python3 serve\n"})
+        self.flock.cut()
+        for pi in self.flock.pis:
+            eventually(lambda pi=pi: pi.member(self.flock.other(pi).name)["state"] == "dead",
+                       pi.headline)
+        self.push("both", server("v2"))
+        build = "cd $$TMPDIR; touch hangs; while [ -e hangs ]; do sleep 0.1; done; false"
+        self.push("both", {"a.c": "", "Makefile": f"a: a.c\n\t{build}\n"},
+                  "-o", "no-wait", "main", pi="pi2")
+        self.flock.heal()
+        eventually(lambda: len(hanging()) == len(self.flock.pis), self.pi1.headline, 120)
+        self.push("later", {"index.html": "the merge is not the head"})
+        hanging()[0].unlink()
+        expected = ["failed", "failed", "ready*", "ready"]
+        eventually(lambda: self.results(self.pi1, "both") == expected,
+                   lambda: self.results(self.pi1, "both"))
+        self.assertIn("keeps running", self.shell("rollback", "both").stderr)
+        self.expect("both", "/X", "v2 None")
+
+    def test_a_hanging_build_delays_no_other_and_can_be_taken_back(self) -> None:
+        def hanging() -> list[Path]:
+            return list(self.flock.folder.glob("pi?/state/builds/jobs/slow/hangs"))
+
+        self.push("slow", {**server("v1"), "Procfile": "web: python3 serve\n"})
+        self.push("slow", {"a.c": "", "Makefile": "a: a.c\n\ttouch $$TMPDIR/hangs; sleep 1d\n"},
+                  "-o", "no-wait", "main")
+        eventually(lambda: len(hanging()) == len(self.flock.pis), hanging, 120)
+        self.push("quick", {"index.html": "built"})
+        self.expect("quick", "/", "built")
+        self.assertEqual(len(hanging()), len(self.flock.pis))
+        head = self.in_cluster("rev-parse", "main")
+        self.assertIn("rollback slow", self.config("slow", "set", "X=1", check=False).stderr)
+        self.assertEqual(self.in_cluster("rev-parse", "main"), head)
+        done = self.pi1.ctl("rollback", "slow")
+        self.assertEqual(done.status, 0, done)
+        self.assertEqual(self.results(self.pi1, "slow"), ["ready*", "dropped", "ready"])
+        eventually(lambda: not hanging(), hanging)
+        self.expect("slow", "/X", "v1 None")
+
+
+if __name__ == "__main__":
+    flock.main()

@@ -1,0 +1,166 @@
+# shellcheck shell=bash disable=SC2154 # tests/run.sh sets the variables
+# The stages of tests/run.sh --ci and --all. They run one after the other, and everything is compiled
+# before the first test, because a compiler beside a lab test delays its real timers.
+
+# What --ci adds to the default run. The list does not depend on what has changed.
+CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build,lintian,install} lab.previous_release lab.apps)
+CI_ON_DEBIAN_13=(lab.safe_app)
+# Both --ci and --all run these with agentd and agentctl under the sanitizers.
+SANITIZED_JOURNEYS=(lab.safe_app)
+
+# --all runs the tests with these labels on a 32-bit Debian 12 instead of this system.
+ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|browser)$'
+# qemu cannot start the programs that two of these start, and is too slow for unit.cron. The 32-bit
+# Debian 12 runs them instead.
+NOT_UNDER_QEMU=(unit.git unit.trial unit.cron)
+# These depend on Debian's HAProxy, PostgreSQL, restic, lego, Git or pip. --all also runs them on
+# Debian 13.
+ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
+    lab.{passwords,stateful,offsite,offsite_fire,push,remote,agent_build,safe_app}
+    postgres.{hooks,switch_on,dumps} smartbiz.api unit.git)
+
+# Journeys use more processor time than the short tests, so they get three slots per core.
+journey_slots=$((slots * 3 / 5))
+
+# ---- downloads and builds ----
+
+# quietly NAME COMMAND...: shows the end of its output only if it fails.
+quietly() {
+    "${@:2}" >"$results/$1.log" 2>&1 || {
+        tail -n 50 "$results/$1.log"
+        return 1
+    }
+}
+
+# What fails here fails again in the tests that need it, and is counted there.
+fetch_programs() {
+    tests/k3s/programs.sh || true
+    tests/released/build.sh || true
+    # shellcheck source=/etc/os-release disable=SC1091
+    tests/systemd/pis image "$(. /etc/os-release && echo "$VERSION_ID")" || true
+    if [[ $mode == all ]]; then
+        (($(getconf LONG_BIT) == 32)) || tests/e2e/playwright.sh || true
+        tests/lab/victorialogs.sh || true
+        tests/lab/lego5.sh || true
+    fi
+}
+
+# Covey as a 32-bit Pi builds it, with warnings as errors. Wrong sizes and formats are found without
+# optimization too, which is much faster.
+build_armhf() {
+    quietly sysroot provisioning/sysroot.sh armhf &&
+        quietly armhf cmake --preset armhf -B build/armhf-check -DCMAKE_BUILD_TYPE=None \
+            -DBUILD_TESTING=ON "$CACHED_COMPILER" &&
+        ninja -C build/armhf-check --quiet -j "$cores" {agent,tools,workloads}/all \
+            tests/{unit,portable}/all
+}
+
+has_i386() {
+    arch-test i386 >/dev/null
+}
+
+# The other systems start bare and get only what tests/run.sh installs there.
+build_system() {
+    step "Building on Debian $1"
+    quietly "debian-$1" tests/fresh.sh "$1" -- tests/run.sh --build ||
+        die "the build on Debian $1 has failed (see above)"
+}
+
+prepare_stages() {
+    local name known
+    known=$(list_tests release)
+    for name in "${CI_JOURNEYS[@]}" "${CI_ON_DEBIAN_13[@]}" "${SANITIZED_JOURNEYS[@]}" \
+        "${ON_DEBIAN_13[@]}" "${NOT_UNDER_QEMU[@]}"; do
+        grep -qxF "$name" <<<"$known" || die "tests/stages.sh lists $name, but there is no such test"
+    done
+    step "Fetching the programs that the journeys need"
+    fetch_programs >/dev/null
+    step "Building for armhf"
+    build_armhf || die "the build for armhf has failed (see above)"
+    step "Building with AddressSanitizer and UBSan"
+    build asan {agent,tools}/all tests/{unit,fuzz,sim}/all ||
+        die "the build with sanitizers has failed (see above)"
+    if [[ $mode == all ]]; then
+        step "Building the fuzzers"
+        build fuzz tests/fuzz/all || die "the build of the fuzzers has failed (see above)"
+    fi
+    if has_i386; then build_system 12-i386; fi
+    build_system 13
+    step "Linters"
+    if tests/lint.sh; then reports+=(--passed lint); else reports+=(--failed lint); fi
+}
+
+# ---- tests ----
+
+# test_system SYSTEM NAME...
+test_system() {
+    local report=$results/debian-$1.0.xml
+    step "Testing on Debian $1"
+    tests/fresh.sh "$1" -- tests/run.sh --parallel "$slots" -R "'$(name_pattern "${@:2}")'" || true
+    cp "build/fresh/$1/release.0.xml" "$report" || true
+    reports+=("$report")
+}
+
+# A test may expect a command to fail, or never look at a process again. So the sanitizers write to
+# files, and any file is a failure. gcc's UBSan writes none, but ASan reports its abort.
+test_sanitized_journeys() {
+    local folder
+    folder=$(mktemp -d)
+    chmod 1777 "$folder"
+    ASAN_OPTIONS=log_path=$folder/report:handle_abort=1 \
+        UBSAN_OPTIONS=log_path=$folder/report:abort_on_error=1 \
+        run_tests asan -R "$(name_pattern "${SANITIZED_JOURNEYS[@]}")"
+    if compgen -G "$folder/report.*" >/dev/null; then
+        cat "$folder"/report.*
+        reports+=(--failed "a sanitizer has reported an error during ${SANITIZED_JOURNEYS[*]}")
+    fi
+    rm -r "$folder"
+}
+
+test_sanitizers() {
+    step "Testing under AddressSanitizer and UBSan"
+    run_tests asan -L '^(unit|sim|fuzz)$' -LE '^(script|long)$'
+    test_sanitized_journeys
+}
+
+# test_armhf FOLDER...: the tests in these folders of tests/.
+test_armhf() {
+    local folder names
+    step "Testing for armhf, under qemu"
+    mapfile -t names < <(for folder in "$@"; do list_tests "armhf-check/tests/$folder"; done)
+    slots=$cores run_tests armhf-check -R "$(name_pattern "${names[@]}")" \
+        -E "$(name_pattern "${NOT_UNDER_QEMU[@]}")"
+}
+
+run_ci_stages() {
+    local short
+    run_tests release -LE "$NOT_BY_DEFAULT"
+    step "Journeys"
+    run_tests release -R "$(name_pattern "${CI_JOURNEYS[@]}")"
+    test_sanitizers
+    mapfile -t short < <(list_tests release -L '^(lab|shim)$' -LE "$NOT_BY_DEFAULT")
+    if has_i386; then
+        test_system 12-i386 "${short[@]}"
+    else
+        reports+=(--skipped "the lab tests on 32 bits: this kernel runs no i386 programs")
+    fi
+    test_system 13 "${CI_ON_DEBIAN_13[@]}"
+    test_armhf portable
+}
+
+run_all_stages() {
+    local slots=$journey_slots on_32_bits=()
+    if has_i386; then
+        mapfile -t on_32_bits < <(list_tests release -L "$ON_32_BITS" -LE "$NOT_ON_32_BITS")
+        test_system 12-i386 "${on_32_bits[@]}" "${NOT_UNDER_QEMU[@]}"
+    else
+        reports+=(--skipped "the lab tests on 32 bits: this kernel runs no i386 programs")
+    fi
+    step "Testing on this system"
+    run_tests release -E "$(name_pattern "${on_32_bits[@]}")"
+    test_system 13 "${ON_DEBIAN_13[@]}"
+    test_sanitizers
+    test_armhf unit portable
+    step "Fuzzing"
+    run_tests fuzz -R '^fuzz[.].*[.]search$'
+}

@@ -1,0 +1,122 @@
+/* What a key may do over ssh. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/agentctl/apps/words.h"
+#include "tools/agentctl/shell/access.h"
+
+#include <cmocka.h> /* last, because its macro fail has the name of a function of agentctl */
+
+#define WORDS_MAX 16
+
+/* "yes", "no", or the workload on whose app the answer depends. */
+static const char *decide(const char *forced, bool needs_signatures, const char *command)
+{
+    static char copy[256];
+    char *words[WORDS_MAX];
+    struct command_line line;
+    struct access_key key;
+    const char *workload;
+    struct err err;
+    int rc;
+
+    snprintf(copy, sizeof copy, "%s", command);
+    assert_int_not_equal(access_parse_forced(forced, &key, &err), ERR_INVALID);
+    assert_true(command_line_parse(&line, apps_split_words(copy, words, WORDS_MAX), words));
+    rc = access_check(&(struct access_request){&key, needs_signatures, words[0], &line}, &workload,
+                      &err);
+    command_line_free(&line);
+    if (rc != ERR_NONE)
+        return "no";
+    return workload != NULL ? workload : "yes";
+}
+
+static void test_decisions(void **state)
+{
+    static const struct {
+        const char *forced;
+        bool needs_signatures;
+        const char *command, *answer;
+    } cases[] = {
+        {"", false, "logs shop -f -n 5 -o json", "yes"},
+        {"", false, "data", "yes"},
+        {"", false, "data --node pi2 restore shop", "yes"},
+        {"", false, "token create", "no"},
+        {"", false, "data export shop", "no"},
+        {"", false, "data restore shop --from=file", "no"},
+        {"", false, "status --socket other", "no"},
+        {"", false, "status --host=pi2", "no"},
+        {"", false, "rollback shop --key file", "no"},
+        {"", true, "status", "no"},
+        {"", true, "releases shop", "yes"},
+        {"allow view", true, "cron nightly", "yes"},
+        {"allow view", true, "cron -q -- run nightly", "no"},
+        {"allow view", true, "logs shop", "no"},
+        {"allow logs push-only shop", false, "logs --node shop blog", "blog"},
+        {"allow logs push-only shop", false, "restart shop", "no"},
+        {"allow all push-only shop", false, "status", "no"},
+        {"allow all push-only shop", false, "apps", "no"},
+        {"allow all push-only shop", false, "data list", "no"},
+        {"allow all push-only shop", false, "data restore shop blog", "no"},
+        {"allow all push-only shop", false, "config shop2", "no"},
+        {"allow all push-only shop", false, "config shop seal A", "yes"},
+        {"allow all push-only shop", false, "config shop set A=${secret:b/c}", "no"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        if (strcmp(decide(cases[i].forced, cases[i].needs_signatures, cases[i].command),
+                   cases[i].answer) != 0)
+            fail_msg("\"%s\" with the key \"%s\"", cases[i].command, cases[i].forced);
+}
+
+static void test_every_row_needs_its_grant(void **state)
+{
+    static const char *const like_git[] = {"config", "releases", "rollback", NULL};
+    const struct access_row *row;
+
+    (void)state;
+    for (size_t i = 0; (row = access_row_at(i)) != NULL; i++) {
+        const struct access_key full = {.granted = ~(unsigned)row->right};
+        const struct access_key limited = {.app = "shop", .granted = full.granted};
+
+        assert_non_null(command_named(row->command != NULL ? row->command : row->name));
+        assert_int_not_equal(row->right, 0);
+        assert_true(row->summary == NULL || row->usage != NULL);
+        assert_false(access_allows(&limited, false, row));
+        assert_int_equal(access_allows(&full, true, row), text_list_has(like_git, row->name));
+    }
+}
+
+static void test_forced_commands(void **state)
+{
+    static const char *const damaged[] = {"push-only ",  "push-only a b", "allow ",
+                                          "allow logs,", "allow logs ",   "allow logs shop"};
+    struct access_key key;
+    struct err err;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof damaged / sizeof damaged[0]; i++)
+        assert_int_equal(access_parse_forced(damaged[i], &key, &err), ERR_INVALID);
+    for (unsigned rights = 0; rights < 2 * RIGHT_ADMIN; rights++) {
+        struct text text = {0};
+
+        access_put_forced(&text, &(struct access_key){.app = "shop", .granted = rights});
+        assert_int_equal(access_parse_forced(text.data, &key, &err), ERR_NONE);
+        assert_string_equal(key.app, "shop");
+        assert_int_equal(key.granted, rights);
+        text_free(&text);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_decisions),
+                                       cmocka_unit_test(test_every_row_needs_its_grant),
+                                       cmocka_unit_test(test_forced_commands)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,255 @@
+/* The rules of agent/core/revision. An app is one letter here, and a commit its place. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "agent/core/revision/revisions.h"
+#include "proto/base/rng.h"
+
+#define APPS "bsau" /* blog, shop, api and ui of docs/design/commits.md */
+
+static const struct desired head;
+
+static const char *id_of(unsigned commit)
+{
+    static char id[COMMIT_TEXT];
+
+    snprintf(id, sizeof id, "%040u", commit);
+    return id;
+}
+
+static void push(struct revisions *all, const char *apps)
+{
+    struct change change = {.place = ++all->summary.head_place, .is_empty = apps[0] == '\0'};
+
+    memcpy(change.commit, id_of(change.place - 1), COMMIT_TEXT);
+    memcpy(all->summary.head, change.commit, COMMIT_TEXT);
+    for (; *apps != '\0'; apps++)
+        app_names_add(&change.apps, (char[]){*apps, '\0'});
+    revisions_follow(all, &change, &head, false);
+    app_names_free(&change.apps);
+}
+
+enum step { RUNS, PASSES, IS_UNTRIED, FAILS };
+
+static void step(struct revisions *all, unsigned commit, enum step what, const char *culprit)
+{
+    for (struct app *app = all->apps; app < all->apps + all->count; app++) {
+        struct candidate *c = app_find(app, id_of(commit));
+
+        if (c != NULL && what == FAILS)
+            (void)app_fail(all, app, c, (struct fault){hash64_string(culprit), 0, "why"});
+        else if (c != NULL && what == RUNS && c == app_at_gate(app))
+            app_set_state(all, app, c, CANDIDATE_TRYING);
+        else if (c != NULL && what != RUNS && c == app_running(app))
+            app_pass(all, app, c, what == IS_UNTRIED);
+    }
+}
+
+static void push_and_run(struct revisions *all, const char *apps)
+{
+    push(all, apps);
+    step(all, all->summary.head_place - 1, RUNS, "");
+}
+
+static struct revisions begin(void)
+{
+    struct revisions all = {0};
+
+    push_and_run(&all, APPS);
+    step(&all, 0, PASSES, "");
+    return all;
+}
+
+static const char *list_running(const struct revisions *all)
+{
+    static char text[sizeof APPS];
+
+    for (size_t i = 0; APPS[i] != '\0'; i++)
+        text[i] = app_choose(revisions_find(all, (char[]){APPS[i], '\0'}))[COMMIT_TEXT - 2];
+    return text;
+}
+
+static void hear(struct revisions *all, const struct revisions *peer)
+{
+    for (size_t i = 0; i < all->count; i++)
+        (void)revisions_merge(all, &all->apps[i], &peer->summary, &peer->apps[i].value);
+    revisions_merge_summary(all, &peer->summary);
+}
+
+static void play_five_pushes(const char *fifth, const char *outcome)
+{
+    struct revisions all = begin();
+
+    push(&all, "b");
+    push_and_run(&all, "s");
+    push_and_run(&all, "au");
+    assert_string_equal(list_running(&all), "0233");
+    push_and_run(&all, "s");
+    step(&all, 3, FAILS, "a");
+    assert_string_equal(list_running(&all), "0400");
+    push_and_run(&all, fifth);
+    step(&all, 4, FAILS, "s");
+    step(&all, 5, PASSES, "");
+    step(&all, 1, RUNS, "");
+    assert_string_equal(list_running(&all), outcome);
+    revisions_free(&all);
+}
+
+static void the_five_pushes_of_the_design_page(void **state)
+{
+    (void)state;
+    play_five_pushes("a", "1053");
+    play_five_pushes("u", "1005");
+}
+
+static void an_empty_commit_tries_each_failed_group_by_itself(void **state)
+{
+    struct revisions all = begin();
+
+    (void)state;
+    push(&all, "b");
+    push(&all, "s");
+    step(&all, 1, FAILS, "b");
+    step(&all, 2, FAILS, "s");
+    push_and_run(&all, "");
+    assert_string_equal(list_running(&all), "1200");
+    assert_true(app_newest(revisions_find(&all, "b"))->group !=
+                app_newest(revisions_find(&all, "s"))->group);
+    revisions_free(&all);
+}
+
+static void a_node_that_has_missed_a_failure_does_not_take_the_app_along(void **state)
+{
+    struct revisions present = begin(), absent = begin();
+
+    (void)state;
+    push(&present, "au");
+    step(&present, 1, FAILS, "a");
+    push_and_run(&present, "u");
+    push(&absent, "au");
+    push(&absent, "u");
+    hear(&present, &absent);
+    hear(&absent, &present);
+    step(&absent, 2, RUNS, "");
+    assert_string_equal(list_running(&present), "0002");
+    assert_string_equal(list_running(&absent), "0002");
+    revisions_free(&present);
+    revisions_free(&absent);
+}
+
+static void a_merge_does_not_retry_a_failed_version(void **state)
+{
+    struct revisions all = begin();
+    struct change merge = {.place = ++all.summary.head_place};
+
+    (void)state;
+    memcpy(merge.commit, id_of(1), COMMIT_TEXT);
+    app_names_add(&merge.apps, "b");
+    app_names_add(&merge.apps, "s");
+    app_names_add(&merge.failed, "s");
+    revisions_follow(&all, &merge, &head, false);
+    step(&all, 1, RUNS, "");
+    assert_string_equal(list_running(&all), "1000");
+    push_and_run(&all, "b");
+    assert_string_equal(list_running(&all), "2000");
+    push_and_run(&all, "");
+    assert_string_equal(list_running(&all), "2100");
+    app_names_free(&merge.apps);
+    app_names_free(&merge.failed);
+    revisions_free(&all);
+}
+
+static void act(struct rng *rng, struct revisions nodes[2], unsigned last[sizeof APPS])
+{
+    static const char *const pushes[] = {"b", "a", "u", "au", "bs", "sa", ""};
+    const char *apps = pushes[rng_index(rng, sizeof pushes / sizeof pushes[0])];
+    unsigned next = nodes[0].summary.head_place;
+    size_t node = rng_index(rng, 2), action = rng_index(rng, 8);
+
+    if (action == 0) {
+        push(&nodes[0], apps);
+        push(&nodes[1], apps);
+        for (size_t i = 0; APPS[i] != '\0'; i++)
+            last[i] = strchr(apps, APPS[i]) != NULL ? next : last[i];
+    } else if (action == 1) {
+        hear(&nodes[node], &nodes[1 - node]);
+    } else {
+        step(&nodes[node], next - 1 - (unsigned)rng_index(rng, 3),
+             action < 5 ? RUNS : (enum step)(action - 4), (char[]){apps[0], '\0'});
+    }
+}
+
+/* An app without candidates is read from the head, so that one must never get lost. */
+static void the_newest_revision_is_always_known(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 2000; seed++) {
+        struct revisions nodes[] = {begin(), begin()};
+        unsigned last[sizeof APPS] = {0};
+        struct rng rng;
+
+        rng_seed(&rng, seed);
+        for (int round = 0; round < 80; round++) {
+            act(&rng, nodes, last);
+            for (size_t i = 0; APPS[i] != '\0'; i++) {
+                const struct app *app = revisions_find(&nodes[0], (char[]){APPS[i], '\0'});
+
+                if (strtoul(app_in_head(app), NULL, 10) != last[i])
+                    fail_msg("seed %u, round %d: %s", (unsigned)seed, round, app->name);
+            }
+        }
+        revisions_free(&nodes[0]);
+        revisions_free(&nodes[1]);
+    }
+}
+
+static void the_largest_record_fits(void **state)
+{
+    struct value_revision value, back;
+    uint8_t bytes[RECORD_VALUE_MAX];
+    size_t len;
+
+    (void)state;
+    memset(&value, 0, sizeof value);
+    memcpy(value.good, id_of(1), COMMIT_TEXT);
+    memset(value.cause, 'x', sizeof value.cause - 1);
+    value.good_place = UINT32_MAX;
+    value.culprit = value.inputs = UINT64_MAX;
+    while (value.count < VALUE_CANDIDATES_MAX) {
+        struct candidate *c = &value.candidates[value.count++];
+
+        memcpy(c->revision, id_of(2), COMMIT_TEXT);
+        memcpy(c->commit, id_of(3), COMMIT_TEXT);
+        c->revision_place = c->place = UINT32_MAX;
+        c->group = c->untried = UINT64_MAX;
+        c->state = CANDIDATE_READY;
+        c->proven = c->is_retry = true;
+    }
+    assert_int_equal(
+        fields_encode(value_revision_codec.fields, NULL, &value, bytes, sizeof bytes, &len),
+        ERR_NONE);
+    assert_int_equal(
+        fields_decode(value_revision_codec.fields, NULL, bytes, len, &back, sizeof back), ERR_NONE);
+    assert_memory_equal(&value, &back, sizeof value);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_five_pushes_of_the_design_page),
+        cmocka_unit_test(an_empty_commit_tries_each_failed_group_by_itself),
+        cmocka_unit_test(a_node_that_has_missed_a_failure_does_not_take_the_app_along),
+        cmocka_unit_test(a_merge_does_not_retry_a_failed_version),
+        cmocka_unit_test(the_newest_revision_is_always_known),
+        cmocka_unit_test(the_largest_record_fits),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

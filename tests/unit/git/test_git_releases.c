@@ -1,0 +1,72 @@
+/* What the rollback of an app changes if its manifest is the owner's. lab.releases has a generated
+ * one. */
+#include "tests/unit/git/git_history.h"
+
+#include "agent/git/os_git_releases.h"
+
+static struct err err;
+
+/* "built NAME FOLDER VERSION" gives an app a build, and that its sources. */
+#define BUILT                                                                                      \
+    "built() { mkdir -p apps/$1/$2; echo $3 >apps/$1/$2/x; doc Workload $1-job"                    \
+    " \"command: [x], build: {source: $2, command: [make]}\" >apps/$1/b.yaml; }\n"
+#define PUSHED " 'Source-Commit: " HUGE_COMMIT "'"
+
+/* Runs @script, and rolls shop back by one release. */
+static int roll_back(const struct bench *bench, const char *script)
+{
+    static struct git_releases releases;
+    const struct git_rollback rollback = {.to = &releases.items[1], .now = 1700000009};
+    char text[1024], commit[COMMIT_TEXT];
+    int rc;
+
+    on(bench, "-B main base", script);
+    releases = (struct git_releases){0};
+    OK(git_list_releases(&repo, "shop", &releases, &err));
+    rc = git_rollback_text(&repo, &releases, &rollback, text, sizeof text, &err);
+    if (rc != ERR_NONE)
+        return rc;
+    OK(git_write_commit(&repo, text, strlen(text), commit, &err));
+    on(bench, commit, "");
+    return ERR_NONE;
+}
+
+static void only_that_app_goes_back(void **state)
+{
+    static const struct {
+        const char *script, *check;
+    } cases[] = {
+        {"app shop v2; app blog v2; at 1; app blog v3; at 2", "has shop v1; has blog v3"},
+        {"app shop v2; at 5; app shop v3; at 1", "has shop v2"}, /* a clock was wrong */
+        {"rm -r apps/shop; at 1", "has shop v1"},
+        {BUILT "built shop ../../src/s v1; at 1; echo v2 >src/s/x; at 2", "grep v1 src/s/x"},
+        {BUILT "built shop src v1; at 1" PUSHED "; built shop src v2; app shop mine; at 2",
+         "grep v1 apps/shop/src/x; has shop mine"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        OK(roll_back(*state, cases[i].script));
+        on(*state, "HEAD", cases[i].check);
+    }
+}
+
+static void a_rollback_that_does_more_is_refused(void **state)
+{
+    FAILS(roll_back(*state, "limit shop 10.0.0.0/8; at 1"), ERR_CONFLICT, "more clients");
+    FAILS(
+        roll_back(*state, BUILT "built shop ../../src/s v1; at 1; built blog ../../src/s v2; at 2"),
+        ERR_CONFLICT, "shares the sources");
+    FAILS(roll_back(*state, "app shop v2 other; app blog v2 shop; at 1"), ERR_INVALID, "not fit");
+    FAILS(roll_back(*state, "rm -r apps/shop; at 1; app shop v2; at 2"), ERR_INVALID, "no code");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(only_that_app_goes_back, set_up_base, tear_down),
+        cmocka_unit_test_setup_teardown(a_rollback_that_does_more_is_refused, set_up_base,
+                                        tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

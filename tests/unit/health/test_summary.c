@@ -1,0 +1,223 @@
+/* The cause, the affected apps and the next step, also when several things happen at once. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "agent/core/health/conditions.h"
+#include "agent/core/health/headline.h"
+#include "agent/core/health/summary.h"
+
+#define NOON 1800000000
+
+/* Two Pis, and the app notes on the first. */
+static struct world {
+    struct status status;
+    struct status_node nodes[2];
+    struct status_app app;
+    struct status_instance instance;
+    struct status_revision revision;
+    struct status_trouble troubles[2];
+    struct status_data data;
+    struct summary summary;
+} w;
+
+static int set_up(void **state)
+{
+    (void)state;
+    w = (struct world){
+        .nodes = {{.name = "pi1"}, {.name = "pi2"}},
+        .app = {.name = "notes", .app = "notes", .desired = 1, .ready = 1, .count = 1},
+        .instance = {.name = "notes.0", .node_alive = true, .value.state = VALUE_READY},
+        .revision = {.app = "notes", .revision = "aaaa", .good = "aaaa", .is_app = true},
+    };
+    w.status = (struct status){.now = NOON,
+                               .nodes = w.nodes,
+                               .node_count = 2,
+                               .apps = &w.app,
+                               .app_count = 1,
+                               .instances = &w.instance,
+                               .instance_count = 1,
+                               .revisions = &w.revision,
+                               .revision_count = 1,
+                               .troubles = w.troubles,
+                               .data = &w.data};
+    return 0;
+}
+
+static void assert_contains(const char *text, const char *part)
+{
+    if (strstr(text, part) == NULL)
+        fail_msg("\"%s\" is not in: %s", part, text);
+}
+
+static void expect(enum summary_state state, const char *cause, const char *affected,
+                   const char *next)
+{
+    headline_evaluate(&w.status);
+    summary_make(&w.status, &w.summary);
+    assert_contains(w.summary.cause, cause);
+    assert_contains(w.summary.affected, affected);
+    assert_contains(w.summary.next, next);
+    assert_int_equal(w.summary.state, state);
+}
+
+static void add_trouble(const char *subject, const char *what)
+{
+    struct status_trouble *trouble = &w.troubles[w.status.trouble_count++];
+
+    trouble->node_name = "pi1";
+    snprintf(trouble->subject, sizeof trouble->subject, "%s", subject);
+    snprintf(trouble->value.what, sizeof trouble->value.what, "%s", what);
+}
+
+static void push(void)
+{
+    w.revision.count = 1;
+    w.revision.candidates[0] = (struct status_candidate){.commit = "bbbb", .is_open = true};
+}
+
+static void crash(void)
+{
+    w.app.ready = 0;
+    w.instance.value =
+        (struct value_instance){.state = VALUE_BACKOFF, .restarts = 5, .exit_code = 1};
+}
+
+static void a_dead_pi_comes_before_its_data(void **state)
+{
+    static const struct data_claim claim = {.instance = "notes.0", .state = DATA_KEPT};
+
+    (void)state;
+    w.nodes[0].state = STATUS_DEAD;
+    expect(SUMMARY_DEGRADED, "pi1 is not responding", "No app is down.", "Check the power");
+    w.app.ready = 0;
+    w.status.data_count = 1;
+    w.data = (struct status_data){&claim, true, STATUS_DATA_WAITS,
+                                  "notes.0 waits. Or run: agentctl data restore notes"};
+    expect(SUMMARY_FAILED, "pi1 is not responding", "notes is down. notes.0 waits.",
+           "WiFi of pi1. Or run: agentctl data restore notes");
+    assert_contains(w.status.headline, "pi1 is not responding. notes.0 waits");
+}
+
+static void a_full_disk_comes_before_a_crash(void **state)
+{
+    (void)state;
+    add_trouble("disk", "the disk of /var is full: lines are lost");
+    add_trouble("space", "its disk is nearly full");
+    expect(SUMMARY_DEGRADED, "The disk of pi1 is full", "cannot save data", "space on pi1");
+    assert_string_equal(w.summary.also, "");
+    crash();
+    expect(SUMMARY_FAILED, "The disk of pi1 is full", "notes is down.", "space on pi1");
+    assert_string_equal(w.summary.also, "notes keeps crashing");
+}
+
+static void a_failing_disk_is_not_called_full(void **state)
+{
+    (void)state;
+    add_trouble("disk", "the disk of /var is read-only");
+    expect(SUMMARY_DEGRADED, "read-only", "", "sudo agentctl doctor on pi1");
+}
+
+static void the_command_of_a_trouble_is_the_next_step(void **state)
+{
+    (void)state;
+    add_trouble("filler/notes", "notes is stopped. To make room: ssh covey@pi1.local run notes ls");
+    expect(SUMMARY_FAILED, "", "", "To make room: ssh");
+    assert_string_equal(w.summary.cause, "pi1: notes is stopped");
+}
+
+static void a_silent_router_comes_before_other_notes(void **state)
+{
+    (void)state;
+    w.app.no_failover = "no router responds";
+    add_trouble("tie-breaker", "no router responds");
+    status_note(&w.status, "a name is taken");
+    expect(SUMMARY_WARNING, "The router does not answer pi1", "cannot take over", "the router");
+    assert_contains(w.summary.also, "a name is taken");
+}
+
+static void a_crash_loop_is_named_between_two_crashes(void **state)
+{
+    (void)state;
+    crash();
+    w.instance.value.state = VALUE_RUNNING;
+    snprintf(w.instance.value.reason, sizeof w.instance.value.reason, "probe: nothing listens");
+    expect(SUMMARY_FAILED, "notes keeps crashing", "notes is down.", "agentctl logs -p notes");
+    assert_string_equal(w.summary.cause, "notes keeps crashing");
+}
+
+static void a_deployment_hides_no_failure(void **state)
+{
+    (void)state;
+    push();
+    w.app.ready = 0;
+    expect(SUMMARY_FAILED, "0 of 1", "notes is down.", ""); /* the old release is down */
+    w.revision.revision = "bbbb";
+    expect(SUMMARY_DEPLOYING, "Deploying notes", "notes is starting.", "Wait");
+    assert_int_equal(w.status.health, STATUS_FAILED); /* as scripts know it */
+    crash();
+    expect(SUMMARY_FAILED, "notes keeps crashing", "notes is down.", "logs");
+}
+
+static void a_deployment_that_waits_for_long_is_a_problem(void **state)
+{
+    (void)state;
+    push();
+    w.nodes[0].commit.health = VALUE_HEALTH_HELD;
+    w.status.held.since = NOON - COMMIT_HELD_S;
+    expect(SUMMARY_DEPLOYING, "Deploying notes", "No app is down.", "Wait");
+    w.status.now++;
+    expect(SUMMARY_DEGRADED, "pi1: commit", "No app is down.", "why it waits");
+}
+
+static void a_failed_build_lasts_until_its_fix_is_pushed(void **state)
+{
+    static const struct value_failure failure = {.commit = "bbbb", .cause = "make has failed"};
+
+    (void)state;
+    w.revision.count = 1;
+    w.revision.candidates[0].has_failed = true;
+    w.nodes[0].commit.health = VALUE_HEALTH_BACK;
+    w.status.failure = &failure;
+    w.status.culprit = (struct value_culprit){.workload = "notes", .stage = VALUE_CULPRIT_BUILD};
+    expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "agentctl builds notes");
+    push();
+    expect(SUMMARY_DEPLOYING, "Deploying notes", "No app is down.", "Wait");
+}
+
+static void a_pair_that_is_copied_has_a_next_step(void **state)
+{
+    static struct status_pair pair = {.name = "postgres",
+                                      .state = PAIR_COPYING,
+                                      .primary = "pi1",
+                                      .standby = "pi2",
+                                      .leading = "pi1",
+                                      .serves = true,
+                                      .text = "postgres runs alone"};
+
+    (void)state;
+    w.status.pairs = &pair;
+    w.status.pair_count = 1;
+    expect(SUMMARY_DEGRADED, "runs alone", "No app is down.", "agentctl logs postgres");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_dead_pi_comes_before_its_data, set_up),
+        cmocka_unit_test_setup(a_full_disk_comes_before_a_crash, set_up),
+        cmocka_unit_test_setup(a_failing_disk_is_not_called_full, set_up),
+        cmocka_unit_test_setup(the_command_of_a_trouble_is_the_next_step, set_up),
+        cmocka_unit_test_setup(a_silent_router_comes_before_other_notes, set_up),
+        cmocka_unit_test_setup(a_crash_loop_is_named_between_two_crashes, set_up),
+        cmocka_unit_test_setup(a_deployment_hides_no_failure, set_up),
+        cmocka_unit_test_setup(a_deployment_that_waits_for_long_is_a_problem, set_up),
+        cmocka_unit_test_setup(a_failed_build_lasts_until_its_fix_is_pushed, set_up),
+        cmocka_unit_test_setup(a_pair_that_is_copied_has_a_next_step, set_up),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,234 @@
+/* agentctl releases, and agentctl rollback for one app. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/git/os_git_releases.h"
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/releases.h"
+#include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/app_revisions.h"
+
+#define PATH_SIZE 256
+#define INSTEAD "Revert the app's change in a clone of the cluster's repository, and push that."
+
+/* The commit that has deployed what runs. It is later than the revision if it changed no file. */
+static const char *find_running(const json_t *record)
+{
+    const char *revision = member_string(record, "revision");
+    const char *passed_with = member_string(record, "passedWith");
+
+    return member_is(record, "good", revision) && passed_with[0] != '\0' ? passed_with : revision;
+}
+
+static json_t *fetch_releases(const struct context *context, const char *app, struct err *err)
+{
+    json_t *status = client_get(context, "/v1/status", err);
+    const json_t *record = app_revisions_find(status, app);
+    json_t *history = NULL, *document = NULL;
+    char path[PATH_SIZE];
+
+    snprintf(path, sizeof path, "/v1/history?limit=1000&app=%s", app);
+    if (status != NULL)
+        history = client_get(context, path, err);
+    snprintf(path, sizeof path, "/v1/releases?app=%s&running=%.40s", app, find_running(record));
+    if (history != NULL)
+        document = client_get(context, path, err);
+    releases_add_results(json_object_get(document, "items"), record, history);
+    json_decref(history);
+    json_decref(status);
+    return document;
+}
+
+static void print_releases(const struct context *context, const json_t *releases)
+{
+    static const char *const columns[] = {"",       "RELEASE", "SOURCE", "AGE",
+                                          "RESULT", "SUBJECT", NULL};
+    const json_t *release, *newest = json_array_get(releases, 0);
+    struct table *table = table_new(context, columns);
+    size_t i;
+
+    json_array_foreach(releases, i, release)
+    {
+        const char *result = member_string(release, "result");
+
+        table_cell(table, TABLE_PLAIN, "%s", member_true(release, "running") ? "*" : " ");
+        table_cell(table, TABLE_PLAIN, "%.10s", member_string(release, "commit"));
+        table_cell(table, TABLE_PLAIN, "%.7s", member_string(release, "sourceCommit"));
+        table_age(table, json_object_get(release, "time"));
+        table_cell(table, state_color(result), "%s", result);
+        table_cell(table, TABLE_PLAIN, "%s", member_string(release, "subject"));
+    }
+    table_print(table);
+    if (!member_is(newest, "reason", ""))
+        print_paragraph("%.10s: %s", member_string(newest, "commit"),
+                        member_string(newest, "reason"));
+}
+
+static int cmd_releases(const struct context *context, int argc, char **argv)
+{
+    json_t *document;
+    struct err err;
+
+    if (argc != 1 || !name_valid(argv[0]))
+        return usage("releases", "needs the name of one app");
+    document = fetch_releases(context, argv[0], &err);
+    if (document == NULL)
+        return fail(&err);
+    if (context->json)
+        print_json(context, document);
+    else
+        print_releases(context, json_object_get(document, "items"));
+    json_decref(document);
+    return 0;
+}
+
+/* ---- rollback ---- */
+
+bool apps_has_releases(const struct context *context, const char *app)
+{
+    char path[PATH_SIZE];
+    json_t *document;
+    bool found;
+
+    if (!name_valid(app))
+        return false;
+    snprintf(path, sizeof path, "/v1/releases?app=%s", app);
+    document = client_get(context, path, NULL);
+    found = document != NULL;
+    json_decref(document);
+    return found;
+}
+
+/* The text of @proposal ends with its trailers. */
+static void name_dropped(const struct context *context, const char *app, json_t *proposal)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const char *dropped = releases_find_unbuilt(status, app);
+
+    if (dropped != NULL)
+        json_object_set_new(proposal, "text",
+                            json_sprintf("%s" GIT_DROPS_TRAILER ": %s\n",
+                                         member_string(proposal, "text"), dropped));
+    json_decref(status);
+}
+
+static int commit_rollback(const struct context *context, const char *app,
+                           const struct release_choice *choice, json_t **done, struct err *err)
+{
+    const char *to = member_string(choice->release, "commit");
+    const char *subject = member_string(choice->release, "subject");
+    json_t *proposal = NULL;
+    char path[PATH_SIZE];
+    int rc;
+
+    if (member_is(choice->release, "result", "failed") && !option_given(context, "--again"))
+        return err_set(err, ERR_CONFLICT,
+                       "%.10s has failed, so nothing was changed. To try it once more, push it "
+                       "again, or add --again to agentctl rollback",
+                       to);
+    snprintf(path, sizeof path, "/v1/releases/rollback?app=%s&to=%.40s&settings=%d", app, to,
+             choice->with_settings);
+    rc = client_request(context, "GET", path, NULL, &proposal, NULL, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (choice->is_for_setting)
+        fprintf(stderr,
+                VERDICT_PREFIX "the last push of %s has failed, so this applies to the code that "
+                               "runs: %.10s (%s). To try the other code with it, push that again\n",
+                app, to, subject);
+    else if (choice->withdraws)
+        fprintf(stderr,
+                VERDICT_PREFIX "this takes back the last change of %s, which does not run. %.10s "
+                               "(%s) keeps running; to go further back, roll back again\n",
+                app, to, subject);
+    else
+        fprintf(stderr, VERDICT_PREFIX "rolling %s back to %.10s (%s). Its data stays as it is\n",
+                app, to, subject);
+    name_dropped(context, app, proposal);
+    rc = submit_commit(context, proposal, done, err);
+    json_decref(proposal);
+    return rc;
+}
+
+static int refuse_setting(const char *app, struct err *err)
+{
+    return err_set(err, ERR_CONFLICT,
+                   "a push is pending, so this setting would not reach the code that runs, and "
+                   "nothing was changed. Repeat it after the verdict (see: releases %s), or first "
+                   "take the push back: rollback %s",
+                   app, app);
+}
+
+int apps_withdraw_failed_code(const struct context *context, const char *app, struct err *err)
+{
+    json_t *status = client_get(context, "/v1/status", err), *document, *done = NULL;
+    const json_t *candidate = json_object_get(app_revisions_find(status, app), "candidate");
+    bool has_failed = member_is(candidate, "state", "failed");
+    bool is_pending =
+        member_is(candidate, "state", "building") || member_is(candidate, "state", "waiting");
+    struct release_choice choice;
+    int rc = status != NULL ? ERR_NONE : err->code;
+
+    json_decref(status);
+    if (!has_failed && !is_pending)
+        return rc;
+    document = fetch_releases(context, app, err);
+    if (document == NULL)
+        return err->code;
+    if (releases_choose_for_setting(json_object_get(document, "items"), &choice))
+        rc = has_failed ? commit_rollback(context, app, &choice, &done, err)
+                        : refuse_setting(app, err);
+    json_decref(done);
+    json_decref(document);
+    return rc;
+}
+
+/* @prefix is that of a release's commit, or NULL. */
+static int roll_back(const struct context *context, const char *app, const char *prefix,
+                     json_t **done, struct err *err)
+{
+    json_t *document = fetch_releases(context, app, err);
+    const json_t *releases = json_object_get(document, "items");
+    struct release_choice choice;
+    int rc;
+
+    if (document == NULL)
+        return err->code;
+    rc = prefix != NULL ? releases_find(releases, app, prefix, &choice, err)
+                        : releases_choose(releases, app, &choice, err);
+    if (rc == ERR_NONE)
+        rc = commit_rollback(context, app, &choice, done, err);
+    json_decref(document);
+    return rc;
+}
+
+int apps_rollback(const struct context *context, int argc, char **argv)
+{
+    json_t *repository = NULL, *done = NULL;
+    struct err err;
+    int rc, status;
+
+    if (argc < 1 || argc > 2 || !name_valid(argv[0]))
+        return usage("rollback", "needs an app, and at most one of its releases");
+    rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
+    if (rc == ERR_NONE)
+        rc = roll_back(context, argv[0], argc == 2 ? argv[1] : NULL, &done, &err);
+    status = rc == ERR_NONE ? apps_await_commit(context, member_string(done, "commit"), argv[0])
+                            : fail(&err);
+    if (rc == ERR_NONE && context->json)
+        print_json(context, done);
+    json_decref(done);
+    json_decref(repository);
+    return status;
+}
+
+const struct command releases_command = {
+    .name = "releases",
+    .arguments = "APP",
+    .summary = "list the commits that changed one app",
+    .help = "* marks the release that runs. SOURCE is the commit of the app's own repository.\n"
+            "The result is unknown if this node did not try the release itself.\n\n"
+            "A key that may push can run this as: ssh covey@PI releases APP\n",
+    .examples = "  agentctl releases shop\n",
+    .run = cmd_releases,
+};

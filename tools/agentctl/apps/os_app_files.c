@@ -1,0 +1,88 @@
+/* import_read_app: reads the files of an app that the recipes ask for. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/agentctl/apps/os_import.h"
+
+#define SEARCHED_FILE_MAX (256 * 1024)       /* bytes of a file that is found by a glob and read */
+#define SEARCHED_TOTAL_MAX (8 * 1024 * 1024) /* bytes of all of them */
+#define PLAIN_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
+
+enum need { NEED_NOTHING, NEED_NAME, NEED_CONTENT };
+
+static enum need find_need(json_t *globs, const char *path)
+{
+    enum need need = NEED_NOTHING;
+    const json_t *is_read;
+    const char *glob;
+
+    json_object_foreach(globs, glob, is_read)
+    {
+        if (need != NEED_CONTENT && recipe_matches_glob(glob, path))
+            need = json_is_true(is_read) ? NEED_CONTENT : NEED_NAME;
+    }
+    return need;
+}
+
+/* A path gets into messages and shell commands. False: @path had to be changed for that. */
+static bool make_plain(char *path)
+{
+    char *at = path + strspn(path, PLAIN_BYTES);
+    bool was_plain = *at == '\0';
+
+    for (; *at != '\0'; at += strspn(at, PLAIN_BYTES))
+        *at = '_';
+    return was_plain;
+}
+
+/* Adds each file of @listing that a glob matches to @read or to @unread. False: out of memory. */
+static bool sort_files(struct child_result *listing, json_t *globs, json_t *read, json_t *unread)
+{
+    unsigned long total = 0;
+    bool is_complete = globs != NULL;
+
+    for (size_t at = 0; at < listing->output_size; at += strlen(listing->output + at) + 1) {
+        char *record = listing->output + at; /* "MODE blob ID SIZE\tPATH" */
+        char *path = strchr(record, '\t') + 1;
+        unsigned long size = strtoul(record + strlen("100644 blob ") + COMMIT_TEXT, NULL, 10);
+        enum need need = find_need(globs, path);
+        bool fits = size <= SEARCHED_FILE_MAX && total + size <= SEARCHED_TOTAL_MAX;
+
+        if (need == NEED_NOTHING || json_object_get(read, path) != NULL)
+            continue;
+        if (make_plain(path) && need == NEED_CONTENT && fits) {
+            total += size;
+            is_complete &= json_object_set_new(read, path, json_null()) == 0;
+        } else {
+            is_complete &= json_object_set_new(unread, path, json_string("")) == 0;
+        }
+    }
+    return is_complete;
+}
+
+int import_read_app(const struct git_repo *repo, const char *tree, const char *folder,
+                    enum recipe_edition edition, json_t *files, struct err *err)
+{
+    char name[COMMIT_TEXT + IMPORT_PATH_SIZE];
+    const struct git_call call = {.args = {"ls-tree", "-r", "-z", "--long", "--full-tree", name},
+                                  .output_max = IMPORT_LISTING_MAX};
+    json_t *globs = recipe_list_globs(edition), *unread = json_object();
+    struct child_result listing;
+    int rc;
+
+    snprintf(name, sizeof name, "%s:%s", tree, folder);
+    rc = import_run_git(repo, &call, "list the app's files", &listing, err);
+    if (rc == ERR_IO && folder[0] != '\0') /* the owner has written a manifest, but no src yet */
+        rc = ERR_NONE;
+    if (rc == ERR_NONE && !sort_files(&listing, globs, files, unread))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE)
+        rc = import_read_files(repo, tree, folder, files, err);
+    if (rc == ERR_NONE && json_object_update_missing(files, unread) != 0)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    child_result_free(&listing);
+    json_decref(unread);
+    json_decref(globs);
+    return rc;
+}

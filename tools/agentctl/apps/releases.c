@@ -1,0 +1,190 @@
+#include "tools/agentctl/apps/releases.h"
+
+#include <string.h>
+
+#include "proto/base/text.h"
+#include "tools/agentctl/deploy/verdict.h"
+#include "tools/agentctl/lib/app_revisions.h"
+
+#define PREFIX_MIN 4 /* as in Git */
+
+/* The index of the release that has @flag, or the number of releases. */
+static size_t find_flag(const json_t *releases, const char *flag)
+{
+    size_t i = 0;
+
+    while (i < json_array_size(releases) && !member_true(json_array_get(releases, i), flag))
+        i++;
+    return i;
+}
+
+static bool has_same_code(const json_t *release, const json_t *other)
+{
+    return other != NULL && member_is(release, "code", member_string(other, "code"));
+}
+
+/* The app's record in the status knows its latest releases, and the history the earlier ones. */
+static void add_result(json_t *release, const json_t *record, const json_t *history)
+{
+    const char *commit = member_string(release, "commit");
+    const json_t *deployments = json_object_get(history, "deployments");
+    const json_t *deployment = member_find(deployments, "commit", commit);
+    const json_t *candidate = json_object_get(record, "candidate");
+    const char *result = member_string(deployment, "result");
+    const char *reason = member_string(deployment, "reason");
+    bool runs_proven = member_true(release, "running") &&
+                       member_is(record, "good", member_string(record, "revision"));
+    bool was_good =
+        member_is(record, "good", commit) ||
+        member_find(json_object_get(history, "goodRevisions"), "commit", commit) != NULL;
+
+    if (member_true(release, "setAside") && !member_true(release, "running")) {
+        result = "set aside";
+    } else if (member_is(candidate, "commit", commit)) {
+        result = member_string(candidate, "state");
+        reason = member_string(candidate, "cause");
+    } else if (runs_proven || was_good) {
+        result = "ready";
+        reason = "";
+    } else if (deployment == NULL && member_true(release, "dropped")) {
+        result = "dropped";
+    } else if (deployment == NULL || strcmp(result, "applied") == 0) {
+        result = RELEASE_UNKNOWN;
+    }
+    json_object_set_new(release, "result", json_string(result));
+    json_object_set_new(release, "reason", json_string(reason));
+}
+
+/* It may have run and served, but nobody has seen the end of its health check. */
+static bool lacks_verdict(const json_t *release)
+{
+    return member_is(release, "result", "replaced") || member_is(release, "result", "undone") ||
+           member_is(release, "result", RELEASE_UNKNOWN);
+}
+
+void releases_add_results(json_t *releases, const json_t *record, const json_t *history)
+{
+    const json_t *merge = NULL; /* whose taken version is still to come */
+
+    for (size_t i = 0; i < json_array_size(releases); i++) {
+        json_t *release = json_array_get(releases, i);
+
+        add_result(release, record, history);
+        if (has_same_code(release, merge) && !member_true(release, "setAside")) {
+            bool merge_has_verdict =
+                member_is(merge, "result", "ready") || member_is(merge, "result", "failed");
+
+            if (lacks_verdict(release) && merge_has_verdict)
+                json_object_set(release, "result", json_object_get(merge, "result"));
+            merge = NULL;
+        }
+        if (member_true(release, "merge"))
+            merge = release;
+    }
+}
+
+const char *releases_find_unbuilt(const json_t *status, const char *app)
+{
+    const json_t *candidate = json_object_get(app_revisions_find(status, app), "candidate");
+    const json_t *nodes = json_object_get(status, "nodes");
+    const char *commit = member_string(candidate, "commit");
+
+    if (!member_is(candidate, "state", "building"))
+        return NULL;
+    /* This node may only be catching up with a release that has been ready on another. */
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+
+        if (!member_is(node, "role", "witness") && !member_is(verdict_state(node), "next", commit))
+            return NULL;
+    }
+    return commit;
+}
+
+int releases_choose(const json_t *releases, const char *app, struct release_choice *choice,
+                    struct err *err)
+{
+    size_t at = find_flag(releases, "running"), wanted = find_flag(releases, "inBranch");
+    const json_t *running = json_array_get(releases, at);
+    const json_t *newest = json_array_get(releases, wanted), *unknown = NULL, *unjudged = NULL;
+    bool is_held_back = wanted < at && !member_is(newest, "result", "ready");
+
+    *choice = (struct release_choice){0};
+    if (is_held_back && member_is(running, "result", "ready")) {
+        choice->release = running;
+        choice->withdraws = true;
+        choice->with_settings = has_same_code(running, newest);
+        return ERR_NONE;
+    }
+    for (size_t i = running != NULL ? at + 1 : 0; i < json_array_size(releases); i++) {
+        const json_t *release = json_array_get(releases, i);
+
+        if (has_same_code(release, running) || member_is(release, "code", ""))
+            continue;
+        if (unknown == NULL && member_is(release, "result", RELEASE_UNKNOWN))
+            unknown = release;
+        if (unjudged == NULL && lacks_verdict(release))
+            unjudged = release;
+        if (!member_is(release, "result", "ready"))
+            continue;
+        /* The unknown one may have failed, or may be the one that the owner means. */
+        if (unknown != NULL)
+            return err_set(err, ERR_CONFLICT,
+                           "this Pi has not tried the previous release, %.10s, so name one. For "
+                           "the last that it has seen ready: rollback %s %.10s",
+                           member_string(unknown, "commit"), app, member_string(release, "commit"));
+        choice->release = release;
+        return ERR_NONE;
+    }
+    if (unjudged != NULL)
+        return err_set(err, ERR_CONFLICT,
+                       "this Pi does not know whether the previous release worked. To take it "
+                       "anyway: rollback %s %.10s",
+                       app, member_string(unjudged, "commit"));
+    return err_set(err, ERR_NOTFOUND,
+                   "%s has no earlier release that was ready and has other code. See: releases %s",
+                   app, app);
+}
+
+bool releases_choose_for_setting(const json_t *releases, struct release_choice *choice)
+{
+    const json_t *running = json_array_get(releases, find_flag(releases, "running"));
+    const json_t *newest = json_array_get(releases, find_flag(releases, "inBranch"));
+    bool is_pushed = false;
+
+    for (size_t i = 0; i < json_array_size(releases); i++)
+        if (member_string(json_array_get(releases, i), "sourceCommit")[0] != '\0')
+            is_pushed = true;
+    *choice =
+        (struct release_choice){.release = running, .withdraws = true, .is_for_setting = true};
+    return is_pushed && member_string(running, "code")[0] != '\0' && newest != NULL &&
+           !has_same_code(running, newest);
+}
+
+int releases_find(const json_t *releases, const char *app, const char *prefix,
+                  struct release_choice *choice, struct err *err)
+{
+    const json_t *release;
+    size_t i;
+
+    *choice = (struct release_choice){0};
+    if (strlen(prefix) < PREFIX_MIN)
+        return err_set(err, ERR_INVALID,
+                       "name a release by at least %d digits of its commit. See: releases %s",
+                       PREFIX_MIN, app);
+    json_array_foreach(releases, i, release)
+    {
+        if (!text_starts_with(member_string(release, "commit"), prefix) &&
+            !text_starts_with(member_string(release, "sourceCommit"), prefix))
+            continue;
+        if (choice->release == NULL)
+            choice->release = release;
+        else if (!has_same_code(release, choice->release))
+            return err_set(err, ERR_INVALID, "%.40s fits several releases: give more digits",
+                           prefix);
+    }
+    if (choice->release == NULL)
+        return err_set(err, ERR_NOTFOUND, "%s has no release %.40s. See: releases %s", app, prefix,
+                       app);
+    return ERR_NONE;
+}

@@ -1,0 +1,40 @@
+/* Which release a rollback of an app brings back. Pure. @releases are the items of GET
+ * /v1/releases, the newest first, each with the "result" that this node knows. */
+#ifndef COVEY_AGENTCTL_APPS_RELEASES_H
+#define COVEY_AGENTCTL_APPS_RELEASES_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "proto/base/err.h"
+
+#define RELEASE_UNKNOWN "unknown" /* the result of a release that this node has not tried */
+
+struct release_choice {
+    const json_t *release;
+    bool withdraws;      /* it runs, and the rollback takes back a newer change that does not */
+    bool with_settings;  /* that change is one of the settings */
+    bool is_for_setting; /* a new setting follows, which is meant for the code that runs */
+};
+
+/* Sets "result" and "reason" of each release, from the app's @record in the status and its
+ * @history. A version that a merge has taken before its verdict gets that of the merge. */
+void releases_add_results(json_t *releases, const json_t *record, const json_t *history);
+
+/* The commit of @app whose build every node waits for, and that a newer one drops; or NULL. */
+const char *releases_find_unbuilt(const json_t *status, const char *app);
+
+/* The release that runs, if a newer change has failed or is pending. Otherwise the last one before
+ * it that has other code and was ready. Errors: ERR_NOTFOUND, ERR_CONFLICT (the owner must say). */
+int releases_choose(const json_t *releases, const char *app, struct release_choice *choice,
+                    struct err *err);
+
+/* The release that runs, if the app is a pushed one and the branch has other code. */
+bool releases_choose_for_setting(const json_t *releases, struct release_choice *choice);
+
+/* The release whose commit, in the cluster's or the app's repository, begins with @prefix.
+ * Errors: ERR_NOTFOUND, ERR_INVALID (it is too short, or fits different code). */
+int releases_find(const json_t *releases, const char *app, const char *prefix,
+                  struct release_choice *choice, struct err *err);
+
+#endif

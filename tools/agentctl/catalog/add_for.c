@@ -1,0 +1,294 @@
+/* On a Pi, a link takes two commits: the server's, and after its verdict the app's. An app that
+ * fails for another reason thus does not take its new database back with it. */
+#include "tools/agentctl/catalog/add_for.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/desired/yaml/formats.h"
+#include "agent/desired/yaml/report.h"
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/catalog/deliver.h"
+#include "tools/agentctl/catalog/link.h"
+#include "tools/agentctl/deploy/verdict.h"
+
+#define LINKS_MAX 8 /* of one command */
+
+struct linking {
+    struct addition *addition;
+    const char *app;
+    struct app_link links[LINKS_MAX];
+    size_t count;
+    char entries[128]; /* their names, as a list */
+};
+
+int add_for_load_server(struct catalog *catalog, const char *name, struct err *err)
+{
+    if (!name_valid(name) || catalog_find(catalog, name) != NULL)
+        return ERR_NONE;
+    for (const struct tree_node *entry = catalog->entries.node.first; entry; entry = entry->next)
+        if (app_link_find_owner(entry, name) != NULL)
+            return catalog_load_copy(catalog, entry->key, name, err);
+    return ERR_NONE;
+}
+
+static const char *name_variable(const struct linking *l, const struct app_link *link)
+{
+    const char *chosen = option_value(l->addition->context, "--as");
+
+    return chosen != NULL ? chosen : tree_text(link->spec, "variable");
+}
+
+/* ---- checks ---- */
+
+/* As in RFC 3986, with the underscore that some of SQLAlchemy's drivers have. */
+static bool is_scheme(const char *text)
+{
+    return text[0] >= 'a' && text[0] <= 'z' &&
+           text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789+-._")] == '\0';
+}
+
+static int check_options(const struct addition *a, struct err *err)
+{
+    const char *variable = option_value(a->context, "--as");
+    const char *scheme = option_value(a->context, "--scheme");
+
+    if (option_given(a->context, "--update") || option_given(a->context, "--seal") ||
+        json_object_size(a->variables) > 0)
+        return err_set(err, ERR_INVALID,
+                       "--update, --seal and KEY=VALUE change the server for all "
+                       "apps: give them without --for");
+    if (json_object_size(a->named) > (variable != NULL || scheme != NULL ? 1 : LINKS_MAX))
+        return err_set(err, ERR_INVALID,
+                       "name at most %d entries, and with --as or --scheme only one", LINKS_MAX);
+    if (variable != NULL && !format_env_name.check(variable))
+        return err_set(err, ERR_INVALID, "--as needs the name of a variable; expected %s",
+                       format_env_name.expected);
+    if (scheme != NULL && !is_scheme(scheme))
+        return err_set(err, ERR_INVALID,
+                       "--scheme needs the part of a URL before \"://\", such as postgres");
+    if (scheme != NULL && option_given(a->context, "--new-password"))
+        return err_set(err, ERR_INVALID, "give --scheme and --new-password in separate commands");
+    return ERR_NONE;
+}
+
+/* A name that no app has must be one that a push could take. */
+static int check_app(const struct addition *a, const char *app, struct err *err)
+{
+    const struct desired_workload *namesake = desired_workload(a->desired, app);
+
+    if (json_object_get(a->named, app) != NULL)
+        return err_set(err, ERR_INVALID, "%s cannot be linked to itself: name your app", app);
+    if (apps_has_workloads(a->desired, app))
+        return ERR_NONE;
+    if (namesake != NULL)
+        return err_set(err, ERR_INVALID, "%s is a part of the app %s. Use: --for %s", app,
+                       namesake->app, namesake->app);
+    if (json_object_get(a->pis, app) != NULL)
+        return err_set(err, ERR_INVALID, "%s is a Pi. --for names an app, and --node a Pi", app);
+    return ERR_NONE;
+}
+
+static int check_takes_links(const struct addition *a, const struct app_link *link, struct err *err)
+{
+    const struct desired_workload *server = desired_workload(a->desired, link->server);
+
+    if (server == NULL)
+        return ERR_NONE; /* this commit adds it */
+    for (size_t i = 0; strcmp(server->app, link->server) == 0 && i < server->file_count; i++)
+        if (text_starts_with(server->files[i].path, "links/"))
+            return ERR_NONE;
+    return err_set(err, ERR_CONFLICT,
+                   "%s does not read apps/%s/files/links, so it would make no login for %s. See "
+                   "\"A server from an older example\" in docs/databases.md",
+                   server->file, link->server, link->app);
+}
+
+/* ---- the server's commit ---- */
+
+static int add_login(struct addition *a, const struct app_link *link, struct err *err)
+{
+    char password[ADDITION_PASSWORD_SIZE], line[sizeof link->password + 1];
+    bool has_password = desired_secret(a->desired, link->secret) != NULL;
+    bool renews = option_given(a->context, "--new-password");
+    int rc = link->has_own_server ? ERR_NONE : check_takes_links(a, link, err);
+
+    if (renews && !has_password)
+        return err_set(err, ERR_NOTFOUND, "%s is not linked to %s", link->app, link->entry);
+    if (rc == ERR_NONE && (renews || !has_password)) {
+        json_t *values;
+
+        addition_make_password(password);
+        values = json_pack("{s:s}", "password", password);
+        rc = addition_seal(a, link->server, link->secret, values, err);
+        json_decref(values);
+    }
+    if (rc != ERR_NONE || link->has_own_server)
+        return rc;
+    snprintf(line, sizeof line, "%s\n", link->password);
+    return addition_write(a, link->file, line, err);
+}
+
+static int add_server(struct addition *a, const struct app_link *link, struct err *err)
+{
+    int rc = add_for_load_server(&a->catalog, link->server, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (option_given(a->context, "--new-password")) /* the app's, and none of the server's own */
+        return add_login(a, link, err);
+    /* addition_add accepts a server that the owner maintains only if it is not named. */
+    json_object_del(a->named, link->entry);
+    if (link->has_own_server ||
+        addition_state_of(a, catalog_find(&a->catalog, link->server)) != ADDITION_OWN)
+        json_object_set_new(a->named, link->server, json_true());
+    rc = addition_add(a, link->server, err);
+    return rc == ERR_NONE && !link->has_own_server ? add_login(a, link, err) : rc;
+}
+
+static int plan_servers(struct linking *l, struct err *err)
+{
+    struct addition *a = l->addition;
+    const char *name;
+    json_t *unused;
+    int rc = check_options(a, err);
+
+    json_object_foreach(a->named, name, unused)
+    {
+        if (rc == ERR_NONE)
+            rc = app_link_describe(catalog_find(&a->catalog, name), l->app, &l->links[l->count++],
+                                   err);
+        text_join(l->entries, sizeof l->entries, ", ", "%s", name);
+    }
+    if (rc == ERR_NONE)
+        rc = check_app(a, l->app, err);
+    for (size_t i = 0; i < l->count && rc == ERR_NONE; i++) {
+        l->links[i].scheme = option_value(a->context, "--scheme");
+        rc = add_server(a, &l->links[i], err);
+    }
+    snprintf(a->subject, sizeof a->subject, "%s %.100s for %.40s",
+             option_given(a->context, "--new-password") ? "Change the password of" : "Add",
+             l->entries, l->app);
+    return rc;
+}
+
+/* ---- the app's commit ---- */
+
+static int set_variables(const struct linking *l, const struct link_repository *repository,
+                         struct err *err)
+{
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; i < l->count && rc == ERR_NONE; i++)
+        rc = app_link_set_variable(&l->links[i], repository, name_variable(l, &l->links[i]), err);
+    return rc;
+}
+
+/* Checks both commits before the first is made. With @joins they become one. */
+static int plan_app(const struct linking *l, bool joins, struct err *err)
+{
+    const struct addition *a = l->addition;
+    const struct link_repository both = {a->before, a->desired,
+                                         joins ? json_incref(a->files) : json_copy(a->files)};
+    struct desired *next = NULL;
+    int rc = set_variables(l, &both, err);
+
+    if (rc == ERR_NONE)
+        rc = apps_check_files(a->before, both.files, false, &next, err);
+    desired_free(next);
+    json_decref(both.files);
+    return rc;
+}
+
+static const char *find_similar_app(const struct desired *desired, const char *app)
+{
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const char *const names[] = {desired->workloads[i].app, NULL};
+
+        if (report_suggest(app, names) != NULL)
+            return names[0];
+    }
+    return NULL;
+}
+
+static void print_links(const struct linking *l, const struct desired *desired)
+{
+    bool is_pushed = apps_has_workloads(desired, l->app);
+    const char *similar = is_pushed ? NULL : find_similar_app(desired, l->app);
+
+    for (size_t i = 0; i < l->count; i++) {
+        const struct app_link *link = &l->links[i];
+
+        if (is_pushed)
+            fprintf(stderr, VERDICT_PREFIX "%s has its own login to %s in %s\n", l->app,
+                    link->server, name_variable(l, link));
+        else
+            fprintf(stderr, VERDICT_PREFIX "there is no app %s yet. Its first push gets %s\n",
+                    l->app, name_variable(l, link));
+        if (similar != NULL)
+            fprintf(stderr,
+                    VERDICT_PREFIX "if you meant %s, take this back: db unlink %s --in %s\n",
+                    similar, l->app, link->entry);
+    }
+}
+
+static int commit_app(const struct linking *l)
+{
+    const struct context *context = l->addition->context;
+    struct link_repository now = {.files = json_object()};
+    char subject[sizeof l->addition->subject];
+    struct err err;
+    int status = 0, rc;
+
+    snprintf(subject, sizeof subject, "Link %.40s to %s", l->app, l->entries);
+    now.desired = fetch_desired(context, "/v1/files?rev=branch", &now.before, &err);
+    rc = now.desired != NULL ? set_variables(l, &now, &err) : err.code;
+    if (rc == ERR_NONE && json_object_size(now.files) > 0)
+        rc = apps_withdraw_failed_code(context, l->app, &err);
+    if (rc != ERR_NONE) {
+        status = fail_with(rc, "%s is not linked yet, so repeat this command later: %s", l->app,
+                           err.text);
+    } else if (json_object_size(now.files) > 0) {
+        fprintf(stderr, VERDICT_PREFIX "linking %s to %s\n", l->app, l->entries);
+        status = apps_commit_files(context, now.before, now.files, subject, l->app);
+    }
+    if (status == 0 && now.desired != NULL)
+        print_links(l, now.desired);
+    else if (status == err_exit_status(ERR_DEGRADED))
+        fprintf(stderr,
+                VERDICT_PREFIX "the link stays, so the next push or setting of %s has it too\n",
+                l->app);
+    desired_free(now.desired);
+    json_decref(now.before);
+    json_decref(now.files);
+    return status;
+}
+
+int add_for_app(struct addition *a, const char *app, bool is_in_clone)
+{
+    bool is_dry_run = option_given(a->context, "--dry-run");
+    bool is_one_commit = is_in_clone || is_dry_run;
+    struct linking l = {.addition = a, .app = app};
+    bool renews = option_given(a->context, "--new-password");
+    struct err err;
+    int status, rc = plan_servers(&l, &err);
+
+    if (rc == ERR_NONE && !renews)
+        rc = plan_app(&l, is_one_commit, &err);
+    if (rc != ERR_NONE)
+        return fail_with(rc, "nothing was changed: %s", err.text);
+    a->has_sequel = !is_one_commit;
+    status = deliver_addition(a, is_in_clone);
+    if (renews && status == 0 && !is_dry_run)
+        fprintf(stderr, VERDICT_PREFIX "that commit gives %s a new password for %s, in its URL\n",
+                app, l.entries);
+    if (renews)
+        return status;
+    if (status != 0)
+        fprintf(stderr, VERDICT_PREFIX "%s is unchanged. Repeat this command to link it\n", app);
+    else if (!is_one_commit)
+        status = commit_app(&l);
+    else if (!is_dry_run)
+        print_links(&l, a->desired);
+    return status;
+}

@@ -1,0 +1,176 @@
+/* agentctl db: works on what one app has in a server of the catalogue. */
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/agentctl/db/db.h"
+
+struct call {
+    const struct context *context;
+    struct catalog catalog;
+    struct link_repository repository;
+    struct app_link link;
+    const char *verb;
+    char *const *arguments; /* after the app's name */
+};
+
+static int run_script(const struct call *call, int input)
+{
+    const struct db_script script = {
+        .verb = call->verb, .arguments = call->arguments, .input = input, .output = STDOUT_FILENO};
+
+    return db_run_script(call->context, &call->link, &script);
+}
+
+static int run_open(const struct call *call)
+{
+    return run_script(call, STDIN_FILENO);
+}
+
+static int run_export(const struct call *call)
+{
+    if (isatty(STDOUT_FILENO))
+        return usage("db", "export writes a binary dump: add > FILE");
+    return run_script(call, -1);
+}
+
+static int run_import(const struct call *call)
+{
+    if (isatty(STDIN_FILENO))
+        return usage("db", "import reads the dump from standard input: add < FILE");
+    return run_script(call, STDIN_FILENO);
+}
+
+static int run_restore(const struct call *call)
+{
+    return db_restore(call->context, &call->link, call->arguments[0]);
+}
+
+static int run_undo(const struct call *call)
+{
+    return run_script(call, -1);
+}
+
+static int run_delete(const struct call *call)
+{
+    if (!option_given(call->context, "--yes"))
+        return fail_with(ERR_CONFLICT, "this deletes all that %s has in %s. To do that, add --yes",
+                         call->link.app, call->link.server);
+    return run_script(call, -1);
+}
+
+static int run_unlink(const struct call *call)
+{
+    return db_unlink(call->context, &call->link, &call->repository);
+}
+
+static const struct verb {
+    const char *name;
+    int (*run)(const struct call *call);
+    int arguments_max; /* after the app's name */
+} verbs[] = {
+    {"open", run_open, INT_MAX}, {"export", run_export, 0}, {"import", run_import, 0},
+    {"restore", run_restore, 1}, {"undo", run_undo, 0},     {"unlink", run_unlink, 0},
+    {"delete", run_delete, 0},
+};
+
+static const struct verb *find_verb(const char *name)
+{
+    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++)
+        if (strcmp(verbs[i].name, name) == 0)
+            return &verbs[i];
+    return NULL;
+}
+
+/* The entry @name, or with NULL the default one. */
+static const struct tree_node *find_entry(const struct catalog *catalog, const char *name)
+{
+    const struct tree_node *entry = catalog->entries.node.first;
+
+    if (name != NULL)
+        return catalog_find(catalog, name);
+    while (entry != NULL && tree_get(tree_get(entry, "link"), "default") == NULL)
+        entry = entry->next;
+    return entry;
+}
+
+static int find_link(struct call *call, const char *app, struct err *err)
+{
+    const char *name = option_value(call->context, "--in");
+    const struct tree_node *entry = find_entry(&call->catalog, name);
+    struct text refusal = {0};
+    int rc;
+
+    if (entry == NULL)
+        return catalog_refuse_name(&call->catalog, name, err);
+    rc = app_link_describe(entry, app, &call->link, err);
+    if (rc != ERR_NONE)
+        return rc;
+    if (desired_workload(call->repository.desired, call->link.server) == NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "%s has nothing in %s. db list shows what there is, and --in ENTRY "
+                       "chooses another server",
+                       app, entry->key);
+    app_link_expand(&call->link, tree_text(tree_get(call->link.spec, "refuses"), call->verb),
+                    &refusal);
+    if (refusal.size > 0)
+        rc = err_set(err, ERR_INVALID, "%s", refusal.data);
+    text_free(&refusal);
+    return rc;
+}
+
+static int cmd_db(const struct context *context, int argc, char **argv)
+{
+    bool lists = argc == 0 || (argc == 1 && strcmp(argv[0], "list") == 0);
+    const struct verb *verb = argc >= 2 ? find_verb(argv[0]) : NULL;
+    struct call call = {.context = context, .verb = argv[0]};
+    struct link_repository *repository = &call.repository;
+    struct err err;
+    int status, rc;
+
+    if (!lists && (verb == NULL || argc - 2 > verb->arguments_max))
+        return usage("db", "needs list, or else open, export, import, restore, undo, unlink or "
+                           "delete, and then an app");
+    repository->files = json_object();
+    repository->desired = fetch_desired(context, "/v1/files?rev=branch", &repository->before, &err);
+    rc = repository->desired != NULL ? catalog_load(&call.catalog, &err) : err.code;
+    if (rc == ERR_NONE && !lists) {
+        call.arguments = argv + 2;
+        rc = find_link(&call, argv[1], &err);
+    }
+    if (rc != ERR_NONE)
+        status = fail(&err);
+    else
+        status = lists ? db_list(context, &call.catalog, repository) : verb->run(&call);
+    catalog_free(&call.catalog);
+    desired_free(repository->desired);
+    json_decref(repository->before);
+    json_decref(repository->files);
+    return status;
+}
+
+static const struct command_option db_options[] = {
+    {"--in", "ENTRY", .help = "the server, such as redis or rabbitmq (default: postgres)"},
+    {"--yes", .help = "with delete: really delete the data"},
+    {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
+    {0},
+};
+
+const struct command db_command = {
+    .name = "db",
+    .arguments = "[list | open|export|import|restore|undo|unlink|delete APP]",
+    .summary = "open, export, import or restore one app's database",
+    .help = "agentctl add postgres --for APP gives an app its database.\n\n"
+            "  list                  the databases of all apps\n"
+            "  open APP [-- WORD...] the server's client, with standard input or these words\n"
+            "  export APP            write a dump to standard output\n"
+            "  import APP            replace the database by the dump on standard input\n"
+            "  restore APP [COPY]    replace it by its part of the server's backup\n"
+            "  undo APP              go back to what the last import or restore replaced\n"
+            "  unlink APP            remove the app's variable and login; the data stays\n"
+            "  delete APP --yes      delete the data of an app that is not linked\n",
+    .examples = "  echo 'SELECT count(*) FROM orders' | agentctl db open shop\n"
+                "  agentctl db export shop > shop.dump\n",
+    .options = db_options,
+    .run = cmd_db,
+};

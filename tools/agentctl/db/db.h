@@ -1,0 +1,30 @@
+/* The parts of agentctl db. What a verb does to a database is up to a script of the server. */
+#ifndef COVEY_AGENTCTL_DB_DB_H
+#define COVEY_AGENTCTL_DB_DB_H
+
+#include "tools/agentctl/catalog/link.h"
+#include "tools/agentctl/lib/agentctl.h"
+
+struct db_script {
+    const char *verb;
+    char *const *arguments; /* after the app's name; NULL-terminated, or NULL */
+    int input, output;      /* descriptors; the input may be -1 */
+};
+
+/* script.c: runs the script of @link beside its server. Returns the exit status. */
+int db_run_script(const struct context *context, const struct app_link *link,
+                  const struct db_script *script);
+
+/* list.c: prints what the servers hold. Returns the exit status. */
+int db_list(const struct context *context, const struct catalog *catalog,
+            const struct link_repository *repository);
+
+/* restore.c: imports the app's part of the server's backup @copy, or with NULL of its newest one.
+ * Returns the exit status. */
+int db_restore(const struct context *context, const struct app_link *link, const char *copy);
+
+/* unlink.c: removes the app's variables and its login. Returns the exit status. */
+int db_unlink(const struct context *context, const struct app_link *link,
+              const struct link_repository *repository);
+
+#endif

@@ -1,0 +1,126 @@
+/* agentctl db restore: the agent fetches one file of the server's backup, and that is imported. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/sys/os_file.h"
+#include "proto/base/encoding.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/db/db.h"
+
+#define SPOOL "/var/tmp" /* /tmp may be in memory */
+
+/* Appends the data of @part to @fd. *@size is 0 after the last part. */
+static int write_part(const json_t *part, int fd, size_t *size, struct err *err)
+{
+    const char *text = member_string(part, "data");
+    size_t len = strlen(text);
+    char *bytes = malloc(len + 1);
+    int rc = ERR_NONE;
+
+    if (bytes == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (!base64_decode(BASE64_STANDARD, text, len, bytes, len, size))
+        rc = err_set(err, ERR_INVALID, "the agent's answer is not base64");
+    else if (!os_write_all(fd, bytes, *size))
+        rc = err_errno(err, ERR_IO, errno, "write the dump to " SPOOL);
+    free(bytes);
+    return rc;
+}
+
+/* The export *@operation ends unless it is asked for. */
+static int read_offered(const struct context *context, json_t **operation, int fd, struct err *err)
+{
+    size_t size = 1;
+    int rc = ERR_NONE;
+
+    for (long number = 0; rc == ERR_NONE && size > 0; number++) {
+        json_t *part = NULL;
+        char path[128];
+
+        snprintf(path, sizeof path, "/v1/data/dump?id=%.64s&part=%ld",
+                 member_string(*operation, "id"), number);
+        rc = client_request(context, "GET", path, NULL, &part, NULL, err);
+        if (rc == ERR_NONE)
+            rc = write_part(part, fd, &size, err);
+        if (rc == ERR_NONE)
+            rc = data_refresh(context, operation, err);
+        json_decref(part);
+    }
+    return rc;
+}
+
+static int fetch_dump(const struct context *context, const struct app_link *link,
+                      const struct listing_entry *copy, int fd, struct err *err)
+{
+    json_t *operation = NULL;
+    struct text path = {0};
+    char age_text[32];
+    int rc;
+
+    fprintf(stderr, "Restoring %s from the backup %s, which is %s old\n", link->app, copy->id,
+            age_of(copy->time, age_text, sizeof age_text));
+    data_warn_failed(copy);
+    app_link_expand(link, tree_text(link->spec, "dump"), &path);
+    rc = data_perform(context,
+                      json_pack("{s:s, s:s, s:s, s:s, s:s}", "type", "export", "name", copy->name,
+                                "sourceNode", copy->node, "source", copy->path, "only", path.data),
+                      &operation, err);
+    if (rc == ERR_NONE) {
+        rc = read_offered(context, &operation, fd, err);
+        data_cancel(context, operation, NULL);
+        if (rc == ERR_NOTFOUND)
+            err_set(err, rc, "that backup has nothing of %s. For the others, see: data list %s",
+                    link->app, link->server);
+    }
+    json_decref(operation);
+    text_free(&path);
+    return rc;
+}
+
+static const struct listing_entry *choose_copy(const struct listing *list, const char *server,
+                                               const char *id, struct err *err)
+{
+    const struct listing_item *item = choose_item(list, server, err);
+    const struct listing_entry *newest;
+
+    if (item == NULL)
+        return NULL;
+    if (id != NULL)
+        return choose_entry(item, id, err);
+    data_warn_incomplete(list);
+    newest = listing_newest_copy(item, NULL);
+    if (newest == NULL)
+        err_set(err, ERR_NOTFOUND, "there is no backup of the present %s. See: data list %s",
+                server, server);
+    return newest;
+}
+
+int db_restore(const struct context *context, const struct app_link *link, const char *copy)
+{
+    char spool[] = SPOOL "/covey-dump.XXXXXX";
+    const struct db_script script = {
+        .verb = "import", .input = mkostemp(spool, O_CLOEXEC), .output = STDOUT_FILENO};
+    const struct listing_entry *chosen = NULL;
+    struct listing list = {0};
+    struct err err;
+    int status;
+
+    if (script.input < 0)
+        return fail_with(ERR_IO, "cannot create a file in " SPOOL ": %s", strerror(errno));
+    (void)unlink(spool);
+    if (data_fetch_settled(context, link->server, &list, &err) == ERR_NONE)
+        chosen = choose_copy(&list, link->server, copy, &err);
+    if (chosen != NULL && fetch_dump(context, link, chosen, script.input, &err) == ERR_NONE) {
+        (void)lseek(script.input, 0, SEEK_SET);
+        status = db_run_script(context, link, &script);
+    } else {
+        status = fail_with(err.code, "nothing was restored: %s", err.text);
+    }
+    listing_free(&list);
+    close(script.input);
+    return status;
+}

@@ -1,0 +1,59 @@
+#include "tools/agentctl/inspect/app_table.h"
+
+#include <stdio.h>
+
+#include "proto/base/text.h"
+
+/* Of several folders, the oldest backup says how much the app can lose. */
+static void put_app(struct table *table, const json_t *workloads, const json_t *first)
+{
+    const json_t *workload, *url, *oldest = NULL;
+    struct text urls = {0};
+    size_t i, k;
+
+    json_array_foreach(workloads, i, workload)
+    {
+        if (!member_is(workload, "app", member_string(first, "app")) ||
+            member_true(workload, "off"))
+            continue;
+        if (json_object_get(workload, "lastBackup") != NULL &&
+            (oldest == NULL ||
+             member_time(workload, "lastBackup") < member_time(oldest, "lastBackup")))
+            oldest = workload;
+        json_array_foreach(json_object_get(workload, "urls"), k, url)
+        {
+            if (json_is_string(url))
+                text_put(&urls, "%s%s", urls.size > 0 ? " " : "", json_string_value(url));
+        }
+    }
+    table_cell(table, TABLE_PLAIN, "%s", member_string(first, "app"));
+    table_cell(table, TABLE_PLAIN, "%.10s", member_string(first, "release"));
+    if (json_is_null(json_object_get(oldest, "lastBackup")))
+        table_cell(table, TABLE_WARNING, "none yet");
+    else
+        table_age(table, json_object_get(oldest, "lastBackup"));
+    table_cell(table, TABLE_PLAIN, "%s", urls.size > 0 ? urls.data : "-");
+    text_free(&urls);
+}
+
+void app_table_print(const struct context *context, const json_t *workloads)
+{
+    static const char *const columns[] = {"APP", "RELEASE", "LAST BACKUP", "URL", NULL};
+    json_t *apps = json_object(), *workload;
+    struct table *table;
+    const char *app;
+    size_t i;
+
+    json_array_foreach(workloads, i, workload)
+    {
+        if (member_string(workload, "release")[0] != '\0' && !member_true(workload, "off"))
+            json_object_set(apps, member_string(workload, "app"), workload);
+    }
+    if (json_object_size(apps) > 0) {
+        printf("\n");
+        table = table_new(context, columns);
+        json_object_foreach(apps, app, workload) put_app(table, workloads, workload);
+        table_print(table);
+    }
+    json_decref(apps);
+}

@@ -1,0 +1,412 @@
+#include "tools/agentctl/manifest/recipe.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "proto/base/unicode.h"
+#include "tools/agentctl/manifest/recipe_inside.h"
+
+#define TYPE_MAX 20
+#define TYPE_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+
+static const struct edition editions[] = {
+    [EDITION_CURRENT] = {language_files, toolchain_files, &language_file_count,
+                         &toolchain_file_count, language_common_files},
+    [EDITION_0_4] = {language_0_4_files, toolchain_0_4_files, &language_0_4_file_count,
+                     &toolchain_0_4_file_count, NULL},
+};
+
+static const struct tree_node *load_recipe(struct arena *arena, const struct embedded_file *file,
+                                           struct err *err)
+{
+    const struct tree_document *document = NULL;
+
+    return tree_parse(arena, file->name, file->text, strlen(file->text), &document, err) == ERR_NONE
+               ? document->root
+               : NULL;
+}
+
+/* Adds the "files" of all rules in and after @node to @paths: either the globs or the others. */
+/* NOLINTNEXTLINE(misc-no-recursion): TREE_DEPTH_MAX bounds it */
+static void collect_files(const struct tree_node *node, bool globs, json_t *paths)
+{
+    for (; node != NULL; node = node->next) {
+        for (const struct tree_node *file = rule_first(node, "files"); file; file = file->next) {
+            bool is_read = rule_text(node, "pattern") != NULL ||
+                           json_is_true(json_object_get(paths, file->text));
+
+            if ((strchr(file->text, '*') != NULL) == globs)
+                json_object_set_new(paths, file->text, globs ? json_boolean(is_read) : json_null());
+        }
+        collect_files(node->first, globs, paths);
+    }
+}
+
+static json_t *collect_edition(const struct edition *edition, bool globs)
+{
+    json_t *paths = json_object();
+    struct arena arena = {0};
+
+    for (int i = 0; i < *edition->language_count; i++)
+        collect_files(load_recipe(&arena, &edition->languages[i], NULL), globs, paths);
+    if (edition->common != NULL)
+        collect_files(load_recipe(&arena, edition->common, NULL), globs, paths);
+    arena_free(&arena);
+    return paths;
+}
+
+json_t *recipe_list_files(enum recipe_edition edition)
+{
+    return collect_edition(&editions[edition], false);
+}
+
+json_t *recipe_list_globs(enum recipe_edition edition)
+{
+    return collect_edition(&editions[edition], true);
+}
+
+/* ---- the effects of rules ---- */
+
+static bool has_word(const char *list, const char *word, size_t length)
+{
+    for (size_t size; list != NULL && *list != '\0'; list += size + strspn(list + size, ", ")) {
+        size = strcspn(list, ", ");
+        if (size == length && strncmp(list, word, length) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Adds those of the comma-separated @words that @list lacks. */
+static void add_words(struct text *list, const char *words)
+{
+    for (size_t length; *words != '\0'; words += length + strspn(words + length, ", ")) {
+        length = strcspn(words, ", ");
+        if (!has_word(list->data, words, length))
+            text_put(list, "%s%.*s", list->size > 0 ? ", " : "", (int)length, words);
+    }
+}
+
+static void add_lines(struct text *text, const char *value, const struct match *match)
+{
+    rule_expand(value, match, text);
+    if (text->size > 0 && text->data[text->size - 1] != '\n')
+        text_put(text, "\n");
+}
+
+static void add_variables(struct recipe_plan *plan, const struct tree_node *map)
+{
+    for (const struct tree_node *pair = rule_first(map, "env"); pair != NULL; pair = pair->next)
+        text_put(&plan->env, "%s\n", pair->text);
+    add_words(&plan->inherited, tree_text(map, "inheritEnv"));
+}
+
+/* Where only some Pis have 32 bits, the owner can keep the app off them. */
+static int require_64_bits(struct app *app, const char *reason, struct err *err)
+{
+    size_t count = rule_count_32_bit_nodes(app->platform);
+
+    if (count == 0)
+        return ERR_NONE;
+    if (count == json_array_size(app->platform->architectures))
+        return err_set(err, ERR_INVALID,
+                       "these Pis have a 32-bit OS, and %s. It runs on the 64-bit Raspberry Pi OS "
+                       "(docs/languages.md)",
+                       reason);
+    text_put(&app->plan->notes,
+             "warning: the build fails on a Pi with a 32-bit OS, because %s. A nodeSelector in the "
+             "app's settings keeps it off such a Pi (docs/languages.md)\n",
+             reason);
+    return ERR_NONE;
+}
+
+/* Carries out all of @rule, which may be NULL, but its value. */
+static int apply_rule(struct app *app, const struct tree_node *rule, const struct match *match,
+                      struct err *err)
+{
+    const struct tree_node *spec = rule_find_named(app, tree_text(rule, "spec"));
+    const char *refusal = rule_text(rule, "refuse");
+    struct recipe_plan *plan = app->plan;
+    struct text reason = {0};
+    int rc = ERR_NONE;
+
+    add_words(&plan->packages, tree_text(rule, "packages"));
+    add_words(&plan->build_packages, tree_text(rule, "buildPackages"));
+    add_variables(plan, rule);
+    add_lines(&plan->script, rule_text(rule, "build"), match);
+    add_lines(&plan->notes, rule_text(rule, "note"), match);
+    if (spec != NULL)
+        plan->spec = spec->text;
+    if (rule_text(rule, "scratch") != NULL)
+        plan->scratch = json_object_size(plan->workers) == 0;
+    rule_expand(refusal != NULL ? refusal : rule_text(rule, "needs64"), match, &reason);
+    if (reason.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    else if (refusal != NULL)
+        rc = err_set(err, ERR_INVALID, "%s", reason.data);
+    else if (reason.size > 0)
+        rc = require_64_bits(app, reason.data, err);
+    text_free(&reason);
+    return rc;
+}
+
+static int apply_matching(struct app *app, const struct tree_node *rule, struct err *err)
+{
+    struct match match;
+    int rc = ERR_NONE;
+
+    for (; rule != NULL && rc == ERR_NONE; rule = rule->next)
+        if (rule_matches(app, rule, &match))
+            rc = apply_rule(app, rule, &match, err);
+    return rc;
+}
+
+/* ---- the processes ---- */
+
+/* piku's types, which a recipe reads or which Covey lacks, and Heroku's interactive one. */
+static bool is_other_type(const char *type)
+{
+    static const char *const others[] = {"wsgi", "static", "php", "preflight", "console", NULL};
+
+    return text_list_has(others, type) || strncmp(type, "cron", 4) == 0;
+}
+
+static int add_process(struct app *app, const char *line, int number, struct err *err)
+{
+    struct recipe_plan *plan = app->plan;
+    size_t length = strspn(line, TYPE_BYTES);
+    const char *colon = line + length + strspn(line + length, " \t");
+    const char *command = *colon == ':' ? colon + 1 + strspn(colon + 1, " \t") : "";
+    size_t size = strcspn(command, "\n");
+    char type[TYPE_MAX + 1] = "";
+    json_t *text = json_stringn(command, size);
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; i < length && i < TYPE_MAX; i++)
+        type[i] = (char)(line[i] == '_' ? '-' : tolower((unsigned char)line[i]));
+    if (length == 0 || length > TYPE_MAX || size == 0 || text == NULL) {
+        rc = err_set(err, ERR_INVALID,
+                     "Procfile:%d: expected \"TYPE: COMMAND\" in UTF-8, such as \"web: ./server\"",
+                     number);
+    } else if (strcmp(type, "web") == 0 || strcmp(type, "release") == 0) {
+        struct text *target = type[0] == 'w' ? &app->web : &plan->release;
+        text_truncate(target, 0);
+        text_append(target, command, size);
+    } else if (!is_other_type(type)) {
+        json_object_set(plan->workers, type, text);
+    } else if (strchr("ws", type[0]) == NULL && strcmp(type, "php") != 0) {
+        text_put(&plan->notes, "warning: Procfile:%d: Covey does not run the type %s\n", number,
+                 type);
+    }
+    json_decref(text);
+    if (json_object_size(plan->workers) > RECIPE_PROCESSES_MAX)
+        return err_set(err, ERR_LIMIT, "Procfile: more than %d processes", RECIPE_PROCESSES_MAX);
+    return rc;
+}
+
+static int read_procfile(struct app *app, struct err *err)
+{
+    const char *line = json_string_value(json_object_get(app->files, PROCFILE));
+    int rc = ERR_NONE;
+
+    if (line != NULL)
+        line += utf8_bom_length(line, strlen(line));
+    /* It reads on after a bad line, so that a release step below it is not overlooked. */
+    for (int number = 1;
+         line != NULL && json_object_size(app->plan->workers) <= RECIPE_PROCESSES_MAX; number++) {
+        int line_rc = ERR_NONE;
+
+        line += strspn(line, " \t");
+        if (strchr("#\n", *line) == NULL) /* nor the end */
+            line_rc = add_process(app, line, number, rc == ERR_NONE ? err : NULL);
+        rc = rc != ERR_NONE ? rc : line_rc;
+        line = strchr(line, '\n');
+        line += line != NULL;
+    }
+    return rc;
+}
+
+/* ---- the recipe ---- */
+
+/* The rule that gives the web command, or NULL. */
+static const struct tree_node *choose_web(const struct app *app, struct match *match)
+{
+    bool has_process = app->web.size > 0 || json_object_size(app->plan->workers) > 0;
+
+    for (const struct tree_node *rule = rule_first(app->recipe, "web"); rule; rule = rule->next)
+        if (rule_matches(app, rule, match) && (!has_process || strcmp(match->path, PROCFILE) == 0))
+            return rule;
+    return NULL;
+}
+
+static int follow_web(struct app *app, const struct tree_node *rule, const struct match *match,
+                      struct err *err)
+{
+    int rc = ERR_NONE;
+
+    if (rule == NULL && app->web.size > 0)
+        text_put(&app->plan->web, "%s", app->web.data);
+    for (; rule != NULL && rc == ERR_NONE; rule = rule_find_named(app, tree_text(rule, "then"))) {
+        rule_expand(rule_text(rule, "value"), match, &app->plan->web);
+        rc = apply_rule(app, rule, match, err);
+    }
+    return rc;
+}
+
+static int follow_steps(struct app *app, struct err *err)
+{
+    const struct tree_node *step = rule_first(app->recipe, "build");
+    int rc = ERR_NONE;
+
+    for (; step != NULL && rc == ERR_NONE; step = step->next) {
+        struct match match;
+        const struct tree_node *rule = rule_match_first(app, step->first, &match);
+
+        add_lines(&app->plan->script, rule_text(rule, "value"), &match);
+        rc = apply_rule(app, rule, &match, err);
+    }
+    return rc;
+}
+
+/* ERR_NOTFOUND, without a message and with the plan unchanged: it cannot tell what to run. */
+static int follow_recipe(struct app *app, struct err *err)
+{
+    const struct tree_node *recipe = app->recipe;
+    struct recipe_plan *plan = app->plan;
+    struct match match;
+    const struct tree_node *web = choose_web(app, &match);
+    const char *programs = rule_text(recipe, "programs");
+    bool is_known = web != NULL || app->web.size > 0 || json_object_size(plan->workers) > 0;
+    int rc;
+
+    if (!is_known && programs == NULL)
+        return ERR_NOTFOUND;
+    plan->language = tree_text(recipe, "name");
+    plan->path = rule_first(recipe, "path");
+    plan->caches = rule_first(recipe, "caches");
+    plan->wrapper = rule_first(recipe, "wrapper");
+    add_variables(plan, recipe);
+    if (rule_text(recipe, "toolchain") != NULL)
+        recipe_choose_toolchain(app);
+    if (!is_known)
+        text_put(&plan->script, "touch \"$TMPDIR/start\"\n");
+    rc = follow_steps(app, err);
+    if (rc == ERR_NONE)
+        rc = follow_web(app, web, &match, err);
+    if (rc == ERR_NONE)
+        rc = apply_matching(app, rule_first(recipe, "rules"), err);
+    if (rc == ERR_NONE)
+        rc = apply_matching(app, rule_first(app->common, "rules"), err);
+    if (plan->script.size == 0)
+        text_put(&plan->script, "true # there is nothing to compile\n");
+    if (!is_known) {
+        text_put(&plan->script,
+                 "set -- $(%s)\n[ $# = 1 ] || { echo \"cannot tell what to run: the build made $# "
+                 "programs ($*). Add a Procfile with the line web: COMMAND\"; exit 1; }\n"
+                 "ln -s \"$1\" .web\n",
+                 programs);
+        text_put(&plan->web, "./.web");
+    }
+    return rc;
+}
+
+static void list_files(struct text *out, const char *before, const struct tree_node *rule)
+{
+    struct text paths = {0};
+
+    for (; rule != NULL; rule = rule->next)
+        for (const struct tree_node *file = rule_first(rule, "files"); file; file = file->next)
+            add_words(&paths, file->text);
+    if (paths.size > 0)
+        text_put(out, "%s%s", before, paths.data);
+    text_free(&paths);
+}
+
+static int choose_recipe(struct app *app, struct text *sought, struct err *err)
+{
+    int rc;
+
+    for (int i = 0; i < *app->edition->language_count; i++) {
+        const struct tree_node *recipe =
+            load_recipe(&app->plan->arena, &app->edition->languages[i], err);
+        struct match match;
+        bool is_detected;
+
+        if (recipe == NULL)
+            return ERR_NOMEM;
+        app->recipe = recipe;
+        is_detected = rule_match_first(app, rule_first(recipe, "detect"), &match) != NULL &&
+                      rule_match_first(app, rule_first(recipe, "unless"), &match) == NULL;
+        if (rule_text(recipe, "unsupported") != NULL && is_detected)
+            return err_set(err, ERR_INVALID, "there is no recipe for %s",
+                           tree_text(recipe, "name"));
+        if (rule_text(recipe, "unsupported") != NULL)
+            continue;
+        rc = is_detected ? follow_recipe(app, err) : ERR_NOTFOUND;
+        if (rc != ERR_NOTFOUND)
+            return rc;
+        text_put(sought, "  %s: ", tree_text(recipe, "name"));
+        if (is_detected)
+            list_files(sought, "found, but no command in ", rule_first(recipe, "web"));
+        else
+            list_files(sought, "", rule_first(recipe, "detect"));
+        text_put(sought, "%s\n", is_detected && !tree_get(recipe, "web") ? "no process in it" : "");
+    }
+    rc = apply_matching(app, rule_first(app->common, "unclear"), err);
+    if (rc != ERR_NONE)
+        return rc;
+    text_put(&app->plan->notes, "It looked for:\n%s", sought->failed ? "" : sought->data);
+    return err_set(err, ERR_INVALID,
+                   "Covey cannot tell what to run. Commit a file named Procfile with a line such "
+                   "as \"web: ./server --port $PORT\"");
+}
+
+static int prepare_app(struct app *app, struct err *err)
+{
+    if (app->files == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (app->plan->edition == EDITION_0_4)
+        return ERR_NONE;
+    app->common = load_recipe(&app->plan->arena, app->edition->common, err);
+    return app->common != NULL ? recipe_decode_files(app, err) : ERR_NOMEM;
+}
+
+int recipe_plan(const json_t *files, const struct recipe_platform *platform,
+                struct recipe_plan *plan, struct err *err)
+{
+    struct app app = {.edition = &editions[platform->edition],
+                      .files = json_copy((json_t *)files),
+                      .platform = platform,
+                      .plan = plan};
+    struct text sought = {0};
+    int rc;
+
+    *plan = (struct recipe_plan){.edition = platform->edition, .workers = json_object()};
+    rc = prepare_app(&app, err);
+    if (rc == ERR_NONE)
+        rc = read_procfile(&app, err);
+    if (rc == ERR_NONE)
+        rc = apply_matching(&app, rule_first(app.common, "mistakes"), err);
+    if (rc == ERR_NONE)
+        rc = choose_recipe(&app, &sought, err);
+    if (plan->workers == NULL || app.web.failed || plan->script.failed || plan->web.failed ||
+        plan->release.failed || plan->packages.failed || plan->build_packages.failed ||
+        plan->env.failed || plan->inherited.failed)
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    text_free(&sought);
+    text_free(&app.web);
+    json_decref(app.files);
+    return rc;
+}
+
+void recipe_plan_free(struct recipe_plan *plan)
+{
+    struct text *const texts[] = {&plan->script, &plan->packages, &plan->build_packages,
+                                  &plan->web,    &plan->release,  &plan->notes,
+                                  &plan->env,    &plan->inherited};
+
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+        text_free(texts[i]);
+    json_decref(plan->workers);
+    arena_free(&plan->arena);
+}

@@ -1,0 +1,53 @@
+/* Decides how an app is built and run, from its files and the recipes in provisioning/languages,
+ * whose README describes their form. Pure. */
+#ifndef COVEY_AGENTCTL_APPS_RECIPE_H
+#define COVEY_AGENTCTL_APPS_RECIPE_H
+
+#include <jansson.h>
+
+#include "agent/desired/yaml/tree.h"
+#include "proto/base/text.h"
+
+#define RECIPE_PROCESSES_MAX 16 /* of a Procfile */
+
+/* Whose recipes and manifest are used. What EDITION_0_4 yields must never change, which
+ * unit.app_manifest checks: it identifies that release's manifests, and serves its members. */
+enum recipe_edition { EDITION_CURRENT, EDITION_0_4 };
+
+struct recipe_platform {
+    int debian;                  /* the release whose toolchains are assumed: 12 or 13 */
+    const json_t *architectures; /* Debian's name for that of each Pi, or NULL */
+    enum recipe_edition edition;
+};
+
+struct recipe_plan {
+    enum recipe_edition edition;
+    const char *language;
+    const char *toolchain; /* entries for spec.downloads; NULL: Debian's is used */
+    const char *spec;      /* more lines for the spec of the web process, or NULL */
+    const struct tree_node *path, *caches, *wrapper; /* lists of the recipe, or NULL */
+    bool scratch;
+    struct text script, packages, build_packages;
+    struct text env;          /* lines NAME=VALUE */
+    struct text inherited;    /* the entries of build.inheritEnv */
+    struct text web, release; /* commands; empty: there is none */
+    json_t *workers;          /* the Procfile's other processes: their commands by name */
+    struct text notes;        /* lines for the person who pushes */
+    struct arena arena;
+};
+
+/* Returns a new object whose keys are the paths that the recipes look at. NULL: out of memory. */
+json_t *recipe_list_files(enum recipe_edition edition);
+
+/* The same for their globs. The value of each says whether a rule reads the files that it finds. */
+json_t *recipe_list_globs(enum recipe_edition edition);
+bool recipe_matches_glob(const char *glob, const char *path);
+
+/* @files has the content of those that exist, in UTF-16 or with LF line ends. Free @plan with
+ * recipe_plan_free, also after an error. Errors: ERR_INVALID (.notes says what was looked for),
+ * ERR_LIMIT, ERR_NOMEM. */
+int recipe_plan(const json_t *files, const struct recipe_platform *platform,
+                struct recipe_plan *plan, struct err *err);
+void recipe_plan_free(struct recipe_plan *plan);
+
+#endif

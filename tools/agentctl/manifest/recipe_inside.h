@@ -1,0 +1,65 @@
+/* What the files recipe*.c share. */
+#ifndef COVEY_AGENTCTL_MANIFEST_RECIPE_INSIDE_H
+#define COVEY_AGENTCTL_MANIFEST_RECIPE_INSIDE_H
+
+#include <regex.h>
+
+#include "tools/agentctl/manifest/embedded.h"
+#include "tools/agentctl/manifest/recipe.h"
+
+#define PROCFILE "Procfile"
+#define RULE_GROUPS 10
+
+struct edition {
+    const struct embedded_file *languages, *toolchains;
+    const int *language_count, *toolchain_count;
+    const struct embedded_file *common; /* NULL: there is none */
+};
+
+struct app {
+    const struct edition *edition;
+    json_t *files; /* in UTF-8 */
+    const struct recipe_platform *platform;
+    const struct tree_node *recipe, *common;
+    struct recipe_plan *plan;
+    struct text web; /* of the Procfile */
+};
+
+/* What a rule has found. It borrows from the app. */
+struct match {
+    const char *glob, *path, *text;
+    regmatch_t groups[RULE_GROUPS];
+};
+
+/* ---- recipe_rules.c ---- */
+
+/* The first entry of the list @key, and the text of @key. NULL: @map lacks it, or is NULL. */
+const struct tree_node *rule_first(const struct tree_node *map, const char *key);
+const char *rule_text(const struct tree_node *map, const char *key);
+
+/* The top-level key @name of the recipe, or else of common.yaml; or NULL. */
+const struct tree_node *rule_find_named(const struct app *app, const char *name);
+
+bool rule_matches(const struct app *app, const struct tree_node *rule, struct match *match);
+
+/* The first of @rule and its successors that matches, or NULL. */
+const struct tree_node *rule_match_first(const struct app *app, const struct tree_node *rule,
+                                         struct match *match);
+
+/* Appends @value, which may be NULL, with \1, \f and their like filled in. */
+void rule_expand(const char *value, const struct match *match, struct text *out);
+
+size_t rule_count_32_bit_nodes(const struct recipe_platform *platform);
+
+/* ---- recipe_files.c ---- */
+
+/* Converts the app's files from Windows' encodings, and makes the build do the same. Errors:
+ * ERR_INVALID, ERR_NOMEM. */
+int recipe_decode_files(struct app *app, struct err *err);
+
+/* ---- recipe_toolchain.c ---- */
+
+/* Sets the plan's toolchain, and notes the choice. */
+void recipe_choose_toolchain(struct app *app);
+
+#endif

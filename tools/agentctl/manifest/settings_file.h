@@ -1,0 +1,43 @@
+/* Writes and edits the text of an app's settings.yaml (agent/desired/settings/settings.h). Pure. */
+#ifndef COVEY_AGENTCTL_APPS_SETTINGS_FILE_H
+#define COVEY_AGENTCTL_APPS_SETTINGS_FILE_H
+
+#include "agent/desired/settings/settings.h"
+
+/* Appends a Settings document with @spec, which may be NULL, to @file. It has an entry for each
+ * object of the manifest @generated, and examples. */
+void settings_file_write(struct text *file, const char *app, const char *generated,
+                         const struct tree_node *spec);
+
+/* Sets the field at @keys (NULL-terminated, such as spec, routes, shop, hosts) to the YAML @value.
+ * To a list that merges by entry, the value's entries are added. Other lines stay as they are.
+ * @path is for messages. Errors: ERR_INVALID, ERR_LIMIT, ERR_NOMEM. */
+int settings_file_set(struct text *file, const char *path, const char *const *keys,
+                      const char *value, struct err *err);
+
+/* The same for the Cluster document in @file. */
+int settings_file_set_cluster(struct text *file, const char *path, const char *const *keys,
+                              const char *value, struct err *err);
+
+/* Sets the variable @name for all workloads of the manifest @generated, or removes it if @value is
+ * NULL. Errors: as above. */
+int settings_file_set_variable(struct text *file, const char *path, const char *generated,
+                               const char *name, const char *value, struct err *err);
+
+/* ---- settings_extract.c ---- */
+
+/* The versions of a manifest whose edits become settings. */
+struct settings_versions {
+    const char *app;
+    const char *edited;    /* as it is now */
+    const char *original;  /* as Covey wrote it */
+    const char *advised;   /* as that Covey would write it today; what it has is no edit either */
+    const char *generated; /* what replaces it */
+};
+
+/* Appends the edits to @file as a Settings document, and the added documents after it. Appends to
+ * @difference a line for each field whose effective value changes. Errors: as above. */
+int settings_extract(const struct settings_versions *versions, struct text *file,
+                     struct text *difference, struct err *err);
+
+#endif

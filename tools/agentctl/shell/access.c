@@ -1,0 +1,324 @@
+#include "tools/agentctl/shell/access.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A forced command is "[allow RIGHTS] [push-only APP]". Release 0.4 knows only the second part, and
+ * refuses a key with the first. */
+#define ALLOW "allow "
+#define PUSH_ONLY "push-only "
+#define RIGHTS_TEXT_MAX 128
+
+#define GLOBAL_OPTIONS "-o --json -q --no-color --timeout --help"
+
+/* Whatever is not listed is refused. List no option that names a file or another machine. */
+/* clang-format off */
+static const struct access_row rows[] = {
+    {"status", .right = RIGHT_VIEW,
+     .usage = "", .summary = "show whether all is well"},
+    {"apps", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
+     .usage = "[APP]", .summary = "list the apps with their URLs"},
+    {"logs", .right = RIGHT_LOGS, .scope = SCOPE_WORKLOAD, .follows = true,
+     .options = "--follow --previous --tail --since --node --level --raw",
+     .usage = "APP [-f]", .summary = "print an app's output"},
+    {"restart", .right = RIGHT_RESTART, .scope = SCOPE_WORKLOAD,
+     .usage = "APP", .summary = "restart an app"},
+    {"run", .command = "one-off", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD,
+     .usage = "APP COMMAND...", .summary = "run a command with an app's settings and data"},
+    {"config", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
+     .options = "--dry-run --no-wait",
+     .usage = "APP [set|unset|seal ...]", .summary = "show or change variables and secrets"},
+    {"add", .right = RIGHT_ADMIN,
+     .options = "--for --as --scheme --node --seal --update --pair --new-password --dry-run "
+                "--no-wait",
+     .usage = "[NAME...]", .summary = "install a database, monitoring or another server"},
+    {"releases", .right = RIGHT_VIEW, .scope = SCOPE_APP, .is_like_git = true,
+     .usage = "APP", .summary = "list an app's releases"},
+    {"rollback", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
+     .implied = "--app", .options = "--app --again",
+     .usage = "APP [RELEASE]", .summary = "go back to an earlier release"},
+    {"domain", .right = RIGHT_ADMIN, .options = "--email --no-wait",
+     .usage = "APP [add|remove|set HOST]", .summary = "show or change an app's host names"},
+    {"password", .right = RIGHT_ADMIN, .options = "--stdin --no-wait",
+     .usage = "APP [set USER|remove]", .summary = "put an app behind a password"},
+    {"destroy", .right = RIGHT_ADMIN, .options = "--yes --no-wait",
+     .usage = "APP", .summary = "remove an app, and keep its data"},
+
+    {"data", .verb = "", .right = RIGHT_VIEW},
+    {"data", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
+     .usage = "[APP]", .summary = "list the data and its backups"},
+    {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD,
+     .usage = "APP", .summary = "make a backup now"},
+    /* Its COPY may be that of another app. */
+    {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force",
+     .usage = "APP [COPY]", .summary = "restore a backup"},
+    {"data", .verb = "verify", .right = RIGHT_DATA},
+    {"data", .verb = "move", .right = RIGHT_DATA},
+    {"data", .verb = "new", .right = RIGHT_DATA, .options = "--node --force"},
+    {"data", .verb = "cancel", .right = RIGHT_DATA},
+    {"data", .verb = "switchover", .right = RIGHT_DATA},
+    {"data", .verb = "promote", .right = RIGHT_ADMIN, .options = "--node --force --accept-loss"},
+    {"data", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes",
+     .usage = "APP", .summary = "delete the data of a removed app"},
+
+    {"db", .verb = "", .right = RIGHT_VIEW},
+    {"db", .verb = "list", .right = RIGHT_VIEW,
+     .usage = "", .summary = "list the apps' databases"},
+    /* A client such as psql can start programs as the server's user, who has all apps' data. */
+    {"db", .verb = "open", .right = RIGHT_ADMIN, .options = "--in",
+     .usage = "APP", .summary = "run statements in an app's database"},
+    {"db", .verb = "import", .right = RIGHT_ADMIN, .options = "--in",
+     .usage = "APP", .summary = "replace it by a dump"},
+    {"db", .verb = "export", .right = RIGHT_DATA, .options = "--in",
+     .usage = "APP", .summary = "print a dump of it"},
+    {"db", .verb = "restore", .right = RIGHT_DATA, .options = "--in",
+     .usage = "APP [COPY]", .summary = "restore it from a backup"},
+    {"db", .verb = "undo", .right = RIGHT_DATA, .options = "--in"},
+    {"db", .verb = "unlink", .right = RIGHT_ADMIN, .options = "--in"},
+    {"db", .verb = "delete", .right = RIGHT_ADMIN, .options = "--in --yes"},
+
+    {"describe", .right = RIGHT_VIEW,
+     .usage = "NAME", .summary = "show the details of an app or a Pi"},
+    {"events", .right = RIGHT_VIEW, .options = "-f -n --node", .follows = true,
+     .usage = "[-f]", .summary = "list what has happened"},
+    {"builds", .right = RIGHT_LOGS, .options = "--node",
+     .usage = "[APP]", .summary = "list the builds, or print the log of one"},
+    {"cron", .verb = "run", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD, .options = "--wait"},
+    {"cron", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD},
+    {"top", .right = RIGHT_VIEW},
+    {"members", .right = RIGHT_VIEW},
+    {"routes", .right = RIGHT_VIEW, .options = "--open"},
+    {"alerts", .right = RIGHT_VIEW},
+    {"history", .right = RIGHT_VIEW, .options = "-n"},
+    {"wait", .right = RIGHT_VIEW, .follows = true},
+    {"version", .right = RIGHT_VIEW},
+};
+/* clang-format on */
+
+/* In the order of the bits of enum access_right. */
+static const char *const right_names[] = {"view", "logs", "restart", "config",
+                                          "run",  "data", "admin"};
+
+#define RIGHT_COUNT (sizeof right_names / sizeof right_names[0])
+#define RIGHTS_ALL ((1U << RIGHT_COUNT) - 1)
+
+/* ---- keys ---- */
+
+static bool is_word(const char *text, size_t len, const char *word)
+{
+    return strlen(word) == len && strncmp(text, word, len) == 0;
+}
+
+static unsigned find_right(const char *name, size_t len)
+{
+    for (size_t i = 0; i < RIGHT_COUNT; i++)
+        if (is_word(name, len, right_names[i]))
+            return 1U << i;
+    return is_word(name, len, "all") ? RIGHTS_ALL : 0;
+}
+
+static const char *name_right(enum access_right right)
+{
+    for (size_t i = 0; i < RIGHT_COUNT; i++)
+        if ((unsigned)right == 1U << i)
+            return right_names[i];
+    return "all";
+}
+
+int access_parse_rights(const char *list, unsigned *rights, struct err *err)
+{
+    unsigned found = 0;
+
+    do {
+        size_t len = strcspn(list, ",");
+
+        if (find_right(list, len) == 0)
+            return err_set(err, ERR_INVALID,
+                           "there is no right \"%.*s\"; expected all, or some of "
+                           "view,logs,restart,config,run,data,admin",
+                           (int)len, list);
+        found |= find_right(list, len);
+        list += len;
+    } while (*list++ == ',');
+    *rights = found;
+    return ERR_NONE;
+}
+
+void access_put_rights(struct text *out, unsigned rights)
+{
+    const char *separator = "";
+
+    for (size_t i = 0; i < RIGHT_COUNT; i++) {
+        if ((rights & 1U << i) == 0)
+            continue;
+        text_put(out, "%s%s", separator, right_names[i]);
+        separator = ",";
+    }
+}
+
+void access_put_forced(struct text *out, const struct access_key *key)
+{
+    if (key->granted != 0) {
+        text_put(out, ALLOW);
+        access_put_rights(out, key->granted);
+    }
+    if (key->app[0] != '\0')
+        text_put(out, "%s" PUSH_ONLY "%s", key->granted != 0 ? " " : "", key->app);
+}
+
+int access_parse_forced(const char *line, struct access_key *key, struct err *err)
+{
+    *key = (struct access_key){0};
+    if (text_starts_with(line, ALLOW)) {
+        char rights[RIGHTS_TEXT_MAX];
+
+        line += strlen(ALLOW);
+        snprintf(rights, sizeof rights, "%.*s", (int)strcspn(line, " "), line);
+        if (access_parse_rights(rights, &key->granted, err) != ERR_NONE)
+            return ERR_INVALID;
+        line += strlen(rights);
+        if (*line++ == '\0')
+            return ERR_NONE;
+    } else if (!text_starts_with(line, PUSH_ONLY)) {
+        return ERR_NOTFOUND;
+    }
+    if (!text_starts_with(line, PUSH_ONLY) || !name_valid(line + strlen(PUSH_ONLY)))
+        return err_set(err, ERR_INVALID,
+                       "this key's line in authorized_keys is damaged: remove the key, and add it "
+                       "again with agentctl ssh-key");
+    snprintf(key->app, sizeof key->app, "%s", line + strlen(PUSH_ONLY));
+    return ERR_NONE;
+}
+
+/* ---- the table ---- */
+
+const struct access_row *access_row_at(size_t index)
+{
+    return index < sizeof rows / sizeof rows[0] ? &rows[index] : NULL;
+}
+
+const struct access_row *access_first_row(const char *name)
+{
+    for (size_t i = 0; access_row_at(i) != NULL; i++)
+        if (strcmp(rows[i].name, name) == 0 || text_equals(rows[i].command, name))
+            return &rows[i];
+    return NULL;
+}
+
+/* @first is the first argument, or NULL. */
+static const struct access_row *find_row(const char *name, const char *first)
+{
+    for (size_t i = 0; access_row_at(i) != NULL; i++) {
+        const char *verb = rows[i].verb;
+        bool has_verb = verb == NULL || text_equals(first, verb[0] != '\0' ? verb : NULL);
+
+        if (strcmp(rows[i].name, name) == 0 && has_verb)
+            return &rows[i];
+    }
+    return NULL;
+}
+
+/* ---- the decision ---- */
+
+bool access_allows(const struct access_key *key, bool needs_signatures,
+                   const struct access_row *row)
+{
+    bool is_granted = (key->granted & (unsigned)row->right) != 0;
+
+    if (key->app[0] != '\0')
+        return is_granted && row->scope != SCOPE_CLUSTER;
+    /* Without signatures, this key can push a program that runs as root. */
+    return is_granted || row->is_like_git || !needs_signatures;
+}
+
+static int refuse_command(const struct access_key *key, const struct access_row *row,
+                          struct err *err)
+{
+    if (key->app[0] == '\0')
+        return err_set(err, ERR_DENIED,
+                       "this cluster accepts only signed commits, so a key needs a grant for %s. "
+                       "On a Pi, run: agentctl ssh-key add --all --allow %s KEY.pub",
+                       row->name, name_right(row->right));
+    if (row->scope == SCOPE_CLUSTER)
+        return err_set(err, ERR_DENIED,
+                       "this key is limited to %s, and this command can reach other apps",
+                       key->app);
+    return err_set(err, ERR_DENIED,
+                   "this key may only push to %s.git%s. For %s, the cluster's owner must grant it "
+                   "the right \"%s\": agentctl help ssh-key",
+                   key->app, key->granted != 0 ? " and run what help lists" : "", row->name,
+                   name_right(row->right));
+}
+
+static bool lists_word(const char *list, const char *word)
+{
+    while (list != NULL && *list != '\0') {
+        size_t len = strcspn(list, " ");
+
+        if (is_word(list, len, word))
+            return true;
+        list += len + strspn(list + len, " ");
+    }
+    return false;
+}
+
+static int check_options(const struct command_line *line, const struct access_row *row,
+                         struct err *err)
+{
+    for (size_t i = 0; i < line->option_count; i++) {
+        const struct parsed_option *parsed = &line->options[i];
+
+        if (!lists_word(parsed->global ? GLOBAL_OPTIONS : row->options, parsed->option->name))
+            return err_set(err, ERR_DENIED,
+                           "the user covey cannot use %s with %s. Log in to a Pi as yourself, and "
+                           "run agentctl there",
+                           parsed->option->name, row->name);
+    }
+    return ERR_NONE;
+}
+
+/* A plain value can name any app's secret, and opens the way to each service that it names. */
+static bool writes_plain_values(const struct access_row *row, const struct command_line *line)
+{
+    static const char *const harmless_verbs[] = {"seal", "unset", NULL};
+
+    return strcmp(row->name, "config") == 0 && line->argc > 1 &&
+           !text_list_has(harmless_verbs, line->argv[1]);
+}
+
+static int check_scope(const struct access_request *request, const struct access_row *row,
+                       const char **workload, struct err *err)
+{
+    const struct command_line *line = request->line;
+    const char *app = request->key->app;
+    int at = row->verb != NULL ? 1 : 0;
+
+    if (at >= line->argc || (row->scope == SCOPE_APP && strcmp(line->argv[at], app) != 0))
+        return err_set(err, ERR_DENIED, "this key is limited to %s: name that app", app);
+    if (writes_plain_values(row, line))
+        return err_set(err, ERR_DENIED,
+                       "a plain value can refer to other apps, so a limited key must seal it: "
+                       "config %s seal NAME",
+                       app);
+    if (row->scope == SCOPE_WORKLOAD)
+        *workload = line->argv[at];
+    return ERR_NONE;
+}
+
+int access_check(const struct access_request *request, const char **workload, struct err *err)
+{
+    const char *first = request->line->argv[0];
+    const struct access_row *row = find_row(request->name, first);
+
+    *workload = NULL;
+    if (row == NULL)
+        return err_set(
+            err, ERR_DENIED,
+            "the user covey has no command \"%.40s%s%.40s\". For a list: ssh covey@PI help",
+            request->name, first != NULL ? " " : "", first != NULL ? first : "");
+    if (!access_allows(request->key, request->needs_signatures, row))
+        return refuse_command(request->key, row, err);
+    if (check_options(request->line, row, err) != ERR_NONE)
+        return ERR_DENIED;
+    return request->key->app[0] != '\0' ? check_scope(request, row, workload, err) : ERR_NONE;
+}

@@ -1,0 +1,21 @@
+/* Runs a command as a new process of a workload, on the node that has the workload's data. */
+#ifndef COVEY_AGENTCTL_SHELL_ONE_OFF_H
+#define COVEY_AGENTCTL_SHELL_ONE_OFF_H
+
+#include "tools/agentctl/lib/agentctl.h"
+
+struct one_off {
+    const char *workload;
+    const char *const *argv; /* ends with NULL; nothing in it is expanded */
+    int input;               /* -1: it has none */
+    int output;              /* its standard error goes to this program's */
+};
+
+/* Returns when the command has ended and its output is written. *@status is then its exit status,
+ * as a shell has it. After an error it has not started, or is stopped. Errors: ERR_NOTFOUND,
+ * ERR_CONFLICT (it cannot run now, or was interrupted), ERR_LIMIT, ERR_IO, and those of
+ * client_request. */
+int one_off_run(const struct context *context, const struct one_off *command, int *status,
+                struct err *err);
+
+#endif
