@@ -12,6 +12,12 @@ permissions:
 concurrency: release
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
+  all:
+    uses: ./.github/workflows/all.yml
+
   package:
     runs-on: ubuntu-24.04
     container:
@@ -32,7 +38,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: package
+    needs: [ci, all, package]
     runs-on: ubuntu-24.04
     permissions:
       contents: read
