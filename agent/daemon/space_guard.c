@@ -107,6 +107,24 @@ static bool is_still_stopped(const struct space_guard *guard, const char *name)
     return node_has_trouble(guard->self->node, subject);
 }
 
+/* Whether the data folders of the workload @name are now all on other nodes. */
+static bool has_moved_away(const struct space_guard *guard, const char *name)
+{
+    size_t count, len = strlen(name);
+    const struct data_claim *claims = node_claims(guard->self->node, &count);
+    bool is_elsewhere = false;
+
+    for (size_t i = 0; i < count; i++) {
+        if (claims[i].state == DATA_RELEASED || !text_starts_with(claims[i].instance, name) ||
+            claims[i].instance[len] != '.')
+            continue;
+        if (node_id_equal(claims[i].node, guard->self->identity.id))
+            return false;
+        is_elsewhere = true;
+    }
+    return is_elsewhere;
+}
+
 /* A new version may be the fix, so it gets its chance on a disk without room too. */
 static void resume_fillers(struct space_guard *guard, const struct desired *desired, bool all)
 {
@@ -116,7 +134,8 @@ static void resume_fillers(struct space_guard *guard, const struct desired *desi
         struct stopped_workload *stopped = *at;
         bool is_unchanged = find_version(desired, stopped->name) == stopped->version;
 
-        if (!all && is_unchanged && is_still_stopped(guard, stopped->name)) {
+        if (!all && is_unchanged && is_still_stopped(guard, stopped->name) &&
+            !has_moved_away(guard, stopped->name)) {
             at = &stopped->next;
             continue;
         }
@@ -144,19 +163,31 @@ static bool has_filler_ended(const struct space_guard *guard, const struct desir
            !uv_instances_have_writer(guard->instances, desired, guard->stopped->name);
 }
 
-static void report_space(struct space_guard *guard, uint64_t available)
+/* The owner of the largest data folder, or NULL if deleting its files would not help. */
+static const char *find_culprit(const struct space_guard *guard)
 {
     const struct space_user *largest = space_find_largest(&guard->space);
-    uint64_t reserve = guard->space.reserve;
-    bool is_low = available < reserve + (guard->reported ? reserve / MARGIN_PART : 0);
-    char what[VALUE_REASON_MAX];
 
-    if (is_low == guard->reported)
+    if (largest == NULL || largest->bytes < guard->space.reserve / SPACE_ALLOWANCE_PART ||
+        has_moved_away(guard, largest->workload))
+        return NULL;
+    return largest->workload;
+}
+
+static void report_space(struct space_guard *guard, const struct os_space_disk *disk)
+{
+    uint64_t reserve = guard->space.reserve;
+    bool is_low = disk->available < reserve + (guard->note[0] != '\0' ? reserve / MARGIN_PART : 0);
+    const char *culprit = is_low ? find_culprit(guard) : NULL;
+    char what[sizeof guard->note] = "";
+
+    if (is_low)
+        snprintf(what, sizeof what, "its disk is nearly full%s%s",
+                 culprit != NULL ? "; the largest data folder is that of " : "",
+                 culprit != NULL ? culprit : "");
+    if (strcmp(what, guard->note) == 0)
         return;
-    guard->reported = is_low;
-    snprintf(what, sizeof what, "its disk is nearly full%s%s",
-             largest != NULL ? "; the largest data folder is that of " : "",
-             largest != NULL ? largest->workload : "");
+    memcpy(guard->note, what, sizeof what);
     queue_trouble(guard->queue, "space", is_low ? what : NULL);
 }
 
@@ -285,7 +316,7 @@ static void on_timer(uv_timer_t *timer)
         start_measuring(guard, disk.available);
         return;
     }
-    report_space(guard, disk.available);
+    report_space(guard, &disk);
     if (guard->has_unsaved_stops)
         start_job(guard, run_save, on_saved, &(struct save_job){.guard = guard},
                   sizeof(struct save_job));

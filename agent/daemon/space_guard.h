@@ -20,7 +20,7 @@ struct space_guard {
     int spare; /* holds some space that is freed after a stop; -1: none */
     struct stopped_workload *stopped;
     bool has_unsaved_stops;
-    bool reported; /* the node has a trouble record for the nearly full disk */
+    char note[VALUE_REASON_MAX]; /* the node's trouble record for the nearly full disk, or "" */
 };
 
 void space_guard_open(struct space_guard *guard, struct self *self, struct queue *queue,

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 
@@ -26,6 +27,7 @@ WEB = "web: touch ~/db; exec python3 serve\n"
 HUNGRY = "python3 -c 'bytearray(200 << 20)'"
 REMEDY = "raise resources.limits.memory"
 STOPPED = "guest is stopped because it was filling the disk"
+LARGEST = "largest data folder is that of guest"
 # The stop on a full card must not wait for this grace period.
 SETTINGS = """{apiVersion: covey.dev/v1, kind: Settings,
   spec: {workloads: {guest: {terminationGracePeriodSeconds: %d, %s}}}}"""
@@ -190,11 +192,37 @@ class WholeApp(CardTest):
         self.await_saved(pi, False)
 
 
+class Move(CardTest):
+    def test_the_stop_ends_when_the_data_has_left(self):
+        pi = self.deploy(1, "backup: null")
+        other = self.flock.other(pi)
+        # So a small file stops the app, and the other card has room for that.
+        flock.run("fallocate", "-l", str(shutil.disk_usage(pi.state).free - 80 * MIB),
+                  pi.state / "ballast")
+        eventually(lambda: "nearly full" in pi.text("status"), pi.headline)
+        self.assertNotIn("largest data folder", pi.text("status"))  # each is tiny
+        self.take(pi, "first", 50)
+        self.await_stop(pi)
+        eventually(lambda: LARGEST in pi.text("status"), pi.headline)
+
+        self.shell("data", "move", "guest", other.name)
+        self.expect("guest", "/", "up")
+        # Its advice to delete a file would now delete the app's data on the other Pi.
+        eventually(lambda: STOPPED not in other.text("status"), other.headline)
+        eventually(lambda: "largest data folder" not in other.text("status"), other.headline)
+        self.assertIn("its disk is nearly full", other.text("status"))
+
+        aside = re.search(r"aside-\d+", self.shell("data", "list", "guest").stdout)[0]
+        self.shell("data", "remove", "guest", aside, "--yes")
+        self.set_default("diskReserve: 1Gi", "diskReserve: 32Mi")
+        eventually(lambda: "nearly full" not in other.text("status"), other.headline)
+
+
 class Database(CardTest):
     def test_it_is_named_and_not_stopped(self):
         pi = self.deploy(1, "backup: null, oomScoreAdjust: -500")
         self.take(pi, "rows", 60)
-        eventually(lambda: "largest data folder is that of guest" in pi.text("status"), pi.headline)
+        eventually(lambda: LARGEST in pi.text("status"), pi.headline)
         self.assertEqual(self.get("guest", "/"), "up")
         self.assertFalse(pi.has_event(STOPPED))
 
