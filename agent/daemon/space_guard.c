@@ -182,7 +182,8 @@ static void report_space(struct space_guard *guard, const struct os_space_disk *
     char what[sizeof guard->note] = "";
 
     if (is_low)
-        snprintf(what, sizeof what, "its disk is nearly full%s%s",
+        snprintf(what, sizeof what, "its disk is nearly full%s%s%s",
+                 disk->lacks_inodes ? ", because it has too many files" : "",
                  culprit != NULL ? "; the largest data folder is that of " : "",
                  culprit != NULL ? culprit : "");
     if (strcmp(what, guard->note) == 0)

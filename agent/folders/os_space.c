@@ -26,7 +26,8 @@ bool os_space_read(const char *state_dir, struct os_space_disk *disk)
     disk->size = (uint64_t)fs.f_blocks * fs.f_frsize;
     disk->available = (uint64_t)fs.f_bavail * fs.f_frsize;
     disk->per_inode = fs.f_files > 0 ? disk->size / fs.f_files : 0;
-    if (disk->per_inode > 0 && fs.f_favail * disk->per_inode < disk->available)
+    disk->lacks_inodes = disk->per_inode > 0 && fs.f_favail * disk->per_inode < disk->available;
+    if (disk->lacks_inodes)
         disk->available = fs.f_favail * disk->per_inode;
     return true;
 }

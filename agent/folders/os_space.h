@@ -14,6 +14,7 @@ struct os_space_disk { /* bytes */
     uint64_t size;
     uint64_t available; /* to users other than root */
     uint64_t per_inode; /* 0: the number of inodes has no limit */
+    bool lacks_inodes;  /* they are scarcer than blocks, so they determine .available */
 };
 
 bool os_space_read(const char *state_dir, struct os_space_disk *disk); /* false: it is unknown */

@@ -111,6 +111,12 @@ class CardTest(Shortage):
 
 
 class Card(CardTest):
+    def look(self, option):
+        """Runs the manual's du command that has this option."""
+        page = (flock.ROOT / "docs/shortages.md").read_text()
+        words = re.search(rf"run shop (du {option} .*)", page)[1].split()
+        return self.shell("run", "guest", *words, input="").stdout
+
     def test_the_app_that_fills_the_card_is_stopped(self):
         pi = self.deploy(3600, "backup: null")
         self.push("guest", {"serve": SERVER})
@@ -119,6 +125,7 @@ class Card(CardTest):
         self.take(pi, "first", 60)
         self.await_stop(pi)
         self.assertTrue((home / "first").exists())
+        self.assertIn("../first\n", self.look("-ah"))
         self.push("site", {"index.html": "one"}, pi=pi.name)
         self.expect("site", "/", "one")
 
@@ -142,6 +149,8 @@ class Card(CardTest):
         for left in range(count, os.statvfs(pi.state).f_files // 4, -5000):
             eventually(lambda left=left: os.statvfs(pi.state).f_favail <= left, "it makes no files")
         self.await_stop(pi)
+        eventually(lambda: "because it has too many files" in pi.text("status"), pi.headline)
+        self.assertIn("../many\n", self.look("--inodes"))
         self.set_default("    diskReserve: 1Gi\n", "")
         self.expect("guest", "/", "up")
 
