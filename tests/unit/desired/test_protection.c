@@ -71,6 +71,21 @@ static void exceptions_without_a_limit_get_a_note(void **state)
     desired_free(limited);
 }
 
+static void an_address_with_a_prefix_gets_a_note(void **state)
+{
+    struct desired *exact = commit_of(
+        POLICY("egress: {homeNetwork: false, ipBlocks: [10.0.0.9, 10.0.0.9/32, 10.0.1.0/24]}"));
+    struct desired *wide =
+        commit_of(POLICY("egress: {homeNetwork: false, ipBlocks: [10.0.0.9/24]}"));
+
+    (void)state;
+    assert_int_equal(wide->note_count, exact->note_count + 1);
+    assert_non_null(strstr(wide->notes[wide->note_count - 1].text,
+                           "all of 10.0.0.0/24: write that, or 10.0.0.9 for one device"));
+    desired_free(exact);
+    desired_free(wide);
+}
+
 static void only_the_agents_targets_link_to_all(void **state)
 {
     struct desired *own = commit_of(WEB_WITH("env: [{name: A, value: 'pi1:8800/v1/targets'}]"));
@@ -226,6 +241,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_looser_policy_is_reported),
         cmocka_unit_test(exceptions_without_a_limit_get_a_note),
+        cmocka_unit_test(an_address_with_a_prefix_gets_a_note),
         cmocka_unit_test(only_the_agents_targets_link_to_all),
         cmocka_unit_test(opening_is_reported),
         cmocka_unit_test(a_sign_in_is_checked),

@@ -1,4 +1,5 @@
 /* Finds each app's links while a commit is read. Only what the owner has written counts. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,6 +8,7 @@
 #include "agent/desired/policy/policy.h"
 #include "agent/desired/reference.h"
 #include "agent/desired/settings/settings.h"
+#include "agent/desired/yaml/formats.h"
 #include "proto/base/array.h"
 
 #define HEADER_0_4 "# Written by Covey (" /* of a pushed app's manifest in that release */
@@ -194,6 +196,28 @@ static void note_unused_blocks(struct build *build, const struct desired_workloa
               w->name);
 }
 
+/* "ip address" shows a device as 192.168.1.20/24, which here means its whole network. */
+static void note_wide_blocks(struct build *build, const struct desired_workload *w)
+{
+    const char *const *blocks = policy_egress(w)->ip_blocks;
+
+    for (; blocks != NULL && *blocks != NULL; blocks++) {
+        char written[ADDR_TEXT], network[ADDR_TEXT];
+        struct addr first, device;
+        uint8_t prefix;
+
+        snprintf(written, sizeof written, "%.*s", (int)strcspn(*blocks, "/"), *blocks);
+        if (!format_read_network(*blocks, &first, &prefix) || !format_read_ipv4(written, &device) ||
+            addr_equal(&first, &device))
+            continue;
+        addr_format_ip(&first, network);
+        note_line(build, w->file, w->line,
+                  "spec.networkPolicy.egress.ipBlocks of %s has %s, which allows all of %s/%u: "
+                  "write that, or %s for one device",
+                  w->name, *blocks, network, (unsigned)prefix, written);
+    }
+}
+
 static void check_policy(struct build *build, const struct member *members,
                          const struct desired_workload *w)
 {
@@ -203,6 +227,7 @@ static void check_policy(struct build *build, const struct member *members,
         note_unknown_apps(build, members, w, policy_ingress(w)->from);
     note_unknown_apps(build, members, w, policy_egress(w)->to);
     note_unused_blocks(build, w);
+    note_wide_blocks(build, w);
     if (policy_limits_egress(w) && policy_exempts(w->user))
         report_add(&build->report, ERR_INVALID, w->file, w->line,
                    "spec.networkPolicy.egress cannot limit the user %s, which Covey itself uses: "
