@@ -92,6 +92,8 @@ class PolicyApps(PolicyTest):
             self.edit(settings("guest", workloads={"guest": {"networkPolicy": policy, "env": env}}))
             self.assertEqual(self.push_guest(version, f"{DIARY} {OUTSIDE}"),
                              [f"open refused {in_build}", *["open refused refused"] * 2])
+            said = " ".join(self.pi1.text("describe", "guest").split())
+            self.assertEqual("not the internet, except in its build" in said, in_build == "open")
 
     def test_4_a_first_build_has_the_policy_of_its_push(self) -> None:
         self.edit({"apps/new/src/ask": ASK, **program(

@@ -73,6 +73,8 @@ static void put_egress(struct text *line, const json_t *policy)
         text_put(line, ", the port for tunnels");
     text_put(line, "; %sthe home network; %sthe internet", has(policy, "homeNetwork") ? "" : "not ",
              has(policy, "internet") ? "" : "not ");
+    if (!has(policy, "internet") && has(policy, "buildInternet"))
+        text_put(line, ", except in its build");
 }
 
 static void add_remedy(struct table *table, const json_t *refusal)

@@ -177,6 +177,8 @@ static json_t *describe_policy(const struct desired *desired, const struct desir
                                            [POLICY_CLOSED_BY_DEFAULT] = "default",
                                            [POLICY_CLOSED_BY_INGRESS] = "ingress"};
     const struct kind_egress egress = find_limits(desired, w);
+    bool build_fetches = /* a build has a user of its own, and so only the limits of @w */
+        w->spec->build != NULL && (policy_egress(w)->internet || egress.except_build);
     json_t *from = json_array(), *to = json_array();
 
     for (size_t i = 0; i < desired->workload_count; i++) {
@@ -189,12 +191,12 @@ static json_t *describe_policy(const struct desired *desired, const struct desir
         if (other->port_count > 0 && policy_grants(w, other))
             json_array_append_new(to, json_string(other->name));
     }
-    return json_pack("{s:s, s:s?, s:o, s:o, s:b, s:b, s:b, s:b, s:o, s:[], s:{}}", "name", w->name,
-                     "closedBy", closures[policy_closure(desired, w)], "fromApps", from,
+    return json_pack("{s:s, s:s?, s:o, s:o, s:b, s:b, s:b, s:b, s:b, s:o, s:[], s:{}}", "name",
+                     w->name, "closedBy", closures[policy_closure(desired, w)], "fromApps", from,
                      "toWorkloads", to, "exempt", policy_exempts(w->user), "tunnel",
                      w->links->is_tunnel, "homeNetwork", egress.home_network, "internet",
-                     egress.internet, "ipBlocks", list_texts(egress.ip_blocks), "refused",
-                     "problems");
+                     egress.internet, "buildInternet", build_fetches, "ipBlocks",
+                     list_texts(egress.ip_blocks), "refused", "problems");
 }
 
 json_t *policy_json(const struct desired *desired, const struct desired_workload *w,
