@@ -91,12 +91,15 @@ class PolicyTest(AppTest):
         instance = self.pi1.instances(name)[f"{name}.0"]
         return f"{flock.ADDRESS[instance['node']]}:{next(iter(instance['ports'].values()))}"
 
-    def ask(self, name: str, *targets: str) -> dict[str, str]:
+    def run_in(self, name: str, *command: str) -> str:
         pi = self.node_of(name)
         # The command stays in the network of agentctl, which must therefore run in the lab.
-        said = flock.run(*pi.inside(flock.programs / "agentctl", "--socket", pi.run / "agent.sock",
-                                    "exec", name, "--", *PYTHON, ASK, *targets))
-        return dict(zip(targets, said.stdout.split(), strict=True))
+        return flock.run(*pi.inside(flock.programs / "agentctl", "--socket", pi.run / "agent.sock",
+                                    "exec", name, "--", *command)).stdout
+
+    def ask(self, name: str, *targets: str) -> dict[str, str]:
+        said = self.run_in(name, *PYTHON, ASK, *targets)
+        return dict(zip(targets, said.split(), strict=True))
 
     def assert_all(self, verdict: str, name: str, *targets: str) -> None:
         self.assertEqual(self.ask(name, *targets), dict.fromkeys(targets, verdict))

@@ -137,7 +137,7 @@ class Builds(Case):
     def test_the_sandbox(self):
         self.assertEqual(self.build("other", "true"), "ready")
         script = ('test "$(id -un) $FLAG" = "covey-build on"; chrt -p $$ | grep -q IDLE; '
-                  "ionice -p $$ | grep -q idle; "
+                  "ionice -p $$ | grep -q idle; grep -qx 1000 /proc/self/oom_score_adj; "
                   "if touch ../other/x || touch /var/lib/x; then exit 1; fi; "
                   "setsid sleep 600 &")
         self.assertEqual(self.build("a", script, "--env", "FLAG=on"), "ready")

@@ -19,6 +19,8 @@ GUEST = {"Procfile": "web: sh look web; python3 serve\nrelease: sh look release\
          ".env": "MARK-own\n", "look": LOOK, **server("guest")}
 OPEN_PATHS = ("/", "/apps", "/data", "/deployments", "/events", "/metrics", "/v1/alerts",
               "/v1/status")
+CONFINED = """{apiVersion: covey.dev/v1, kind: Settings,
+  spec: {workloads: {friend: {networkPolicy: {egress: {homeNetwork: false}}}}}}"""
 CONFIG_MAP = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: inner}\n"
 
 
@@ -49,6 +51,8 @@ class Isolation(AppTest):
         self.assertEqual(self.seen_by("guest", "release"), ["MARK-own"])
         done = self.flock.must(self.pi1, "exec", "guest", "--", "sh", "look", "exec")
         self.assertEqual(done.stdout, "exec sees: MARK-own\n")
+        done = self.shell("run", "guest", "sh", "look", "run", input="")
+        self.assertEqual(done.stdout, "run sees: MARK-own\n")
 
     def test_2_a_build_sees_only_itself_and_root_sees_all(self) -> None:
         self.edit({"apps/admin/src/look": LOOK, "apps/admin/src/.env": "MARK-own\n",
@@ -82,7 +86,7 @@ class Isolation(AppTest):
         self.assertNotIn("MARK-sealed",
                          self.push_limited("guest", {"Procfile": procfile}, succeeds=False))
 
-    def check_only_the_owner_reads(self, quote: str) -> None:
+    def check_the_pages_hide(self, quote: str) -> None:
         for pi in self.flock.pis:
             eventually(lambda pi=pi: quote in str(pi.status()), f"{pi.name} does not quote it")
             pages = [f"http://{pi.address}:8800{path}" for path in OPEN_PATHS]
@@ -95,6 +99,9 @@ class Isolation(AppTest):
                     with client.makefile() as lines:
                         shown += next(line for line in lines if "[output hidden]" in line)
             self.assertNotIn("MARK", shown)
+
+    def check_only_the_owner_reads(self, quote: str) -> None:
+        self.check_the_pages_hide(quote)
         # A push that waits for a failing commit prints the same report as this command.
         words = ("wait", "healthy", "commit=" + self.in_cluster("rev-parse", "main").strip())
         self.assertIn("| MARK-output", self.pi1.ctl(*words).stderr)
@@ -122,6 +129,27 @@ class Isolation(AppTest):
                              "broken", ["true"], build={"command": ["sh", "make"]})})
         self.check_only_the_owner_reads("MARK-output of make")
 
+    def test_7_the_output_of_a_hook_and_of_a_backup(self) -> None:
+        def failing(who: str) -> dict[str, object]:
+            return {"exec": {"command": ["sh", "-c", f'echo "MARK-output {who} $KEY"; false']}}
+
+        def manifest(content: str) -> Files:
+            return {"apps/vault/vault.yaml": flock.workload(
+                "vault", ["sh", "-c", "touch ~/db; exec sleep 1d"], data="keep",
+                readinessProbe={"exec": {"command": ["true"]}},
+                env=[{"name": "KEY", "value": "${secret:vault/key}"}],
+                files=[{"path": "conf", "content": content, "onChange": "Nothing"}],
+                backup=failing("backup"), lifecycle={"preReload": failing("hook")})}
+
+        sealed = self.flock.must(self.pi1, "secret", "seal", "vault", "key", input="MARK-key")
+        self.edit({"apps/vault/key.yaml": sealed.stdout, **manifest("one")})
+        said = self.pi1.ctl("data", "backup", "vault")
+        self.assertNotIn("MARK-key", said.stdout + said.stderr)
+        self.check_the_pages_hide("MARK-output backup [secret]")
+        self.flock.push(manifest("two"))
+        self.check_the_pages_hide("MARK-output hook [secret]")
+        self.edit({"apps/vault/vault.yaml": None})
+
     def test_8_pushed_source_is_no_manifest(self) -> None:
         inner = flock.workload("inner", ["sleep", "1d"], user="root")
         self.push_limited("site", {"deploy/covey.yaml": inner, "map.yaml": CONFIG_MAP,
@@ -144,6 +172,17 @@ class Isolation(AppTest):
         self.push("site", {})
         self.push_limited("site", {"index.html": "back"})
         self.expect("site", "/", "back")
+
+    def test_9_with_its_policy_only_by_a_rollback(self) -> None:
+        self.push("friend", {"Procfile": "web: python3 serve\n", **server("friend")})
+        self.edit({"apps/friend/settings.yaml": CONFINED})
+        self.shell("destroy", "friend", "--yes")
+        self.shell("rollback", "friend")
+        self.assertIn("not the home network", self.pi1.text("describe", "friend"))
+        self.push_limited("friend", server("back"))
+        self.shell("destroy", "friend", "--yes")
+        self.push("friend", {})
+        self.assertNotIn("not the home network", self.pi1.text("describe", "friend"))
 
 
 if __name__ == "__main__":

@@ -63,6 +63,11 @@ class Shortage(AppTest):
         with contextlib.suppress(flock.NoAnswer):
             self.inside(f"({command}) > /dev/null 2>&1 &")
 
+    def neighbours(self, pi):
+        pids = {name: pid for name, pid in pi.processes() if name.startswith("welcome")}
+        self.assertTrue(pids)
+        return pids
+
     def set_default(self, old, new):
         self.pull()
         text = (self.flock.desired / "cluster.yaml").read_text()
@@ -83,10 +88,12 @@ class Memory(Shortage):
         self.shell("restart", "guest")
         self.assertEqual(self.limit_mib(), 64)
 
+        neighbours = self.neighbours(pi)
         self.start("for f in /tmp /var/tmp /dev/shm; do head -c 30M /dev/zero > $f/large; done")
         eventually(lambda: pi.has_event("guest.0", REMEDY), pi.events)
         done = self.shell("run", "guest", "sh", "-c", HUNGRY, check=False, input="")
         self.assertIn(REMEDY, done.stderr)
+        self.assertEqual(self.neighbours(pi), neighbours)
 
         self.configure(1, "resources: {requests: {memory: 80Mi}}")
         self.shell("restart", "guest")
@@ -95,6 +102,12 @@ class Memory(Shortage):
         self.assertEqual(self.inside(HUNGRY + "; echo $?"), "0")
         self.assertIn(REMEDY, self.push("other", {"Procfile": f"{WEB}release: {HUNGRY}\n",
                                                   "serve": SERVER}, succeeds=False))
+        self.shell("destroy", "other", "--yes")
+
+        self.configure(1, "")
+        self.set_default("memoryLimit: 64Mi", "memoryLimit: 1Ti")
+        self.shell("restart", "guest")
+        self.assertAlmostEqual(self.limit_mib(), half, delta=1)
 
 
 class CardTest(Shortage):
@@ -109,6 +122,11 @@ class CardTest(Shortage):
         eventually(lambda: STOPPED in self.flock.other(pi).headline(), pi.headline)
         eventually(lambda: "guest.0" not in dict(pi.processes()), "it still runs")
 
+    def await_saved(self, pi, is_stopped):
+        stops = pi.state / "disk-stops"
+        eventually(lambda: stops.exists() and ("guest" in stops.read_text()) == is_stopped,
+                   "the stops are not saved")
+
 
 class Card(CardTest):
     def look(self, option):
@@ -122,8 +140,11 @@ class Card(CardTest):
         self.push("guest", {"serve": SERVER})
         home = pi.state / "instances/guest.0"
 
+        neighbours = self.neighbours(pi)
         self.take(pi, "first", 60)
         self.await_stop(pi)
+        eventually(lambda: "AppFillsDisk" in pi.text("alerts"), "there is no alert")
+        self.assertEqual(self.neighbours(pi), neighbours)
         self.assertTrue((home / "first").exists())
         self.assertIn("../first\n", self.look("-ah"))
         self.push("site", {"index.html": "one"}, pi=pi.name)
@@ -157,11 +178,6 @@ class Card(CardTest):
 
 class WholeApp(CardTest):
     """It has a worker, a release step and a cron job."""
-
-    def await_saved(self, pi, is_stopped):
-        stops = pi.state / "disk-stops"
-        eventually(lambda: stops.exists() and ("guest" in stops.read_text()) == is_stopped,
-                   "the stops are not saved")
 
     def test_all_of_it_stays_stopped_until_a_new_version(self):
         pi = self.deploy(1, "backup: null")
@@ -199,6 +215,39 @@ class WholeApp(CardTest):
         self.await_saved(pi, True)
         self.shell("restart", "guest")
         self.await_saved(pi, False)
+
+
+class WaysBack(CardTest):
+    def test_a_stop_outlasts_a_power_cut_but_no_new_setting_or_lower_reserve(self):
+        pi = self.deploy(1, "backup: null")
+        self.take(pi, "first", 60)
+        self.await_stop(pi)
+        self.await_saved(pi, True)
+        card_lab.sync(pi)
+        self.flock.power_off(pi)
+        self.flock.power_on(pi)
+        eventually(lambda: "filling the disk" in pi.text("apps"), pi.headline)
+        self.assertNotIn("guest.0", dict(pi.processes()))
+
+        self.configure(1, "backup: null, env: [{name: UPLOADS, value: closed}]")
+        self.expect("guest", "/", "up")
+        self.await_saved(pi, False)
+
+        self.take(pi, "second", 30)
+        self.await_stop(pi)
+        self.set_default("diskReserve: 1Gi", "diskReserve: 8Mi")
+        self.expect("guest", "/", "up")
+
+
+class ReleaseStep(CardTest):
+    def test_it_is_stopped_and_fails_its_push(self):
+        pi = self.deploy(1, "backup: null")
+        size = shutil.disk_usage(pi.state).free - 60 * MIB
+        release = f"release: fallocate -l {size} ~/large; exec sleep 1d\n"
+        said = self.push("guest", {"Procfile": WEB + release}, succeeds=False)
+        self.assertIn("because it was filling the disk", said)
+        self.shell("run", "guest", "sh", "-c", "rm ~/large", input="")
+        self.expect("guest", "/", "up")
 
 
 class Move(CardTest):

@@ -81,6 +81,21 @@ static void the_root_is_read_only_and_tmp_its_own(void **state)
     assert_int_not_equal(access(file, F_OK), 0);
 }
 
+static void without_its_view_of_the_files_it_does_not_start(void **state)
+{
+    struct rig *rig = *state;
+    struct shim_spec spec = rig_shell(rig, "shop/web.0", "exec sleep 1000");
+    struct shim_record record;
+    struct os_shim *shim;
+
+    /* No folder can cover a file. */
+    spec.sandbox = (struct shim_sandbox){.read_only = true, .hidden = {"/etc/passwd"}};
+    assert_int_equal(os_shim_start(&rig->where, &spec, &shim, NULL), ERR_NONE);
+    rig_wait(shim, OS_SHIM_FAILED, &record);
+    assert_int_equal(record.errnum, ENOTDIR);
+    os_shim_close(shim);
+}
+
 static void without_a_sandbox_it_may_what_its_user_may(void **state)
 {
     struct rig *rig = *state;
@@ -371,6 +386,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_root_is_read_only_and_tmp_its_own, rig_setup,
+                                        rig_teardown),
+        cmocka_unit_test_setup_teardown(without_its_view_of_the_files_it_does_not_start, rig_setup,
                                         rig_teardown),
         cmocka_unit_test_setup_teardown(without_a_sandbox_it_may_what_its_user_may, rig_setup,
                                         rig_teardown),

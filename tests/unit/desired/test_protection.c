@@ -60,6 +60,22 @@ static void a_looser_policy_is_reported(void **state)
     expect_report(BASE, POLICY("ingress: {from: []}, egress: {internet: false}"), NULL);
 }
 
+static void each_guard_of_a_route_closes_the_ports_to_other_apps(void **state)
+{
+    static const char *const commits[] = {BASE ROUTE("a", ""), BASE ROUTE("a", AUTH),
+                                          BASE ROUTE("a", SIGN_IN),
+                                          BASE ROUTE("a", ", allow: [10.0.0.0/24]")};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof commits / sizeof commits[0]; i++) {
+        struct desired *desired = commit_of(commits[i]);
+
+        assert_int_equal(policy_closure(desired, desired_workload(desired, "web")),
+                         i == 0 ? POLICY_NOT_CLOSED : POLICY_CLOSED_BY_ROUTE);
+        desired_free(desired);
+    }
+}
+
 static void exceptions_without_a_limit_get_a_note(void **state)
 {
     struct desired *alone = commit_of(POLICY("egress: {ipBlocks: [10.0.0.1]}"));
@@ -240,6 +256,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_looser_policy_is_reported),
+        cmocka_unit_test(each_guard_of_a_route_closes_the_ports_to_other_apps),
         cmocka_unit_test(exceptions_without_a_limit_get_a_note),
         cmocka_unit_test(an_address_with_a_prefix_gets_a_note),
         cmocka_unit_test(only_the_agents_targets_link_to_all),
