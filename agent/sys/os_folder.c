@@ -239,6 +239,7 @@ int os_folder_space(const char *path, uint64_t *size, uint64_t *usable, struct e
 {
     struct statvfs disk;
     uint64_t available, reserve;
+    bool lacks_inodes;
 
     *size = *usable = 0;
     if (statvfs(path, &disk) != 0)
@@ -246,6 +247,7 @@ int os_folder_space(const char *path, uint64_t *size, uint64_t *usable, struct e
     *size = (uint64_t)disk.f_blocks * disk.f_frsize;
     available = (uint64_t)disk.f_bavail * disk.f_frsize;
     reserve = *size / RESERVE_PART < RESERVE_MAX ? *size / RESERVE_PART : RESERVE_MAX;
-    *usable = available > reserve ? available - reserve : 0;
+    lacks_inodes = disk.f_favail < disk.f_files / RESERVE_PART;
+    *usable = available > reserve && !lacks_inodes ? available - reserve : 0;
     return ERR_NONE;
 }

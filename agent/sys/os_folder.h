@@ -68,7 +68,7 @@ int os_folder_glob(const char *dir, const char *pattern, int flags, glob_t *foun
 int os_folder_sync(const char *path, struct err *err);
 
 /* The size of the file system that holds @path, and how much of it Covey may still fill. It leaves
- * 5 % or 512 MiB free, whichever is less. Errors: ERR_IO. */
+ * 5 % or 512 MiB free, whichever is less, and 5 % of the inodes. Errors: ERR_IO. */
 int os_folder_space(const char *path, uint64_t *size, uint64_t *usable, struct err *err);
 
 #endif

@@ -218,10 +218,12 @@ class Faults(Case):
         self.assert_nothing_left()
 
     def test_a_full_disk_is_not_the_commits_fault(self):
-        script = f'mount -t tmpfs -o size=8M none {self.state}; "$@"; ls {self.results}'
-        said = run("unshare", "--mount", "sh", "-ec", script, "sh",
-                   *self.build_command("a", "cat /dev/zero >x")).stdout
-        self.assertRegex(said, r"\nblocked the disk is full[^\n]*\n$")
+        for limit, command in (("size=8M", "cat /dev/zero >x"),
+                               ("nr_inodes=200", "seq 200 | xargs touch")):
+            script = f'mount -t tmpfs -o {limit} none {self.state}; "$@"; ls {self.results}'
+            said = run("unshare", "--mount", "sh", "-ec", script, "sh",
+                       *self.build_command("a", command)).stdout
+            self.assertRegex(said, r"\nblocked the disk is full[^\n]*\n$", limit)
 
     def test_an_unreachable_index_is_not_the_commits_fault(self):
         with socket.socket() as closed:
