@@ -53,7 +53,7 @@ covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
 covey_schedule(SLOTS 1 TESTS lab.isolation=140 lab.ready=80 lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)
 covey_schedule(SLOTS 1 TESTS lab.policy=35 lab.policy_apps=90 lab.policy_k3s=40 lab.unenforced=40)
 covey_schedule(SLOTS 1 TESTS lab.isolation_exceptions=40)
-set_tests_properties(lab.shortages PROPERTIES TIMEOUT 1200) # it forms seven clusters
+set_tests_properties(lab.shortages PROPERTIES TIMEOUT 1200) # it forms eight clusters
 # They run restic some hundred times, and the S3 server comes from conda-forge.
 set_tests_properties(lab.offsite_faults lab.offsite_servers PROPERTIES LABELS "lab;long")
 set_tests_properties(lab.offsite_faults PROPERTIES TIMEOUT 1200)

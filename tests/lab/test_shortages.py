@@ -10,6 +10,7 @@ import card_lab
 import flock
 from app_lab import AppTest
 from flock import eventually
+from link_lab import MIGRATES, LinkTest
 
 MIB = 1 << 20
 # It runs the shell command in the header "Run", and ignores its stop signal.
@@ -283,6 +284,22 @@ class Database(CardTest):
         eventually(lambda: LARGEST in pi.text("status"), pi.headline)
         self.assertEqual(self.get("guest", "/"), "up")
         self.assertFalse(pi.has_event(STOPPED))
+
+
+class BesidePostgres(CardTest, LinkTest):
+    def test_the_app_is_stopped_while_postgres_takes_writes(self):
+        self.shell("add", "postgres", "--for", "shop")
+        self.await_pair()
+        self.push("shop", MIGRATES)
+        pi = self.deploy(1, "backup: null")
+        servers = self.pids("postgres")
+        size = shutil.disk_usage(pi.state).free - 60 * MIB
+        with contextlib.suppress(flock.NoAnswer):
+            self.get("guest", "/", "-H", f"Run: fallocate -l {size} ~/large")
+        self.await_stop(pi)
+        self.db("open", "shop", input="INSERT INTO notes VALUES ('kept')")
+        self.assertIn("kept", self.db("open", "shop", input="SELECT * FROM notes").stdout)
+        self.assertEqual(self.pids("postgres"), servers)
 
 
 if __name__ == "__main__":
