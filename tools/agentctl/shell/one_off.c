@@ -198,7 +198,7 @@ static int read_end(const json_t *answer, int *status, struct err *err)
                        "nodes. Try again");
     *status = (int)member_integer(answer, "status");
     if (*status != 0 && message[0] != '\0')
-        fprintf(stderr, "agentctl: the command has ended with status %d: %s\n", *status, message);
+        fprintf(stderr, "agentctl: the command has ended with status %d, %s\n", *status, message);
     return ERR_NONE;
 }
 
