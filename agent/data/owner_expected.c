@@ -74,10 +74,13 @@ static json_t *allowed_nodes(const struct self *self, const struct status *statu
     return names;
 }
 
-static json_t *describe_waiting(const struct status *status, const struct data_claim *claim)
+static json_t *describe_waiting(const struct self *self, const struct status *status,
+                                const struct data_claim *claim)
 {
     const char *node = claim->node_name;
 
+    if (self->replaced)
+        return json_string("it does not run here, because this card was replaced");
     if (claim->state == DATA_RENAMED)
         return json_string("it seems to be a renamed workload");
     for (size_t i = 0; i < status->node_count; i++)
@@ -155,7 +158,7 @@ static json_t *describe_instance(const struct self *self, const struct status *s
     const struct data_claim *claim = data_kept_claim(self->node, name);
     const struct data_claim *noted = node_claim(self->node, name);
     char folder[DATA_FOLDER_TEXT], node[NODE_ID_TEXT], dumps_of[INSTANCE_MAX];
-    json_t *reason = claim != NULL ? describe_waiting(status, claim) : NULL, *json;
+    json_t *reason = claim != NULL ? describe_waiting(self, status, claim) : NULL, *json;
     struct listing_item item = listing_new_item(name);
 
     for (size_t i = 0; i < status->instance_count; i++)

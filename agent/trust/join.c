@@ -281,7 +281,7 @@ int trust_join(struct trust *trust, const char *text, bool new_key,
                        "this card was replaced, and may have newer data than any copy. Save that "
                        "with agentctl data export. Then stop agentd, rename its state directory, "
                        "start it and join again");
-    if (trust->self->node != NULL && !new_key)
+    if (trust->self->node != NULL && !trust->self->revoked && !new_key)
         return err_set(err, ERR_EXISTS,
                        "this node is in a cluster already, as %s. To bring a new card into that "
                        "cluster, run agentctl node replace NAME here. To leave it, run sudo apt "

@@ -168,7 +168,8 @@ class Keys(flock.FlockTest):
                        self.epoch(pi) == epoch + 1, lambda: pi.ctl("node", "list").stdout)
         self.meet([self.pi1, self.pi2])
         eventually(lambda: "was revoked" in self.third.headline(), self.third.headline)
-        self.assertEqual(self.third.ctl("keys", "status").status, 5)
+        for command in (["keys", "status"], ["join", "covey1-x"]):
+            self.assertEqual(self.third.ctl(*command).status, 5)
         self.assertEqual(self.pi1.ctl("node", "revoke", "client").status, 1)
         # It was off when that happened, say: its card knows nothing.
         self.third.kill()

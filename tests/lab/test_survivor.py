@@ -78,6 +78,14 @@ class TwoPis(AppTest, Page):
         self.expect("notes", "/WORD", "v2 hidden")
         self.expect("notes", "/ID", data.replace("v1", "v2"))
 
+    def check_the_old_card_starts_no_second_cluster(self) -> None:
+        for verb in ("replace", "revoke"):
+            refused = self.pi1.ctl("node", verb, "pi2")
+            self.assertEqual(refused.status, 6, refused.stderr)
+            self.assertIn("a second cluster", refused.stderr)
+        for command in ("status", "data"):
+            self.assertNotRegex(self.pi1.ctl(command).stdout, "node replace|off for good")
+
     def test_3_the_old_card_returns(self) -> None:
         self.flock.power_off(self.pi1, self.pi2)
         self.pi1.state.rename(self.pi1.folder / "new-card")
@@ -92,6 +100,7 @@ class TwoPis(AppTest, Page):
                    lambda: self.pi1.app("kept"))
         eventually(lambda: "cluster runs" in self.get("welcome"), self.pi2.headline)
         self.assertEqual((self.pi2.vip()["owner"], self.pi1.vip()["owner"]), ("pi2", None))
+        self.check_the_old_card_starts_no_second_cluster()
         token = self.flock.must(self.pi2, "token", "create").stdout
         self.assertIn("revoked", self.pi1.ctl("join", "--new-key", "-", input=token).stderr)
 

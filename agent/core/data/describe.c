@@ -137,6 +137,10 @@ bool data_describe_wait(const struct data *data, const struct data_claim *claim,
     }
     if (peer == NULL) {
         snprintf(text, size, "waits for its data, which was on the previous SD card of %s", node);
+    } else if (!flock_present(peer) && data->holds_all) {
+        snprintf(text, size, "has its data on %s, and does not run on a card that was replaced",
+                 node);
+        return true;
     } else if (!flock_present(peer)) {
         snprintf(text, size, "waits for %s, which has its data", node);
         snprintf(remedy, sizeof remedy, "If %s is off for good,", node);

@@ -200,6 +200,8 @@ json_t *api_status(struct api *api)
     status_free(status);
     json_object_set_new(document, "wire", wire_json(api));
     json_object_set_new(document, "machine", machine_json(api));
+    if (api->self->replaced)
+        json_object_set_new(json_object_get(document, "self"), "replaced", json_true());
     if (api->self->revoked) {
         json_object_set_new(document, "health", json_string("failed"));
         json_object_set_new(document, "headline", json_string(TRUST_REVOKED_TEXT));

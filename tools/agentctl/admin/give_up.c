@@ -155,7 +155,14 @@ bool confirm_revocation(const struct context *context, const char *wanted, bool 
 
     if (node != NULL && !option_given(context, "--force"))
         evidence = await_evidence(context, member_string(node, "id"), &status);
-    if (evidence == EVIDENCE_CUT_OFF) {
+    if (member_true(json_object_get(status, "self"), "replaced")) {
+        fprintf(stderr,
+                "agentctl: this card was replaced, and only for that reason does %s not answer it. "
+                "Going on makes it a second cluster with the same virtual IPs. To bring it back "
+                "instead, see docs/sd-cards.md\n",
+                name);
+        goes_on = is_overruled(context, "Go on anyway?");
+    } else if (evidence == EVIDENCE_CUT_OFF) {
         (void)ask_router(status, true);
         goes_on = is_overruled(context, "Go on anyway?");
     } else if (evidence == EVIDENCE_RESPONDS && replaces) {
