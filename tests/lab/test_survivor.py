@@ -54,7 +54,8 @@ class TwoPis(AppTest, Page):
         self.flock.must(self.pi1, "undrain")
         self.pull()
         self.flock.apply({"apps/kept/kept.yaml": flock.fixture(
-            "kept", ["sleep", "1d"], data="keep", nodeSelector={"covey.dev/node": "pi1"})})
+            "kept", ["sleep", "1d"], data="keep", nodeSelector={"covey.dev/node": "pi1"},
+            backup={"stop": True, "schedule": "0 0 29 2 *"})})
         self.flock.await_votes()
         data, authority = self.get("notes", "/ID"), fetch_ca(self.flock, self.pi1)
         pid = self.pi2.instances()["notes.0"]["pid"]
@@ -78,6 +79,12 @@ class TwoPis(AppTest, Page):
         self.expect("notes", "/WORD", "v2 hidden")
         self.expect("notes", "/ID", data.replace("v1", "v2"))
 
+    def check_the_old_card_exports_its_newest_data(self) -> None:
+        (self.pi1.state / "instances/kept.0/note").write_text("in no copy")
+        archive = str(self.flock.folder / "kept.tar.gz")
+        self.flock.must(self.pi1, "data", "export", "kept", "--to", archive)
+        self.assertEqual(flock.run("tar", "-xOf", archive, "files/note").stdout, "in no copy")
+
     def check_the_old_card_starts_no_second_cluster(self) -> None:
         for verb in ("replace", "revoke"):
             refused = self.pi1.ctl("node", verb, "pi2")
@@ -100,6 +107,7 @@ class TwoPis(AppTest, Page):
                    lambda: self.pi1.app("kept"))
         eventually(lambda: "cluster runs" in self.get("welcome"), self.pi2.headline)
         self.assertEqual((self.pi2.vip()["owner"], self.pi1.vip()["owner"]), ("pi2", None))
+        self.check_the_old_card_exports_its_newest_data()
         self.check_the_old_card_starts_no_second_cluster()
         token = self.flock.must(self.pi2, "token", "create").stdout
         self.assertIn("revoked", self.pi1.ctl("join", "--new-key", "-", input=token).stderr)

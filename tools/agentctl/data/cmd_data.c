@@ -226,13 +226,29 @@ static int run_verify(const struct call *call, struct err *err)
     return rc;
 }
 
+/* Whether @item has stopped because this card was replaced. No backup of it can be made then. */
+static bool has_stopped_for_good(const struct context *context, const struct listing_item *item)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const json_t *app = member_find(json_object_get(status, "apps"), "name", item->workload);
+    bool stopped =
+        member_true(json_object_get(status, "self"), "replaced") &&
+        member_integer(member_find(json_object_get(app, "instances"), "name", item->name), "pid") ==
+            0;
+
+    json_decref(status);
+    return stopped;
+}
+
 /* The files of a database that needs a dump or a stop are not consistent while it runs. */
 static int run_export(const struct call *call, struct err *err)
 {
     const char *to = option_value(call->context, "--to");
+    bool must_stop =
+        call->item->backup == LISTING_BACKUP_DUMP || call->item->backup == LISTING_BACKUP_STOP;
     bool live = call->argument == NULL && call->item->state == LISTING_IN_USE &&
-                !k3s_is_data_name(call->name) && call->item->backup != LISTING_BACKUP_DUMP &&
-                call->item->backup != LISTING_BACKUP_STOP;
+                !k3s_is_data_name(call->name) &&
+                (!must_stop || has_stopped_for_good(call->context, call->item));
     char path[DATA_PATH_MAX];
     const struct listing_entry folder = data_own_folder(call->item, path);
     const struct listing_entry *source = &folder, *newest = listing_newest_copy(call->item, NULL);
