@@ -1,6 +1,7 @@
 """Each verb of agentctl data, on the small workload of docs/data-and-backups.md."""
 
 import os
+import shutil
 from pathlib import Path
 
 import data_lab
@@ -115,6 +116,18 @@ class Commands(data_lab.DataTest):
         self.assertEqual(os.readlink(self.file().with_name("link")), "/etc/passwd")
         eventually(lambda: not list(self.flock.folder.glob("pi?/state/data/staging/*")),
                    "nothing stays staged")
+
+    def test_6_folder_of_an_old_card(self):
+        pi = self.kept("notes")
+        old = self.flock.folder / "covey.old/instances/notes.0"
+        shutil.copytree(self.file().parent, old, symlinks=True)
+        self.file().write_text("third")
+        for wrong, words in ((old.parent, "nor a data folder"), (self.file().parent, "in use")):
+            self.assertIn(words, pi.ctl("data", "restore", "notes", "--from", str(wrong)).stderr)
+        self.assertEqual(self.file().read_text(), "third")
+        self.flock.must(pi, "data", "restore", "notes", "--from", str(old))
+        self.assertEqual([self.file().read_text(), (old / "note").read_text()], ["second"] * 2)
+        self.assertEqual(os.readlink(self.file().with_name("link")), "/etc/passwd")
 
     def test_7_rename_and_remove(self):
         self.refused("still has an owner", "data", "remove", "notes", "--yes")

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -21,6 +22,7 @@
 #define DESCRIPTION_MAX 4096
 #define POLL_MS 200
 #define REMOVE_MS 600000
+#define COPY_MS 86400000
 
 struct staging {
     char node[NODE_NAME_MAX + 1]; /* this one */
@@ -246,6 +248,47 @@ static int make_staging(const struct staging *staging, int *lock, struct err *er
     return child_call(clear, "", REMOVE_MS, err);
 }
 
+/* Only another state directory's folder is taken: the workloads of this one may be running, and any
+ * other directory is more likely the place of an export than data. */
+static int check_old_folder(const char *from, const char *staged, struct err *err)
+{
+    char path[PATH_MAX], parent[PATH_MAX], own[PATH_MAX];
+
+    if (os_path_format(path, NULL, "%s/..", from) != ERR_NONE || realpath(path, parent) == NULL ||
+        strcmp(strrchr(parent, '/'), "/instances") != 0)
+        return err_set(err, ERR_INVALID,
+                       "%s is neither an export nor a data folder, such as "
+                       "/var/lib/covey.old/instances/NAME.0. Nothing has changed",
+                       from);
+    if (os_path_format(path, NULL, "%s/../../../instances", staged) == ERR_NONE &&
+        realpath(path, own) != NULL && strcmp(own, parent) == 0)
+        return err_set(err, ERR_CONFLICT,
+                       "%s belongs to this node, and may be in use. Choose among what agentctl "
+                       "data list shows. Nothing has changed",
+                       from);
+    return ERR_NONE;
+}
+
+/* Stages the data folder @from of an old card or a purged installation as if it were an export. */
+static int copy_old_folder(const struct context *context, const char *from, const char *staged,
+                           struct err *err)
+{
+    const struct listing_entry source = {.kind = LISTING_FOLDER, .name = "", .time = ""};
+    char files[PATH_MAX];
+    const char *const argv[] = {"cp", "-aHT", "--", from, files, NULL};
+    int rc = check_old_folder(from, staged, err);
+
+    if (rc == ERR_NONE)
+        rc = os_path_format(files, err, "%s/files", staged);
+    if (rc != ERR_NONE)
+        return rc;
+    if (!context->quiet)
+        fputs("Copying the folder\n", stderr);
+    if (child_call(argv, "", COPY_MS, err) != ERR_NONE)
+        return err_wrap(err, "%s cannot be copied, so nothing has changed", from);
+    return data_describe_export(&source, staged, false, err);
+}
+
 int data_unpack_archive(void *argument, const char *folder, struct err *err)
 {
     const struct context *context = argument;
@@ -253,9 +296,13 @@ int data_unpack_archive(void *argument, const char *folder, struct err *err)
     const char *const argv[] = {
         "tar", "-xzf", "-", "--numeric-owner", "--xattrs", "--xattrs-include=user.*",
         "-C",  folder, NULL};
-    int fd = strcmp(from, "-") == 0 ? dup(STDIN_FILENO) : open(from, O_RDONLY | O_CLOEXEC);
-    int rc;
+    bool is_input = strcmp(from, "-") == 0;
+    struct stat info;
+    int fd, rc;
 
+    if (!is_input && os_stat(from, &info) == 0 && S_ISDIR(info.st_mode))
+        return copy_old_folder(context, from, folder, err);
+    fd = is_input ? dup(STDIN_FILENO) : open(from, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return err_errno(err, ERR_NOTFOUND, errno, "open %s", from);
     if (!context->quiet)

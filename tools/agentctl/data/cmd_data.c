@@ -471,7 +471,8 @@ static int cmd_data(const struct context *context, int argc, char **argv)
 
 static const struct command_option data_options[] = {
     {"--node", "NODE", .help = "restore it on this node", .verb = "restore"},
-    {"--from", "FILE", .help = "restore an export; - is standard input", .verb = "restore"},
+    {"--from", "PATH", .help = "an export (- is standard input), or an old card's folder",
+     .verb = "restore"},
     {"--node", "NODE", .help = "start it on this node", .verb = "new"},
     {"--to", "PATH", .help = "the file or directory to write to, instead of standard output",
      .verb = "export"},

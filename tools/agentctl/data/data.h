@@ -111,7 +111,8 @@ int data_export(const struct context *context, const struct listing_item *item,
 
 /* Writes an export into the empty @folder. */
 typedef int data_unpacker(void *context, const char *folder, struct err *err);
-data_unpacker data_unpack_archive; /* takes a struct context, whose --from may be "-" */
+/* Takes a struct context, whose --from is an export, "-", or the data folder of an old card. */
+data_unpacker data_unpack_archive;
 
 /* Stores the export that @unpack writes as a copy of @item on this node. Messages call it @from.
  * @copy describes it as the list would; the caller frees its .json. */
