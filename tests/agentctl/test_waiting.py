@@ -13,6 +13,8 @@ import unittest
 PROGRAM = sys.argv.pop(1)
 NODE = {"id": "2", "name": "pi2", "state": "dead"}
 UNCONFIRMED = {"defended": True, "unconfirmed": True}
+PAIR = {"name": "db.0", "node": "pi2", "state": "waiting", "standby": "pi1", "standbyBytes": 1,
+        "copies": [{"id": "1", "node": "pi1", "time": "2026-01-31T09:00:00Z"}]}
 
 
 class Request(http.server.BaseHTTPRequestHandler):
@@ -22,6 +24,7 @@ class Request(http.server.BaseHTTPRequestHandler):
             answer = {"nodes": [NODE], **(looks.pop(0) if looks else {})}
         if self.path.startswith("/v1/data"):
             self.server.looks_left_at_listing = len(looks)
+            answer = {"items": [NODE, PAIR]}
         if self.path.startswith("/v1/apps"):  # only a second request restarts it
             instance = {"name": "web.0", "node": "pi1", "nodeAlive": True, "state": "ready",
                         "pid": 1 if self.server.posts < 2 else 2}
@@ -65,6 +68,11 @@ class Waiting(unittest.TestCase):
     def test_a_push_waits_longer_than_other_requests(self):
         self.count_posts("--timeout 1 hook post-receive")
         self.assertIn(b"accepted here", self.said)
+
+    def test_no_restore_is_advised_for_a_pair(self):
+        self.assertTrue(self.is_revoked())
+        self.assertIn(b"db.0: it has a standby on pi1", self.said)
+        self.assertNotIn(b"data restore", self.said)
 
     def test_the_second_test_of_the_router_decides(self):
         for kind in ("vips", "apps"):

@@ -37,6 +37,11 @@ class Commands(data_lab.DataTest):
         page = self.flock.inside("client", "curl", "-s", f"http://{self.pi1.address}:8800/data")
         self.assertRegex(page.stdout, r"notes\.0</th>.*pi2.* on pi1</span>.*in use")
 
+    def test_1_revoke_leaves_time_to_move_the_data(self):
+        refused = self.pi1.ctl("node", "revoke", "pi2")
+        self.assertEqual(refused.status, 6, refused.stderr)
+        self.assertIn("first: agentctl data move notes.0", refused.stderr)
+
     def test_2_move(self):
         self.refused("nodeSelector", "data", "move", "notes", "pi1")
         self.refused("cannot run on pi9", "data", "move", "notes", "pi9")

@@ -219,9 +219,15 @@ size_t data_warn_only_on(const struct context *context, const char *node)
         if (is_only_on(item, node)) {
             fprintf(stderr, "%s: its data on %s has no copy on another node.", name, node);
             count++;
+        } else if (item->standby_size.known && item->standby != NULL &&
+                   strcmp(item->node, node) == 0) {
+            fprintf(stderr, "%s: it has a standby on %s. agentctl status shows its state.\n", name,
+                    item->standby);
+            continue;
         } else if (copy != NULL && strcmp(item->node, node) == 0) {
             fprintf(stderr, "%s: its data is on %s. The newest copy, on %s, is %s old.", name, node,
                     copy->node, age_of(copy->time, text, sizeof text));
+            count += item->state == LISTING_IN_USE && item->data == LISTING_KEEP;
         } else {
             if (listing_newest_copy(item, NULL) != NULL && copy == NULL)
                 fprintf(stderr, "%s: all its copies are on %s.\n", name, node);
