@@ -90,8 +90,9 @@ class TwoPis(AppTest, Page):
             refused = self.pi1.ctl("node", verb, "pi2")
             self.assertEqual(refused.status, 6, refused.stderr)
             self.assertIn("a second cluster", refused.stderr)
-        for command in ("status", "data"):
-            self.assertNotRegex(self.pi1.ctl(command).stdout, "node replace|off for good")
+        for command in ("status", "data", "doctor"):
+            self.assertNotRegex(self.pi1.ctl(command).stdout,
+                                "node replace|off for good|agentctl backup")
 
     def test_3_the_old_card_returns(self) -> None:
         self.flock.power_off(self.pi1, self.pi2)

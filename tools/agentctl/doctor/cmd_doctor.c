@@ -237,6 +237,8 @@ static void look_for_backup(json_t *items, const json_t *status)
     char age[64];
     int days;
 
+    if (member_true(json_object_get(status, "self"), "replaced"))
+        return; /* the cluster has another key */
     switch (os_backup_check(get_setting(status, "stateDir", STATE_DIR), time(NULL), &days)) {
     case BACKUP_NOT_NEEDED:
         break;
