@@ -230,6 +230,24 @@ static void describe_deployment(const struct status_revision *revision, struct s
     snprintf(out->next, sizeof out->next, "Wait. To follow it, run: agentctl events -f");
 }
 
+/* A Pi is suspect for some seconds before it counts as dead. One lost packet can cause that too, so
+ * it is no condition: it raises no alert, and changes no exit status. */
+static void describe_without_finding(const struct status *status, struct summary *out)
+{
+    for (size_t i = 0; i < status->node_count; i++) {
+        const char *name = status->nodes[i].name;
+
+        if (status->nodes[i].state != STATUS_SUSPECT)
+            continue;
+        out->state = SUMMARY_WARNING;
+        shorten_format(out->cause, sizeof out->cause, "%s has just stopped answering", name);
+        shorten_format(out->affected, sizeof out->affected, "Apps on %s may be down.", name);
+        snprintf(out->next, sizeof out->next, "Wait a few seconds, and run: agentctl status");
+        return;
+    }
+    memcpy(out->cause, status->headline, sizeof out->cause);
+}
+
 void summary_make(const struct status *status, struct summary *out)
 {
     static const enum summary_state states[] = {[STATUS_OK] = SUMMARY_WARNING,
@@ -252,7 +270,7 @@ void summary_make(const struct status *status, struct summary *out)
         describe_cause(&survey.cause, out);
         describe_other(&survey, out);
     } else {
-        memcpy(out->cause, status->headline, sizeof out->cause);
+        describe_without_finding(status, out);
         return;
     }
     if (status->health == STATUS_OK && status->notes[0] != '\0')

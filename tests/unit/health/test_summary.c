@@ -204,6 +204,14 @@ static void a_pair_that_is_copied_has_a_next_step(void **state)
     expect(SUMMARY_DEGRADED, "runs alone", "No app is down.", "agentctl logs postgres");
 }
 
+static void a_suspect_pi_is_not_all_good(void **state)
+{
+    (void)state;
+    w.nodes[1].state = STATUS_SUSPECT;
+    expect(SUMMARY_WARNING, "pi2 has just stopped answering", "may be down", "Wait");
+    assert_int_equal(w.status.health, STATUS_OK); /* one lost packet must not fail a script */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +225,7 @@ int main(void)
         cmocka_unit_test_setup(a_deployment_that_waits_for_long_is_a_problem, set_up),
         cmocka_unit_test_setup(a_failed_build_lasts_until_its_fix_is_pushed, set_up),
         cmocka_unit_test_setup(a_pair_that_is_copied_has_a_next_step, set_up),
+        cmocka_unit_test_setup(a_suspect_pi_is_not_all_good, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
