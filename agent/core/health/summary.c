@@ -59,14 +59,30 @@ static void add_harmed(const struct status *status, enum harm harm, struct summa
                   count == 1 ? phrases[harm].one : phrases[harm].several);
 }
 
-/* An earlier failed push is no effect of another cause. */
-static void describe_affected(const struct status *status, bool is_failed_push, struct summary *out)
+/* Adds @effect of a dead Pi, without the words in which it names that Pi again. */
+static void add_effect(const struct finding *effect, struct summary *out)
+{
+    static const char repetition[] = " is not responding, and ";
+    const char *text = effect->headline, *after_node = text + strcspn(text, " ");
+
+    if (text_starts_with(after_node, repetition))
+        text = after_node + strlen(repetition);
+    text_join(out->affected, sizeof out->affected, " ", "%s.", text);
+}
+
+/* An earlier failed push is no effect of another cause. @effect, which may be NULL, follows the
+ * apps that it explains. */
+static void describe_affected(const struct status *status, bool is_failed_push,
+                              const struct finding *effect, struct summary *out)
 {
     bool are_all_ready = status->app_count > 0;
     enum harm last = is_failed_push ? HARM_ABSENT : HARM_STARTING;
 
-    for (enum harm harm = HARM_DOWN; harm <= last; harm++)
+    for (enum harm harm = HARM_DOWN; harm <= last; harm++) {
         add_harmed(status, harm, out);
+        if (effect != NULL && harm == (effect->health == STATUS_FAILED ? HARM_DOWN : HARM_PARTIAL))
+            add_effect(effect, out);
+    }
     for (size_t i = 0; out->state != SUMMARY_DEPLOYING && i < status->vip_count; i++)
         if (status->vips[i].owner.v == 0)
             text_join(out->affected, sizeof out->affected, " ",
@@ -199,7 +215,8 @@ static void describe_cause(struct finding *cause, struct summary *out)
 }
 
 /* Data that waits for a dead Pi is no second problem, and has the way out if the Pi stays dead. */
-static void describe_other(struct survey *survey, struct summary *out)
+static void describe_problems(const struct status *status, struct survey *survey,
+                              struct summary *out)
 {
     struct finding *other = &survey->other;
     bool is_effect = strcmp(survey->cause.condition->name, ALERT_NODE_DEAD) == 0 &&
@@ -207,9 +224,9 @@ static void describe_other(struct survey *survey, struct summary *out)
                      other->health != STATUS_OK;
     const char *remedy = is_effect ? split_remedy(other) : NULL;
 
-    if (is_effect)
-        text_join(out->affected, sizeof out->affected, " ", "%s.", other->headline);
-    else
+    describe_affected(status, survey->cause.is_failed_push, is_effect ? other : NULL, out);
+    describe_cause(&survey->cause, out);
+    if (!is_effect)
         snprintf(out->also, sizeof out->also, "%s", state_problem(other));
     if (remedy != NULL)
         text_join(out->next, sizeof out->next, " ", "%s", remedy);
@@ -260,15 +277,13 @@ void summary_make(const struct status *status, struct summary *out)
     conditions_check(status, find_cause, &survey);
     if (deploying != NULL && survey.health == STATUS_OK) {
         out->state = SUMMARY_DEPLOYING;
-        describe_affected(status, false, out);
+        describe_affected(status, false, NULL, out);
         describe_deployment(deploying, out);
         snprintf(out->also, sizeof out->also, "%s", state_problem(&survey.cause));
     } else if (survey.cause.condition != NULL) {
         out->state = states[survey.health];
         conditions_check(status, find_other, &survey);
-        describe_affected(status, survey.cause.is_failed_push, out);
-        describe_cause(&survey.cause, out);
-        describe_other(&survey, out);
+        describe_problems(status, &survey, out);
     } else {
         describe_without_finding(status, out);
         return;

@@ -212,6 +212,30 @@ static void a_suspect_pi_is_not_all_good(void **state)
     assert_int_equal(w.status.health, STATUS_OK); /* one lost packet must not fail a script */
 }
 
+static void a_dead_pi_is_named_once_and_its_data_follows_its_app(void **state)
+{
+    static const struct data_claim claim = {.instance = "notes.0", .state = DATA_KEPT};
+    struct status_pair pair = {.name = "db",
+                               .state = PAIR_ALONE,
+                               .serves = true,
+                               .text = "pi1 is not responding, and db runs alone on pi2"};
+    struct status_app apps[] = {w.app, {.name = "db", .app = "db", .desired = 2, .ready = 1}};
+    struct status_revision revisions[] = {w.revision, {.app = "db", .is_app = true}};
+
+    (void)state;
+    w.nodes[0].state = STATUS_DEAD;
+    w.status.apps = apps;
+    w.status.revisions = revisions;
+    w.status.app_count = w.status.revision_count = 2;
+    w.status.pairs = &pair;
+    w.status.pair_count = 1;
+    expect(SUMMARY_DEGRADED, "pi1 is not responding", "replicas. db runs alone on pi2.", "power");
+    apps[0].ready = 0;
+    w.status.data_count = 1;
+    w.data = (struct status_data){&claim, true, STATUS_DATA_WAITS, "notes.0 waits"};
+    expect(SUMMARY_FAILED, "pi1 is not responding", "notes is down. notes.0 waits. db runs", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -226,6 +250,7 @@ int main(void)
         cmocka_unit_test_setup(a_failed_build_lasts_until_its_fix_is_pushed, set_up),
         cmocka_unit_test_setup(a_pair_that_is_copied_has_a_next_step, set_up),
         cmocka_unit_test_setup(a_suspect_pi_is_not_all_good, set_up),
+        cmocka_unit_test_setup(a_dead_pi_is_named_once_and_its_data_follows_its_app, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
