@@ -137,11 +137,19 @@ static void find_cause(void *context, const struct finding *finding)
         survey->cause = *finding;
 }
 
+static bool is_named(const struct finding *finding, const char *name)
+{
+    return strcmp(finding->condition->name, name) == 0;
+}
+
 static bool repeats_cause(const struct finding *finding, const struct finding *cause)
 {
     if (finding->condition == cause->condition) /* nodes often have the same trouble */
         return !cause->condition->explains || strcmp(finding->subject, cause->subject) == 0;
     if (finding->is_failed_push && cause->is_failed_push)
+        return true;
+    if (is_named(cause, "TieBreakerSilent") &&
+        (is_named(finding, "PairNoFailover") || is_named(finding, "SingletonNoFailover")))
         return true;
     if (finding->trouble != NULL && cause->trouble != NULL && rank(cause) >= IMPORTANCE_EXPLANATION)
         return strcmp(finding->trouble->node_name, cause->trouble->node_name) == 0;
@@ -219,9 +227,8 @@ static void describe_problems(const struct status *status, struct survey *survey
                               struct summary *out)
 {
     struct finding *other = &survey->other;
-    bool is_effect = strcmp(survey->cause.condition->name, ALERT_NODE_DEAD) == 0 &&
-                     other->condition != NULL && other->condition->has_remedy &&
-                     other->health != STATUS_OK;
+    bool is_effect = is_named(&survey->cause, ALERT_NODE_DEAD) && other->condition != NULL &&
+                     other->condition->has_remedy && other->health != STATUS_OK;
     const char *remedy = is_effect ? split_remedy(other) : NULL;
 
     describe_affected(status, survey->cause.is_failed_push, is_effect ? other : NULL, out);

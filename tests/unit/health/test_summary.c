@@ -236,6 +236,19 @@ static void a_dead_pi_is_named_once_and_its_data_follows_its_app(void **state)
     expect(SUMMARY_FAILED, "pi1 is not responding", "notes is down. notes.0 waits. db runs", "");
 }
 
+static void a_pair_without_failover_repeats_a_silent_router(void **state)
+{
+    struct status_pair pair = {.name = "db", .state = PAIR_PAIRED, .serves = true, .text = "db"};
+
+    (void)state;
+    w.status.pairs = &pair;
+    w.status.pair_count = 1;
+    w.app.no_failover = "no router responds";
+    add_trouble("tie-breaker", "no router responds");
+    expect(SUMMARY_WARNING, "The router does not answer pi1", "cannot take over", "the router");
+    assert_string_equal(w.summary.also, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +264,7 @@ int main(void)
         cmocka_unit_test_setup(a_pair_that_is_copied_has_a_next_step, set_up),
         cmocka_unit_test_setup(a_suspect_pi_is_not_all_good, set_up),
         cmocka_unit_test_setup(a_dead_pi_is_named_once_and_its_data_follows_its_app, set_up),
+        cmocka_unit_test_setup(a_pair_without_failover_repeats_a_silent_router, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
