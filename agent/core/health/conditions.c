@@ -454,7 +454,7 @@ static const struct condition conditions[] = {
      CONDITION_TROUBLE, check_app_held, .trouble = "conflict/", .delay_s = 60, .is_note = true},
     /* This row matches every subject, so it must be the last of its scope. */
     {"PiHasTrouble", "node", "Run agentctl doctor on that Pi.",
-     CONDITION_TROUBLE, .trouble = "", .delay_s = 300},
+     CONDITION_TROUBLE, check_other_trouble, .trouble = "", .delay_s = 300},
 
     {"CommitNotEverywhere", "", "Run agentctl status to see which commit each node runs.",
      CONDITION_CLUSTER, check_commits_differ, .delay_s = 600, .follow_up = true,

@@ -38,3 +38,18 @@ bool check_tie_breaker(const struct status *status, size_t i, struct finding *ou
                    node);
     return true;
 }
+
+/* Any trouble that has no condition of its own. That of lost log lines outlasts a full disk by
+ * LOST_MS (agent/instance), when doctor no longer finds anything. */
+bool check_other_trouble(const struct status *status, size_t i, struct finding *out)
+{
+    if (strcmp(status->troubles[i].subject, "logs") != 0)
+        return true;
+    snprintf(out->effect, sizeof out->effect,
+             "This is reported until no line has been lost for ten minutes.");
+    shorten_format(
+        out->next, sizeof out->next,
+        "If the disk of %s has room again, wait. To see its free space, run: agentctl top",
+        status->troubles[i].node_name);
+    return true;
+}

@@ -28,5 +28,6 @@ bool check_backup_overdue(const struct status *status, size_t i, struct finding 
 /* ---- conditions_hardware.c ---- */
 bool check_disk(const struct status *status, size_t i, struct finding *out);
 bool check_tie_breaker(const struct status *status, size_t i, struct finding *out);
+bool check_other_trouble(const struct status *status, size_t i, struct finding *out);
 
 #endif

@@ -249,6 +249,13 @@ static void a_pair_without_failover_repeats_a_silent_router(void **state)
     assert_string_equal(w.summary.also, "");
 }
 
+static void lost_log_lines_say_when_they_are_forgotten(void **state)
+{
+    (void)state;
+    add_trouble("logs", "log lines are lost (notes.0): No space left on device");
+    expect(SUMMARY_DEGRADED, "log lines are lost", "ten minutes", "run: agentctl top");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -265,6 +272,7 @@ int main(void)
         cmocka_unit_test_setup(a_suspect_pi_is_not_all_good, set_up),
         cmocka_unit_test_setup(a_dead_pi_is_named_once_and_its_data_follows_its_app, set_up),
         cmocka_unit_test_setup(a_pair_without_failover_repeats_a_silent_router, set_up),
+        cmocka_unit_test_setup(lost_log_lines_say_when_they_are_forgotten, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
