@@ -2,6 +2,19 @@
 #include <stdio.h>
 
 #include "agent/core/health/conditions_inside.h"
+#include "proto/base/shorten.h"
+
+/* The text names its command in the middle of a sentence, so only its first sentence is taken. */
+static void explain_unused_folder(const struct status_data *d, struct finding *out)
+{
+    const char *end = strstr(d->text, ". ");
+
+    if (end != NULL)
+        shorten_format(out->cause, sizeof out->cause, "%.*s", (int)(end - d->text), d->text);
+    shorten_format(out->next, sizeof out->next,
+                   "Both are kept until you choose one. To list them, run: agentctl data list %s",
+                   d->claim->instance);
+}
 
 /* Only a workload that waits for its data changes the health and the exit status. */
 bool check_data(const struct status *status, size_t i, struct finding *out)
@@ -10,6 +23,8 @@ bool check_data(const struct status *status, size_t i, struct finding *out)
 
     if (d->problem != out->condition->data)
         return false;
+    if (d->problem == STATUS_DATA_UNUSED)
+        explain_unused_folder(d, out);
     out->health = d->problem == STATUS_DATA_WAITS ? STATUS_FAILED : STATUS_OK;
     return describe_finding(out, d->claim->instance, "%s", d->text);
 }

@@ -256,6 +256,18 @@ static void lost_log_lines_say_when_they_are_forgotten(void **state)
     expect(SUMMARY_DEGRADED, "log lines are lost", "ten minutes", "run: agentctl top");
 }
 
+static void a_second_folder_has_a_command_to_type(void **state)
+{
+    static const struct data_claim claim = {.instance = "notes.0", .state = DATA_KEPT};
+
+    (void)state;
+    w.status.data_count = 1;
+    w.data = (struct status_data){&claim, true, STATUS_DATA_UNUSED,
+                                  "pi2 has another one. Both are kept: agentctl data lists them"};
+    expect(SUMMARY_WARNING, "", "No app is down.", "run: agentctl data list notes.0");
+    assert_string_equal(w.summary.cause, "pi2 has another one");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -273,6 +285,7 @@ int main(void)
         cmocka_unit_test_setup(a_dead_pi_is_named_once_and_its_data_follows_its_app, set_up),
         cmocka_unit_test_setup(a_pair_without_failover_repeats_a_silent_router, set_up),
         cmocka_unit_test_setup(lost_log_lines_say_when_they_are_forgotten, set_up),
+        cmocka_unit_test_setup(a_second_folder_has_a_command_to_type, set_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
