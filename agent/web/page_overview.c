@@ -11,6 +11,8 @@
 
 /* ---- apps: one tile for all workloads of an app ---- */
 
+enum tile_state { DOWN, DEGRADED, DEPLOYING, HEALTHY }; /* in the order in which they are shown */
+
 struct tile {
     const char *app;
     const char *first; /* the name of its first workload */
@@ -20,7 +22,7 @@ struct tile {
     const struct status_app *backed_up; /* the workload with the oldest last backup, or NULL */
     bool suspended;
     bool has_outage; /* a workload has no ready replica, even if only for a deployment */
-    enum { HEALTHY, DEGRADED, DOWN, DEPLOYING } state;
+    enum tile_state state;
 };
 
 /* Returns the app that follows @previous by name; NULL stands before the first and after the last.
@@ -40,7 +42,7 @@ static const char *find_next_app(const struct status *status, const char *previo
 
 static struct tile make_tile(const struct status *status, const char *app)
 {
-    struct tile tile = {.app = app};
+    struct tile tile = {.app = app, .state = HEALTHY};
 
     for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *a = &status->apps[i];
@@ -164,10 +166,10 @@ static void put_apps(struct html *html, const struct page *page)
                        "<code>apps/</code> in the repository.</p>");
     else
         html_raw(html, "<ul class=\"plain tiles\">\n");
-    for (int healthy = 0; healthy < 2; healthy++) /* unhealthy apps come first */
+    for (enum tile_state state = DOWN; state <= HEALTHY; state++)
         for (const char *app = NULL; (app = find_next_app(status, app)) != NULL;) {
             struct tile tile = make_tile(status, app);
-            if (tile.workloads == 0 || (tile.state == HEALTHY) != (healthy == 1))
+            if (tile.workloads == 0 || tile.state != state)
                 continue;
             if (shown++ < APPS_SHOWN)
                 put_tile(html, page, &tile);

@@ -100,6 +100,28 @@ static void an_overdue_backup_is_not_healthy(void **state)
     status_fixture_end(&f);
 }
 
+static void an_app_that_is_down_comes_first(void **state)
+{
+    struct status_fixture f;
+    struct page page;
+    char *html = NULL;
+    const char *down;
+    size_t size;
+
+    (void)state;
+    assert_true(status_fixture("healthy", &f));
+    f.apps[0].desired = 2; /* batch */
+    f.apps[0].ready = 1;
+    f.apps[1].ready = 0; /* web */
+    page = status_fixture_page(&f, NULL);
+    assert_int_equal(page_render(&page, "/", &html, &size, NULL), ERR_NONE);
+    down = strstr(html, "tile bad\" data-key=\"app-web");
+    assert_non_null(down);
+    assert_non_null(strstr(down, "tile warn\" data-key=\"app-batch"));
+    free(html);
+    status_fixture_end(&f);
+}
+
 static void says_everything(void **state)
 {
     static const char *const healthy[] = {
@@ -478,6 +500,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(says_everything),
         cmocka_unit_test(an_overdue_backup_is_not_healthy),
+        cmocka_unit_test(an_app_that_is_down_comes_first),
         cmocka_unit_test(text_is_never_markup),
         cmocka_unit_test(every_tag_is_closed),
         cmocka_unit_test(it_is_small),
