@@ -179,6 +179,16 @@ class Golden(unittest.TestCase):
             for other in ("not placed", "suspended", "scheduled"):
                 self.assertNotIn(other, said)
 
+    def test_a_job_between_its_runs_is_scheduled(self):
+        """Also after its Pi has restarted, and while that Pi is off. A job that is held up says so."""
+        self.addCleanup(documents.clear)
+        for alive, reason, shown in ((True, None, "scheduled"), (False, None, "scheduled"),
+                                     (True, "waits for postgres", "pi2 (waiting)")):
+            instance = {"node": "pi2", "nodeAlive": alive, "state": "waiting", "reason": reason}
+            documents["/v1/status"] = {"health": "ok", "headline": "All good", "apps": [
+                {"name": "nightly", "app": "web", "schedule": "0 3 * * *", "instances": [instance]}]}
+            self.assertIn(f"0 3 * * *  {shown}\n", self.run_program("status").stdout)
+
     def test_a_dead_node_has_no_round_trip_time(self):
         nodes = [{"name": "pi2", "state": "alive", "rttMs": 4},
                  {"name": "pi3", "state": "dead", "rttMs": 9}]

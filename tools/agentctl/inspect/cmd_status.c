@@ -85,6 +85,13 @@ static void print_off(const struct context *context, const json_t *apps)
     table_print(table);
 }
 
+/* After a restart of its Pi, a job's instance waits for nothing but its next run. */
+static bool is_idle_job(const json_t *app, const json_t *instance)
+{
+    return member_string(app, "schedule")[0] != '\0' && member_is(instance, "state", "waiting") &&
+           member_string(instance, "reason")[0] == '\0';
+}
+
 static void print_apps(const struct context *context, const json_t *apps)
 {
     static const char *const columns[] = {"WORKLOAD", "READY", "RUNS ON", NULL};
@@ -115,10 +122,12 @@ static void print_apps(const struct context *context, const json_t *apps)
                        desired);
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
-            if (member_true(instance, "nodeAlive"))
+            if (member_true(instance, "nodeAlive") && !is_idle_job(app, instance))
                 text_join(where, sizeof where, ", ", "%s (%s)", member_string(instance, "node"),
                           member_string(instance, "state"));
         }
+        if (word == NULL && where[0] == '\0' && schedule[0] != '\0')
+            word = "scheduled";
         if (word != NULL)
             text_join(where, sizeof where, ", ", "%s%s%s", word, why[0] != '\0' ? ": " : "", why);
         if (json_object_get(app, "namespace") != NULL)
