@@ -24,6 +24,7 @@ PAGE = """<!doctype html>
 
 if DATABASE_URL:
     import psycopg
+DatabaseError = psycopg.Error if DATABASE_URL else sqlite3.Error
 
 
 def query(sql: str, *values: str) -> list[str]:
@@ -39,11 +40,18 @@ def query(sql: str, *values: str) -> list[str]:
 
 
 class Handler(BaseHTTPRequestHandler):
+    def handle_one_request(self) -> None:
+        try:
+            super().handle_one_request()
+        except DatabaseError as error:  # as during a failover, or on a full disk
+            self.log_error("%s", error)
+            self.reply("text/plain", "The database has failed. Try again in a moment.\n", 503)
+
     def is_from_browser(self) -> bool:
         return "text/html" in self.headers.get("Accept", "")
 
-    def reply(self, content_type: str, text: str) -> None:
-        self.send_response(200)
+    def reply(self, content_type: str, text: str, status: int = 200) -> None:
+        self.send_response(status)
         self.send_header("Content-Type", f"{content_type}; charset=utf-8")
         self.end_headers()
         self.wfile.write(text.encode())

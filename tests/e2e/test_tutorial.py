@@ -94,6 +94,8 @@ class Tutorial(unittest.TestCase):
              f"http://todo.localhost:{self.port + 1}/"], text=True)
         self.assertIn("<li>milk<li>bread", page)
         self.follow("sudo agentctl apps", "…https://shop.local/")
+        self.type("echo 'DROP TABLE notes' | ssh covey@pi1.local db open shop")
+        self.assertIn("The database has failed", self.type("curl https://shop.local/")[0])
 
 
 if __name__ == "__main__":
