@@ -143,11 +143,16 @@ void register_tested(struct addresses *addresses, bool kept)
     register_seen(addresses);
 }
 
+static void test_soon(struct addresses *addresses)
+{
+    addresses->register_at =
+        mono_min(addresses->register_at, mono_add(addresses->core->now, TEST_AFTER_MS));
+}
+
 void register_acquired(struct addresses *addresses)
 {
     addresses->register_failures = 0;
-    addresses->register_at =
-        mono_min(addresses->register_at, mono_add(addresses->core->now, TEST_AFTER_MS));
+    test_soon(addresses);
 }
 
 /* Finds a VIP that the other node has granted to this one, so that nobody else can hold it. */
@@ -171,6 +176,11 @@ static const struct held_vip *find_undisputed_vip(const struct addresses *addres
 
 void register_gateway(struct addresses *addresses, bool answers)
 {
+    bool has_returned = answers && !mono_is_never(addresses->gateway_missing);
+
+    /* A test fails during an outage too, and that says nothing about the router's ARP cache. */
+    if (has_returned && addresses->register_tested == REGISTER_LOST)
+        test_soon(addresses);
     if (answers)
         addresses->gateway_missing = MONO_NEVER;
     else if (mono_is_never(addresses->gateway_missing))

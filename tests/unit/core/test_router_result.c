@@ -71,6 +71,25 @@ static void an_outage_that_cost_the_lease_does_not_count(void **state)
     assert_string_equal(end_test(node, false), "kept");
 }
 
+static void a_router_that_answers_again_is_tested_within_seconds(void **state)
+{
+    struct node *node = *state;
+    mono_t usual;
+
+    register_gateway(&node->addresses, false);
+    for (int i = 0; i < 3; i++)
+        end_test(node, false);
+    usual = node->addresses.register_at;
+    register_gateway(&node->addresses, true);
+    assert_string_equal(register_text(&node->addresses), "lost");
+    assert_true(mono_diff(node->addresses.register_at, node->core.now) < 10000);
+
+    /* A router that has answered all the time keeps the usual interval. */
+    node->addresses.register_at = usual;
+    register_gateway(&node->addresses, true);
+    assert_int_equal(mono_diff(node->addresses.register_at, usual), 0);
+}
+
 static void see_router(struct node *node, uint8_t last)
 {
     const uint8_t mac[VALUE_MAC] = {2, 0, 0, 0, 0, last};
@@ -104,6 +123,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(an_outage_that_cost_the_lease_does_not_count, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_router_that_answers_again_is_tested_within_seconds,
+                                        set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
