@@ -54,8 +54,10 @@ set_tests_properties(lint.self PROPERTIES LABELS lint TIMEOUT 300)
 set_tests_properties(layers layers.self docs.limits
   PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
-add_test(NAME unit.summary COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_summary.py)
-set_tests_properties(unit.summary PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME unit.run_summary
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_summary.py)
+set_tests_properties(unit.run_summary
+  PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 add_test(NAME unit.card
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_card.py)
