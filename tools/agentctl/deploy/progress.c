@@ -510,8 +510,7 @@ void progress_follow_all(const struct context *context, const char *commit, cons
                          .printed_at = now,
                          .applied_at = now};
 
-    fprintf(stderr, VERDICT_PREFIX "waiting for its health check. Ctrl-C ends only the waiting; "
-                                   "git push -o no-wait skips it\n");
+    fprintf(stderr, VERDICT_PREFIX "waiting for its health check. Ctrl-C ends only the waiting\n");
     follow(&p, seconds);
     json_decref(p.last_status);
     build_output_free(p.builds);
