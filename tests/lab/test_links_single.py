@@ -29,6 +29,8 @@ class Single(LinkTest):
     def test_2_an_app_that_needs_its_link_keeps_it(self) -> None:
         self.assertIn("keeps its login", self.db("unlink", "shop", check=False).stderr)
         self.refused("the running version of shop uses it", "db", "unlink", "shop")
+        self.refused("the running version of shop uses it", "destroy", "postgres", "--yes")
+        self.assertRegex(self.db("list").stdout, "shop .* still in use")
         self.shell("add", "postgres", "--for", "blog")
         self.expect_note()
         self.shell("add", "postgres", "--for", "shop")

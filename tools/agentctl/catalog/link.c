@@ -87,6 +87,18 @@ static json_t *list_variables(const struct link_repository *repository, const ch
     return variables;
 }
 
+const struct desired_workload *app_link_find_user(const struct app_link *link,
+                                                  const struct desired *applied)
+{
+    for (size_t i = 0; applied != NULL && i < applied->workload_count; i++) {
+        const struct desired_workload *w = &applied->workloads[i];
+
+        if (!text_equals(w->app, link->server) && text_list_has(w->secrets, link->secret))
+            return w;
+    }
+    return NULL;
+}
+
 bool app_link_find_variable(const struct app_link *link, const struct link_repository *repository,
                             char *name, size_t size)
 {

@@ -42,6 +42,11 @@ void app_link_expand(const struct app_link *link, const char *text, struct text 
 bool app_link_find_variable(const struct app_link *link, const struct link_repository *repository,
                             char *name, size_t size);
 
+/* A workload of @applied, other than the server's own, that has the link's password; or NULL. It
+ * may outlast the variable, if the app has failed without that. @applied may be NULL. */
+const struct desired_workload *app_link_find_user(const struct app_link *link,
+                                                  const struct desired *applied);
+
 /* Gives the app the link's URL as @variable; if it has that, only a chosen scheme changes. Errors:
  * ERR_EXISTS (it has another value), and those of apps_edit_variable. */
 int app_link_set_variable(const struct app_link *link, const struct link_repository *repository,

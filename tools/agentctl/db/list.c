@@ -13,20 +13,22 @@
 
 /* Each of the @lines has an app, and may have a tab and a size. They are split in place. */
 static void add_items(const struct tree_node *entry, const struct link_repository *repository,
-                      char *lines, json_t *items)
+                      const struct desired *applied, char *lines, json_t *items)
 {
     for (char *size; (size = strsep(&lines, "\n")) != NULL;) {
         const char *app = strsep(&size, "\t");
         char variable[VARIABLE_SIZE];
         struct app_link link;
-        bool is_linked;
+        bool is_linked, is_used;
 
         if (app_link_describe(entry, app, &link, NULL) != ERR_NONE)
             continue;
         is_linked = app_link_find_variable(&link, repository, variable, sizeof variable);
-        json_array_append_new(items, json_pack("{s:s, s:s, s:s, s:s?, s:s?}", "app", app, "entry",
-                                               entry->key, "server", link.server, "size", size,
-                                               "variable", is_linked ? variable : NULL));
+        is_used = app_link_find_user(&link, applied) != NULL;
+        json_array_append_new(items,
+                              json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:b}", "app", app, "entry",
+                                        entry->key, "server", link.server, "size", size, "variable",
+                                        is_linked ? variable : NULL, "inUse", is_used));
     }
 }
 
@@ -74,10 +76,12 @@ static void print_items(const struct context *context, const json_t *items)
     {
         const char *size = member_string(item, "size"), *variable = member_string(item, "variable");
 
+        if (variable[0] == '\0')
+            variable = member_true(item, "inUse") ? "removed, but still in use" : "not linked";
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "app"));
         table_cell(table, TABLE_PLAIN, "%s", member_string(item, "entry"));
         table_cell(table, TABLE_PLAIN, "%s", size[0] != '\0' ? size : "-");
-        table_cell(table, TABLE_PLAIN, "%s", variable[0] != '\0' ? variable : "not linked");
+        table_cell(table, TABLE_PLAIN, "%s", variable);
     }
     table_print(table);
 }
@@ -85,6 +89,7 @@ static void print_items(const struct context *context, const json_t *items)
 int db_list(const struct context *context, const struct catalog *catalog,
             const struct link_repository *repository)
 {
+    struct desired *applied = fetch_desired(context, "/v1/files", NULL, NULL);
     json_t *items = json_array();
     int status = 0;
 
@@ -96,7 +101,7 @@ int db_list(const struct context *context, const struct catalog *catalog,
             if (!is_server(entry, &repository->desired->workloads[i], &link))
                 continue;
             if (ask_server(context, &link, &answer) == 0)
-                add_items(entry, repository, answer.data, items);
+                add_items(entry, repository, applied, answer.data, items);
             else
                 status = fail_with(ERR_DEGRADED, "the list lacks what %s holds", link.server);
             text_free(&answer);
@@ -108,5 +113,6 @@ int db_list(const struct context *context, const struct catalog *catalog,
     else if (status == 0)
         printf("No app has a database. To give it one: add postgres --for APP\n");
     json_decref(items);
+    desired_free(applied);
     return status;
 }

@@ -32,15 +32,12 @@ static int commit_app(const struct context *context, const struct app_link *link
 static int check_unused(const struct context *context, const struct app_link *link, struct err *err)
 {
     struct desired *applied = fetch_desired(context, "/v1/files", NULL, err);
+    const struct desired_workload *user = app_link_find_user(link, applied);
     int rc = applied != NULL ? ERR_NONE : err->code;
 
-    for (size_t i = 0; applied != NULL && i < applied->workload_count; i++) {
-        const struct desired_workload *w = &applied->workloads[i];
-
-        if (!text_equals(w->app, link->server) && text_list_has(w->secrets, link->secret))
-            rc = err_set(err, ERR_CONFLICT,
-                         "the login stays, because the running version of %s uses it", w->name);
-    }
+    if (user != NULL)
+        rc = err_set(err, ERR_CONFLICT,
+                     "the login stays, because the running version of %s uses it", user->name);
     desired_free(applied);
     return rc;
 }

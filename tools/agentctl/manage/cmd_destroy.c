@@ -13,6 +13,7 @@ struct removal {
     char folder[sizeof "apps/" + NODE_NAME_MAX];
     json_t *before;          /* the answer to GET /v1/files */
     struct desired *desired; /* of those files */
+    struct desired *applied; /* what runs; NULL: nothing */
     json_t *files;           /* the changes */
     struct text links;       /* lines on what becomes of its databases and logs */
 };
@@ -68,6 +69,7 @@ static int check_unlinked(const struct removal *r, const struct tree_node *entry
 {
     const struct link_repository repository = {r->before, r->desired, NULL};
     char app[NODE_NAME_MAX + 1], variable[NODE_NAME_MAX + 1];
+    const struct desired_workload *user;
     struct app_link link;
     const char *path;
     json_t *unused;
@@ -75,14 +77,20 @@ static int check_unlinked(const struct removal *r, const struct tree_node *entry
     json_object_foreach(json_object_get(r->before, "files"), path, unused)
     {
         if (!desired_app_of_path(path, app) || strcmp(app, r->app) == 0 ||
-            app_link_describe(entry, app, &link, NULL) != ERR_NONE)
+            app_link_describe(entry, app, &link, NULL) != ERR_NONE ||
+            strcmp(link.server, r->app) != 0)
             continue;
-        if (strcmp(link.server, r->app) == 0 &&
-            app_link_find_variable(&link, &repository, variable, sizeof variable))
+        if (app_link_find_variable(&link, &repository, variable, sizeof variable))
             return err_set(err, ERR_CONFLICT,
                            "%s was not removed, because %s uses it in %s. First run: db unlink %s "
                            "--in %s",
                            r->app, app, variable, app, link.entry);
+        user = app_link_find_user(&link, r->applied);
+        if (user != NULL)
+            return err_set(err, ERR_CONFLICT,
+                           "%s was not removed, because the running version of %s uses it. First "
+                           "push a version that runs without it",
+                           r->app, user->name);
     }
     return ERR_NONE;
 }
@@ -158,6 +166,7 @@ static int plan_removal(const struct context *context, struct removal *r, struct
     r->desired = fetch_desired(context, "/v1/files?rev=branch", &r->before, err);
     if (r->desired == NULL)
         return err->code;
+    r->applied = fetch_desired(context, "/v1/files", NULL, NULL);
     if (check_app(r, err) != ERR_NONE)
         return err->code;
     if (has_k3s_objects(r))
@@ -231,6 +240,7 @@ static int cmd_destroy(const struct context *context, int argc, char **argv)
         status = fail_with(ERR_USAGE, "nothing was changed. Add --yes to remove %s", r.app);
     else
         status = apps_commit_files(context, r.before, r.files, subject, r.app);
+    desired_free(r.applied);
     desired_free(r.desired);
     json_decref(r.before);
     json_decref(r.files);
