@@ -7,6 +7,7 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/filler.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/app_workloads.h"
 
 #define WAIT_S 300 /* the default of --timeout for this command */
 #define POLL_MS 300
@@ -237,14 +238,17 @@ static int refuse_name(const struct restart *r)
 {
     json_t *document = client_get(r->context, "/v1/apps", NULL);
     bool exists = member_find(json_object_get(document, "items"), "name", r->name) != NULL;
+    struct err err;
 
     json_decref(document);
     if (exists)
         return fail_with(
             ERR_NOTFOUND,
             "%s runs on no Pi now, so there is nothing to restart. See agentctl status", r->name);
-    return fail_with(ERR_NOTFOUND,
-                     "there is no workload or instance %s to restart. See agentctl apps", r->name);
+    err_set(&err, ERR_NOTFOUND, "there is no workload or instance %s to restart. See agentctl apps",
+            r->name);
+    app_workloads_suggest(r->context, r->name, &err);
+    return fail(&err);
 }
 
 static int cmd_restart(const struct context *context, int argc, char **argv)

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/agentctl/lib/app_workloads.h"
 #include "tools/agentctl/shell/one_off.h"
 
 #define STATUS_NOT_FOUND 127 /* as in a shell */
@@ -18,8 +19,10 @@ static int cmd_one_off(const struct context *context, int argc, char **argv)
 
     if (argc < 2 || !name_valid(argv[0]))
         return usage("one-off", "needs an app or one of its workloads, and a command");
-    if (one_off_run(context, &command, &status, &err) != ERR_NONE)
+    if (one_off_run(context, &command, &status, &err) != ERR_NONE) {
+        app_workloads_suggest(context, argv[0], &err);
         return fail(&err);
+    }
     if (status == STATUS_NOT_FOUND && strpbrk(argv[1], " =|;$") != NULL)
         fprintf(stderr,
                 "No shell reads the command. For pipes or variables, write: sh -c 'COMMAND', "
