@@ -31,7 +31,8 @@ class Releases(AppTest):
         for pi in self.flock.pis:
             eventually(lambda pi=pi: self.results(pi) == expected, lambda pi=pi: self.results(pi))
         failed, _, second, *_ = self.pi1.json("releases", "shop")["items"]
-        self.assertIn(second["sourceCommit"][:7], self.shell("releases", "shop").stdout)
+        self.assertRegex(self.shell("releases", "shop").stdout,
+                         f"{second['sourceCommit'][:7]} .* set COLOUR")
         builds = self.builds()
         self.assertTrue(builds)
 
@@ -42,6 +43,7 @@ class Releases(AppTest):
         self.expect("shop", "/COLOUR", "v1 red")
         done = self.pi2.ctl("rollback", "shop", second["sourceCommit"][:7])
         self.assertEqual(done.status, 0, done)
+        self.assertIn(f"to the code of {second['sourceCommit'][:7]} (Deploy shop", done.stderr)
         self.expect("shop", "/MODE", "v2 new")
         self.expect("site", "/", "stays")
         self.assertEqual(self.builds(), builds)

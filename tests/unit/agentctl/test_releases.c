@@ -83,6 +83,22 @@ static void a_name_must_fit_one_version_of_the_code(void **state)
     json_decref(releases);
 }
 
+static void a_setting_or_a_rollback_has_the_code_of_a_push(void **state)
+{
+    static const char *const sources[] = {"1111", "2222", "", "1111", "0000"};
+    static const size_t pushes[] = {3, 1, 3, 3, 4};
+    json_t *releases = make_releases((const char *[]){"*a ", " b ", " a ", " a ", " a "});
+
+    (void)state;
+    assert_null(releases_find_push(releases, json_array_get(releases, 0)));
+    for (size_t i = 0; i < RELEASES_MAX; i++)
+        json_object_set_new(json_array_get(releases, i), "sourceCommit", json_string(sources[i]));
+    for (size_t i = 0; i < RELEASES_MAX; i++)
+        assert_ptr_equal(releases_find_push(releases, json_array_get(releases, i)),
+                         json_array_get(releases, pushes[i]));
+    json_decref(releases);
+}
+
 /* The merge abcd0 has taken abcd1 before its verdict, and has set abcd2 aside. */
 static void a_failed_merge_goes_back_to_the_version_that_runs(void **state)
 {
@@ -112,6 +128,7 @@ int main(void)
         cmocka_unit_test(only_a_release_that_was_ready_comes_back_unasked),
         cmocka_unit_test(a_refusal_recommends_the_last_ready_release),
         cmocka_unit_test(a_failed_merge_goes_back_to_the_version_that_runs),
+        cmocka_unit_test(a_setting_or_a_rollback_has_the_code_of_a_push),
         cmocka_unit_test(a_name_must_fit_one_version_of_the_code),
     };
 

@@ -49,11 +49,12 @@ static void print_releases(const struct context *context, const json_t *releases
 
     json_array_foreach(releases, i, release)
     {
+        const json_t *push = releases_find_push(releases, release);
         const char *result = member_string(release, "result");
 
         table_cell(table, TABLE_PLAIN, "%s", member_true(release, "running") ? "*" : " ");
         table_cell(table, TABLE_PLAIN, "%.10s", member_string(release, "commit"));
-        table_cell(table, TABLE_PLAIN, "%.7s", member_string(release, "sourceCommit"));
+        table_cell(table, TABLE_PLAIN, "%.7s", member_string(push, "sourceCommit"));
         table_age(table, json_object_get(release, "time"));
         table_cell(table, state_color(result), "%s", result);
         table_cell(table, TABLE_PLAIN, "%s", member_string(release, "subject"));
@@ -141,6 +142,12 @@ static int commit_rollback(const struct context *context, const char *app,
                 VERDICT_PREFIX "this takes back the last change of %s, which does not run. %.10s "
                                "(%s) keeps running; to go further back, roll back again\n",
                 app, to, subject);
+    else if (choice->push != NULL)
+        fprintf(stderr,
+                VERDICT_PREFIX "rolling %s back to the code of %.7s (%s). Its settings and data "
+                               "stay as they are\n",
+                app, member_string(choice->push, "sourceCommit"),
+                member_string(choice->push, "subject"));
     else
         fprintf(stderr, VERDICT_PREFIX "rolling %s back to %.10s (%s). Its data stays as it is\n",
                 app, to, subject);
@@ -196,8 +203,10 @@ static int roll_back(const struct context *context, const char *app, const char 
         return err->code;
     rc = prefix != NULL ? releases_find(releases, app, prefix, &choice, err)
                         : releases_choose(releases, app, &choice, err);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE) {
+        choice.push = releases_find_push(releases, choice.release);
         rc = commit_rollback(context, app, &choice, done, err);
+    }
     json_decref(document);
     return rc;
 }

@@ -161,6 +161,26 @@ bool releases_choose_for_setting(const json_t *releases, struct release_choice *
            !has_same_code(running, newest);
 }
 
+const json_t *releases_find_push(const json_t *releases, const json_t *release)
+{
+    const json_t *older, *push = NULL;
+    bool is_reached = false;
+    size_t i;
+
+    json_array_foreach(releases, i, older)
+    {
+        const char *source = member_string(older, "sourceCommit");
+
+        is_reached |= older == release;
+        if (!is_reached || source[0] == '\0' || !has_same_code(older, release))
+            continue;
+        /* A rollback repeats the source of the push that it goes back to. */
+        if (push == NULL || member_is(push, "sourceCommit", source))
+            push = older;
+    }
+    return push;
+}
+
 int releases_find(const json_t *releases, const char *app, const char *prefix,
                   struct release_choice *choice, struct err *err)
 {

@@ -12,6 +12,7 @@
 
 struct release_choice {
     const json_t *release;
+    const json_t *push;  /* that has brought its code, or NULL; the caller sets it */
     bool withdraws;      /* it runs, and the rollback takes back a newer change that does not */
     bool with_settings;  /* that change is one of the settings */
     bool is_for_setting; /* a new setting follows, which is meant for the code that runs */
@@ -31,6 +32,10 @@ int releases_choose(const json_t *releases, const char *app, struct release_choi
 
 /* The release that runs, if the app is a pushed one and the branch has other code. */
 bool releases_choose_for_setting(const json_t *releases, struct release_choice *choice);
+
+/* The push that has brought the code of @release, which may be a setting or a rollback. NULL: the
+ * app is not a pushed one, or that push is no longer listed. */
+const json_t *releases_find_push(const json_t *releases, const json_t *release);
 
 /* The release whose commit, in the cluster's or the app's repository, begins with @prefix.
  * Errors: ERR_NOTFOUND, ERR_INVALID (it is too short, or fits different code). */
