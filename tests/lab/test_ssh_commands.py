@@ -130,7 +130,8 @@ class SshCommands(AppTest):
 
     def test_a_domain_and_a_password(self) -> None:
         self.push("wiki", {**WEB, **server("v1")})
-        self.shell("domain", "wiki", "add", "Notes.local", pi="pi2")
+        self.assertIn("new name notes.local",
+                      self.shell("domain", "wiki", "add", "Notes.local", pi="pi2").stderr)
         self.expect("notes", "/A", "v1 None")
         head = self.in_cluster("rev-parse", "main")
         for words, why in ((["add", "a.local], x: ["], "no host name"),

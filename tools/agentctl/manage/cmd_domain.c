@@ -163,8 +163,13 @@ static void print_next_steps(const struct route_edit *edit, json_t *old, json_t 
     }
     json_object_foreach(hosts, host, unused)
     {
-        if (json_object_get(old, host) != NULL || text_ends_with(host, ".local"))
+        if (json_object_get(old, host) != NULL)
             continue;
+        if (text_ends_with(host, ".local")) {
+            if (json_object_size(hosts) > 1) /* the verdict has named only one */
+                fprintf(stderr, VERDICT_PREFIX "%s has the new name %s\n", edit->app, host);
+            continue;
+        }
         fprintf(stderr, VERDICT_PREFIX "%s works once DNS leads it to %s. See agentctl status\n",
                 host,
                 desired_is_private_host(host)
