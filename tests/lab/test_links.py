@@ -43,6 +43,7 @@ class Links(LinkTest):
         self.refused("has DYNO already", "add", "postgres", "--for", "shop", "--as", "DYNO")
         self.refused("part of a URL", "add", "postgres", "--for", "shop", "--scheme", "a://")
         self.refused("has no database", "db", "export", "shpo")
+        self.refused("import APP < FILE", "db", "import", "shop", "shop.dump")
         self.refused("not linked", "db", "open", "shpo")
         self.refused("not linked", "db", "unlink", "shpo")
         self.refused("no import or restore", "db", "undo", "shop")

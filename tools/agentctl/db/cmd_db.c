@@ -128,6 +128,8 @@ static int cmd_db(const struct context *context, int argc, char **argv)
     struct err err;
     int status, rc;
 
+    if (argc == 3 && (strcmp(argv[0], "import") == 0 || strcmp(argv[0], "export") == 0))
+        return usage("db", "takes no file's name: write import APP < FILE, or export APP > FILE");
     if (!lists && (verb == NULL || argc - 2 > verb->arguments_max))
         return usage("db", "needs list, or else open, export, import, restore, undo, unlink or "
                            "delete, and then an app");
