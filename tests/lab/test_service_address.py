@@ -144,7 +144,22 @@ class ServiceAddress(AppTest):
         self.assertEqual(self.get("reader", "/DIARY"), address)
         self.assertEqual(self.pi1.instances("reader")["reader.0"]["pid"], pid)
 
+    def test_no_stable_address_makes_a_replica_outlast_its_clients(self):
+        self.pull()
+        written = (self.flock.desired / "cluster.yaml").read_text()
+        self.flock.apply({"cluster.yaml": written.replace("    serviceAddress: Stable\n", ""),
+                          "apps/shop/page.yaml": None})
+        home, other = self.deploy_shop()
+        pid = other.instances("page")["page.0"]["pid"]
+        self.flock.must(home, "drain")
+        eventually(lambda: other.instances("page")["page.0"]["pid"] != pid,
+                   "the page was not restarted")
+        self.assertIn("api.0", dict(home.processes()))
+        self.flock.must(home, "undrain")
+        self.flock.settle()
+
     def test_visitors_get_a_page_while_the_pi_is_off(self):
+        """Its name comes last, because replicas move back at some time after it."""
         self.push("notes", {"Procfile": "web: touch ~/db; python3 serve\n", **server("one")})
         home = self.host_of("notes")
         other = self.flock.other(home)
@@ -161,18 +176,6 @@ class ServiceAddress(AppTest):
         self.assertRegex(self.get("notes", "/", "-w", "%{http_code}"), "The app is down.*\n503$")
         self.flock.power_on(home)
         self.expect("notes", "/x", "one None")
-
-    def test_without_a_stable_address_a_replica_outlasts_its_clients(self):
-        self.pull()
-        written = (self.flock.desired / "cluster.yaml").read_text()
-        self.flock.apply({"cluster.yaml": written.replace("    serviceAddress: Stable\n", ""),
-                          "apps/shop/page.yaml": None})
-        home, other = self.deploy_shop()
-        pid = other.instances("page")["page.0"]["pid"]
-        self.flock.must(home, "drain")
-        eventually(lambda: other.instances("page")["page.0"]["pid"] != pid,
-                   "the page was not restarted")
-        self.assertIn("api.0", dict(home.processes()))
 
 
 if __name__ == "__main__":
