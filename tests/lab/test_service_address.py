@@ -144,6 +144,14 @@ class ServiceAddress(AppTest):
         self.assertEqual(self.get("reader", "/DIARY"), address)
         self.assertEqual(self.pi1.instances("reader")["reader.0"]["pid"], pid)
 
+        self.push("early", {"Procfile": "web: false\n"}, succeeds=False)
+        self.shell("config", "early", "set", "DIARY=${service:diary/http}", check=False)
+        for app in ("reader", "early"):
+            done = self.shell("run", app, "sh", "-c", "curl -sS --noproxy '*' $DIARY/A; echo $DIARY",
+                              input="")
+            self.assertEqual(done.stdout, f"one None{address.split()[1]}\n", done.stderr)
+        self.shell("destroy", "early", "--yes")
+
     def test_no_stable_address_makes_a_replica_outlast_its_clients(self):
         self.pull()
         written = (self.flock.desired / "cluster.yaml").read_text()

@@ -112,7 +112,8 @@ static bool has_proxy_failed(const struct work *work)
     return front_door_state(work->flock, flock_self(work->flock), &open) && !open;
 }
 
-/* A cron run would be missed. A release step runs before the proxy knows its commit. */
+/* A cron run would be missed. A release step runs before the proxy knows its commit. A one-off
+ * command, which has no process either, is not queued. */
 static bool can_await_proxy(const struct process *process)
 {
     bool is_release_step = process->instance->process == NULL;
@@ -460,13 +461,14 @@ int environment_render_once(struct work *work, const struct desired_workload *wo
                             void (*start)(void *context, const struct effect_start *effect),
                             void *context, struct err *err)
 {
+    static const struct endpoints none;
     struct instance instance = {.workload = workload};
     struct process process = {.instance = &instance};
     struct effect_start effect;
     int rc;
 
     snprintf(process.name, sizeof process.name, "%s", name);
-    rc = render(work, &process, (struct choice){0}, &process.rendering);
+    rc = render(work, &process, (struct choice){.kept = &none}, &process.rendering);
     if (rc != ERR_NONE)
         return err_set(err, rc, "%s: %s", name, rc == ERR_NOMEM ? err_text(rc) : process.reason);
     effect = environment_describe_start(work, &process);
