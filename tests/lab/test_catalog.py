@@ -40,7 +40,7 @@ class Catalog(AppTest):
         self.assertRegex(self.add(""), "web +failed")
         self.assertIn("committed as", self.add("web", status=3))
         self.assertIn("https://api.local/", self.add("web INTERVAL=10"))
-        for command in ("restart web", "run web true"):
+        for command in ("logs web", "restart web", "run web true"):
             self.assertIn("one of its workloads: metrics-app, rest-api",
                           self.shell(*command.split(), check=False, input="").stderr)
 

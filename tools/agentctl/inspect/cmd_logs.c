@@ -10,6 +10,7 @@
 #include "proto/base/calendar.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/app_workloads.h"
 
 #define LINES_DEFAULT 100
 #define LINES_MAX 10000
@@ -304,9 +305,11 @@ static int run(struct logs *logs)
 
     while (more || logs->follow) {
         int rc = ask(logs, &more, &err);
-        if (rc != ERR_NONE &&
-            !(logs->follow && logs->cursor != NULL && (rc == ERR_UNREACHABLE || rc == ERR_TIMEOUT)))
+        if (rc != ERR_NONE && !(logs->follow && logs->cursor != NULL &&
+                                (rc == ERR_UNREACHABLE || rc == ERR_TIMEOUT))) {
+            app_workloads_suggest(logs->context, logs->app, &err);
             return fail(&err);
+        }
         if (rc != ERR_NONE && !away)
             fprintf(stderr, "agentctl: %s; waiting for it\n", err.text);
         away = rc != ERR_NONE;
