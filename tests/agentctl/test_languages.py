@@ -145,6 +145,16 @@ class Languages(unittest.TestCase):
         self.gets(python("SQLAlchemy", "asyncpg==0.29"), r"--scheme postgresql\+asyncpg\n")
         self.gets(python("SQLAlchemy", "psycopg2-binary"), "Python", lacks="--scheme")
 
+    def test_two_apps_never_have_the_same_command(self) -> None:
+        """The agent would take the second for the first under a new name, and not start it."""
+        self.start(package())
+        commands = []
+        for name in ("shop", "123"):
+            self.call(self.clone, PROGRAM, "import", self.app, "--name", name)
+            manifest = (self.clone / f"apps/{name}/{name}.yaml").read_text()
+            commands.append(next(yaml.safe_load_all(manifest))["spec"]["command"])
+        self.assertEqual(commands, [["bash", "-c", "npm start", name] for name in ("shop", "123")])
+
     def test_settings_can_name_another_source_folder(self) -> None:
         self.gets(FLASK, "Python")
         self.commit(self.clone, {

@@ -107,7 +107,8 @@ class Settings(unittest.TestCase):
         self.push("web: two\n")
         self.edit(self.manifest, '"shop"]', '"two"]')
         self.assertNotRegex(self.push("web: two\n", "--convert"),
-                            r"shop: spec\.(?!build|downloads)")
+                            r"shop: spec\.(?!build|downloads|command)")
+        self.assertIn('"two", "shop"]', self.manifest.read_text())
         self.assertNotIn("two", self.settings.read_text())
 
     def test_an_edit_of_a_generated_manifest_is_refused(self) -> None:

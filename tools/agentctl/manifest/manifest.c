@@ -31,13 +31,17 @@ static void put_lines(struct text *out, int indent, const char *lines)
     }
 }
 
-static void put_command(struct text *out, const struct recipe_plan *plan, const char *command)
+/* @app becomes the shell's $0, unless it is NULL. */
+static void put_command(struct text *out, const struct recipe_plan *plan, const char *command,
+                        const char *app)
 {
     text_put(out, "[");
     for (const struct tree_node *word = plan->wrapper; word != NULL; word = word->next)
         text_put(out, "%s, ", word->text);
     text_put(out, "bash, -c, ");
     manifest_put_string(out, command);
+    if (app != NULL)
+        text_put(out, ", \"%s\"", app);
     text_put(out, "]");
 }
 
@@ -74,11 +78,14 @@ static void put_writable(struct text *out, const struct recipe_plan *plan)
     text_put(out, "]\n      code: [" CODE_PATTERNS "]\n");
 }
 
-static void put_process(struct text *out, const struct recipe_plan *plan, const char *type,
-                        const char *command)
+/* A new workload with the command of a removed one waits, because it may be that one renamed
+ * (docs/design/data.md, rule 7). Unrelated apps share commands such as "npm start", so the command
+ * of an app with data includes its name. */
+static void put_process(struct text *out, const char *app, const struct recipe_plan *plan,
+                        const char *type, const char *command)
 {
     text_put(out, "spec:\n  command: ");
-    put_command(out, plan, command);
+    put_command(out, plan, command, is_writable(plan) ? app : NULL);
     text_put(out, "\n  workingDir: ${self:buildDir}%s\n", is_writable(plan) ? "" : " # read-only");
     put_environment(out, plan, type);
     if (plan->packages.size > 0)
@@ -113,7 +120,7 @@ static void put_first(struct text *out, const struct recipe_plan *plan)
                  json_object_size(plan->workers) > (plan->web.size == 0) ? "keep" : "auto");
     if (plan->release.size > 0) {
         text_put(out, "  lifecycle:\n    preUpdate: {exec: {command: ");
-        put_command(out, plan, plan->release.data);
+        put_command(out, plan, plan->release.data, NULL);
         text_put(out, "}}\n");
     }
     text_put(out, "  build:\n    source: src # each push of the app replaces this folder\n");
@@ -139,7 +146,7 @@ static void put_documents(const char *name, const struct recipe_plan *plan, stru
 
     text_put(out, HEAD "Workload\nmetadata: {name: %s}\n", name);
     if (has_first) {
-        put_process(out, plan, "web", plan->web.data);
+        put_process(out, name, plan, "web", plan->web.data);
         put_service(out, plan);
         put_first(out, plan);
     }
@@ -147,7 +154,7 @@ static void put_documents(const char *name, const struct recipe_plan *plan, stru
     {
         if (has_first)
             text_put(out, "---\n" HEAD "Workload\nmetadata: {name: %s-%s}\n", name, type);
-        put_process(out, plan, type, json_string_value(command));
+        put_process(out, name, plan, type, json_string_value(command));
         if (has_first)
             text_put(out, "  buildFrom: %s\n  dataFrom: %s\n", name, name);
         else
