@@ -29,21 +29,30 @@ rules:
   - all: [node-build]
     unless: [builds-with-node]
     note: 'warning: package.json''s build script is not run, because the app has another language. Commit its result'
-  # A link's URL begins with postgresql://. This app compares with the other name, and never with that one.
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
-    pattern: 'DATABASE_URL'
+    pattern: REDIS_URL
     except: not-the-app
-    all:
-      - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
-        pattern: '(case|[=!]=|[Ww]ith\(|HasPrefix\([^,]*,) *["'']postgres(:|://)?["'']'
-        except: not-the-app
+    note: '\p reads REDIS_URL. If the app needs Redis and has none yet, run: add redis --for APP'
+  - all: [reads-database-url]
+    unless: [needs-short-scheme]
+    note: '\p reads DATABASE_URL. If the app needs PostgreSQL and has none yet, run: add postgres --for APP'
+  - all: [reads-database-url, needs-short-scheme]
+    note: >-
+      warning: the app seems to take DATABASE_URL only if it begins with postgres://.
+      If it is to use PostgreSQL, run once: add postgres --for APP --scheme postgres
+reads-database-url:
+  - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
+    pattern: DATABASE_URL
+    except: not-the-app
+# A link's URL begins with postgresql://. This app compares with the other name, and never with that one.
+needs-short-scheme:
+  - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
+    pattern: '(case|[=!]=|[Ww]ith\(|HasPrefix\([^,]*,) *["'']postgres(:|://)?["'']'
+    except: not-the-app
     unless:
       - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
         pattern: '["'']postgresql["'':+]'
         except: not-the-app
-    note: >-
-      warning: the app seems to take DATABASE_URL only if it begins with postgres://.
-      Unless you have done so, run: add postgres --for APP --scheme postgres
 
 # These apply if no recipe can tell what to run.
 unclear:

@@ -139,11 +139,17 @@ class Languages(unittest.TestCase):
 
     def test_an_app_that_needs_another_scheme_is_told_so(self) -> None:
         strict = {"index.php": "getenv('DATABASE_URL');", "lib/db.php": "case 'postgres':"}
-        self.gets(strict, "warning: .*--scheme postgres\n")
+        self.gets(strict, "warning: .*--for shop --scheme postgres\n", lacks="--for shop\n")
         self.gets({**strict, "lib/url.php": "case 'postgresql':"}, "PHP", lacks="--scheme")
         self.gets({**strict, "index.php": ""}, "PHP", lacks="--scheme")
         self.gets(python("SQLAlchemy", "asyncpg==0.29"), r"--scheme postgresql\+asyncpg\n")
         self.gets(python("SQLAlchemy", "psycopg2-binary"), "Python", lacks="--scheme")
+
+    def test_an_app_that_reads_the_url_of_a_server_is_told_how_to_get_one(self) -> None:
+        for variable, server in (("REDIS_URL", "redis"), ("DATABASE_URL", "postgres")):
+            self.gets({**python("flask"), "config.py": f"os.environ.get('{variable}')"},
+                      f"config.py reads {variable}.*add {server} --for shop\n")
+            self.gets({**python("flask"), "tests/a.py": variable}, "Python", lacks="--for")
 
     def test_two_apps_never_have_the_same_command(self) -> None:
         """The agent would take the second for the first under a new name, and not start it."""

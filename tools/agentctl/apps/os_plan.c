@@ -94,11 +94,25 @@ static void free_version(struct version *version)
     text_free(&version->manifest);
 }
 
+/* The recipes do not know the app's name, and write APP for it in a command that they advise. */
+static void print_notes(const struct planner *p)
+{
+    static const char placeholder[] = "--for APP";
+    const char *rest = text_of(&p->next.plan.notes), *found;
+    struct text notes = {0};
+
+    for (; (found = strstr(rest, placeholder)) != NULL; rest = found + strlen(placeholder))
+        text_put(&notes, "%.*s--for %s", (int)(found - rest), rest, p->import->name);
+    text_put(&notes, "%s", rest);
+    print_prefixed(VERDICT_PREFIX, text_of(notes.failed ? &p->next.plan.notes : &notes));
+    text_free(&notes);
+}
+
 static int require_recipe(const struct planner *p, struct err *err)
 {
     if (p->next.manifest.size > 0)
         return ERR_NONE;
-    print_prefixed(VERDICT_PREFIX, p->next.plan.notes.data);
+    print_notes(p);
     return err_set(err, p->next.why.code,
                    "%.300s. Or write %s yourself in the cluster's repository, with build: "
                    "{source: src, …}",
@@ -118,7 +132,7 @@ static void take_manifest(struct planner *p)
     const char *notes = text_of(&p->next.plan.notes);
 
     if (is_changed || strcmp(notes, text_of(&p->old.plan.notes)) != 0)
-        print_prefixed(VERDICT_PREFIX, p->next.plan.notes.data);
+        print_notes(p);
     if (!is_changed)
         return;
     if (!changes->is_converted)
