@@ -10,7 +10,7 @@ version:
   - {files: [Cargo.toml], pattern: '^rust-version *= *"([0-9.]+)', value: '>=\1'}
   - {files: [Cargo.toml], pattern: '^edition *= *"2024"', value: ">=1.85"}
   # Most crates of today need more than Debian 12's, which also clones their whole index.
-  - {files: [Cargo.toml], pattern: '^\[dependencies', value: ">=1.85"}
+  - {files: [Cargo.toml], pattern: '^\[dependencies', value: ">=1.85", note: the dependencies}
   - {files: [Cargo.lock], pattern: '^version = 4$', value: ">=1.78"}
 build:
   - - when: pinned

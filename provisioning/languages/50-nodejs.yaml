@@ -12,11 +12,12 @@ version:
   - {files: [.nvmrc, .node-version], pattern: '^ *([[:alnum:]][[:graph:]]*)', unless: [latest], value: '\1'}
   - {files: [.tool-versions], pattern: '^node(js)? +([[:graph:]]+)', value: '\2'}
   - {all: [latest], value: ">=22"}
-  - {uses: vite|next|nuxt|@angular/core, value: ">=20.19"}
-  - {uses: astro, value: ">=22.12"}
-  - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?12', value: ">=20"}
-  - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?1[3-9]|"pnpm@1[1-9]', value: ">=22.13"}
-  - {files: ["*.js", "*.mjs", "src/*.js", "server/*.js"], pattern: '["'']node:sqlite["'']', value: ">=22.13"}
+  - {uses: vite|next|nuxt|@angular/core, value: ">=20.19", note: '\1'}
+  - {uses: astro, value: ">=22.12", note: astro}
+  - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?12', value: ">=20", note: better-sqlite3}
+  - {files: [package.json], pattern: '"better-sqlite3" *: *"[~^]?1[3-9]', value: ">=22.13", note: better-sqlite3}
+  - {files: [package.json], pattern: '"pnpm@1[1-9]', value: ">=22.13", note: pnpm}
+  - {files: ["*.js", "*.mjs", "src/*.js", "server/*.js"], pattern: '["'']node:sqlite["'']', value: ">=22.13", note: "node:sqlite"}
 latest: [{files: [.nvmrc, .node-version], pattern: '^(lts/|node|stable|latest)'}]
 dependencies: [{files: [package.json], pattern: '"(\1)" *: *"([~^<>=*0-9]|latest)'}]
 

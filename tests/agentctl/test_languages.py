@@ -185,6 +185,11 @@ class Languages(unittest.TestCase):
             self.gets(package(engines={"node": wanted}), said)
         self.gets(package(engines={"node": "24"}), "pinned 24", "--bits", "64")
 
+    def test_a_version_that_the_app_does_not_declare_has_its_reason(self) -> None:
+        self.gets(package(engines={"node": ">=16"}, dependencies={"vite": "5"}),
+                  r">=16 \(package.json\) and >=20.19 \(for vite in package.json\)")
+        self.gets(python("Django==6.0"), r">=3.12 \(for Django 6 in requirements.txt\)")
+
     def test_32_bits(self) -> None:
         libraries = python("Pillow==11", "cffi", "numpy>=2", "psycopg2-binary")
         self.gets(libraries, "(?s)libopenjp2.*libopenblas0.*libpq-dev.*libffi-dev", "--bits", "32")

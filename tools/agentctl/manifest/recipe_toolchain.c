@@ -9,6 +9,7 @@
 #define DIGITS "0123456789"
 #define WISHES_MAX 16 /* more than a recipe has rules for the version */
 #define RANGE_SIZE 128
+#define PACKAGE_SIZE 32
 #define MINORS 100000 /* in release 0.4, a version is major * MINORS + minor */
 
 static bool is_of_language(const struct app *app, const struct embedded_file *toolchain)
@@ -35,6 +36,7 @@ struct wishes {
     struct wish {
         const char *path;
         char range[RANGE_SIZE];
+        char package[PACKAGE_SIZE]; /* that needs the range; "": the app declares it */
     } list[WISHES_MAX];
     size_t count;
     int series; /* how many parts of a version name its series */
@@ -49,13 +51,15 @@ static void read_wishes(const struct app *app, struct wishes *wishes)
     wishes->series = strcmp(tree_text(app->recipe, "series"), "major") == 0 ? 1 : 2;
     for (; rule != NULL && wishes->count < WISHES_MAX; rule = rule->next) {
         struct wish *wish = &wishes->list[wishes->count];
-        struct text range = {0};
+        struct text range = {0}, package = {0};
         struct match match;
 
         if (!rule_matches(app, rule, &match))
             continue;
         rule_expand(tree_text(rule, "value"), &match, &range);
         snprintf(wish->range, sizeof wish->range, "%s", range.size > 0 ? range.data : "*");
+        rule_expand(tree_text(rule, "note"), &match, &package);
+        snprintf(wish->package, sizeof wish->package, "%s", package.size > 0 ? package.data : "");
         wish->path = match.path;
         if (range.size < sizeof wish->range &&
             version_check_range("0", wish->range, 1) != VERSION_UNREADABLE)
@@ -65,6 +69,7 @@ static void read_wishes(const struct app *app, struct wishes *wishes)
                      "warning: %s: Covey does not understand the version \"%s\". Write a number\n",
                      wish->path, wish->range);
         text_free(&range);
+        text_free(&package);
     }
 }
 
@@ -95,9 +100,14 @@ static void note_choice(struct recipe_plan *plan, const struct wishes *wishes, c
     length -= version[length - 1] == '.';
     text_put(&plan->notes, "%sit asks for %s", grade != GRADE_IN_RANGE ? "warning: " : "",
              plan->language);
-    for (size_t i = 0; i < wishes->count; i++)
-        text_put(&plan->notes, "%s %s (%s)", i > 0 ? " and" : "", wishes->list[i].range,
-                 wishes->list[i].path);
+    for (size_t i = 0; i < wishes->count; i++) {
+        const struct wish *wish = &wishes->list[i];
+
+        text_put(&plan->notes, "%s %s (", i > 0 ? " and" : "", wish->range);
+        if (wish->package[0] != '\0')
+            text_put(&plan->notes, "for %s in ", wish->package);
+        text_put(&plan->notes, "%s)", wish->path);
+    }
     text_put(&plan->notes, ", and gets %s %.*s",
              plan->toolchain != NULL ? "the pinned" : "Debian's", length, version);
     if (has_better)
