@@ -212,6 +212,12 @@ class Faults(Case):
             self.assertIn(f"<{jobs}>", self.build("a", 'echo "<$BUILD_JOBS>"; false',
                                                   "--memory", memory * MIB))
 
+    def test_tools_with_their_own_list_of_cas_get_that_of_the_system(self):
+        script = 'echo "<$SSL_CERT_FILE $NODE_EXTRA_CA_CERTS $REQUESTS_CA_BUNDLE>"; false'
+        system = "/etc/ssl/certs/ca-certificates.crt"
+        self.assertIn(f"<{system} {system} {system}>", self.build("a", script))
+        self.assertIn(f"<own {system} ", self.build("a", script, "--env", "SSL_CERT_FILE=own"))
+
     def test_a_build_that_writes_too_much(self):
         self.assertEqual(self.build("a", "head -c 3M /dev/zero >x", "--disk", 2 * MIB),
                          "failed it wrote more than its limit of 2 MiB")

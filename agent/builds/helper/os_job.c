@@ -30,6 +30,7 @@
 #define MEASURE_SOON_MS 1000 /* the same, while the free space suggests that they are too large */
 #define MIB (UINT64_C(1) << 20)
 #define OOM_SCORE 1000 /* the kernel kills a build before anything else */
+#define SYSTEM_CAS "/etc/ssl/certs/ca-certificates.crt"
 
 void job_report(const char *event, const char *text)
 {
@@ -180,6 +181,11 @@ static void set_environment(const struct job *job, const struct job_command *com
     set_variable(launch, launch->tmp);
     set_variable(launch, "CCACHE_NOHASHDIR=1");
     set_variable(launch, "LANG=C.UTF-8");
+    /* A pinned Node.js, uv and Poetry bring their own list of CAs, which lacks one that the owner
+     * has installed for a mirror or a proxy. */
+    set_variable(launch, "SSL_CERT_FILE=" SYSTEM_CAS);
+    set_variable(launch, "NODE_EXTRA_CA_CERTS=" SYSTEM_CAS);
+    set_variable(launch, "REQUESTS_CA_BUNDLE=" SYSTEM_CAS);
     /* A 64-bit ARM kernel has this name for a 32-bit system (agent-build.c). The pip of Debian 12
      * does not know it, and would refuse every compiled wheel that it accepts in a shell. */
     if (uname(&system) == 0 && strcmp(system.machine, "armv8l") == 0)
