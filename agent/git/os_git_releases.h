@@ -42,7 +42,7 @@ int git_find_release(const struct git_repo *repo, const struct git_releases *rel
                      const char *commit, const struct git_release **release, struct err *err);
 
 struct git_rollback {
-    const struct git_release *to;
+    const struct git_release *to; /* one of the listed releases */
     bool with_settings; /* of a pushed app; any other app always gets its whole folder back */
     int64_t now;        /* Unix seconds */
 };

@@ -151,10 +151,24 @@ static int check_text(const struct git_repo *repo, const struct git_releases *re
     return rc;
 }
 
+/* The commit of the app's own repository that @release has its code from, or NULL. A release that
+ * changed only a setting has the code of the push before it. */
+static const char *find_source(const struct git_releases *releases,
+                               const struct git_release *release)
+{
+    const struct git_release *end = releases->items + releases->count;
+
+    for (const struct git_release *older = release; older < end; older++)
+        if (older->code == release->code && older->source[0] != '\0')
+            return older->source;
+    return NULL;
+}
+
 int git_rollback_text(const struct git_repo *repo, const struct git_releases *releases,
                       const struct git_rollback *rollback, char *text, size_t size, struct err *err)
 {
     const struct git_release *to = rollback->to;
+    const char *source = find_source(releases, to);
     char message[2 * NODE_NAME_MAX + COMMIT_TEXT + 64];
     struct restored restored = {0};
     struct git_addition addition = {.changes = restored.changes, .subject = message};
@@ -166,8 +180,8 @@ int git_rollback_text(const struct git_repo *repo, const struct git_releases *re
     /* The trailer makes it a release even if the branch has these files already. */
     snprintf(message, sizeof message, "Roll %s back to %.10s\n\nRetry: %s", releases->app,
              to->commit, releases->app);
-    if (to->source[0] != '\0')
-        text_join(message, sizeof message, "\n", "Source-Commit: %s", to->source);
+    if (source != NULL)
+        text_join(message, sizeof message, "\n", "Source-Commit: %s", source);
     rc = list_restored(repo, releases, rollback, &restored, err);
     addition.count = restored.count;
     if (rc == ERR_NONE)

@@ -50,6 +50,14 @@ static void only_that_app_goes_back(void **state)
     }
 }
 
+/* The next push tells by the trailer whether it has the history of the files that it replaces. */
+static void a_rollback_to_a_setting_names_the_push_of_its_code(void **state)
+{
+    OK(roll_back(*state, BUILT "built shop src v1; at 1" PUSHED "; app shop mine; at 2; "
+                               "built shop src v2; at 3"));
+    on(*state, "HEAD", "git log -1 | grep" PUSHED);
+}
+
 static void a_rollback_that_does_more_is_refused(void **state)
 {
     FAILS(roll_back(*state, "limit shop 10.0.0.0/8; at 1"), ERR_CONFLICT, "more clients");
@@ -64,6 +72,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(only_that_app_goes_back, set_up_base, tear_down),
+        cmocka_unit_test_setup_teardown(a_rollback_to_a_setting_names_the_push_of_its_code,
+                                        set_up_base, tear_down),
         cmocka_unit_test_setup_teardown(a_rollback_that_does_more_is_refused, set_up_base,
                                         tear_down),
     };
