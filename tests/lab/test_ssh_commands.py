@@ -213,6 +213,11 @@ class SshCommands(AppTest):
                          (0, 1, 0), rest)
         self.assertNotIn("goes on", self.config("made", "set", "A=1").stderr)
 
+    def test_a_failed_push_shows_the_log_without_colours(self) -> None:
+        procfile = "web: printf '\\033[31mno\\033[0m luck\\n'; false\n"
+        self.assertIn("| no luck", self.push("loud", {"Procfile": procfile}, succeeds=False))
+        self.shell("destroy", "loud", "--yes")
+
     def ask_as_member(self, pi: flock.Pi) -> list[str]:
         """The HTTP statuses of a one-off command and a dump, for a user of the socket's group."""
         path = pi.run / "agent.sock"

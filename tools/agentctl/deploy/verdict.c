@@ -164,11 +164,23 @@ static json_t *select_lines(char *page, int64_t until)
     return texts;
 }
 
+void verdict_put_log_line(const char *prefix, const char *at, const char *end, struct text *out)
+{
+    text_put(out, "%s  | ", prefix);
+    for (; at < end; at++)
+        if (at[0] == '\033' && at[1] == '[')
+            at += 2 + strspn(at + 2, "0123456789;?");
+        else
+            text_append(out, at, 1);
+    text_put(out, "\n");
+}
+
 bool verdict_print_log(const struct context *context, const char *log, const char *node,
                        int64_t since, int64_t until, const char *prefix)
 {
     int name_len = (int)strcspn(log, "_"); /* the second process of an instance is "web.0_" */
     char path[512], text[ERR_TEXT_MAX];
+    struct text quoted = {0};
     char *page = NULL;
     const json_t *line;
     struct err err;
@@ -191,8 +203,11 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
     json_array_foreach(lines, i, line)
     {
         snprintf(text, sizeof text, "%s", json_string_value(line));
-        fprintf(stderr, "%s  | %s\n", prefix, harmless(text));
+        verdict_put_log_line(prefix, harmless(text), text + strlen(text), &quoted);
     }
+    if (quoted.size > 0)
+        fputs(quoted.data, stderr);
+    text_free(&quoted);
     json_decref(lines);
     free(page);
     return i > 0;

@@ -3,6 +3,7 @@
 #ifndef COVEY_AGENTCTL_DEPLOY_VERDICT_H
 #define COVEY_AGENTCTL_DEPLOY_VERDICT_H
 
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define VERDICT_POLL_MS 200
@@ -38,6 +39,10 @@ bool verdict_is_undone(const struct context *context, const char *commit);
  * commit contains @commit, or @commit has had a verdict of its own. */
 bool verdict_find_successor(const struct context *context, const char *commit,
                             char successor[COMMIT_TEXT]);
+
+/* Appends the text from @at to @end as a quoted line. Leaves out colours and cursor movements, of
+ * which the terminal's filter would show the rest. */
+void verdict_put_log_line(const char *prefix, const char *at, const char *end, struct text *out);
 
 /* Prints to standard error the last lines that the process @log wrote on @node from @since to
  * @until, in microseconds since 1970. False: there are none. */

@@ -61,18 +61,6 @@ static bool is_of_commit(struct build_output *output, const json_t *status, cons
            CHANGE_UNKNOWN;
 }
 
-/* Leaves out colours and cursor movements, of which the terminal's filter would show the rest. */
-static void put_line(const char *at, const char *end, struct text *out)
-{
-    text_put(out, VERDICT_PREFIX "  | ");
-    for (; at < end; at++)
-        if (at[0] == '\033' && at[1] == '[')
-            at += 2 + strspn(at + 2, "0123456789;?");
-        else
-            text_append(out, at, 1);
-    text_put(out, "\n");
-}
-
 /* A progress bar draws its line again after each carriage return: only the last version counts. */
 static void put_lines(const char *log, struct text *out)
 {
@@ -83,7 +71,7 @@ static void put_lines(const char *log, struct text *out)
             end--;
         for (start = end; start > 0 && log[start - 1] != '\r';)
             start--;
-        put_line(log + start, log + end, out);
+        verdict_put_log_line(VERDICT_PREFIX, log + start, log + end, out);
         log += len + (log[len] == '\n');
     }
 }
