@@ -154,8 +154,9 @@ static void check_document(const struct object *object, struct arena *trees)
         generated_path(object->app, path);
         object_error(object, "kind",
                      "Settings change only a generated manifest, and %s is missing or lacks "
-                     "Covey's first line. Restore it, or move the settings into your own manifest "
-                     "and delete this document",
+                     "Covey's first line. Push a new app before its settings. Otherwise restore "
+                     "that file, or move the settings into your own manifest and delete this "
+                     "document",
                      path);
         return;
     }
