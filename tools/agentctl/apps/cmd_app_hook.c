@@ -140,8 +140,8 @@ static int check_not_removed(const struct git_repo *cluster, const char *head, c
     if (rc == ERR_NONE && earlier.output_size > 0)
         rc = err_set(err, ERR_DENIED,
                      "the app %s was removed from the cluster, and this key cannot bring it back. "
-                     "Ask the cluster's owner to push it once, or to revert the removal",
-                     app);
+                     "Ask the cluster's owner to run: agentctl rollback %s",
+                     app, app);
     child_result_free(&earlier);
     return rc;
 }
