@@ -32,14 +32,14 @@ rules:
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
     pattern: REDIS_URL
     except: not-the-app
-    note: '\p reads REDIS_URL. If the app needs Redis and has none yet, run: add redis --for APP'
+    note: '\p reads REDIS_URL. If the app needs Redis and has none yet, run: ssh covey@PI add redis --for APP'
   - all: [reads-database-url]
     unless: [needs-short-scheme]
-    note: '\p reads DATABASE_URL. If the app needs PostgreSQL and has none yet, run: add postgres --for APP'
+    note: '\p reads DATABASE_URL. If the app needs PostgreSQL and has none yet, run: ssh covey@PI add postgres --for APP'
   - all: [reads-database-url, needs-short-scheme]
     note: >-
       warning: the app seems to take DATABASE_URL only if it begins with postgres://.
-      If it is to use PostgreSQL, run once: add postgres --for APP --scheme postgres
+      If it is to use PostgreSQL, run once: ssh covey@PI add postgres --for APP --scheme postgres
 reads-database-url:
   - files: ["**/*.php", "**/*.py", "**/*.js", "**/*.ts", "**/*.go", "**/*.rs"]
     pattern: DATABASE_URL
