@@ -119,7 +119,7 @@ const struct command kubeconfig_command = {
             "whichever Pi is up. --merge adds it to ~/.kube/config, or to the first file in\n"
             "KUBECONFIG, and keeps the clusters that are already there. Anyone who has this\n"
             "kubeconfig has full access to k3s.\n",
-    .examples = "  agentctl kubeconfig --merge && kubectl get nodes\n"
+    .examples = "  agentctl kubeconfig --merge; kubectl get nodes\n"
                 "  agentctl --host pi1 kubeconfig --merge\n",
     .options = kubeconfig_options,
     .run = cmd_kubeconfig,

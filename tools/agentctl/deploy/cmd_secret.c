@@ -490,8 +490,8 @@ const struct command secret_command = {
         "  pwgen 24 1 | agentctl secret seal db password --node pi1 --node pi2 > "
         "apps/db/secret.yaml\n"
         "  agentctl secret seal tls --from-file tls.key --from-file tls.crt > apps/web/tls.yaml\n"
-        "  agentctl secret keys > nodes.keys && agentctl secret seal db password --keys "
-        "nodes.keys\n"
+        "  agentctl secret keys > nodes.keys\n"
+        "  agentctl secret seal db password --keys nodes.keys\n"
         "  agentctl secret rotate apps/db/secret.yaml --all\n",
     .options = secret_options,
     .run = cmd_secret,
