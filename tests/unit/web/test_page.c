@@ -18,6 +18,7 @@
 
 static long allocations_left = -1; /* until one fails; −1: none does */
 
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
 void *__real_realloc(void *old, size_t size);
 void *__wrap_realloc(void *old, size_t size);
 void *__wrap_realloc(void *old, size_t size)
@@ -28,6 +29,7 @@ void *__wrap_realloc(void *old, size_t size)
         allocations_left--;
     return __real_realloc(old, size);
 }
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 #define VIEWS 7
 
@@ -139,8 +141,8 @@ static void says_everything(void **state)
         "rest-api.1",
         "href=\"http://10.77.0.12:8000/\"",
         "* * * * *",
-        "next run <time datetime=\"2026-11-22T17:03:00Z\" "
-        "title=\"2026-11-22 17:03:00 UTC\">in 18 s</time>",
+        ("next run <time datetime=\"2026-11-22T17:03:00Z\" "
+         "title=\"2026-11-22 17:03:00 UTC\">in 18 s</time>"),
         "did not answer for 2 s; it answers again",
         NULL};
     static const char *const degraded[] = {"<p class=\"health\">Failed</p>",
