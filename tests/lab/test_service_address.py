@@ -146,9 +146,9 @@ class ServiceAddress(AppTest):
 
         self.push("early", {"Procfile": "web: false\n"}, succeeds=False)
         self.shell("config", "early", "set", "DIARY=${service:diary/http}", check=False)
+        script = "curl -sS --noproxy '*' $DIARY/A; echo $DIARY"
         for app in ("reader", "early"):
-            done = self.shell("run", app, "sh", "-c", "curl -sS --noproxy '*' $DIARY/A; echo $DIARY",
-                              input="")
+            done = self.shell("run", app, "sh", "-c", script, input="")
             self.assertEqual(done.stdout, f"one None{address.split()[1]}\n", done.stderr)
         self.shell("destroy", "early", "--yes")
 
