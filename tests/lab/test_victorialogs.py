@@ -17,7 +17,7 @@ class VictoriaLogs(flock.FlockTest):
     def prepare(cls) -> None:
         program = subprocess.run([flock.ROOT / "tests/lab/victorialogs.sh"], check=True,
                                  capture_output=True, text=True).stdout.strip()
-        own = shutil.copy(program, flock.programs)  # where workloads may look
+        own = shutil.copy(program, cls.flock.folder)  # where workloads may look
         cls.flock.switch_on("logs")
         document = "apps/logs/victorialogs.yaml"
         text = (cls.flock.desired / document).read_text()
