@@ -16,6 +16,9 @@ class Merge(AppTest):
         self.push(app, {"index.html": text}, "-o", "no-wait", "main", pi=pi.name)
         return self.head(pi)[:10]
 
+    def results(self, app: str) -> list[str]:
+        return [item["result"] for item in self.pi1.json("releases", app)["items"]]
+
     def cut_until_dead(self) -> None:
         self.flock.cut()
         for pi in self.flock.pis:
@@ -42,6 +45,8 @@ class Merge(AppTest):
                      if f"{version} was taken" in self.pi1.headline())
         self.expect("both", "/", taken.name)
 
+        # The next push would replace a release whose health check has not ended.
+        eventually(lambda: self.results("left") == ["ready"], lambda: self.results("left"))
         self.push("left", {"index.html": "not stuck"}, pi="pi2")
         self.expect("left", "/", "not stuck")
         self.expect_conflict(*versions)
@@ -56,8 +61,7 @@ class Merge(AppTest):
         self.assertEqual((merge["merge"], merge["result"]), (True, "ready"))
         self.assertEqual([push["result"] for push in pushes if push["code"] == merge["code"]],
                          ["ready"])
-        self.assertEqual([item["result"] for item in self.pi1.json("releases", "left")["items"]],
-                         ["ready", "ready"])
+        self.assertEqual(self.results("left"), ["ready", "ready"])
 
     def test_pushes_at_the_same_moment_both_get_their_verdict(self) -> None:
         with ThreadPoolExecutor() as pool:
