@@ -223,7 +223,8 @@ static bool read_count(const struct os_cgroup *c, int hierarchy, const char *ins
         return false;
     while (at != NULL && key != NULL && !(strncmp(at, key, len) == 0 && at[len] == ' ')) {
         at = strchr(at, '\n');
-        at += at != NULL;
+        if (at != NULL)
+            at++;
     }
     if (at == NULL)
         return false;

@@ -105,8 +105,9 @@ bool files_has_line(const char *text, size_t size, const char *begin)
         if (strncmp(at, begin, strlen(begin)) == 0)
             return true;
         end = memchr(at, '\n', size);
-        if (end++ == NULL)
+        if (end == NULL)
             break;
+        end++;
     }
     return false;
 }

@@ -112,7 +112,7 @@ static void count_answers(const struct cell found[COLUMNS], struct door_stat *st
 
 static bool is_service(const struct cell *name)
 {
-    return name->len < DOOR_NAME_MAX &&
+    return name->len > 0 && name->len < DOOR_NAME_MAX &&
            (memchr(name->text, '.', name->len) != NULL || cell_equals(name, DOOR_K3S) ||
             cell_equals(name, DOOR_INGRESS));
 }

@@ -59,7 +59,8 @@ static const char *find_key(const char *line, size_t *len)
         if (at == NULL)
             continue;
         at = strchr(at, ' ');
-        at += at != NULL ? strspn(at, " ") : 0;
+        if (at != NULL)
+            at += strspn(at, " ");
         if (at == NULL || strncmp(at, "AAAA", 4) != 0)
             continue;
         *len = strcspn(at, " \t\r");

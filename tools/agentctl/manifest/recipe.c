@@ -221,7 +221,8 @@ static int read_procfile(struct app *app, struct err *err)
             line_rc = add_process(app, line, number, rc == ERR_NONE ? err : NULL);
         rc = rc != ERR_NONE ? rc : line_rc;
         line = strchr(line, '\n');
-        line += line != NULL;
+        if (line != NULL)
+            line++;
     }
     return rc;
 }
