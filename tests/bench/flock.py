@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 from report import PATIENCE
 
@@ -20,6 +21,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))
 from control_groups import remove_groups
 from polling import Timeout, eventually
+from reachable import for_every_user
 
 LAB = os.path.join(ROOT, "provisioning", "lab.sh")
 PIS = ("pi1", "pi2")
@@ -198,7 +200,7 @@ class Flock:
             fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise Failed(f"another {name} runs on this machine: wait for its end") from None
-        self.bin = os.path.join(os.path.abspath(build), "bin")
+        self.bin = str(for_every_user(Path(build, "bin").resolve()))
         self.keep = keep
         self.lab = lab or Lab(f"covey-{name}", pis)
         self.disk = tempfile.mkdtemp(prefix=f"covey-{name}.", dir="/var/tmp")

@@ -5,7 +5,6 @@ Each test program is a unittest of its own and is given the folder of the progra
 The network is that of provisioning/lab.sh under a prefix of this process, so that programs can run
 side by side. Nothing waits for a time to pass: conditions are polled, with a bound."""
 
-import atexit
 import ctypes
 import json
 import os
@@ -25,6 +24,7 @@ from control_groups import remove_groups
 from documents import VIP, fixture, http_workload, workload
 from polling import WAIT_S, NoAnswer, eventually
 from proc import find_workloads, kill_all, survives_sigterm
+from reachable import for_every_user
 
 ROOT = Path(__file__).resolve().parents[2]
 LAB = ROOT / "provisioning/lab.sh"
@@ -547,18 +547,6 @@ class FlockTest(unittest.TestCase):
         for pi in self.flock.pis:
             if pi.log.exists():
                 print(f"---- {pi.name}, {self.id()}\n{pi.log_tail()}", file=sys.stderr)
-
-
-def for_every_user(folder):
-    """@folder, or a bind mount of it if only root gets there (a clone in /root): workloads run as
-    users of their own, who have to reach their programs. A copy would be 300 MB for each test."""
-    if all(path.stat().st_mode & 0o001 for path in [folder, *folder.parents]):
-        return folder
-    reachable = Path(tempfile.mkdtemp(prefix="covey-programs-"))
-    atexit.register(reachable.rmdir)
-    run("mount", "--bind", "--read-only", folder, reachable)
-    atexit.register(run, "umount", "--lazy", reachable)
-    return reachable
 
 
 def out_of_time(_number, _frame):
