@@ -31,7 +31,8 @@ def dead_card(house, pi):
 
 
 def full_card(_, pi):
-    card_lab.fill(pi)
+    if any(pi.state.rglob("identity.key")):  # nothing can fill a new card before its first start
+        card_lab.fill(pi)
     yield
     (pi.state / "filler").unlink(missing_ok=True)
     card_lab.sync(pi)  # or a power cut would bring the file back
