@@ -131,6 +131,23 @@ static enum supervise_state want_note(struct supervise *m, const struct step *s)
     return m->state;
 }
 
+/* A process that was to leave is wanted again before it has got its signal, as when the node that
+ * it was moving to has failed. Nothing serves in its place, so its notice must not run on. */
+static enum supervise_state want_stopping(struct supervise *m, const struct step *s)
+{
+    bool was_leaving = m->untold && !m->wanted;
+
+    take_wish(m, s);
+    if (!was_leaving)
+        return m->state;
+    if (m->generation != m->run_generation) {
+        m->wake_at = s->now;
+        return m->state;
+    }
+    m->untold = false;
+    return settle(m, s);
+}
+
 static enum supervise_state want_alive(struct supervise *m, const struct step *s)
 {
     bool known = m->wanted;
@@ -304,7 +321,8 @@ static const struct rule {
 } rules[] = {
     {SUPERVISE_WANT_RUN, STOPPED, want_fresh, BEGIN | RESTING},
     {SUPERVISE_WANT_RUN, WAITING, want_fresh, BEGIN},
-    {SUPERVISE_WANT_RUN, STARTING | STOPPING, want_note, SAME},
+    {SUPERVISE_WANT_RUN, STARTING, want_note, SAME},
+    {SUPERVISE_WANT_RUN, STOPPING, want_stopping, SETTLED},
     {SUPERVISE_WANT_RUN, RUNS, want_alive, SETTLED},
     {SUPERVISE_WANT_RUN, RESTING, want_other, SAME | BEGIN},
 

@@ -117,6 +117,13 @@ static mono_t find_end(const struct work *work, const struct process *process)
     return mono_add(process->machine.since, limit_ms);
 }
 
+void draining_end(struct process *process)
+{
+    process->lingers = false;
+    if (strcmp(process->reason, REASON) == 0)
+        process->reason[0] = '\0';
+}
+
 /* New requests must not wait for a download of minutes. So an only replica alternates: it is
  * withdrawn, and if its open requests do not end soon, it serves again for a while. It is always
  * withdrawn for the last DRAINING_HOLD_MS, so that short requests are not cut. */
@@ -131,8 +138,7 @@ void draining_check(struct work *work, struct process *process)
     bool is_over = left_ms <= 0 && mono_diff(now, process->linger_since) >= DRAINING_HOLD_MS;
 
     if (!process->lingers && (is_over || !draining_is_needed(work, process))) {
-        if (strcmp(process->reason, REASON) == 0)
-            process->reason[0] = '\0';
+        draining_end(process);
         return;
     }
     if (process->lingers ? phase_ms >= DRAINING_SERVE_MS || !may_linger

@@ -297,6 +297,7 @@ static void run_supervise_effect(struct work *work, struct process *process,
             .instance = process->name, .signal = from->signal, .timeout_ms = from->timeout_ms};
         break;
     case SUPERVISE_DO_PROBE_BEGIN:
+        draining_end(process);
         health_begin(&process->health, work->core->now, from->started_at, &health);
         run_health_effects(work, process, &health);
         break;

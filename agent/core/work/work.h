@@ -529,6 +529,7 @@ bool draining_serves(const struct work *work, const struct process *process);
 
 /* Call when the notice of @process ends. Extends it as long as needed. */
 void draining_check(struct work *work, struct process *process);
+void draining_end(struct process *process); /* it gets its signal, or is wanted again */
 
 /* ---- CronWorkloads: runs.c and jobs.c ---- */
 void runs_update(struct work *work, struct instance *instance);

@@ -175,6 +175,28 @@ static void a_notice_comes_before_the_signal(void **state)
     check(&w, "stopping unprobe stop(15,30000)");
 }
 
+static void a_notice_ends_when_the_process_is_wanted_again(void **state)
+{
+    const struct supervise_event notice = {.type = SUPERVISE_WANT_STOP, .notice_ms = 30000};
+    struct supervise_policy policy = supervise_policy_default();
+    struct world w;
+    (void)state;
+
+    begin(&w);
+    run(&w, policy);
+    feed(&w, notice);
+    want(&w, 1, policy);
+    check(&w, "ready probe");
+
+    feed(&w, notice);
+    want(&w, 2, policy);
+    happen(&w, SUPERVISE_TICK);
+    check(&w, "stopping stop(15,30000)");
+    happen(&w, SUPERVISE_WANT_STOP);
+    want(&w, 1, policy); /* it has its signal */
+    check(&w, "stopping");
+}
+
 static void a_new_generation_replaces(void **state)
 {
     struct supervise_policy policy = supervise_policy_default();
@@ -735,6 +757,7 @@ int main(void)
         cmocka_unit_test(wants_starts_probes_and_stops),
         cmocka_unit_test(a_process_that_does_not_stop_is_killed_again_and_again),
         cmocka_unit_test(a_notice_comes_before_the_signal),
+        cmocka_unit_test(a_notice_ends_when_the_process_is_wanted_again),
         cmocka_unit_test(a_new_generation_replaces),
         cmocka_unit_test(a_new_generation_ends_backoff_failure_and_completion),
         cmocka_unit_test(waits_for_dependencies),
