@@ -6,6 +6,7 @@
 #include "agent/core/status_parts.h"
 #include "agent/core/work/builds/builds.h"
 #include "agent/core/work/trial/requests.h"
+#include "proto/base/filler.h"
 
 bool node_needed(const struct node *node, mono_t now)
 {
@@ -214,4 +215,20 @@ bool node_compares_requests(const struct node *node)
 bool node_has_trouble(const struct node *node, const char *subject)
 {
     return flock_troubled(&node->flock, flock_self(&node->flock), subject);
+}
+
+struct records_walk node_walk_database_fillers(const struct node *node)
+{
+    return records_walk(node->flock.records, NODE_NONE, FILLER_KEY FILLER_DATABASE);
+}
+
+const char *node_next_peer_filler(const struct node *node, struct records_walk *walk)
+{
+    while (records_next(walk)) {
+        const struct peer *peer = flock_find(&node->flock, walk->record.author);
+
+        if (peer != NULL && !peer->self && flock_present(peer))
+            return walk->record.key + strlen(FILLER_KEY);
+    }
+    return NULL;
 }

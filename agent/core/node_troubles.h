@@ -1,9 +1,15 @@
-/* The problems that this node has reported with NODE_TROUBLE. */
+/* The problems that nodes have reported with NODE_TROUBLE. */
 #ifndef COVEY_CORE_NODE_TROUBLES_H
 #define COVEY_CORE_NODE_TROUBLES_H
 
 #include "agent/core/node.h"
+#include "proto/record/record.h"
 
-bool node_has_trouble(const struct node *node, const char *subject);
+bool node_has_trouble(const struct node *node, const char *subject); /* this node */
+
+/* Goes through the databases that other present nodes report as fillers (proto/base/filler.h).
+ * Each step returns the filler's name, or NULL at the end. The node must not change meanwhile. */
+struct records_walk node_walk_database_fillers(const struct node *node);
+const char *node_next_peer_filler(const struct node *node, struct records_walk *walk);
 
 #endif

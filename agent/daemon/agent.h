@@ -10,6 +10,7 @@
  *   log_retention   the size limit of the logs
  *   disk_watch      notices a full or failing disk
  *   space_guard     stops the workload that is filling the disk
+ *   space_peers     stops the app whose database is filling the disk of another node
  *   hardware_watch  notices undervoltage and I/O errors
  *   hooks           the operator's hook programs
  *   names, ship     mDNS names and log shipping

@@ -17,11 +17,11 @@
 #define STOP_MS 3000 /* replaces the grace period, during which it may go on writing */
 #define SPARE_MAX (UINT64_C(64) << 20)
 #define MARGIN_PART 4              /* of the reserve, which must be free beyond it to end a stop */
-#define STOPS_PATH "%s/disk-stops" /* in the state directory, with lines "WORKLOAD VERSION" */
+#define STOPS_PATH "%s/disk-stops" /* in the state directory, with lines "FILLER VERSION" */
 
 struct stopped_workload {
     struct stopped_workload *next;
-    char name[NODE_NAME_MAX + 1];
+    char name[FILLER_NAME_MAX];
     uint64_t version; /* see find_version */
 };
 
@@ -66,36 +66,54 @@ static void report_filler(struct space_guard *guard, const char *name, const cha
     queue_trouble(guard->queue, subject, what);
 }
 
-/* It changes with each workload that uses the data folder of @owner. 0: there is none. */
-static uint64_t find_version(const struct desired *desired, const char *owner)
+/* The size of a database changes the report at each stop, which space_peers needs. @bytes is 0 if
+ * it is unknown. */
+static void report_stop(struct space_guard *guard, const char *name, uint64_t bytes)
+{
+    const char *app = filler_find_app(name);
+    char what[VALUE_REASON_MAX + FILLER_NAME_MAX * 2], size[32] = "";
+
+    if (bytes > 0)
+        snprintf(size, sizeof size, " of %" PRIu64 " MiB", bytes >> 20);
+    if (app != NULL)
+        snprintf(what, sizeof what,
+                 "%s is stopped because its database%s was filling the disk. To delete rows: ssh "
+                 "covey@%.20s.local db open %s",
+                 app, size, guard->self->name, app);
+    else
+        snprintf(what, sizeof what,
+                 "%s " FILLER_REASON ". Its data is kept. To make room: ssh "
+                 "covey@%.20s.local run %s rm FILE",
+                 name, guard->self->name, name);
+    report_filler(guard, name, what);
+}
+
+/* It changes with each workload that a stop of @name includes. 0: there is none. */
+static uint64_t find_version(const struct desired *desired, const char *name)
 {
     uint64_t version = 0;
 
     for (size_t i = 0; i < desired->workload_count; i++) {
         const struct desired_workload *w = &desired->workloads[i];
 
-        if (text_equals(w->name, owner) || text_equals(w->data_from, owner))
+        if (filler_includes(name, w->app, w->name, w->data_from))
             version += w->generation;
     }
     return version;
 }
 
-static void add_stop(struct space_guard *guard, const char *name, uint64_t version)
+/* False: there is no memory. */
+static bool add_stop(struct space_guard *guard, const char *name, uint64_t version)
 {
     struct stopped_workload *stopped = calloc(1, sizeof *stopped);
-    char what[VALUE_REASON_MAX + NODE_NAME_MAX * 2];
 
     if (stopped == NULL)
-        return;
-    snprintf(stopped->name, sizeof stopped->name, "%.*s", NODE_NAME_MAX, name);
+        return false;
+    snprintf(stopped->name, sizeof stopped->name, "%s", name);
     stopped->version = version;
     stopped->next = guard->stopped;
     guard->stopped = stopped;
-    snprintf(what, sizeof what,
-             "%s " FILLER_REASON ". Its data is kept. To make room: ssh "
-             "covey@%.20s.local run %s rm FILE",
-             stopped->name, guard->self->name, stopped->name);
-    report_filler(guard, name, what);
+    return true;
 }
 
 /* agentctl restart ends a stop in the node, by removing the trouble. */
@@ -146,14 +164,18 @@ static void resume_fillers(struct space_guard *guard, const struct desired *desi
     }
 }
 
-static void stop_filler(struct space_guard *guard, const struct desired *desired, const char *name)
+static void stop_filler(struct space_guard *guard, const struct desired *desired,
+                        const struct space_user *filler)
 {
+    uint64_t version = find_version(desired, filler->name);
+
     /* This includes cron runs, release steps and one-off commands, also of an unapplied app. */
-    uv_instances_stop_writers(guard->instances, desired, name, STOP_MS);
-    if (desired_workload(desired, name) == NULL || is_still_stopped(guard, name))
+    uv_instances_stop_writers(guard->instances, desired, filler->name, STOP_MS);
+    if (version == 0)
         return;
     guard->has_unsaved_stops = true;
-    add_stop(guard, name, find_version(desired, name));
+    if (is_still_stopped(guard, filler->name) || add_stop(guard, filler->name, version))
+        report_stop(guard, filler->name, filler->bytes);
 }
 
 /* Whether the newest stop is complete. Until then, that workload would take the spare too. */
@@ -169,9 +191,9 @@ static const char *find_culprit(const struct space_guard *guard)
     const struct space_user *largest = space_find_largest(&guard->space);
 
     if (largest == NULL || largest->bytes < guard->space.reserve / SPACE_ALLOWANCE_PART ||
-        has_moved_away(guard, largest->workload))
+        has_moved_away(guard, largest->name))
         return NULL;
-    return largest->workload;
+    return largest->name;
 }
 
 static void report_space(struct space_guard *guard, const struct os_space_disk *disk)
@@ -182,7 +204,7 @@ static void report_space(struct space_guard *guard, const struct os_space_disk *
     char what[sizeof guard->note] = "";
 
     if (is_low)
-        snprintf(what, sizeof what, "its disk is nearly full%s%s%s",
+        snprintf(what, sizeof what, "its disk is nearly full%s%s%.63s",
                  disk->lacks_inodes ? ", because it has too many files" : "",
                  culprit != NULL ? "; the largest data folder is that of " : "",
                  culprit != NULL ? culprit : "");
@@ -233,7 +255,7 @@ static void on_saved(void *value)
 
 static void load_stops(struct space_guard *guard)
 {
-    char path[PATH_MAX], name[NODE_NAME_MAX + 1], digits[17];
+    char path[PATH_MAX], name[FILLER_NAME_MAX], digits[17];
     FILE *file;
 
     if (os_path_format(path, NULL, STOPS_PATH, guard->self->config->state_dir) != ERR_NONE)
@@ -241,8 +263,10 @@ static void load_stops(struct space_guard *guard)
     file = fopen(path, "re");
     if (file == NULL)
         return;
-    while (fscanf(file, "%63s %16[0-9a-f]", name, digits) == 2 && name_valid(name))
-        add_stop(guard, name, strtoull(digits, NULL, 16));
+    _Static_assert(sizeof name == 72 + 1, "the width below");
+    while (fscanf(file, " %72[a-z0-9/-] %16[0-9a-f]", name, digits) == 2)
+        if (add_stop(guard, name, strtoull(digits, NULL, 16)))
+            report_stop(guard, name, 0);
     fclose(file);
 }
 
@@ -280,10 +304,10 @@ static void on_measured(void *value)
         return;
     desired = node_desired(guard->self->node);
     for (size_t i = 0; i < space->count; i++)
-        space->users[i].is_exempt = is_exempt(desired_workload(desired, space->users[i].workload));
+        space->users[i].is_exempt = is_exempt(desired_workload(desired, space->users[i].name));
     filler = space_judge(space, job->disk.available);
     if (filler != NULL)
-        stop_filler(guard, desired, filler->workload);
+        stop_filler(guard, desired, filler);
 }
 
 static void start_measuring(struct space_guard *guard, uint64_t available)
@@ -301,8 +325,10 @@ static void on_timer(uv_timer_t *timer)
     struct space *space = &guard->space;
     struct os_space_disk disk;
 
-    if (desired == NULL || guard->is_working ||
-        !os_space_read(guard->self->config->state_dir, &disk))
+    if (desired == NULL)
+        return;
+    space_peers_follow(&guard->peers, guard->self->node, guard->instances, STOP_MS);
+    if (guard->is_working || !os_space_read(guard->self->config->state_dir, &disk))
         return;
     space->reserve = desired->disk_reserve;
     if (space->reserve > disk.size / SPACE_RESERVE_PART)
@@ -339,6 +365,7 @@ static void on_worker_stopped(void *context)
 
     free_spare(guard);
     space_free(&guard->space);
+    space_peers_free(&guard->peers);
     while (guard->stopped != NULL) {
         struct stopped_workload *stopped = guard->stopped;
 

@@ -3,6 +3,7 @@
 #ifndef COVEY_DAEMON_SPACE_GUARD_H
 #define COVEY_DAEMON_SPACE_GUARD_H
 
+#include "agent/daemon/space_peers.h"
 #include "agent/folders/os_space.h"
 #include "agent/instance/uv_instances.h"
 #include "agent/runtime/queue.h"
@@ -20,6 +21,7 @@ struct space_guard {
     int spare; /* holds some space that is freed after a stop; -1: none */
     struct stopped_workload *stopped;
     bool has_unsaved_stops;
+    struct space_peers peers;
     char note[VALUE_REASON_MAX]; /* the node's trouble record for the nearly full disk, or "" */
 };
 

@@ -6,12 +6,16 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "agent/folders/os_unlinked.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
-#define BLOCK_BYTES 512 /* of st_blocks */
+#define BLOCK_BYTES 512               /* of st_blocks */
+#define DATABASES "/.covey-databases" /* in a server's data folder, with lines "APP FOLDER" */
+#define DATABASES_BYTES_MAX ((size_t)256 << 10)
 
 struct measurement {
+    char instances[PATH_MAX]; /* the folder of the data folders */
     struct space *space;
     const atomic_bool *cancelled;
     uint64_t per_inode;
@@ -32,6 +36,30 @@ bool os_space_read(const char *state_dir, struct os_space_disk *disk)
     return true;
 }
 
+static int count_databases(const struct measurement *m, const struct tree_entry *list)
+{
+    int instance_len = (int)strcspn(list->path, "/"), rc = ERR_NONE;
+    char name[FILLER_NAME_MAX], path[PATH_MAX], *rest;
+    struct text lines;
+
+    if (os_file_read(list->dir, list->name, O_NOFOLLOW | O_NONBLOCK, DATABASES_BYTES_MAX, &lines,
+                     NULL) != ERR_NONE)
+        return ERR_NONE;
+    for (rest = lines.data; rest != NULL && rc == ERR_NONE;) {
+        char *folder = strsep(&rest, "\n");
+        const char *app = strsep(&folder, " ");
+
+        if (folder == NULL || !name_valid(app) ||
+            os_path_format(path, NULL, "%s/%.*s/%s", m->instances, instance_len, list->path,
+                           folder) != ERR_NONE)
+            continue;
+        filler_format_database(app, name);
+        rc = space_add(m->space, name, os_folder_bytes(path, SIZE_MAX)) ? ERR_NONE : ERR_NOMEM;
+    }
+    text_free(&lines);
+    return rc;
+}
+
 /* Each path begins with the name of an instance, "WORKLOAD.N". */
 static int count_entry(void *context, const struct tree_entry *entry, struct err *err)
 {
@@ -45,24 +73,29 @@ static int count_entry(void *context, const struct tree_entry *entry, struct err
     if (bytes < m->per_inode)
         bytes = m->per_inode;
     snprintf(workload, sizeof workload, "%.*s", (int)strcspn(entry->path, "./"), entry->path);
-    return space_add(m->space, workload, bytes) ? ERR_NONE : ERR_NOMEM;
+    if (!space_add(m->space, workload, bytes))
+        return ERR_NOMEM;
+    /* Only the owner can make a workload exempt, so no pushed app can blame another. */
+    if (text_equals(strchr(entry->path, '/'), DATABASES) && space_is_exempt(m->space, workload))
+        return count_databases(m, entry);
+    return ERR_NONE;
 }
 
 bool os_space_measure(const char *state_dir, const atomic_bool *cancelled, struct space *space)
 {
     struct measurement m = {.space = space, .cancelled = cancelled};
     struct os_space_disk disk;
-    char path[PATH_MAX];
+    int rc;
 
     if (!os_space_read(state_dir, &disk) ||
-        os_path_format(path, NULL, "%s/instances", state_dir) != ERR_NONE)
+        os_path_format(m.instances, NULL, "%s/instances", state_dir) != ERR_NONE)
         return false;
     m.per_inode = disk.per_inode;
     space_begin(space);
-    if (access(path, F_OK) != 0) /* no workload has run yet */
+    if (access(m.instances, F_OK) != 0) /* no workload has run yet */
         return true;
-    return os_folder_walk_path(path, WALK_ONE_DEVICE | WALK_LENIENT, count_entry, &m, NULL) ==
-           ERR_NONE;
+    rc = os_folder_walk_path(m.instances, WALK_ONE_DEVICE | WALK_LENIENT, count_entry, &m, NULL);
+    return rc == ERR_NONE && os_unlinked_walk(m.instances, count_entry, &m) == ERR_NONE;
 }
 
 /* The file has no name, so no backup copies it, and fallocate writes none of its blocks. */

@@ -40,22 +40,36 @@ void space_begin(struct space *space)
     }
 }
 
-bool space_add(struct space *space, const char *workload, uint64_t bytes)
+static struct space_user *find_user(const struct space *space, const char *name)
 {
-    struct space_user *user;
-
     for (size_t i = 0; i < space->count; i++)
-        if (strcmp(space->users[i].workload, workload) == 0) {
-            space->users[i].bytes += bytes;
-            return true;
-        }
+        if (strcmp(space->users[i].name, name) == 0)
+            return &space->users[i];
+    return NULL;
+}
+
+bool space_is_exempt(const struct space *space, const char *name)
+{
+    const struct space_user *user = find_user(space, name);
+
+    return user != NULL && user->is_exempt;
+}
+
+bool space_add(struct space *space, const char *name, uint64_t bytes)
+{
+    struct space_user *user = find_user(space, name);
+
+    if (user != NULL) {
+        user->bytes += bytes;
+        return true;
+    }
     user = array_grow(space->users, space->count, &space->capacity, sizeof *user);
     if (user == NULL)
         return false;
     space->users = user;
     user = &space->users[space->count++];
-    *user = (struct space_user){.bytes = bytes};
-    snprintf(user->workload, sizeof user->workload, "%s", workload);
+    *user = (struct space_user){.is_new = true, .bytes = bytes};
+    snprintf(user->name, sizeof user->name, "%s", name);
     return true;
 }
 
@@ -65,6 +79,18 @@ static void take_bases(struct space *space, uint64_t available)
         space->users[i].base = space->users[i].bytes;
     space->base_free = available;
     space->has_base = true;
+}
+
+/* A database may be old and large when its server first lists it, as on a new standby. */
+static void take_bases_of_new_databases(struct space *space)
+{
+    for (size_t i = 0; i < space->count; i++) {
+        struct space_user *user = &space->users[i];
+
+        if (user->is_new && filler_find_app(user->name) != NULL)
+            user->base = user->bytes;
+        user->is_new = false;
+    }
 }
 
 /* On a disk that is almost used up, no workload could grow by the whole allowance. */
@@ -80,19 +106,27 @@ static uint64_t find_allowance(const struct space *space, uint64_t available)
 const struct space_user *space_judge(struct space *space, uint64_t available)
 {
     const struct space_user *fastest = NULL;
-    uint64_t most = 0, total = 0, lost = excess(space->base_free, available);
+    uint64_t most = 0, total = 0, of_servers = 0, lost = excess(space->base_free, available);
     bool has_other_cause;
 
+    take_bases_of_new_databases(space);
     for (size_t i = 0; i < space->count; i++) {
         const struct space_user *user = &space->users[i];
-        uint64_t growth = user->is_exempt ? 0 : excess(user->bytes, user->base);
+        uint64_t growth = excess(user->bytes, user->base);
 
+        if (user->is_exempt) {
+            of_servers += growth;
+            continue;
+        }
         total += growth;
         if (growth > most) {
             most = growth;
             fastest = user;
         }
     }
+    /* A database also makes its server's log grow, and often by more. */
+    if (fastest != NULL && filler_find_app(fastest->name) != NULL && of_servers > total)
+        total = of_servers;
     has_other_cause = total < lost / BLAME_PART;
     if (!space->has_base || available >= space->reserve || lost == 0 || has_other_cause)
         fastest = NULL;

@@ -10,13 +10,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/base/id.h"
+#include "proto/base/filler.h"
 
 #define SPACE_RESERVE_PART 4   /* the reserve is at most this part of the disk */
 #define SPACE_ALLOWANCE_PART 8 /* of the reserve, by which a workload may grow into it */
 
-struct space_user { /* the data folders of one workload */
-    char workload[NODE_NAME_MAX + 1];
+struct space_user { /* the data folders of one workload, or the database of one app */
+    char name[FILLER_NAME_MAX];
+    bool is_new;    /* no measurement of it has been judged yet */
     bool is_exempt; /* it is never chosen */
     uint64_t bytes; /* as last measured */
     uint64_t base;  /* from which its growth is counted */
@@ -36,10 +37,11 @@ bool space_needs_measuring(struct space *space, uint64_t available);
 
 /* A measurement is space_begin, space_add for each folder, and space_judge. */
 void space_begin(struct space *space);
-bool space_add(struct space *space, const char *workload, uint64_t bytes); /* false: no memory */
+bool space_add(struct space *space, const char *name, uint64_t bytes); /* false: no memory */
 /* @available is the free space after the measurement. Returns whom to stop, or NULL. */
 const struct space_user *space_judge(struct space *space, uint64_t available);
 
+bool space_is_exempt(const struct space *space, const char *name);
 const struct space_user *space_find_largest(const struct space *space); /* NULL: there is none */
 void space_free(struct space *space);                                   /* leaves {0} */
 

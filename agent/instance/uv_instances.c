@@ -11,6 +11,7 @@
 #include "agent/instance/instance_secret.h"
 #include "agent/process/os_files.h"
 #include "agent/instance/uv_probe.h"
+#include "proto/base/filler.h"
 
 #define SWEEP_MS 50
 
@@ -279,26 +280,29 @@ void uv_instances_stop(struct uv_instances *instances, const struct effect_stop 
                            &err);
 }
 
-/* The stop signal of @run if it uses a data folder of the workload @owner; else 0. */
+/* The stop signal of @run if it is a writer of @filler; else 0. */
 static int find_writer_signal(const struct run *run, const struct desired *desired,
-                              const char *owner)
+                              const char *filler)
 {
     char name[INSTANCE_MAX];
     const struct desired_workload *w;
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(run->name, "."), run->name);
     w = desired_workload(desired, name);
-    if (run->over || run->shim == NULL ||
-        strcmp(w != NULL && w->data_from != NULL ? w->data_from : name, owner) != 0)
+    if (run->over || run->shim == NULL)
         return 0;
-    return w != NULL && w->stop_signal != 0 ? w->stop_signal : SIGTERM;
+    if (w == NULL) /* a pushed app's first release step, whose workload has the app's name */
+        return filler_includes(filler, name, name, NULL) ? SIGTERM : 0;
+    if (!filler_includes(filler, w->app, w->name, w->data_from))
+        return 0;
+    return w->stop_signal != 0 ? w->stop_signal : SIGTERM;
 }
 
 void uv_instances_stop_writers(struct uv_instances *instances, const struct desired *desired,
-                               const char *owner, int64_t timeout_ms)
+                               const char *filler, int64_t timeout_ms)
 {
     for (struct run *run = instances->runs; run != NULL; run = run->next) {
-        int signal = find_writer_signal(run, desired, owner);
+        int signal = find_writer_signal(run, desired, filler);
 
         if (signal == 0)
             continue;
@@ -308,10 +312,10 @@ void uv_instances_stop_writers(struct uv_instances *instances, const struct desi
 }
 
 bool uv_instances_have_writer(const struct uv_instances *instances, const struct desired *desired,
-                              const char *owner)
+                              const char *filler)
 {
     for (const struct run *run = instances->runs; run != NULL; run = run->next)
-        if (find_writer_signal(run, desired, owner) != 0)
+        if (find_writer_signal(run, desired, filler) != 0)
             return true;
     return false;
 }

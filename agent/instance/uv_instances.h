@@ -72,12 +72,12 @@ void uv_instances_stop(struct uv_instances *instances, const struct effect_stop 
 void uv_instances_extend(struct uv_instances *instances, const struct effect_stop *effect);
 void uv_instances_forget(struct uv_instances *instances, const struct effect_stop *effect);
 
-/* The writers of the workload @owner are all processes that use one of its data folders. They get
+/* The writers of @filler (proto/base/filler.h) are all processes that its stop includes. They get
  * their stop signal, and are killed after @timeout_ms. */
 void uv_instances_stop_writers(struct uv_instances *instances, const struct desired *desired,
-                               const char *owner, int64_t timeout_ms);
+                               const char *filler, int64_t timeout_ms);
 bool uv_instances_have_writer(const struct uv_instances *instances, const struct desired *desired,
-                              const char *owner);
+                              const char *filler);
 
 /* EFFECT_PROBE: HTTP (GET, 200 to 399 is success, redirects are not followed), TCP or exec (run as
  * the workload's user: the owner of the instance's folder); bounded in time; posts NODE_PROBE with

@@ -41,7 +41,7 @@ covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab
 # The longest of the default run, which start first.
 covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data_interrupted=35
   lab.update=35 lab.state=35 lab.services=30 lab.suspend=30 lab.versions=30 lab.row=30)
-covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=260 lab.summary=150)
+covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=200 lab.summary=150)
 covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=60 lab.releases=240 lab.ssh_commands=120)
 covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.app_upgrade=60)
 covey_schedule(SLOTS 2 TESTS lab.catalog=200)
@@ -52,8 +52,7 @@ covey_schedule(SLOTS 1 TESTS lab.languages=90)
 covey_schedule(SLOTS 2 TESTS lab.recipes=210 lab.source=30)
 covey_schedule(SLOTS 1 TESTS lab.isolation=140 lab.ready=80 lab.data_back=30 lab.offsite=100 lab.offsite_fire=80)
 covey_schedule(SLOTS 1 TESTS lab.policy=35 lab.policy_apps=90 lab.policy_k3s=40 lab.unenforced=40)
-covey_schedule(SLOTS 1 TESTS lab.isolation_exceptions=40)
-set_tests_properties(lab.shortages PROPERTIES TIMEOUT 1200) # it forms eight clusters
+covey_schedule(SLOTS 1 TESTS lab.isolation_exceptions=70 lab.shortages_blame=150)
 # They run restic some hundred times, and the S3 server comes from conda-forge.
 set_tests_properties(lab.offsite_faults lab.offsite_servers PROPERTIES LABELS "lab;long")
 set_tests_properties(lab.offsite_faults PROPERTIES TIMEOUT 1200)

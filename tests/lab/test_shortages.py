@@ -1,6 +1,5 @@
 """docs/shortages.md: pushed apps that use up the memory or the card."""
 
-import contextlib
 import os
 import re
 import shutil
@@ -8,30 +7,11 @@ import subprocess
 
 import card_lab
 import flock
-from app_lab import AppTest
 from flock import eventually
-from link_lab import MIGRATES, LinkTest
+from shortage_lab import LARGEST, MIB, SERVER, STOPPED, WEB, CardTest, Shortage
 
-MIB = 1 << 20
-# It runs the shell command in the header "Run", and ignores its stop signal.
-SERVER = """import http.server, os, signal, subprocess
-signal.signal(signal.SIGTERM, signal.SIG_IGN)
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        output = subprocess.getoutput(self.headers.get("Run", "echo up"))
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(output.encode())
-http.server.ThreadingHTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
-"""
-WEB = "web: touch ~/db; exec python3 serve\n"
 HUNGRY = "python3 -c 'bytearray(200 << 20)'"
 REMEDY = "raise resources.limits.memory"
-STOPPED = "guest is stopped because it was filling the disk"
-LARGEST = "largest data folder is that of guest"
-# The stop on a full card must not wait for this grace period.
-SETTINGS = """{apiVersion: covey.dev/v1, kind: Settings,
-  spec: {workloads: {guest: {terminationGracePeriodSeconds: %d, %s}}}}"""
 NOTE = "echo $$ >~/%s; exec sleep 1d"
 JOB = f"""apiVersion: covey.dev/v1
 kind: CronWorkload
@@ -42,38 +22,6 @@ spec:
   dataFrom: guest
   command: [sh, -c, "{NOTE % 'job'}"]
 """
-
-
-class Shortage(AppTest):
-    def deploy(self, grace_s, spec=""):
-        """Returns the app's Pi."""
-        self.push("guest", {"Procfile": WEB, "serve": SERVER.replace("SIG_IGN", "SIG_DFL")})
-        self.configure(grace_s, spec)
-        return getattr(self.flock, self.pi1.instances("guest")["guest.0"]["node"])
-
-    def configure(self, grace_s, spec):
-        self.pull()
-        self.flock.apply({"apps/guest/settings.yaml": SETTINGS % (grace_s, spec)})
-
-    def inside(self, command):
-        self.expect("guest", "/", "up")
-        return self.get("guest", "/", "-H", f"Run: {command}")
-
-    def start(self, command):
-        """The command may end the app before it has answered."""
-        with contextlib.suppress(flock.NoAnswer):
-            self.inside(f"({command}) > /dev/null 2>&1 &")
-
-    def neighbours(self, pi):
-        pids = {name: pid for name, pid in pi.processes() if name.startswith("welcome")}
-        self.assertTrue(pids)
-        return pids
-
-    def set_default(self, old, new):
-        self.pull()
-        text = (self.flock.desired / "cluster.yaml").read_text()
-        self.assertIn(old, text)
-        self.flock.apply({"cluster.yaml": text.replace(old, new)})
 
 
 class Memory(Shortage):
@@ -109,24 +57,6 @@ class Memory(Shortage):
         self.set_default("memoryLimit: 64Mi", "memoryLimit: 1Ti")
         self.shell("restart", "guest")
         self.assertAlmostEqual(self.limit_mib(), half, delta=1)
-
-
-class CardTest(Shortage):
-    make = card_lab.Flock
-
-    def take(self, pi, name, left_mib):
-        """The app writes a file that leaves so much free."""
-        size = shutil.disk_usage(pi.state).free - left_mib * MIB
-        self.start(f"fallocate -l {size} ~/{name}")
-
-    def await_stop(self, pi):
-        eventually(lambda: STOPPED in self.flock.other(pi).headline(), pi.headline)
-        eventually(lambda: "guest.0" not in dict(pi.processes()), "it still runs")
-
-    def await_saved(self, pi, is_stopped):
-        stops = pi.state / "disk-stops"
-        eventually(lambda: stops.exists() and ("guest" in stops.read_text()) == is_stopped,
-                   "the stops are not saved")
 
 
 class Card(CardTest):
@@ -275,31 +205,6 @@ class Move(CardTest):
         self.shell("data", "remove", "guest", aside, "--yes")
         self.set_default("diskReserve: 1Gi", "diskReserve: 32Mi")
         eventually(lambda: "nearly full" not in other.text("status"), other.headline)
-
-
-class Database(CardTest):
-    def test_it_is_named_and_not_stopped(self):
-        pi = self.deploy(1, "backup: null, oomScoreAdjust: -500")
-        self.take(pi, "rows", 60)
-        eventually(lambda: LARGEST in pi.text("status"), pi.headline)
-        self.assertEqual(self.get("guest", "/"), "up")
-        self.assertFalse(pi.has_event(STOPPED))
-
-
-class BesidePostgres(CardTest, LinkTest):
-    def test_the_app_is_stopped_while_postgres_takes_writes(self):
-        self.shell("add", "postgres", "--for", "shop")
-        self.await_pair()
-        self.push("shop", MIGRATES)
-        pi = self.deploy(1, "backup: null")
-        servers = self.pids("postgres")
-        size = shutil.disk_usage(pi.state).free - 60 * MIB
-        with contextlib.suppress(flock.NoAnswer):
-            self.get("guest", "/", "-H", f"Run: fallocate -l {size} ~/large")
-        self.await_stop(pi)
-        self.db("open", "shop", input="INSERT INTO notes VALUES ('kept')")
-        self.assertIn("kept", self.db("open", "shop", input="SELECT * FROM notes").stdout)
-        self.assertEqual(self.pids("postgres"), servers)
 
 
 if __name__ == "__main__":

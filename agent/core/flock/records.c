@@ -6,6 +6,7 @@
 
 #include "agent/core/flock/flock.h"
 #include "proto/base/array.h"
+#include "proto/base/filler.h"
 #include "proto/base/text.h"
 #include "proto/record/fields.h"
 
@@ -83,7 +84,7 @@ static bool is_for_work(const char *key)
 {
     return text_starts_with(key, "instance/") || strcmp(key, "outdated") == 0 ||
            text_starts_with(key, "turn/") || text_starts_with(key, "pair/") ||
-           text_starts_with(key, "cron/");
+           text_starts_with(key, "cron/") || text_starts_with(key, FILLER_KEY);
 }
 
 /* Records that affect placement. */

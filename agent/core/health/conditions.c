@@ -411,7 +411,7 @@ static const struct condition conditions[] = {
     {"DiskFull", "node", "Run sudo agentctl doctor on that Pi to check the disk.",
      CONDITION_TROUBLE, check_disk, .trouble = "disk", .delay_s = 60, .critical = true,
      .explains = true},
-    {"AppFillsDisk", "node", "Run agentctl one-off APP du -ah ../ to find files to delete.",
+    {"AppFillsDisk", "node", "Run agentctl one-off APP du -ah ../ or agentctl db list to see what is large.",
      CONDITION_TROUBLE, .trouble = "filler/", .delay_s = 0, .is_cause = true},
     {"DiskNearlyFull", "node", "Run agentctl data to see the folders' sizes, and make room.",
      CONDITION_TROUBLE, leave_healthy, .trouble = "space", .delay_s = 60, .is_note = true},

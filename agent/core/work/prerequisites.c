@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/core/work/builds/builds.h"
+#include "agent/core/work/fillers.h"
 #include "agent/core/work/release/release.h"
 #include "agent/desired/offsite.h"
 #include "proto/base/filler.h"
@@ -261,31 +262,13 @@ enum prerequisite_state prerequisites_check_node(const struct work *work,
     return state;
 }
 
-static bool is_filler(const struct work *work, const struct desired_workload *w,
-                      char subject[FILLER_SUBJECT_MAX])
-{
-    filler_format_subject(w->data_from != NULL ? w->data_from : w->name, subject);
-    return flock_troubled(work->flock, flock_self(work->flock), subject);
-}
-
-void prerequisites_resume_filler(struct work *work, const struct desired_workload *w)
-{
-    char subject[FILLER_SUBJECT_MAX];
-
-    if (!is_filler(work, w, subject))
-        return;
-    flock_trouble(work->flock, &(struct node_event_trouble){.subject = subject});
-    work->dirty = true;
-}
-
 enum prerequisite_state prerequisites_check(const struct work *work,
                                             const struct desired_workload *w, char *reason,
                                             size_t size)
 {
     enum prerequisite_state state = prerequisites_check_node(work, w, reason, size);
-    char subject[FILLER_SUBJECT_MAX];
 
-    if (is_filler(work, w, subject)) {
+    if (fillers_include(work->flock, w)) {
         snprintf(reason, size, FILLER_REASON);
         return PREREQUISITE_BLOCKED;
     }
@@ -294,9 +277,7 @@ enum prerequisite_state prerequisites_check(const struct work *work,
 
 bool prerequisites_lost_disk(const struct work *work, const struct desired_workload *w)
 {
-    char subject[FILLER_SUBJECT_MAX];
-
-    if (w != NULL && is_filler(work, w, subject))
+    if (w != NULL && fillers_include(work->flock, w))
         return true;
     for (size_t i = 0; w != NULL && w->mounts != NULL && w->mounts[i] != NULL; i++) {
         const struct prerequisite *known = find_prerequisite(work, mount_key(w->mounts[i]));

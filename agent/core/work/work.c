@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/fillers.h"
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/one_off/one_off.h"
@@ -168,8 +169,23 @@ static void mark_outdated(struct process *process)
     process->document = ~process->instance->workload->generation;
 }
 
+/* @name is that of a workload or an instance, which need not be on this node. */
+static void resume_filler(struct work *work, const char *name)
+{
+    uint32_t replica;
+    const struct desired_workload *w = data_workload(work->data, name, &replica);
+
+    if (w == NULL && work->core->desired != NULL)
+        w = desired_workload(work->core->desired, name);
+    if (w == NULL || !fillers_include(work->flock, w))
+        return;
+    fillers_resume(work->flock, w);
+    work->dirty = true;
+}
+
 void work_restart(struct work *work, const char *name)
 {
+    resume_filler(work, name);
     for (size_t i = 0; i < work->instance_count; i++) {
         struct instance *instance = work->instances[i];
         const struct supervise *machine = &instance->process->machine;
@@ -180,7 +196,6 @@ void work_restart(struct work *work, const char *name)
             instance->workload == NULL || instance->workload->cron ||
             (strcmp(instance->name, name) != 0 && strcmp(instance->workload->name, name) != 0))
             continue;
-        prerequisites_resume_filler(work, instance->workload);
         if (machine->state == SUPERVISE_STARTING || machine->state == SUPERVISE_STOPPING ||
             machine->state == SUPERVISE_WAITING || machine->state == SUPERVISE_STOPPED)
             continue; /* already restarting, or not running (a standby singleton) */

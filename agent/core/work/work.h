@@ -371,7 +371,6 @@ enum prerequisite_state prerequisites_check(const struct work *work,
 enum prerequisite_state prerequisites_check_node(const struct work *work,
                                                  const struct desired_workload *w, char *reason,
                                                  size_t size);
-void prerequisites_resume_filler(struct work *work, const struct desired_workload *w);
 /* Whether @w, which may be NULL, is known to lack a mount, or is a filler (filler.h). */
 bool prerequisites_lost_disk(const struct work *work, const struct desired_workload *w);
 bool prerequisites_peer_installs(const struct work *work, const struct peer *peer);

@@ -12,7 +12,8 @@
 #define DISK 30000
 #define RESERVE 1024
 
-enum { PHOTOS, GUEST, DATABASE, ELSEWHERE, WRITERS, NOBODY = -1 };
+/* ROWS is the part of the server DATABASE that belongs to one app. */
+enum { PHOTOS, GUEST, DATABASE, ROWS, ELSEWHERE, WRITERS, NOBODY = -1 };
 
 static struct space space;
 static uint64_t used[WRITERS];
@@ -35,6 +36,8 @@ static int check_disk(void)
     assert_true(space_add(&space, "photos", used[PHOTOS] * MIB));
     assert_true(space_add(&space, "guest", used[GUEST] * MIB));
     assert_true(space_add(&space, "database", used[DATABASE] * MIB));
+    if (used[ROWS] > 0)
+        assert_true(space_add(&space, "database/shop", used[ROWS] * MIB));
     space.users[DATABASE].is_exempt = true;
     filler = space_judge(&space, count_free() * MIB);
     return filler != NULL ? (int)(filler - space.users) : NOBODY;
@@ -59,6 +62,7 @@ static int set_up(void **state)
     space.reserve = RESERVE * MIB;
     used[PHOTOS] = 20000;
     used[GUEST] = used[DATABASE] = used[ELSEWHERE] = 1;
+    used[ROWS] = 0;
     measurements = 0;
     assert_int_equal(check_disk(), NOBODY);
     return 0;
@@ -82,13 +86,41 @@ static void one_write_may_fill_the_disk(void **state)
 
 static void no_app_pays_for_other_files(void **state)
 {
-    for (int writer = DATABASE; writer <= ELSEWHERE; writer++) {
+    static const int writers[] = {DATABASE, ELSEWHERE};
+
+    for (size_t i = 0; i < sizeof writers / sizeof *writers; i++) {
+        int writer = writers[i];
+
         set_up(state);
         used[PHOTOS] += 300;
         assert_int_equal(grow(writer, DISK, 500), NOBODY);
         assert_int_equal(grow(writer, 1, 100), NOBODY);
         assert_int_equal(grow(GUEST, 1, 20), GUEST);
     }
+}
+
+static void an_app_pays_for_its_database_and_the_log_that_it_causes(void **state)
+{
+    for (uint64_t log = 0; log <= 5; log++) {
+        int stopped = NOBODY;
+
+        set_up(state);
+        while (stopped == NOBODY && count_free() > log) {
+            used[ROWS] += 1;
+            used[DATABASE] += 1 + log;
+            stopped = check_disk();
+        }
+        assert_int_equal(stopped, ROWS);
+        assert_in_range(count_free(), RESERVE / 5, RESERVE);
+    }
+}
+
+static void a_database_that_is_listed_late_has_not_grown(void **state)
+{
+    (void)state;
+    assert_int_equal(grow(DATABASE, DISK, 500), NOBODY);
+    used[ROWS] = used[DATABASE];
+    assert_int_equal(grow(ELSEWHERE, 1, 100), NOBODY);
 }
 
 static void an_app_that_was_emptied_is_stopped_as_early_again(void **state)
@@ -118,6 +150,8 @@ int main(void)
         cmocka_unit_test(the_growing_app_is_stopped_and_not_the_largest),
         cmocka_unit_test_setup(one_write_may_fill_the_disk, set_up),
         cmocka_unit_test(no_app_pays_for_other_files),
+        cmocka_unit_test(an_app_pays_for_its_database_and_the_log_that_it_causes),
+        cmocka_unit_test_setup(a_database_that_is_listed_late_has_not_grown, set_up),
         cmocka_unit_test_setup(an_app_that_was_emptied_is_stopped_as_early_again, set_up),
         cmocka_unit_test_setup(a_start_on_a_full_disk_stops_nobody_and_measures_once, set_up),
     };

@@ -56,6 +56,35 @@ static json_t *fetch_instances(const struct restart *r, bool *scheduled, struct 
     return found;
 }
 
+static int post_restart(const struct restart *r, const char *name, const char *node,
+                        struct err *err)
+{
+    return client_post(r->context, "/v1/restart",
+                       json_pack("{s:s, s:s}", "name", name, "node", node), NULL, err);
+}
+
+/* The node that has stopped an app because of its database may have none of its instances. */
+static int request_on_other_nodes(const struct restart *r)
+{
+    struct err err;
+    json_t *document = client_get(r->context, "/v1/members", &err);
+    int status = document != NULL ? 0 : fail(&err);
+    const json_t *member;
+    size_t i;
+
+    json_array_foreach(json_object_get(document, "items"), i, member)
+    {
+        const char *node = member_string(member, "name");
+
+        if (!member_is(member, "state", "alive") || member_find(r->instances, "node", node) != NULL)
+            continue;
+        if (post_restart(r, r->name, node, &err) != ERR_NONE)
+            status = fail(&err);
+    }
+    json_decref(document);
+    return status;
+}
+
 /* Sends one restart request for each node that runs an instance. */
 static int request_restarts(const struct restart *r)
 {
@@ -69,9 +98,7 @@ static int request_restarts(const struct restart *r)
         const char *node = member_string(instance, "node");
         bool is_first = member_find(r->instances, "node", node) == instance;
 
-        if (is_first && client_post(r->context, "/v1/restart",
-                                    json_pack("{s:s, s:s}", "name", r->name, "node", node), NULL,
-                                    &err) != ERR_NONE)
+        if (is_first && post_restart(r, r->name, node, &err) != ERR_NONE)
             status = fail(&err);
     }
     return status;
@@ -150,10 +177,8 @@ static void repeat_requests(const struct restart *r)
     for (size_t i = 0; i < json_array_size(r->instances); i++) {
         const json_t *instance = json_array_get(r->instances, i);
 
-        (void)client_post(r->context, "/v1/restart",
-                          json_pack("{s:s, s:s}", "name", member_string(instance, "name"), "node",
-                                    member_string(instance, "node")),
-                          NULL, NULL);
+        (void)post_restart(r, member_string(instance, "name"), member_string(instance, "node"),
+                           NULL);
     }
 }
 
@@ -184,6 +209,8 @@ static int restart_instances(const struct restart *r)
 {
     int status = request_restarts(r);
 
+    if (status == 0 && member_find(r->instances, "reason", FILLER_REASON) != NULL)
+        status = request_on_other_nodes(r);
     return status == 0 ? wait_for_restarts(r) : status;
 }
 

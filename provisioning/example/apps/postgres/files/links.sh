@@ -56,6 +56,8 @@ END $$;
 SELECT format('CREATE ROLE %I IN ROLE covey_apps CONNECTION LIMIT %s', name, :limit) FROM links
     WHERE to_regrole(name) IS NULL \gexec
 SELECT format('ALTER ROLE %I LOGIN PASSWORD %L', name, password) FROM links \gexec
+-- Without this, a long statement would go on writing after its app has been stopped.
+SELECT format('ALTER ROLE %I SET client_connection_check_interval = 1000', name) FROM links \gexec
 SELECT format('ALTER ROLE %I NOLOGIN PASSWORD NULL', name) FROM managed
     WHERE can_log_in AND name NOT IN (SELECT name FROM links) \gexec
 COMMIT;

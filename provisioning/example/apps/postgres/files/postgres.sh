@@ -138,20 +138,33 @@ SQL
 
 # pg_isready also passes if the server answers each login with an error, as it does on a full card.
 # The linked apps' databases are left out, because an app could close its own.
+# It sets $said to a line "APP FOLDER" for each of them, which saves the probe a second login.
 log_in() {
     said=$("$bin/psql" -qAtX -v ON_ERROR_STOP=1 -v main="${POSTGRES_DB:-}" -h /tmp -p "$PORT" postgres 2>&1 <<'SQL'
 SET statement_timeout = 0;
 SELECT count(*) > 0 AS has_main FROM pg_database WHERE datname = :'main' AND datallowconn \gset
+SELECT coalesce(string_agg(replace(substr(datname, 5), '_', '-') || ' data/base/' || d.oid, E'\n' ORDER BY d.oid), '')
+    AS folders FROM pg_database AS d JOIN pg_auth_members ON member = datdba AND roleid = to_regrole('covey_apps')
+    WHERE datname = pg_get_userbyid(datdba) \gset
 \if :has_main
 \connect :"main"
 \endif
+\echo :folders
 SQL
     ) || fail "PostgreSQL refuses connections: $(printf '%s\n' "$said" | sed 's/.*failed: \(FATAL: *\)\{0,1\}//;q')"
+}
+
+# By this list, Covey finds the app whose database is filling the card (docs/shortages.md).
+save_databases() { # LINES
+    list=$HOME/.covey-databases
+    [ "$1" != "$(cat "$list" 2>/dev/null)" ] || return 0
+    printf '%s\n' "$1" >"$list.new" && mv "$list.new" "$list"
 }
 
 # A standby is ready even if its primary does not answer.
 ready() {
     log_in
+    save_databases "$said" || :
     [ ! -e "$settings/passwords-due" ] || set_passwords
     [ ! -e "$data/standby.signal" ] || timeout 3 sh "$CONFIG_DIR/pair.sh" carry || :
 }
