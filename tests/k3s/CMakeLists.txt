@@ -1,6 +1,6 @@
 # A real Kubernetes starts in each: they take longer than others, and much of the processor.
 foreach(subject IN ITEMS stand_in k3s bare before move objects picture servers services addresses faults adopt
-                         datastore volumes sops appliers hand_over)
+                         datastore volumes sops appliers hand_over pushed_source)
   add_test(NAME k3s.${subject}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs.sh
                    ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_${subject}.py
@@ -11,4 +11,4 @@ foreach(subject IN ITEMS stand_in k3s bare before move objects picture servers s
 endforeach()
 covey_schedule(SLOTS 2 TESTS k3s.sops=30 k3s.appliers=90)
 covey_schedule(SLOTS 3 TESTS k3s.addresses=200 k3s.faults=200 k3s.volumes=150)
-covey_schedule(SLOTS 1 TESTS k3s.datastore=150)
+covey_schedule(SLOTS 1 TESTS k3s.datastore=150 k3s.pushed_source=20)

@@ -59,8 +59,8 @@ def program(name: str, node: str, port: int | None = None, **spec: object) -> di
     probe = {"exec": {"command": ["true"]}} if port is None else {"tcpSocket": {"port": "tcp"}}
     probe |= {"timeoutSeconds": 30}
     return {f"apps/{name}/{name}.yaml": flock.workload(
-        name, command, nodeSelector={"covey.dev/node": node}, data="scratch",
-        readinessProbe=probe, **spec)}
+        name, command, nodeSelector={"covey.dev/node": node}, readinessProbe=probe,
+        **{"data": "scratch", **spec})}
 
 
 class PolicyTest(AppTest):

@@ -201,6 +201,10 @@ class Faults(Case):
                          "^failed .*limit of 48 MiB of memory")
         self.assert_nothing_left()
 
+    def test_a_build_gets_half_of_the_memory(self):
+        half = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE") // 2 // MIB
+        self.assertIn(f"limit of {half} MiB", self.build("a", "echo out of memory; false"))
+
     def test_a_killed_build_says_by_what(self):
         for script, cause in (("ulimit -d 20000; head -c 200M /dev/zero | tail", "out of memory"),
                               ("kill -KILL $$", "killed by SIGKILL"),

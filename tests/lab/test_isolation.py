@@ -163,6 +163,9 @@ class Isolation(AppTest):
         for pi in self.flock.pis:
             self.assertTrue(pi.app("by-hand"))
             self.assertNotIn("inner", str(pi.status()))
+        self.flock.git("mv", "apps/site/src/deploy", "apps/moved")
+        self.edit({})
+        self.assertTrue(self.pi1.app("inner"))
 
     def test_9_only_the_owner_brings_a_removed_app_back(self) -> None:
         self.assertIn("was removed", self.push_limited("site", {}, succeeds=False))
