@@ -29,7 +29,7 @@ packages_of() {
             python3-aiosmtpd python3-django python3-venv python3-pip spin openssh-server avahi-utils libnss-mdns dbus-daemon zsh fish \
             man-db gpg gpg-agent dpkg-dev dnsmasq-base bind9-dnsutils nghttp2-server e2fsprogs systemd restic \
             lego pebble busybox-static nginx redis-server
-        echo g++ pkg-config # for an app with a Makefile: the lab's Pis cannot run apt
+        echo g++ pkg-config mosquitto mosquitto-clients # for the tests' apps: the lab's Pis cannot run apt
         ;;
     recipes) # what provisioning/recipes names, and the clients that its test uses
         sed -n 's/^  packages: \[\(.*\)\].*/\1/p' "$(dirname "${BASH_SOURCE[0]}")"/recipes/*/*.yaml | tr -d ,
