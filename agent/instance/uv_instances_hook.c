@@ -48,6 +48,10 @@ static void read_tail(int fd, char tail[TAIL_MAX])
     off_t size = lseek(fd, 0, SEEK_END);
     ssize_t n = pread(fd, tail, TAIL_MAX - 1, size >= TAIL_MAX ? size - (TAIL_MAX - 1) : 0);
 
+    /* A power cut leaves zero bytes in a log, where its last lines were. */
+    for (ssize_t i = 0; i < n; i++)
+        if (tail[i] == '\0')
+            tail[i] = '\n';
     tail[n > 0 ? n : 0] = '\0';
 }
 
