@@ -61,7 +61,9 @@ lock() {
 
 list() {
     sql <<'SQL'
-SELECT replace(substr(datname, 5), '_', '-') || E'\t' || pg_size_pretty(pg_database_size(d.oid))
+SELECT replace(substr(datname, 5), '_', '-') || E'\t' || pg_size_pretty(pg_database_size(d.oid)) ||
+    coalesce((SELECT ' + ' || pg_size_pretty(pg_database_size(oid)) || ' for undo' FROM pg_database
+              WHERE datname = d.datname || '.previous'), '')
 FROM pg_database AS d JOIN pg_auth_members ON member = datdba AND roleid = to_regrole('covey_apps')
 WHERE datname = pg_get_userbyid(datdba) ORDER BY 1
 SQL

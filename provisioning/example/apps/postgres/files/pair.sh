@@ -276,9 +276,19 @@ note_primary() { # for "run"
     echo "$found" | awk -v names="$LIMITS" 'BEGIN { split(names, name) } NR > 2 { print name[NR - 2], $0 }' >"$settings/primary"
 }
 
+# A copy that does not fit would fill the card for all apps at each try. A primary that does not tell its
+# size, as one with an older script, is copied all the same.
+require_room_for_copy() {
+    size_kb=$(echo "SELECT sum(pg_database_size(oid))::bigint / 1024 FROM pg_database" | admin) || return 0
+    needed_kb=$((size_kb + ROOM_KB))
+    [ "$(free_kb)" -ge $needed_kb ] ||
+        fail "a copy of the primary needs $((needed_kb / 1024)) MB of free space: make room, or shrink a database"
+}
+
 # The copy gets its name only when it is complete. The folder before it is kept until the next copy.
 copy_primary() {
     [ ! -d "$data" ] || rm -rf "$data.former"
+    require_room_for_copy
     said=$("$bin/pg_basebackup" -d "$(primary)" -D "$data.copy" --no-password --no-manifest --checkpoint=fast \
         --compress=server-zstd:1 --max-rate="${COPY_RATE:-32M}" 2>&1) || {
         echo "$said" >&2
