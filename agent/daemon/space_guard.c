@@ -74,16 +74,16 @@ static void report_stop(struct space_guard *guard, const char *name, uint64_t by
     char what[VALUE_REASON_MAX + FILLER_NAME_MAX * 2], size[32] = "";
 
     if (bytes > 0)
-        snprintf(size, sizeof size, " of %" PRIu64 " MiB", bytes >> 20);
+        snprintf(size, sizeof size, ", at %" PRIu64 " MiB", bytes >> 20);
     if (app != NULL)
         snprintf(what, sizeof what,
-                 "%s is stopped because its database%s was filling the disk. To delete rows: ssh "
-                 "covey@%.20s.local db open %s",
+                 "%s is stopped because its database was filling the disk%s. Delete rows, then "
+                 "restart it: ssh covey@%.20s.local db open %s",
                  app, size, guard->self->name, app);
     else
         snprintf(what, sizeof what,
-                 "%s " FILLER_REASON ". Its data is kept. To make room: ssh "
-                 "covey@%.20s.local run %s rm FILE",
+                 "%s " FILLER_REASON ". Its data is kept. To find large files: ssh "
+                 "covey@%.20s.local run %s du -aht 10M ../",
                  name, guard->self->name, name);
     report_filler(guard, name, what);
 }

@@ -10,7 +10,7 @@ from flock import eventually
 from link_lab import MIGRATES, PSQL, LinkTest
 from shortage_lab import LARGEST, MIB, STOPPED, CardTest
 
-SHOP_STOPPED = "shop is stopped because its database"
+SHOP_STOPPED = "shop is stopped because its database was filling the disk"
 # One statement that writes about 3 MB a second, and would fill the card.
 INSERT = ("INSERT INTO events SELECT repeat('x', 1500) FROM generate_series(1, 1000000) AS i "
           "WHERE i % 200 > 0 OR pg_sleep(0.1) IS NOT NULL")
@@ -107,10 +107,30 @@ class Postgres(CardTest, LinkTest):
         self.await_saved(full, True, "database/shop")
         full.kill()
         full.start()
-        eventually(lambda: f"{SHOP_STOPPED} was" in pi.text("status"), pi.headline)
+        eventually(lambda: SHOP_STOPPED in full.headline(), full.headline)
         eventually(lambda: "filling the disk" in full.text("apps"), full.headline)
         self.shell("restart", "shop")
         self.expect("shop", "/echo%20up", "up")
+        (full.state / "ballast").unlink()
+
+    def test_3_the_database_for_undo_is_listed_and_can_be_dropped(self):
+        self.db("import", "shop", input="CREATE TABLE notes (note text);")
+        self.assertRegex(self.db("list").stdout, r"\d+ kB \+ \d+ kB for undo")
+        self.query('DROP DATABASE "app_shop.previous"')
+        self.assertNotIn("undo", self.db("list").stdout)
+
+    def test_4_a_returning_primary_makes_no_copy_that_would_fill_its_card(self):
+        self.flock.await_votes()
+        self.await_pair()
+        old = getattr(self.flock, self.pi1.status()["pairs"][0]["primary"])
+        new = self.flock.other(old)
+        self.flock.power_off(old)
+        eventually(lambda: new.status()["pairs"][0]["primary"] == new.name, new.headline)
+        leave_free(old, 85)
+        self.flock.power_on(old)
+        eventually(lambda: "a copy of the primary needs" in new.text("status"), new.headline)
+        (old.state / "ballast").unlink()
+        self.await_pair()
 
 
 if __name__ == "__main__":
