@@ -297,7 +297,6 @@ static void run_supervise_effect(struct work *work, struct process *process,
             .instance = process->name, .signal = from->signal, .timeout_ms = from->timeout_ms};
         break;
     case SUPERVISE_DO_PROBE_BEGIN:
-        draining_end(process);
         health_begin(&process->health, work->core->now, from->started_at, &health);
         run_health_effects(work, process, &health);
         break;
@@ -327,6 +326,12 @@ static void report_step(struct work *work, struct process *process,
                          process->instance->name);
 }
 
+static bool is_stop_cancelled(const struct supervise_out *out)
+{
+    return out->from == SUPERVISE_STOPPING &&
+           (out->to == SUPERVISE_RUNNING || out->to == SUPERVISE_READY);
+}
+
 void process_step(struct work *work, struct process *process, const struct supervise_event *event)
 {
     struct supervise_out out;
@@ -336,6 +341,10 @@ void process_step(struct work *work, struct process *process, const struct super
     report_step(work, process, event, &out);
     for (size_t i = 0; i < out.effects; i++)
         run_supervise_effect(work, process, &out.effect[i]);
+    if (is_stop_cancelled(&out)) {
+        draining_end(process);
+        ports_check(work, process);
+    }
     process_publish(work, process);
 }
 
