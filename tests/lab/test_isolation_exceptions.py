@@ -5,7 +5,6 @@ from pathlib import Path
 
 import flock
 from app_lab import server
-from control_groups import find_groups
 from policy_lab import LAN, PI1, PYTHON, PolicyTest, program
 
 DIARY, BROKER = f"{PI1}:6001", f"{PI1}:6002"
@@ -154,21 +153,6 @@ class Exceptions(PolicyTest):
         shown = self.run_in("guest", "curl", "-fsS", "--noproxy", "*", *pages)
         for name in ("diary", "welcome", "pi2", "a private subject"):
             self.assertIn(name, shown)
-
-    def read_cpu_quota(self, name: str) -> str:
-        """Microseconds in each period, or "max", with either version of cgroups."""
-        pid, prefix = str(self.pid(name)), "covey" + str(self.pi1.run).replace("/", "-")
-        for group in map(Path, find_groups(lambda group: group.startswith(prefix))):
-            for file in (group / "cpu.max", group / "cpu.cfs_quota_us"):
-                if file.exists() and pid in (group / "cgroup.procs").read_text().split():
-                    return file.read_text().split()[0].replace("-1", "max")
-        return "max"
-
-    def test_9_cpu_time_has_no_default_limit(self) -> None:
-        self.pull()
-        self.flock.apply(program("slow", "pi1", resources={"limits": {"cpu": "500m"}}))
-        self.assertEqual([self.read_cpu_quota(name) for name in ("slow", "guest")],
-                         ["50000", "max"])
 
 
 if __name__ == "__main__":

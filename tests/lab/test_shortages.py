@@ -4,9 +4,11 @@ import os
 import re
 import shutil
 import subprocess
+from pathlib import Path
 
 import card_lab
 import flock
+from control_groups import find_groups
 from flock import eventually
 from shortage_lab import LARGEST, MIB, SERVER, STOPPED, WEB, CardTest, Shortage
 
@@ -57,6 +59,23 @@ class Memory(Shortage):
         self.set_default("memoryLimit: 64Mi", "memoryLimit: 1Ti")
         self.shell("restart", "guest")
         self.assertAlmostEqual(self.limit_mib(), half, delta=1)
+
+
+class Processor(Shortage):
+    def read_quota(self):
+        """The app's microseconds in each period, or "max", with either version of cgroups."""
+        pid, prefix = self.inside("echo $PPID"), "covey" + str(self.flock.folder).replace("/", "-")
+        for group in map(Path, find_groups(lambda name: name.startswith(prefix))):
+            for file in (group / "cpu.max", group / "cpu.cfs_quota_us"):
+                if file.exists() and pid in (group / "cgroup.procs").read_text().split():
+                    return file.read_text().split()[0].replace("-1", "max")
+        return "max"
+
+    def test_it_has_no_default_limit(self):
+        self.deploy(1)
+        self.assertEqual(self.read_quota(), "max")
+        self.configure(1, "resources: {limits: {cpu: 500m}}")
+        self.assertEqual(self.read_quota(), "50000")
 
 
 class Card(CardTest):
