@@ -75,6 +75,11 @@ def expected_headline():
     return "All good" if "memory" in controllers else "without memory"
 
 
+def describe_failover():
+    return on_pc("ssh covey@pi2.local events -n 30; ssh covey@pi2.local logs notes --tail 20",
+                 check=False).stdout
+
+
 class Add(TwoPis):
     more_packages = ("busybox", "postgresql", "rabbitmq-server", "prometheus",
                      "prometheus-alertmanager", "python3-venv")
@@ -98,7 +103,7 @@ class Add(TwoPis):
             "ssh covey@pi2.local status", check=False).stdout), describe, WAIT_S)
         pis("off", "pi1")
         self.assertEqual(await_answer("notes", "/"), "one")
-        self.assertEqual(request("notes", "/", "-d two"), "one two")
+        self.assertEqual(request("notes", "/", "-d two"), "one two", describe_failover())
 
     def add_the_example(self):
         said = type_in(HOME, "ssh covey@pi1.local add example")
