@@ -24,7 +24,7 @@ COMMAND = re.compile(
 SCRIPT = re.compile(r"(provisioning/|\./)((?:example/)?[a-z-]+\.(?:sh|py))\b")
 OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 END = re.compile(r"\s(?:#|--|\||&&|;)(?:\s|$)")  # of a command, or of the options that are its own
-FIGURES = ROOT / "docs/figures.md"  # each table there names its commit
+FIGURES = ROOT / "docs/figures-other.md"  # each table there names its commit
 
 
 def code(text: str) -> list[str]:

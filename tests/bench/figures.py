@@ -1,71 +1,118 @@
-"""Puts what benchmarks have measured into docs/figures.md, in the place of their former tables.
+"""Runs the benchmarks of docs/figures.md one after the other, and rewrites their tables.
 
-    tests/bench/logs --json FILE && python3 tests/bench/figures.py FILE...
+    python3 tests/bench/figures.py FOLDER [--build DIR]
 
-A table keeps the rows that it lists, and gains those that miss their goal. The text around it
-stays, and so does the cause that a row has in place of a goal. A benchmark that has no table there
-gets one with all rows at the end."""
+FOLDER gets the results. One that is there is not measured again, so an interrupted run can be
+continued. All results must be of one machine and one commit.
+
+A table is measured if its first cell is nothing but a benchmark's command. It keeps the rows that
+it lists, and gains those that miss their goal. A cause that a row has in place of a goal stays."""
 
 from __future__ import annotations
 
+import argparse
 import json
 import re
+import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 
 from report import Report
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/figures.md"
+ROOT = Path(__file__).resolve().parents[2]
+PAGE = ROOT / "docs/figures.md"
+TABLE = re.compile(r"^\| `(tests/bench/[^`]+)` \|.*\n\|-.*\n((?:\|.*\n)*)", re.M)
+RUN = re.compile(r"^\*\*The run:\*\* .*", re.M)
+TOTAL = re.compile(r" of [\d,]+$")  # as in "failed requests of 3963", which each run changes
+
+Result = dict[str, Any]
+Rows = list[list[str]]  # of cells; the last is the goal
 
 
-def table(rows: list[list[str]]) -> str:
-    """The first row is the head."""
-    lines = ["| " + " | ".join(cell.replace("|", "\\|") for cell in row) + " |" for row in rows]
-    return "\n".join([lines[0], "|" + "---|" * len(rows[0]), *lines[1:]]) + "\n"
+def format_table(rows: Rows) -> str:
+    """The first row is the head. Columns that say nothing are left out."""
+    kept = [column for column in range(len(rows[0])) if any(row[column] for row in rows[1:])]
+    lines = ["| " + " | ".join(row[column] for column in kept) + " |" for row in rows]
+    return "\n".join([lines[0], "|" + "---|" * len(kept), *lines[1:]]) + "\n"
 
 
-def narrow(rows: list[list[str]]) -> list[list[str]]:
-    """Without the columns that say nothing."""
-    kept = [column for column in range(len(rows[0]))
-            if any(row[column] not in ("", "-") for row in rows[1:])]
-    return [[row[column] for column in kept] for row in rows]
-
-
-def format_row(row: dict[str, Any]) -> list[str]:
+def format_row(row: Result) -> list[str]:
     what, value, peer, ratio, goal, verdict, count = (
         "" if cell == "-" else cell for cell in Report.line(row))
     return [what, f"{value} ({count})" if count else value, peer, ratio,
             f"{goal}: {verdict}" if row["met"] is False else goal]
 
 
-def put(page: str, result: dict[str, Any]) -> str:
-    """The page with this result in it."""
-    name = f"tests/bench/{result['benchmark']}"
-    found = re.search(rf"^\| (`{re.escape(name)}(?: --quick[^`]*)?`[^|(]*?) \(.*\n((?:\|.*\n)+)",
-                      page, re.M)
-    rows = [format_row(row) for row in result["rows"]]
-    listed = set(re.findall(r"^\| (.*?) \|", found[2], re.M)) if found else set()
-    if any(row[0] in listed for row in rows):
-        rows = [row for row in rows if row[0] in listed or row[-1].endswith("MISSED")]
-    causes = dict(re.findall(r"^\| (.*?) \|.*\| (none; .*) \|$", found[2], re.M)) if found else {}
-    rows = [[*row[:-1], row[-1] or causes.get(row[0], "")] for row in rows]
-    usual = result["machine"] in page.partition("\n## ")[0]
-    head = (f"{found[1] if found else f'`{name}`'} ({result['revision']}, {result['time'][:10]}"
-            f"{'' if usual else '; ' + result['machine']})")
-    new = table(narrow([[head, "Covey", result["peer"], "ratio", "goal"], *rows]))
-    if found is None:
-        return f"{page}\n## {result['benchmark']}\n\n{new}"
-    return page[:found.start()] + new + page[found.end():]
+def format_result(result: Result) -> Rows:
+    """A benchmark with several peers brings its own table."""
+    if "table" in result:
+        return list(result["table"])
+    return [["", "Covey", result["peer"], "ratio", "goal"], *map(format_row, result["rows"])]
+
+
+def select_rows(measured: Rows, listed: Rows) -> Rows:
+    """Several rows may have one name, so the listed ones are looked for in their order."""
+    if not listed:
+        return measured
+    selected, wanted = [], list(listed)
+    for row in measured:
+        if wanted and TOTAL.sub("", wanted[0][0]) == TOTAL.sub("", row[0]):
+            goal = wanted.pop(0)[-1]
+            selected.append([*row[:-1], row[-1] or (goal if goal.startswith("none; ") else "")])
+        elif row[-1].endswith("MISSED"):
+            selected.append(row)
+    if wanted:
+        sys.exit(f'figures.py: no benchmark has the row "{wanted[0][0]}" at that place. '
+                 "Correct it in the page, and run this again")
+    return selected
+
+
+def put(page: str, results: dict[str, Result]) -> str:
+    """The page with the result of each of its commands."""
+    def replace(table: re.Match[str]) -> str:
+        head, *measured = format_result(results[table[1]])
+        listed = [[cell.strip() for cell in line.split("|")[1:-1]]
+                  for line in table[2].splitlines()]
+        return format_table([[f"`{table[1]}`", *head[1:]], *select_rows(measured, listed)])
+
+    runs = {f"commit {result['revision']}; {result['machine']}" for result in results.values()}
+    if len(runs) != 1:
+        sys.exit(f"figures.py: the results are of several runs: {sorted(runs)}. Use a new folder")
+    day = min(result["time"] for result in results.values())[:10]
+    return RUN.sub(f"**The run:** {day}, {runs.pop()}.", TABLE.sub(replace, page))
+
+
+def measure(command: str, folder: Path, build: str | None) -> Result | None:
+    """None: the benchmark has failed. Its exit status does not tell that from a missed goal."""
+    program, *options = command.split()
+    file = folder / (re.sub(r"\W+", "-", command.removeprefix("tests/bench/")) + ".json")
+    if build:
+        options += ["--build", build]
+    if not file.exists():
+        print(f"==> {command}", flush=True)
+        subprocess.run([ROOT / program, *options, "--json", file], check=False)
+    result = json.loads(file.read_text()) if file.exists() else {}
+    if "peer" in result or "table" in result:
+        return result
+    file.unlink(missing_ok=True)  # tests/bench/vip also saves an unfinished run
+    return None
 
 
 def main() -> None:
-    if len(sys.argv) < 2 or sys.argv[1].startswith("-"):
-        sys.exit(__doc__)
-    page = PAGE.read_text()
-    for file in sys.argv[1:]:
-        page = put(page, json.loads(Path(file).read_text()))
-    PAGE.write_text(page)
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("folder", type=Path)
+    parser.add_argument("--build", help="take the programs of this build folder as they are")
+    options = parser.parse_args()
+    folder = options.folder.resolve()
+    folder.mkdir(parents=True, exist_ok=True)
+    commands = [table[1] for table in TABLE.finditer(PAGE.read_text())]
+    results = {command: result for command in commands
+               if (result := measure(command, folder, options.build))}
+    if failed := [command for command in commands if command not in results]:
+        sys.exit(f"figures.py: the page is unchanged, because these have failed: {failed}")
+    PAGE.write_text(put(PAGE.read_text(), results))
 
 
 if __name__ == "__main__":

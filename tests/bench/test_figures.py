@@ -1,8 +1,9 @@
-"""What a benchmark has measured stands in docs/figures.md once, and the rest of the page stays."""
+"""docs/figures.md gets what the benchmarks have measured, and the README agrees with it."""
 
 import contextlib
 import io
 import json
+import re
 import tempfile
 import unittest
 from pathlib import Path
@@ -11,51 +12,66 @@ from typing import Any
 import figures
 from report import Report
 
+COMMAND = "tests/bench/agent --quick"
+OTHER = "| `tests/bench/agent`, on WiFi | Covey |\n|---|---|\n| memory, MiB | 1 |\n"
+NUMBER = re.compile(r"\d+(?:\.\d+)?")
 
-def result(name: str, value: float) -> dict[str, Any]:
+
+def result(**changes: Any) -> dict[str, Any]:
     """As the benchmark writes it by --json."""
-    report = Report(name, str(figures.PAGE.parent))
-    report.add("private memory of agentd (RssAnon)", value, "MiB", goal=10, peer=20)
-    report.add("a detail", 1, "s", goal=2)
-    report.add("  orders", 7, "1/s", least=8, samples=[6, 7, 8])
+    report = Report("agent", str(figures.ROOT))
+    report.add("memory", 5, "MiB", goal=10, peer=20)
+    report.add("  lost of 123", 1, "")
+    report.add("orders", 7, "1/s", least=8, samples=[6, 7, 8])
+    report.add("hops", 2, "")
+    report.add("  lost of 456", 3, "")
     with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(io.StringIO()):
         file = Path(folder, "result")
         report.end("serf", file)
-        return json.loads(file.read_text())
+        run = {"revision": "abc", "time": "2026-01-02T03", "machine": "a Pi"}
+        return {**json.loads(file.read_text()), **run, **changes}
+
+
+def page(rows: str) -> str:
+    return f"**The run:** old.\n\n| `{COMMAND}` | Covey |\n|---|---|\n{rows}\nText.\n\n{OTHER}"
 
 
 class Figures(unittest.TestCase):
-    def test_a_table_takes_the_place_of_the_former(self) -> None:
-        page = figures.PAGE.read_text()
-        first = figures.put(page, result("agent", 5))
-        self.assertIn("(RssAnon), MiB | 5 | 20 | 0.25 | <= 10 |\n", first)
-        self.assertIn("| orders, 1/s | 7 (n = 3) |  |  | >= 8: MISSED |\n", first)
-        self.assertNotIn("a detail", first)
-        self.assertEqual(first.count("| `tests/bench/agent"), page.count("| `tests/bench/agent"))
-        said = [line for line in page.splitlines() if not line.startswith("|")]
-        self.assertEqual([line for line in first.splitlines() if not line.startswith("|")], said)
-        again = figures.put(first, result("agent", 6))
-        self.assertEqual(again.replace("| 6 | 20 | 0.3 |", "| 5 | 20 | 0.25 |"), first)
+    def test_a_table_keeps_its_rows_and_causes_and_gains_the_misses(self) -> None:
+        new = figures.put(page("| hops | none; NAT |\n| lost of 9 | 0 |\n"), {COMMAND: result()})
+        self.assertEqual(new, f"""**The run:** 2026-01-02, commit abc; a Pi.
 
-    def test_how_it_was_measured_stays(self) -> None:
-        page = "\n## Gossip\n\n| `tests/bench/gossip`, on WiFi (abc) | Covey |\n|---|---|\n"
-        new = {**result("gossip", 5), "revision": "def", "time": "2026-01-02", "machine": "a Pi"}
-        self.assertIn("| `tests/bench/gossip`, on WiFi (def, 2026-01-02; a Pi) |",
-                      figures.put(page, new))
-        self.assertIn("(def, 2026-01-02) |", figures.put("All on a Pi.\n" + page, new))
+| `{COMMAND}` | Covey | goal |
+|---|---|---|
+| orders, 1/s | 7 (n = 3) | >= 8: MISSED |
+| hops | 2 | none; NAT |
+| lost of 456 | 3 |  |
 
-    def test_a_cause_stays(self) -> None:
-        page = ("\n## Gossip\n\n| `tests/bench/gossip` (abc) | Covey | goal |\n|---|---|---|\n"
-                "| a detail, s | 3 | none; two hops |\n")
-        new = result("gossip", 5)
-        new["rows"][1].update(goal=None, met=None)
-        self.assertIn("| a detail, s | 1 | none; two hops |\n", figures.put(page, new))
+Text.
 
-    def test_a_new_one_comes_to_the_end(self) -> None:
-        page = figures.put("# Figures\n", result("new", 5))
-        self.assertTrue(page.startswith("# Figures\n\n## new\n\n| `tests/bench/new` ("), page)
-        self.assertIn("a detail", page)
-        self.assertEqual(figures.put(page, result("new", 5)), page)
+{OTHER}""")
+        self.assertEqual(figures.put(new, {COMMAND: result()}), new)
+
+    def test_an_empty_table_gets_all_rows(self) -> None:
+        self.assertIn("| memory, MiB | 5 | 20 | 0.25 | <= 10 |\n| lost of 123 |",
+                      figures.put(page(""), {COMMAND: result()}))
+
+    def test_a_benchmark_may_bring_its_table(self) -> None:
+        own = result(table=[["", "one", "two", "goal"], ["outage, s", "1", "2", ""]])
+        self.assertIn("` | one | two |\n|---|---|---|\n| outage, s | 1 | 2 |\n",
+                      figures.put(page(""), {COMMAND: own}))
+
+    def test_a_row_that_was_not_measured_is_refused(self) -> None:
+        with self.assertRaisesRegex(SystemExit, "speed"):
+            figures.put(page("| speed | 1 |\n"), {COMMAND: result()})
+
+    def test_results_of_two_runs_are_refused(self) -> None:
+        for other in result(machine="a PC"), result(revision="def"):
+            with self.assertRaisesRegex(SystemExit, "several runs"):
+                figures.put(page(""), {COMMAND: result(), "tests/bench/vip": other})
+
+    def test_every_table_of_the_page_is_measured(self) -> None:
+        self.assertNotIn("\n|", figures.TABLE.sub("", figures.PAGE.read_text()))
 
 
 if __name__ == "__main__":

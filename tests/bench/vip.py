@@ -368,9 +368,10 @@ class Results:
             with open(path, encoding="utf-8") as file:
                 self.samples = json.load(file)["samples"]
 
-    def write(self, path):
+    def write(self, path, **more):
         with open(path, "w", encoding="utf-8") as file:
-            json.dump({**self.head, "rows": self.rows(), "samples": self.samples}, file, indent=1)
+            json.dump({**self.head, "rows": self.rows(), "samples": self.samples, **more}, file,
+                      indent=1)
             file.write("\n")
 
     def add(self, system, case, sample):
@@ -404,6 +405,16 @@ class Results:
                           "values": values, "ratio": ratio,
                           "met": None if goal is None else max(covey) <= goal + 1e-9})
         return found
+
+    def table(self):
+        """For figures.py."""
+        lines = [["", *NAMES, "goal"]]
+        for row in self.rows():
+            what = f"{CASES[row['case']][0]}: {row['what']}, {row['of']}, {row['unit']}"
+            goal = "" if row["goal"] is None else f"<= {number(row['goal'])}"
+            lines.append([what.removesuffix(", "), *(number(row["values"].get(s)) for s in NAMES),
+                          f"{goal}: MISSED" if row["met"] is False else goal])
+        return lines
 
     def print(self):
         shown = [s for s in NAMES if any(k.startswith(f"{s}/") for k in self.samples)]
@@ -511,7 +522,7 @@ def main():
         return 130
     results.print()
     if options.json:
-        results.write(options.json)
+        results.write(options.json, table=results.table())
     missed = [row for row in results.rows() if row["met"] is False]
     return 1 if options.quick and missed and not SMOKE else 0
 
