@@ -3,6 +3,7 @@
 import re
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -10,7 +11,7 @@ import flock as lab
 from report import SMOKE, Report, median
 
 APPS = 3 if SMOKE else 50
-ROUNDS = 1 if SMOKE else 4  # of a second of requests, in each turn
+ROUNDS = 1 if SMOKE else 10  # of four seconds of requests, in each turn
 STARTS = 1 if SMOKE else 8
 ON_PI1 = {"covey.dev/node": "pi1"}
 STAMP = """apiVersion: covey.dev/v1
@@ -57,6 +58,18 @@ def private_mib(pi: lab.Pi) -> float:
     return int(re.findall(r"RssAnon:\s+(\d+)", status)[0]) / 1024
 
 
+def measure_rate(flock: lab.Flock, load: Callable[[], dict[str, Any]], has_rules: bool) -> float:
+    """A dormant table is taken off its hook. That takes milliseconds, whereas a machine's speed may
+    change by a third during a push of all apps."""
+    flags = "" if has_rules else "{ flags dormant; }"
+    flock.inside("pi1", "nft", f"add table inet covey_policy {flags}")
+    rate = load()["rate"]
+    table = flock.inside("pi1", "nft", "list table inet covey_policy").stdout
+    assert "hook output" in table
+    assert ("dormant" not in table) == has_rules
+    return rate
+
+
 def measure(turns: int, wrk: Callable[..., dict[str, Any]], report: Report) -> None:
     rates, starts, memory = ({False: [], True: []} for _ in range(3))
     flock = lab.Flock()
@@ -69,8 +82,12 @@ def measure(turns: int, wrk: Callable[..., dict[str, Any]], report: Report) -> N
             assert ("covey_policy" in tables) == has_policies
             starts[has_policies] += [start_ms(flock) for _ in range(STARTS)]
             memory[has_policies].append(private_mib(flock.pi1))
-            wrk(flock, url, 1)  # the proxy's first second is slower
-            rates[has_policies] += [wrk(flock, url, 1)["rate"] for _ in range(ROUNDS)]
+            if not has_policies:
+                continue
+            load = partial(wrk, flock, url, 1)
+            load()  # the proxy's first second is slower
+            for has_rules in (True, False, False, True) * ROUNDS:
+                rates[has_rules].append(measure_rate(flock, load, has_rules))
     finally:
         flock.down()
     rate, start = median(rates[False]), median(starts[False])
