@@ -38,6 +38,9 @@ def format_table(rows: Rows) -> str:
 
 
 def format_row(row: Result) -> list[str]:
+    if "kind" in row:  # tests/bench/workloads has a format of its own
+        row = {**row, "ratio": row["value"] / row["peer"] if row["peer"] else None,
+               "at_least": row["kind"] == ">=", "samples": None}
     what, value, peer, ratio, goal, verdict, count = (
         "" if cell == "-" else cell for cell in Report.line(row))
     return [what, f"{value} ({count})" if count else value, peer, ratio,
@@ -48,7 +51,8 @@ def format_result(result: Result) -> Rows:
     """A benchmark with several peers brings its own table."""
     if "table" in result:
         return list(result["table"])
-    return [["", "Covey", result["peer"], "ratio", "goal"], *map(format_row, result["rows"])]
+    peer = result.get("peer", "peer")
+    return [["", "Covey", peer, "ratio", "goal"], *map(format_row, result["rows"])]
 
 
 def select_rows(measured: Rows, listed: Rows) -> Rows:
@@ -92,11 +96,13 @@ def measure(command: str, folder: Path, build: str | None) -> Result | None:
     if not file.exists():
         print(f"==> {command}", flush=True)
         subprocess.run([ROOT / program, *options, "--json", file], check=False)
-    result = json.loads(file.read_text()) if file.exists() else {}
-    if "peer" in result or "table" in result:
-        return result
-    file.unlink(missing_ok=True)  # tests/bench/vip also saves an unfinished run
-    return None
+    if not file.exists():
+        return None
+    result: Result = json.loads(file.read_text())
+    if result["benchmark"] == "vip" and "table" not in result:  # it also saves an unfinished run
+        file.unlink()
+        return None
+    return result
 
 
 def main() -> None:

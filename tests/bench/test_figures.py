@@ -73,6 +73,13 @@ Text.
     def test_every_table_of_the_page_is_measured(self) -> None:
         self.assertNotIn("\n|", figures.TABLE.sub("", figures.PAGE.read_text()))
 
+    def test_the_readme_has_only_measured_figures(self) -> None:
+        section = (figures.ROOT / "README.md").read_text().split("## Figures")[1].split("\n## ")[0]
+        said = set(NUMBER.findall(" ".join(re.findall(r"\|([^|]*)\|$", section, re.M))))
+        measured = set(NUMBER.findall(figures.PAGE.read_text()))
+        self.assertTrue(said)
+        self.assertEqual(said - measured, set())
+
 
 if __name__ == "__main__":
     unittest.main()
