@@ -21,6 +21,13 @@ static uint32_t filter_type(unsigned message)
     return htons((uint16_t)(NFNL_SUBSYS_NFTABLES << 8 | message));
 }
 
+static bool attach_filter(int fd, struct sock_filter *code, unsigned short length)
+{
+    struct sock_fprog program = {.len = length, .filter = code};
+
+    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0;
+}
+
 /* Drops the packets that begin with what a fence's renewal causes, ten times a second. */
 static bool ignore_elements(int fd)
 {
@@ -32,9 +39,29 @@ static bool ignore_elements(int fd)
         BPF_STMT(BPF_RET | BPF_K, sizeof(struct nlmsghdr)),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
-    struct sock_fprog program = {.len = sizeof code / sizeof code[0], .filter = code};
 
-    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0;
+    return attach_filter(fd, code, sizeof code / sizeof code[0]);
+}
+
+/* The kernel reports each renewal of a virtual IP as a new address. It is the only kind of IPv4
+ * address that has no network and is never preferred (os_address_set). */
+static bool ignore_virtual_ips(int fd)
+{
+    enum { BODY = sizeof(struct nlmsghdr) };
+    struct sock_filter code[] = {
+        BPF_STMT(BPF_LD | BPF_H | BPF_ABS, offsetof(struct nlmsghdr, nlmsg_type)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, htons(RTM_NEWADDR), 0, 6),
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, BODY + offsetof(struct ifaddrmsg, ifa_family)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_INET, 0, 4),
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, BODY + offsetof(struct ifaddrmsg, ifa_prefixlen)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 32, 0, 2),
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, BODY + offsetof(struct ifaddrmsg, ifa_flags)),
+        BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, IFA_F_DEPRECATED, 1, 0),
+        BPF_STMT(BPF_RET | BPF_K, sizeof(struct nlmsghdr)),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
+
+    return attach_filter(fd, code, sizeof code / sizeof code[0]);
 }
 
 int os_changes_open(enum os_changes_source source)
@@ -45,9 +72,12 @@ int os_changes_open(enum os_changes_source source)
                                   .nl_groups = rules ? 1U << (NFNLGRP_NFTABLES - 1) : settings};
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC,
                     rules ? NETLINK_NETFILTER : NETLINK_ROUTE);
+    bool is_filtered;
 
-    if (fd >= 0 && ((rules && !ignore_elements(fd)) ||
-                    bind(fd, (struct sockaddr *)&address, sizeof address) != 0)) {
+    if (fd < 0)
+        return -1;
+    is_filtered = rules ? ignore_elements(fd) : ignore_virtual_ips(fd);
+    if (!is_filtered || bind(fd, (struct sockaddr *)&address, sizeof address) != 0) {
         close(fd);
         return -1;
     }

@@ -1,5 +1,6 @@
 /* Netlink sockets that become readable when nftables rules, addresses or IPv4 forwarding change.
- * Changes of set elements, such as the renewal of a fence, do not count. */
+ * What the renewal of a lease causes does not count: changes of set elements, and setting a
+ * virtual IP. */
 #ifndef COVEY_NET_OS_CHANGES_H
 #define COVEY_NET_OS_CHANGES_H
 

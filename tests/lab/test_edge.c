@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "agent/net/os_changes.h"
 #include "agent/net/os_sysctl.h"
 #include "agent/net/os_watch.h"
 #include "agent/net/os_wifi.h"
@@ -161,6 +162,42 @@ static void changes_made_by_others_are_seen(void **state)
     arp_probe(&frame, h->link.mac, e->vip_ip);
     assert_int_equal(os_arp_send(h->arp, &frame, &e->err), ERR_UNREACHABLE);
     os_watch_close(watch);
+}
+
+/* The kernel has queued its report before it answers the request that caused it. */
+static bool take_change(int fd)
+{
+    bool is_readable = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) == 1;
+
+    os_changes_discard(fd);
+    return is_readable;
+}
+
+static void renewing_an_address_is_no_change_of_the_network(void **state)
+{
+    static const char *const changes[] = {
+        "ip address add 192.0.2.1/32 dev wlan0",
+        "ip address add 198.51.100.1/24 dev wlan0 preferred_lft 0",
+        "ip address delete 192.0.2.1/32 dev wlan0",
+    };
+    struct edge *e = *state;
+    int fd;
+
+    /* A kernel with IPv6 would report a link-local address at some time during the test. */
+    (void)netlab_run(e->lab.host[HOLDER], "ip link set wlan0 addrgenmode none");
+    (void)netlab_run(e->lab.host[HOLDER], "ip -6 address flush dev wlan0");
+    netlab_enter(e->lab.host[HOLDER]);
+    fd = os_changes_open(OS_CHANGES_FORWARDING);
+    netlab_enter(e->lab.home);
+    assert_true(fd >= 0);
+    edge_set_vip(e, HOLDER);
+    edge_set_vip(e, HOLDER);
+    assert_false(take_change(fd));
+    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
+        assert_int_equal(netlab_run(e->lab.host[HOLDER], "%s", changes[i]), 0);
+        assert_true(take_change(fd));
+    }
+    close(fd);
 }
 
 static void deleting_an_address_twice_is_no_error(void **state)
@@ -505,6 +542,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_address_goes_by_itself, edge_set_up, edge_tear_down),
         cmocka_unit_test_setup_teardown(changes_made_by_others_are_seen, edge_set_up,
                                         edge_tear_down),
+        cmocka_unit_test_setup_teardown(renewing_an_address_is_no_change_of_the_network,
+                                        edge_set_up, edge_tear_down),
         cmocka_unit_test_setup_teardown(deleting_an_address_twice_is_no_error, edge_set_up,
                                         edge_tear_down),
         cmocka_unit_test_setup_teardown(the_fence_is_shut_until_it_is_opened, edge_set_up,
