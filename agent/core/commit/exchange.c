@@ -1,5 +1,6 @@
 #include "agent/core/commit/exchange.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -192,6 +193,21 @@ struct peer_progress exchange_progress(const struct commits *commits, const stru
         exchange_read_summary(commits, peer).head_place >= group->place)
         progress.state = CANDIDATE_READY;
     return progress;
+}
+
+struct peer_progress exchange_cached_progress(const struct commits *commits,
+                                              const struct peer *peer, struct progress_cache *cache)
+{
+    size_t i = (size_t)(peer - commits->flock->peers);
+
+    assert(i < commits->flock->peer_count);
+    if (i >= FLOCK_NODES_MAX) /* the list has this node too */
+        return exchange_progress(commits, peer, cache->group);
+    if (!cache->is_known[i]) {
+        cache->of_peer[i] = exchange_progress(commits, peer, cache->group);
+        cache->is_known[i] = true;
+    }
+    return cache->of_peer[i];
 }
 
 bool exchange_is_trying(const struct commits *commits, const struct peer *peer, const char *app)

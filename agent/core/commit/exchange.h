@@ -9,6 +9,15 @@ struct peer_progress { /* of a peer with a group */
     bool tries_other;  /* it tries another revision of one of the group's apps instead */
 };
 
+/* Finding a peer's progress reads a record for each app of the group. A pass over the group's
+ * workloads keeps the results here, so that its time does not grow with the square of the apps. Set
+ * @group, and drop the cache before a peer or a record can change. */
+struct progress_cache {
+    const struct group *group;
+    bool is_known[FLOCK_NODES_MAX]; /* by the index in flock->peers */
+    struct peer_progress of_peer[FLOCK_NODES_MAX];
+};
+
 static inline bool peer_has_tried(struct peer_progress progress)
 {
     return progress.state == CANDIDATE_READY || progress.state == CANDIDATE_UNTRIED;
@@ -35,6 +44,9 @@ struct app exchange_read_app(const struct commits *commits, const struct peer *p
 /* A peer on which the group has passed counts as ready. */
 struct peer_progress exchange_progress(const struct commits *commits, const struct peer *peer,
                                        const struct group *group);
+struct peer_progress exchange_cached_progress(const struct commits *commits,
+                                              const struct peer *peer,
+                                              struct progress_cache *cache);
 bool exchange_is_trying(const struct commits *commits, const struct peer *peer, const char *app);
 /* Whether any peer runs the candidate @c of @app, or has proven it. */
 bool exchange_runs_elsewhere(const struct commits *commits, const struct app *app,
