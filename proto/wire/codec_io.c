@@ -105,7 +105,12 @@ static bool is_control(const char *character, size_t len)
 
 bool text_valid(const char *text, size_t len)
 {
-    for (size_t i = 0; i < len;) {
+    size_t i = 0;
+
+    /* Nearly all texts are names and commit ids, which need no decoding. */
+    while (i < len && text[i] >= ' ' && text[i] <= '~')
+        i++;
+    while (i < len) {
         size_t n = utf8_sequence(text + i, len - i);
         if (n == 0 || is_control(text + i, n))
             return false;

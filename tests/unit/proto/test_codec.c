@@ -405,6 +405,8 @@ static void test_texts(void **state)
     assert_false(text_valid("\xc0\x80", 2));         /* a long zero */
     assert_false(text_valid("\xf4\x90\x80\x80", 4)); /* above U+10FFFF */
     assert_true(text_valid("\xf4\x8f\xbf\xbf", 4));
+    for (int byte = 0; byte <= UINT8_MAX; byte++)
+        assert_int_equal(text_valid((char[]){'a', (char)byte}, 2), byte >= 0x20 && byte < 0x7f);
 }
 
 static void test_signed_numbers(void **state)
