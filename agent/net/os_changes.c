@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -14,6 +15,9 @@
 #include <linux/rtnetlink.h>
 
 #define READS_MAX 256 /* packets per wakeup */
+/* A filter returns how much of a packet to keep. The kernel may cut the one packet that all
+ * listeners get, those of other programs too. */
+#define WHOLE_PACKET UINT32_MAX
 
 /* A socket filter loads in network order, and netlink is in host order. */
 static uint32_t filter_type(unsigned message)
@@ -36,7 +40,7 @@ static bool ignore_elements(int fd)
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, filter_type(NFT_MSG_NEWSETELEM), 3, 0),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, filter_type(NFT_MSG_DELSETELEM), 2, 0),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, filter_type(NFT_MSG_NEWGEN), 1, 0),
-        BPF_STMT(BPF_RET | BPF_K, sizeof(struct nlmsghdr)),
+        BPF_STMT(BPF_RET | BPF_K, WHOLE_PACKET),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
 
@@ -57,7 +61,7 @@ static bool ignore_virtual_ips(int fd)
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 32, 0, 2),
         BPF_STMT(BPF_LD | BPF_B | BPF_ABS, BODY + offsetof(struct ifaddrmsg, ifa_flags)),
         BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, IFA_F_DEPRECATED, 1, 0),
-        BPF_STMT(BPF_RET | BPF_K, sizeof(struct nlmsghdr)),
+        BPF_STMT(BPF_RET | BPF_K, WHOLE_PACKET),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
 

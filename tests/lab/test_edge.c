@@ -164,6 +164,17 @@ static void changes_made_by_others_are_seen(void **state)
     os_watch_close(watch);
 }
 
+static int open_changes(struct edge *e, int host)
+{
+    int fd;
+
+    netlab_enter(e->lab.host[host]);
+    fd = os_changes_open(OS_CHANGES_FORWARDING);
+    netlab_enter(e->lab.home);
+    assert_true(fd >= 0);
+    return fd;
+}
+
 /* The kernel has queued its report before it answers the request that caused it. */
 static bool take_change(int fd)
 {
@@ -186,10 +197,7 @@ static void renewing_an_address_is_no_change_of_the_network(void **state)
     /* A kernel with IPv6 would report a link-local address at some time during the test. */
     (void)netlab_run(e->lab.host[HOLDER], "ip link set wlan0 addrgenmode none");
     (void)netlab_run(e->lab.host[HOLDER], "ip -6 address flush dev wlan0");
-    netlab_enter(e->lab.host[HOLDER]);
-    fd = os_changes_open(OS_CHANGES_FORWARDING);
-    netlab_enter(e->lab.home);
-    assert_true(fd >= 0);
+    fd = open_changes(e, HOLDER);
     edge_set_vip(e, HOLDER);
     edge_set_vip(e, HOLDER);
     assert_false(take_change(fd));
@@ -198,6 +206,21 @@ static void renewing_an_address_is_no_change_of_the_network(void **state)
         assert_true(take_change(fd));
     }
     close(fd);
+}
+
+/* The kernel serves the newest socket first. */
+static void older_listeners_still_get_whole_reports(void **state)
+{
+    struct edge *e = *state;
+    struct os_watch *watch = open_watch(e, HOLDER);
+    struct awaited gone = {.kind = OS_WATCH_ADDRESS_GONE, .vip = &e->vip};
+    int fd = open_changes(e, HOLDER);
+
+    edge_set_vip(e, HOLDER);
+    assert_int_equal(netlab_run(e->lab.host[HOLDER], "ip address flush dev wlan0"), 0);
+    assert_true(await(e, watch, &gone));
+    close(fd);
+    os_watch_close(watch);
 }
 
 static void deleting_an_address_twice_is_no_error(void **state)
@@ -544,6 +567,8 @@ int main(void)
                                         edge_tear_down),
         cmocka_unit_test_setup_teardown(renewing_an_address_is_no_change_of_the_network,
                                         edge_set_up, edge_tear_down),
+        cmocka_unit_test_setup_teardown(older_listeners_still_get_whole_reports, edge_set_up,
+                                        edge_tear_down),
         cmocka_unit_test_setup_teardown(deleting_an_address_twice_is_no_error, edge_set_up,
                                         edge_tear_down),
         cmocka_unit_test_setup_teardown(the_fence_is_shut_until_it_is_opened, edge_set_up,
