@@ -48,8 +48,8 @@ def used_by_children():
 
 
 def measure_cost(app, word, count):
-    """The mean processor time of a push: that of Git and its hooks, and what the Pis use beyond
-    what they use at rest, where they probe all apps."""
+    """The mean processor time of a push in two parts: that of Git and its hooks, and what the Pis
+    use beyond what they use at rest, where they probe all apps."""
     settle(app.flock)
     before, began, hooks = used_on_pis(app.flock), time.monotonic(), 0.0
     for n in range(count):
@@ -61,7 +61,7 @@ def measure_cost(app, word, count):
     after = used_on_pis(app.flock)
     time.sleep(0 if SMOKE else time.monotonic() - began)
     at_rest = used_on_pis(app.flock) - after
-    return (hooks + after - before - at_rest) / count
+    return hooks / count, (after - before - at_rest) / count
 
 
 def find_candidate(app, name):
@@ -104,5 +104,9 @@ def measure(report, app, count):
     measure_delay(report, app, count)
     for n in range(2, APPS):
         push_copy(app, f"app{n}", {}, "-o", "no-wait")
+    with_many = measure_cost(app, "many", count)
     report.add(f"processor time of a push with {APPS} apps (peer: with one)",
-               measure_cost(app, "many", count), "s", 1.3 * with_one, with_one)
+               sum(with_many), "s", 1.3 * sum(with_one), sum(with_one))
+    for part, many, one in zip(("Git and its hooks", "the agents and their children"),
+                               with_many, with_one, strict=True):
+        report.add(f"  of which {part}", many, "s", peer=one)

@@ -56,6 +56,7 @@ PROGRAMS = {
     "agentd, or Patroni and etcd": ("agentd", "patroni", "etcd"),
 }
 IPV4_TCP = b"\x08\x06"  # bytes 12 and 23 of a frame
+TCP_FLAGS, SYN = 47, 2  # that byte's place in such a frame, and its value in a connection's first
 PORT, DIRECT_PORT = 8000, 8001  # of smartbiz-api on the database's address, and on the primary's
 ORDERS_LUA = """
 local n = 0
@@ -210,6 +211,22 @@ def add_parts(report: Report, ours: Shop, theirs: Shop, figure: str, unit: str) 
             report.add(f"  {key[1]}", median(samples), unit, peer=peer, samples=samples)
 
 
+def count_tcp_bytes(frames: list[bytes]) -> tuple[int, int]:
+    """Of the connections that were open before the first frame, and of the newer ones."""
+    opened, old, new = set(), 0, 0
+    for frame in frames:
+        if frame[12:24:11] != IPV4_TCP:
+            continue
+        ports = frozenset((frame[34:36], frame[36:38]))
+        if frame[TCP_FLAGS] == SYN:
+            opened.add(ports)
+        if ports in opened:
+            new += len(frame)
+        else:
+            old += len(frame)
+    return old, new
+
+
 def measure_idle(
     report: Report, covey: Covey, patroni: Patroni, before: float, seconds: int
 ) -> None:
@@ -224,11 +241,13 @@ def measure_idle(
         time.sleep(seconds / 2)  # for the gossip about the new roles to end
         capture, began = Capture(cluster, cluster.pi1), time.monotonic()
         paired, peer = idle_bytes([covey, patroni], seconds)
-        tcp = sum(len(frame) for frame in capture.take() if frame[12:24:11] == IPV4_TCP)
+        replication, logins = count_tcp_bytes(capture.take())
+        captured_s = time.monotonic() - began
         capture.socket.close()
         what = f"idle traffic added, primary on {where}"
         report.add(what, paired - before, "B/s", goal=500, peer=peer)
-        report.add("  of which replication", tcp / (time.monotonic() - began), "B/s")
+        report.add("  of which replication", replication / captured_s, "B/s")
+        report.add("  of which new TCP connections", logins / captured_s, "B/s")
 
 
 def measure_orders(report: Report, ours: Shop, theirs: Shop, seconds: int) -> None:
