@@ -160,6 +160,27 @@ static int report_timeout(const struct restart *r, const json_t *now)
     return fail(&err);
 }
 
+/* Returns whether it has reported an instance that has failed since the request. */
+static bool report_crash(const struct restart *r, const json_t *now)
+{
+    for (size_t i = 0; i < json_array_size(now); i++) {
+        const json_t *instance = json_array_get(now, i);
+        const char *name = member_string(instance, "name");
+        const json_t *before = member_find(r->instances, "name", name);
+        bool has_started = before != NULL && !json_equal(json_object_get(before, "restarts"),
+                                                         json_object_get(instance, "restarts"));
+
+        if (!has_started || !member_is(instance, "state", "backoff"))
+            continue;
+        fprintf(stderr,
+                "%s on %s has failed, and will be started again: %s. Ctrl-C ends only the "
+                "waiting. See agentctl logs -p %s\n",
+                name, member_string(instance, "node"), member_string(instance, "reason"), name);
+        return true;
+    }
+    return false;
+}
+
 static bool is_idle(const json_t *instances)
 {
     for (size_t i = 0; i < json_array_size(instances); i++) {
@@ -186,6 +207,7 @@ static int wait_for_restarts(const struct restart *r)
 {
     long wait_s = r->context->timeout_given ? r->context->timeout_s : WAIT_S;
     time_t end = time(NULL) + wait_s;
+    bool may_report = !r->context->quiet && !r->context->json;
     bool scheduled;
     struct err err;
     int status = 0, idle_polls = 0;
@@ -194,6 +216,8 @@ static int wait_for_restarts(const struct restart *r)
         json_t *now = fetch_instances(r, &scheduled, &err);
         if (now != NULL)
             remove_restarted(r, now);
+        if (may_report && report_crash(r, now))
+            may_report = false;
         idle_polls = is_idle(now) ? idle_polls + 1 : 0;
         if (idle_polls == IDLE_POLLS)
             repeat_requests(r);
