@@ -76,6 +76,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                                     .self = peer->self,
                                     .state = member_state(peer->state),
                                     .deaf = flock_unheard_by(peer, now),
+                                    .machine_answers = flock_machine_answers(peer, now),
                                     .addr = peer->head.addr,
                                     .rtt_ms = -1,
                                     .role = peer->head.role,

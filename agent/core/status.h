@@ -36,7 +36,8 @@ struct status_node {
     const char *name;
     bool self;
     enum status_member_state state;
-    bool deaf; /* this node hears it, but is not heard by it */
+    bool deaf;            /* this node hears it, but is not heard by it */
+    bool machine_answers; /* it is dead, but its machine answers ARP requests */
     struct addr addr;
     int64_t heard_ms;    /* since the last authenticated packet; −1: never, 0 for self */
     int32_t rtt_ms;      /* smoothed; −1: unknown or self */

@@ -1,6 +1,7 @@
 """In six situations, the status names the cause, then the affected apps, then the next step."""
 
 import re
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import card_lab
@@ -72,7 +73,12 @@ class Summary(SafeTest):
 
     def crash_loop(self) -> None:
         self.add("notes", "crash")
-        self.holder.ctl("--timeout", "1", "restart", "notes")
+        command = self.holder.inside(flock.programs / "agentctl", "--socket",
+                                     self.holder.run / "agent.sock", "restart", "notes")
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as restart:
+            said = restart.stderr.readline()
+            restart.terminate()
+        self.assertRegex(said, "notes.0 .* exited with code 1.* logs -p notes.0")
         step = self.expect_status(self.other, "Failed", "notes keeps crashing", "notes is down.",
                                   ".* logs -p notes")
         eventually(lambda: "the configuration is invalid" in self.run_step(step), "no output")
@@ -101,9 +107,18 @@ class Summary(SafeTest):
                                   "notes still runs its previous release.", ".*builds notes")
         self.assertIn("a header is missing", self.run_step(step))
 
+    def dead_agent(self) -> None:
+        """The replicas without data move when the hold-down is over."""
+        self.holder.kill()
+        eventually(lambda: re.search(r"\nwelcome +2/2 ", status := self.status(self.other))
+                   and " dead " in status, lambda: self.status(self.other))
+        self.expect_status(self.other, "Failed", f"{self.holder.name} .*agentd may have stopped",
+                           "notes may be down.", "Log in .* systemctl status agentd.*")
+
     def dead_pi(self) -> None:
         self.flock.must(self.holder, "data", "backup", "notes")
         self.flock.await_votes()
+        self.dead_agent()
         self.flock.power_off(self.holder)
         cause = f"{self.holder.name} is not responding"
         step = self.expect_status(self.other, "Failed", cause, "notes is down.",

@@ -8,6 +8,7 @@
 
 #define ASK_MS 100        /* between ARP requests */
 #define ASK_AGAIN_MS 1000 /* after an answer */
+#define ANSWER_MS 5000    /* for which an answer shows that the machine is on */
 #define IGNORED_MIN 10    /* requests in a row */
 #define ROUTER_ASKS 5     /* after a member appears, to learn whether the network has a router */
 #define REJOIN_MS 30000   /* for a member to join the WiFi again after the router is back */
@@ -38,7 +39,7 @@ void absence_state_changed(struct flock *flock, struct peer *peer, bool was_pres
 
     if (peer->state == MEMBER_ALIVE || (!was_present && flock_present(peer))) {
         absence->ignored = absence->unheard = 0;
-        absence->outage_at = MONO_ZERO;
+        absence->outage_at = absence->answered_at = MONO_ZERO;
         absence->is_asked = absence->is_watched = false;
     }
     if (!was_present && flock_present(peer) && !flock_self(flock)->facts.gateway) {
@@ -55,6 +56,15 @@ void absence_state_changed(struct flock *flock, struct peer *peer, bool was_pres
 bool flock_is_gone(const struct flock *flock, const struct peer *peer)
 {
     return !flock_present(peer) && peer->absence.ignored >= IGNORED_MIN && is_enabled(flock);
+}
+
+bool flock_machine_answers(const struct peer *peer, mono_t now)
+{
+    const struct absence *absence = &peer->absence;
+    bool has_answered =
+        !mono_is_zero(absence->answered_at) && mono_diff(now, absence->answered_at) < ANSWER_MS;
+
+    return peer->state == MEMBER_DEAD && has_answered && absence->ignored < IGNORED_MIN;
 }
 
 void absence_note_loss(struct flock *flock, struct peer *peer)
@@ -133,14 +143,18 @@ void absence_tick(struct flock *flock)
     for (size_t i = 0; i < flock->peer_count; i++) {
         struct peer *peer = &flock->peers[i];
         bool is_urgent = needs_asking(flock, peer);
+        bool affects_placement = is_urgent || absence_is_network_outage(peer);
 
-        if (!is_urgent && !absence_is_network_outage(peer))
+        /* After the hold-down, a machine that keeps answering is asked only for the status. */
+        if (!affects_placement && !flock_machine_answers(peer, now))
             continue;
         if (mono_reached(now, peer->absence.ask_at)) {
-            watch_network(flock, &peer->absence);
             outbox_add(flock->outbox, EFFECT_ASK_HOST)->fence.address = peer->head.addr;
             peer->absence.ask_at = mono_add(now, is_urgent ? ASK_MS : ASK_AGAIN_MS);
-            peer->absence.is_asked = has_asked = true;
+            if (affects_placement) {
+                watch_network(flock, &peer->absence);
+                peer->absence.is_asked = has_asked = true;
+            }
         }
         flock->asks_at = mono_min(flock->asks_at, peer->absence.ask_at);
     }
@@ -173,7 +187,9 @@ void flock_host_answered(struct flock *flock, const struct addr *address)
             continue;
         peer->absence.ignored = 0;
         peer->absence.is_asked = false;
-        if (!flock_present(peer))
+        if (!flock_present(peer)) {
+            peer->absence.answered_at = flock->core->now;
             peer->absence.ask_at = mono_add(flock->core->now, ASK_AGAIN_MS);
+        }
     }
 }

@@ -21,6 +21,7 @@ struct absence {      /* of a member; see absence.c */
     unsigned unheard; /* requests in a row that not even the router answered */
     mono_t outage_at; /* when the network was last seen to be down; MONO_ZERO: not recently */
     mono_t ask_at;
+    mono_t answered_at; /* its machine's last answer in this absence; MONO_ZERO: none */
     mono_t lost_at; /* when its last failure began that cost it its replicas; MONO_ZERO: never */
     uint32_t lost_boot;
     bool has_relapsed;
@@ -116,6 +117,8 @@ bool flock_settling(struct flock *flock, struct peer *peer);    /* has only just
 bool flock_streams(const struct flock *flock, node_id peer);    /* it is reachable only over TCP */
 /* Whether the machine of @peer is shown to be gone. It is still usable during the hold-down. */
 bool flock_is_gone(const struct flock *flock, const struct peer *peer);
+/* Whether @peer is dead although its machine answers, as when only its agent has ended. */
+bool flock_machine_answers(const struct peer *peer, mono_t now);
 bool flock_has_moved(const struct flock *flock); /* a member's address is new */
 /* Whether this node hears @peer, but is not heard by it. Its records are then out of date. */
 bool flock_unheard_by(const struct peer *peer, mono_t now);

@@ -106,7 +106,17 @@ static bool check_node_dead(const struct status *status, size_t i, struct findin
         return false;
     out->since = n->heard_ms > 0 ? status->now - n->heard_ms / 1000 : 0;
     snprintf(out->summary, sizeof out->summary, "%s is not responding", n->name);
-    snprintf(out->next, sizeof out->next, "Check the power and the WiFi of %s.", n->name);
+    if (n->machine_answers) {
+        snprintf(out->cause, sizeof out->cause,
+                 "%s is not responding, but it is on the network: its agentd may have stopped",
+                 n->name);
+        snprintf(out->next, sizeof out->next,
+                 "Log in to %s with your own user, and run systemctl status agentd. If you cannot "
+                 "log in, switch it off and on.",
+                 n->name);
+    } else {
+        snprintf(out->next, sizeof out->next, "Check the power and the WiFi of %s.", n->name);
+    }
     return describe_finding(out, n->name, "%s is not responding", n->name);
 }
 
@@ -144,7 +154,8 @@ static void explain_failed_push(const struct status *status, const char *commit,
         shorten_format(out->cause, sizeof out->cause, "Release %.10s failed: %s", commit,
                        cause_of_rollback(status));
     shorten_format(out->next, sizeof out->next,
-                   "Push a fix. To read the output, run: agentctl %s %s",
+                   "Push a fix, or correct the setting if you have changed one. To read the "
+                   "output, run: agentctl %s %s",
                    culprit->stage == VALUE_CULPRIT_BUILD ? "builds" : "logs", culprit->workload);
 }
 

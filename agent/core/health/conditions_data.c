@@ -12,7 +12,8 @@ static void explain_unused_folder(const struct status_data *d, struct finding *o
     if (end != NULL)
         shorten_format(out->cause, sizeof out->cause, "%.*s", (int)(end - d->text), d->text);
     shorten_format(out->next, sizeof out->next,
-                   "Both are kept until you choose one. To list them, run: agentctl data list %s",
+                   "Both are kept until you restore the unused one or delete it. To list them, "
+                   "run: agentctl data list %s",
                    d->claim->instance);
 }
 

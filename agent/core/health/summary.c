@@ -9,7 +9,29 @@
 
 /* ---- the affected apps ---- */
 
-enum harm { HARM_DOWN, HARM_PARTIAL, HARM_STARTING, HARM_OUTDATED, HARM_ABSENT, HARM_NONE };
+enum harm {
+    HARM_UNKNOWN,
+    HARM_DOWN,
+    HARM_PARTIAL,
+    HARM_STARTING,
+    HARM_OUTDATED,
+    HARM_ABSENT,
+    HARM_NONE,
+};
+
+/* Processes outlive their agent, so a replica that was ready on a Pi that is on may still serve. */
+static bool may_still_serve(const struct status *status, const struct status_app *workload)
+{
+    for (size_t i = workload->first; i < workload->first + workload->count; i++) {
+        const struct status_instance *instance = &status->instances[i];
+
+        for (size_t k = 0; instance->value.state == VALUE_READY && k < status->node_count; k++)
+            if (status->nodes[k].machine_answers &&
+                node_id_equal(status->nodes[k].id, instance->node))
+                return true;
+    }
+    return false;
+}
 
 static enum harm find_harm(const struct status *status, const struct status_revision *revision,
                            enum summary_state state)
@@ -27,7 +49,7 @@ static enum harm find_harm(const struct status *status, const struct status_revi
         if (state == SUMMARY_DEPLOYING)
             return HARM_STARTING;
         if (workload->ready == 0)
-            return HARM_DOWN;
+            return may_still_serve(status, workload) ? HARM_UNKNOWN : HARM_DOWN;
         harm = HARM_PARTIAL;
     }
     return harm;
@@ -39,6 +61,7 @@ static void add_harmed(const struct status *status, enum harm harm, struct summa
     static const struct {
         const char *one, *several;
     } phrases[] = {
+        [HARM_UNKNOWN] = {"may be down", "may be down"},
         [HARM_DOWN] = {"is down", "are down"},
         [HARM_PARTIAL] = {"runs with fewer replicas", "run with fewer replicas"},
         [HARM_STARTING] = {"is starting", "are starting"},
@@ -78,7 +101,7 @@ static void describe_affected(const struct status *status, bool is_failed_push,
     bool are_all_ready = status->app_count > 0;
     enum harm last = is_failed_push ? HARM_ABSENT : HARM_STARTING;
 
-    for (enum harm harm = HARM_DOWN; harm <= last; harm++) {
+    for (enum harm harm = HARM_UNKNOWN; harm <= last; harm++) {
         add_harmed(status, harm, out);
         if (effect != NULL && harm == (effect->health == STATUS_FAILED ? HARM_DOWN : HARM_PARTIAL))
             add_effect(effect, out);

@@ -102,6 +102,18 @@ static void a_dead_pi_comes_before_its_data(void **state)
     assert_contains(w.status.headline, "pi1 is not responding. notes.0 waits");
 }
 
+static void a_pi_without_its_agent_is_not_called_off(void **state)
+{
+    (void)state;
+    w.nodes[0].state = STATUS_DEAD;
+    w.nodes[0].machine_answers = true;
+    w.app.ready = 0;
+    w.instance.node_alive = false;
+    expect(SUMMARY_FAILED, "its agentd may have stopped", "notes may be down.", "systemctl status");
+    w.instance.node = w.nodes[1].id = (node_id){2};
+    expect(SUMMARY_FAILED, "its agentd may have stopped", "notes is down.", "systemctl status");
+}
+
 static void a_full_disk_comes_before_a_crash(void **state)
 {
     (void)state;
@@ -272,6 +284,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_dead_pi_comes_before_its_data, set_up),
+        cmocka_unit_test_setup(a_pi_without_its_agent_is_not_called_off, set_up),
         cmocka_unit_test_setup(a_full_disk_comes_before_a_crash, set_up),
         cmocka_unit_test_setup(a_failing_disk_is_not_called_full, set_up),
         cmocka_unit_test_setup(the_command_of_a_trouble_is_the_next_step, set_up),
