@@ -31,8 +31,11 @@ const struct listing_item *choose_sole_item(const struct listing *list, const ch
         found = item;
     }
     if (found == NULL)
-        err_set(err, ERR_NOTFOUND, "no data of %s was found. agentctl data lists all folders",
-                name);
+        err_set(
+            err, ERR_NOTFOUND,
+            "no data of %s was found. agentctl data lists all folders. A linked database is in the "
+            "folder of its server, such as postgres",
+            name);
     return found;
 }
 
@@ -175,7 +178,7 @@ static const struct listing_entry *choose_newest(const struct listing *list,
     else
         err_set(err, ERR_NOTFOUND,
                 "%s has no copy. Restore an export with --from FILE, or start without the data: "
-                "agentctl data new %s",
+                "agentctl data new %s. For a linked database, use agentctl db restore",
                 name, name);
     return NULL;
 }
