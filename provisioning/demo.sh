@@ -296,8 +296,12 @@ start_agent() {
     (
         close_lock
         export DBUS_SYSTEM_BUS_ADDRESS=unix:path=$dir/$pi/bus
+        # Many servers look up their own name at the start, and a Pi cannot reach this machine's
+        # name server. Builds run in this machine's network, and need its entries.
+        { list_hosts && cat /etc/hosts; } | install -m 644 /dev/stdin "$dir/$pi/hosts"
         # shellcheck disable=SC2016 # expanded inside
         exec setsid "${place[@]}" unshare --mount --propagation slave -- sh -c "$MOUNT_DISK"'
+            mount --bind "$1/hosts" /etc/hosts
             mount --bind "$1/boot_id" /proc/sys/kernel/random/boot_id && exec "$2" --config "$1/agent.yaml"' \
             sh "$dir/$pi" "$bin/agentd"
     ) </dev/null >>"$dir/$pi/agentd.log" 2>&1 &

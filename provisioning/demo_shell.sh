@@ -31,12 +31,17 @@ write_script() {
     chmod 755 "$1"
 }
 
+# Prints lines for /etc/hosts.
+list_hosts() {
+    local pi
+    echo "127.0.0.1 localhost $HOSTNAME"
+    for pi in "${LAB_PIS[@]}"; do echo "$(lab_address "$pi") $pi.local $pi"; done
+}
+
 # write_names FOLDER: the files of /etc by which a host finds the Pis and the apps.
 write_names() {
-    local pi
     mkdir -p "$1"
-    echo "127.0.0.1 localhost $HOSTNAME" >"$1/hosts"
-    for pi in "${LAB_PIS[@]}"; do echo "$(lab_address "$pi") $pi.local $pi"; done >>"$1/hosts"
+    list_hosts >"$1/hosts"
     echo "nameserver $LAB_GATEWAY" >"$1/resolv.conf"
     [[ ! -r /etc/nsswitch.conf ]] ||
         sed 's/^hosts:.*/hosts: files dns/' /etc/nsswitch.conf >"$1/nsswitch.conf"
