@@ -12,6 +12,7 @@ endfunction()
 covey_lab_test(edge SOURCES edge_fixture.c ../lib/netlab.c LINKS covey_vip)
 target_link_options(test_edge PRIVATE -Wl,--wrap=os_clock_now)
 covey_lab_test(edge_arp SOURCES edge_fixture.c ../lib/netlab.c LINKS covey_vip)
+covey_lab_test(edge_changes SOURCES edge_fixture.c ../lib/netlab.c LINKS covey_vip)
 covey_lab_test(uv_vip SOURCES vip_world.c edge_fixture.c ../lib/netlab.c LINKS covey_vip)
 covey_lab_test(uv_vip_net SOURCES vip_world.c edge_fixture.c ../lib/netlab.c LINKS covey_vip)
 

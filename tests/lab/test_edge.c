@@ -12,7 +12,6 @@
 
 #include <cmocka.h>
 
-#include "agent/net/os_changes.h"
 #include "agent/net/os_sysctl.h"
 #include "agent/net/os_watch.h"
 #include "agent/net/os_wifi.h"
@@ -161,65 +160,6 @@ static void changes_made_by_others_are_seen(void **state)
     assert_false(h->link.carrier);
     arp_probe(&frame, h->link.mac, e->vip_ip);
     assert_int_equal(os_arp_send(h->arp, &frame, &e->err), ERR_UNREACHABLE);
-    os_watch_close(watch);
-}
-
-static int open_changes(struct edge *e, int host)
-{
-    int fd;
-
-    netlab_enter(e->lab.host[host]);
-    fd = os_changes_open(OS_CHANGES_FORWARDING);
-    netlab_enter(e->lab.home);
-    assert_true(fd >= 0);
-    return fd;
-}
-
-/* The kernel has queued its report before it answers the request that caused it. */
-static bool take_change(int fd)
-{
-    bool is_readable = poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) == 1;
-
-    os_changes_discard(fd);
-    return is_readable;
-}
-
-static void renewing_an_address_is_no_change_of_the_network(void **state)
-{
-    static const char *const changes[] = {
-        "ip address add 192.0.2.1/32 dev wlan0",
-        "ip address add 198.51.100.1/24 dev wlan0 preferred_lft 0",
-        "ip address delete 192.0.2.1/32 dev wlan0",
-    };
-    struct edge *e = *state;
-    int fd;
-
-    /* A kernel with IPv6 would report a link-local address at some time during the test. */
-    (void)netlab_run(e->lab.host[HOLDER], "ip link set wlan0 addrgenmode none");
-    (void)netlab_run(e->lab.host[HOLDER], "ip -6 address flush dev wlan0");
-    fd = open_changes(e, HOLDER);
-    edge_set_vip(e, HOLDER);
-    edge_set_vip(e, HOLDER);
-    assert_false(take_change(fd));
-    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
-        assert_int_equal(netlab_run(e->lab.host[HOLDER], "%s", changes[i]), 0);
-        assert_true(take_change(fd));
-    }
-    close(fd);
-}
-
-/* The kernel serves the newest socket first. */
-static void older_listeners_still_get_whole_reports(void **state)
-{
-    struct edge *e = *state;
-    struct os_watch *watch = open_watch(e, HOLDER);
-    struct awaited gone = {.kind = OS_WATCH_ADDRESS_GONE, .vip = &e->vip};
-    int fd = open_changes(e, HOLDER);
-
-    edge_set_vip(e, HOLDER);
-    assert_int_equal(netlab_run(e->lab.host[HOLDER], "ip address flush dev wlan0"), 0);
-    assert_true(await(e, watch, &gone));
-    close(fd);
     os_watch_close(watch);
 }
 
@@ -564,10 +504,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(an_address_goes_by_itself, edge_set_up, edge_tear_down),
         cmocka_unit_test_setup_teardown(changes_made_by_others_are_seen, edge_set_up,
-                                        edge_tear_down),
-        cmocka_unit_test_setup_teardown(renewing_an_address_is_no_change_of_the_network,
-                                        edge_set_up, edge_tear_down),
-        cmocka_unit_test_setup_teardown(older_listeners_still_get_whole_reports, edge_set_up,
                                         edge_tear_down),
         cmocka_unit_test_setup_teardown(deleting_an_address_twice_is_no_error, edge_set_up,
                                         edge_tear_down),
