@@ -114,6 +114,10 @@ class Summary(SafeTest):
                    and " dead " in status, lambda: self.status(self.other))
         self.expect_status(self.other, "Failed", f"{self.holder.name} .*agentd may have stopped",
                            "notes may be down.", "Log in .* systemctl status agentd.*")
+        for verb in ("restore", "new"):
+            refused = self.other.ctl("data", verb, "notes")
+            self.assertEqual(refused.returncode, 6, refused.stderr)
+            self.assertRegex(refused.stderr, "(?s)notes.0 may still run there.*Add --force")
 
     def dead_pi(self) -> None:
         self.flock.must(self.holder, "data", "backup", "notes")

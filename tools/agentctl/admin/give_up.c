@@ -145,6 +145,40 @@ bool confirm_node_is_gone(const struct context *context)
     return !runs || is_overruled(context, "Go on anyway?");
 }
 
+/* Whether the last that @status knows of @item is a process on a Pi that is still on. */
+static bool may_outlive_agent(const json_t *status, const struct listing_item *item)
+{
+    const json_t *node = member_find(json_object_get(status, "nodes"), "id", item->claim.node_id);
+    const json_t *app = member_find(json_object_get(status, "apps"), "name", item->workload);
+    const json_t *instance;
+    size_t i;
+
+    if (!member_true(node, "machineAnswers"))
+        return false;
+    json_array_foreach(json_object_get(app, "instances"), i, instance)
+    {
+        if (member_is(instance, "name", item->name) && member_is(instance, "node", item->node))
+            return member_integer(instance, "pid") != 0;
+    }
+    return false;
+}
+
+bool confirm_instance_is_gone(const struct context *context, const struct listing_item *item)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    bool may_run = may_outlive_agent(status, item);
+
+    json_decref(status);
+    if (!may_run)
+        return true;
+    fprintf(stderr,
+            "agentctl: %s is not responding, but it is on the network, so %s may still run there "
+            "and write data that the new folder would lack. Start agentd on %s, or switch that Pi "
+            "off first\n",
+            item->node, item->name, item->node);
+    return is_overruled(context, "Go on anyway?");
+}
+
 bool confirm_revocation(const struct context *context, const char *wanted, bool replaces)
 {
     json_t *nodes = client_get(context, "/v1/nodes", NULL), *status = NULL;

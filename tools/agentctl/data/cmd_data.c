@@ -390,6 +390,11 @@ static int refuse_busy(const struct call *call, struct err *err)
                    note, call->name);
 }
 
+static bool replaces_folder(const struct verb *verb)
+{
+    return verb->run == run_restore || verb->run == run_new;
+}
+
 static int run_verb(const struct context *context, const struct verb *verb, char **argv)
 {
     struct call call = {.context = context, .argument = argv[1]};
@@ -400,9 +405,8 @@ static int run_verb(const struct context *context, const struct verb *verb, char
 
     if (needs_owner && data_await_first_commit(context, &err) != ERR_NONE)
         return fail(&err);
-    rc = verb->run == run_restore || verb->run == run_new
-             ? data_fetch_settled(context, argv[0], &list, &err)
-             : client_get_data(context, "/v1/data?all=1", &list, &err);
+    rc = replaces_folder(verb) ? data_fetch_settled(context, argv[0], &list, &err)
+                               : client_get_data(context, "/v1/data?all=1", &list, &err);
 
     call.list = &list;
     if (rc == ERR_NONE && k3s_is_data_name(argv[0]) && verb->run != run_export &&
@@ -415,6 +419,11 @@ static int run_verb(const struct context *context, const struct verb *verb, char
         call.item = choose_sole_item(&list, argv[0], &err);
     else if (rc == ERR_NONE)
         call.item = choose_item(&list, argv[0], &err);
+    if (call.item != NULL && replaces_folder(verb) &&
+        !confirm_instance_is_gone(context, call.item)) {
+        listing_free(&list);
+        return err_exit_status(ERR_CONFLICT);
+    }
     call.name = call.item != NULL ? call.item->name : "";
     if (call.item == NULL)
         rc = err.code;
@@ -460,7 +469,7 @@ static int cmd_data(const struct context *context, int argc, char **argv)
             continue;
         if (argc - 1 < verb->arguments_min || argc - 1 > verb->arguments_max)
             return usage("data", "%s needs %s", verb->name, verb->needs);
-        if ((verb->run == run_new || verb->run == run_restore) && !confirm_node_is_gone(context))
+        if (replaces_folder(verb) && !confirm_node_is_gone(context))
             return err_exit_status(ERR_CONFLICT);
         status = check_archive(context, verb, argc);
         return status >= 0 ? status : run_verb(context, verb, argv + 1);

@@ -44,6 +44,11 @@ int data_back_up(const struct context *context, const struct listing_item *item,
 int data_install(const struct context *context, const struct listing_item *item,
                  const struct listing_entry *source, const char *node, struct err *err);
 
+/* ---- admin/give_up.c ---- */
+
+/* As confirm_node_is_gone, for the process of @item, which outlives the agent of its node. */
+bool confirm_instance_is_gone(const struct context *context, const struct listing_item *item);
+
 /* ---- follow.c ---- */
 
 /* Starts the operation @request (taken over) and prints its progress until it ends, or until an
