@@ -54,6 +54,7 @@ struct listing_entry {
     const char *kind_name;
     const char *name, *id, *node, *path, *time;
     int64_t time_us;    /* since 1970; 0: it has no time */
+    const char *written; /* of a folder that was set aside at .time: its last change */
     const char *folder; /* the identity of the folder, or of the one that was copied */
     const char *from;   /* of a copy: the node that had the folder */
     struct listing_size size;

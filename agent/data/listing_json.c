@@ -69,6 +69,7 @@ struct listing_entry listing_read_entry(json_t *json)
         .path = listing_text(json, "path"),
         .time = listing_text(json, "time"),
         .time_us = rfc3339_read(listing_text(json, "time")),
+        .written = listing_text(json, "written"),
         .folder = listing_text(json, "folder"),
         .from = listing_text(json, "from"),
         .size = get_size(json, "bytes"),

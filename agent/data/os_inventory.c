@@ -106,6 +106,7 @@ static void add_aside(const struct inventory *inventory, const char *path)
     entry = add_folder(inventory, path, instance, "aside",
                        os_folders_aside_id(inventory->state_dir, instance, name));
     json_object_set_new(entry, "id", json_sprintf("aside-%s", name));
+    json_object_set(entry, "written", json_object_get(entry, "time"));
     json_object_set_new(entry, "time", listing_time(strtoll(name, NULL, 10)));
 }
 

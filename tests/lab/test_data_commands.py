@@ -1,6 +1,7 @@
 """Each verb of agentctl data, on the small workload of docs/data-and-backups.md."""
 
 import os
+import time
 import shutil
 from pathlib import Path
 
@@ -56,7 +57,17 @@ class Commands(data_lab.DataTest):
         self.assertIn("only on pi1, the same SD card as the data", self.item("notes")["note"])
 
     def test_3_restore_and_undo(self):
-        self.flock.must(self.pi2, "data", "restore", "notes")
+        aside = next(self.pi2.state.glob("data/aside/notes.0/*/note")).parent
+        for path in (aside, *aside.rglob("*")):
+            os.utime(path, (time.time() - 5 * 86400,) * 2)
+        self.assertRegex(self.must("data", "list", "notes").stdout,
+                         r"aside-\d+ +pi2 .* set aside; last changed 5d ago")
+        # The copy and the move may be of the same second.
+        later = aside.with_name(str(int(aside.name) + 1))
+        aside.with_suffix(".id").rename(later.with_suffix(".id"))
+        aside.rename(later)
+        self.assertIn("from before the last move or restore of notes.0",
+                      self.flock.must(self.pi2, "data", "restore", "notes").stderr)
         self.assertEqual(self.file().read_text(), "first")
         undo = next(o for o in self.item("notes")["others"] if o["node"] == "pi1")
         self.must("data", "restore", "notes", f"{undo['id']}@pi1")

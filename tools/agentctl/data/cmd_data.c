@@ -147,8 +147,10 @@ static int run_restore(const struct call *call, struct err *err)
         if (source == NULL ||
             (call->argument == NULL && !choose_is_default(call->item, source, err)))
             return err->code;
-        if (call->argument == NULL)
+        if (call->argument == NULL) {
             data_warn_incomplete(call->list);
+            data_warn_predates(call->item, source);
+        }
         data_warn_failed(source);
         return restore_from(call, source, err);
     }

@@ -21,6 +21,9 @@ void data_warn_incomplete(const struct listing *list);
 /* Prints a warning if the test restore of @copy has failed. @copy may be NULL. */
 void data_warn_failed(const struct listing_entry *copy);
 
+/* Prints a warning if a folder of @item was set aside after @copy was made. */
+void data_warn_predates(const struct listing_item *item, const struct listing_entry *copy);
+
 /* Prints to stderr the data that would be lost with @node. Returns how many folders those are: the
  * ones without a copy elsewhere, and the ones in use, which may be newer than their copies. */
 size_t data_warn_only_on(const struct context *context, const char *node);

@@ -81,8 +81,12 @@ static void add_entry(struct table *table, const struct listing_item *item,
     table_cell(table, TABLE_PLAIN, "%s", entry->node);
     add_size(table, entry->size);
     table_cell(table, TABLE_PLAIN, "%s", age_of(entry->time, text, sizeof text));
-    table_cell(table, entry->damaged || entry->problem[0] != '\0' ? TABLE_BAD : TABLE_PLAIN, "%s",
-               describe_entry(item, entry));
+    if (entry->written[0] != '\0')
+        table_cell(table, TABLE_PLAIN, "%s; last changed %s ago", describe_entry(item, entry),
+                   age_of(entry->written, text, sizeof text));
+    else
+        table_cell(table, entry->damaged || entry->problem[0] != '\0' ? TABLE_BAD : TABLE_PLAIN,
+                   "%s", describe_entry(item, entry));
 }
 
 static void print_entries(const struct context *context, const struct listing *list, bool copies)
@@ -140,6 +144,20 @@ void data_warn_failed(const struct listing_entry *copy)
     snprintf(line, sizeof line, "Warning: the copy %s has failed its verification: %s", copy->id,
              copy->problem);
     fprintf(stderr, "%s\n", harmless(line));
+}
+
+/* A restore keeps the folder's identity, so the newest copy may be of the data that it replaced. */
+void data_warn_predates(const struct listing_item *item, const struct listing_entry *copy)
+{
+    for (const struct listing_entry *other = item->others; other != NULL; other = other->next) {
+        if (other->kind != LISTING_ASIDE || other->time_us <= copy->time_us)
+            continue;
+        fprintf(stderr,
+                "Warning: %s is from before the last move or restore of %s. If it has the wrong "
+                "data, choose another from: agentctl data list %s\n",
+                copy->id, item->name, item->name);
+        return;
+    }
 }
 
 static void print_list(const struct context *context, const struct listing *list, bool copies)
