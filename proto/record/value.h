@@ -178,7 +178,7 @@ struct value_instance {
     uint32_t pid;
     uint32_t restarts;
     int64_t since;     /* Unix seconds: since when in this state */
-    int32_t exit_code; /* of the last run: 0..255, or 128 + signal; -1 for none yet */
+    int32_t exit_code; /* of the last run: 0..255, or 128 + signal; -1: none that counts */
     uint8_t port_count;
     struct value_port ports[VALUE_PORTS_MAX];
     char reason[VALUE_REASON_MAX];

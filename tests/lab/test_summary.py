@@ -49,8 +49,8 @@ class Summary(SafeTest):
         self.holder = self.home("notes")
         self.other = self.flock.other(self.holder)
         self.folder = self.holder.state / "instances/notes.0"
-        for situation in (self.all_good, self.deployment, self.crash_loop, self.silent_router,
-                          self.full_card, self.failed_build):
+        for situation in (self.all_good, self.deployment, self.crash_loop, self.rollback,
+                          self.silent_router, self.full_card, self.failed_build):
             self.flock.settle()
             situation()
         self.dead_pi()
@@ -83,6 +83,25 @@ class Summary(SafeTest):
                                   ".* logs -p notes")
         eventually(lambda: "the configuration is invalid" in self.run_step(step), "no output")
         (self.folder / "crash").unlink()
+
+    def rollback(self) -> None:
+        """The crashes of the rejected version say nothing about the one that starts again."""
+        good = self.holder.app("notes")["instances"][0]["generation"]
+        self.add("notes", "wait")
+        with ThreadPoolExecutor() as pool:
+            push = pool.submit(self.push, "notes", {"serve": "raise SystemExit(1)"}, succeeds=False)
+            eventually(lambda: self.is_starting(good), lambda: self.status(self.holder),
+                       3 * flock.WAIT_S)
+            status = self.status(self.holder)
+            (self.folder / "wait").unlink()
+            push.result()
+        self.assertNotIn("crash", status)
+        self.push("notes", {"serve": NOTES})
+
+    def is_starting(self, generation: str) -> bool:
+        instances = self.holder.app("notes")["instances"]
+        shown = [(instance["state"], instance["generation"]) for instance in instances]
+        return shown == [("running", generation)]
 
     def silent_router(self) -> None:
         self.flock.inside("ap", "nft", "-f", "-", input=(

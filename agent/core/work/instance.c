@@ -154,6 +154,17 @@ static void format_reason(const struct process *process, char text[VALUE_REASON_
         trial_describe(process->instance, text);
 }
 
+/* A process that starts shows the last exit only if that was a failure of its own version. After a
+ * rollback or a restart, the exit of the process before it would make it look as if it crashed. */
+static int32_t find_exit_code(const struct process *process, uint8_t state)
+{
+    const struct desired_workload *w = process->instance->workload;
+    bool is_starting = state == VALUE_STARTING || state == VALUE_RUNNING;
+    bool is_first_attempt = is_starting && process->machine.failures == 0 && w != NULL && !w->cron;
+
+    return is_first_attempt ? -1 : process_exit_code(&process->machine.last_exit);
+}
+
 void instance_publish(struct work *work, struct instance *instance)
 {
     const struct process *process = instance->process;
@@ -169,7 +180,7 @@ void instance_publish(struct work *work, struct instance *instance)
     if (instance->workload == NULL || !instance->workload->cron)
         value.restarts = (uint32_t)process->machine.restarts;
     value.since = instance->since;
-    value.exit_code = process_exit_code(&process->machine.last_exit);
+    value.exit_code = find_exit_code(process, value.state);
     value.port_count = process->port_count;
     memcpy(value.ports, process->ports, sizeof value.ports);
     format_reason(process, value.reason);
