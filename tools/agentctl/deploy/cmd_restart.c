@@ -104,13 +104,18 @@ static int request_restarts(const struct restart *r)
     return status;
 }
 
+static bool is_same_instance(const struct restart *r, const json_t *before, const json_t *now)
+{
+    return member_is(now, "name", member_string(before, "name")) &&
+           (!r->is_pair || member_is(now, "node", member_string(before, "node")));
+}
+
 /* Whether a new process has replaced the instance @before and is ready. */
 static bool is_restarted(const struct restart *r, const json_t *before, const json_t *now)
 {
     const char *state = member_string(now, "state");
 
-    if (strcmp(member_string(before, "name"), member_string(now, "name")) != 0 ||
-        (r->is_pair && !member_is(now, "node", member_string(before, "node"))))
+    if (!is_same_instance(r, before, now))
         return false;
     if (strcmp(state, "completed") == 0) /* there is no pid to compare */
         return !json_equal(json_object_get(before, "restarts"), json_object_get(now, "restarts"));
@@ -141,7 +146,6 @@ static void remove_restarted(const struct restart *r, const json_t *now)
 static int report_timeout(const struct restart *r, const json_t *now)
 {
     const char *pending = member_string(json_array_get(r->instances, 0), "name");
-    const char *node = member_string(json_array_get(r->instances, 0), "node");
     const json_t *instance;
     struct err err;
     size_t i;
@@ -150,8 +154,7 @@ static int report_timeout(const struct restart *r, const json_t *now)
             pending);
     json_array_foreach(now, i, instance)
     {
-        if (member_is(instance, "name", pending) &&
-            (!r->is_pair || member_is(instance, "node", node)))
+        if (is_same_instance(r, json_array_get(r->instances, 0), instance))
             err_set(&err, ERR_TIMEOUT,
                     "%s on %s is not ready after the restart: it is %s (%s). See agentctl logs %s",
                     pending, member_string(instance, "node"), member_string(instance, "state"),
@@ -160,17 +163,29 @@ static int report_timeout(const struct restart *r, const json_t *now)
     return fail(&err);
 }
 
+/* Whether the instance @now has been started since the request, and has failed. */
+static bool has_crashed(const struct restart *r, const json_t *now)
+{
+    const json_t *before;
+    size_t i;
+
+    json_array_foreach(r->instances, i, before)
+    {
+        if (is_same_instance(r, before, now))
+            return member_is(now, "state", "backoff") &&
+                   member_integer(now, "restarts") != member_integer(before, "restarts");
+    }
+    return false;
+}
+
 /* Returns whether it has reported an instance that has failed since the request. */
 static bool report_crash(const struct restart *r, const json_t *now)
 {
     for (size_t i = 0; i < json_array_size(now); i++) {
         const json_t *instance = json_array_get(now, i);
         const char *name = member_string(instance, "name");
-        const json_t *before = member_find(r->instances, "name", name);
-        bool has_started = before != NULL && !json_equal(json_object_get(before, "restarts"),
-                                                         json_object_get(instance, "restarts"));
 
-        if (!has_started || !member_is(instance, "state", "backoff"))
+        if (!has_crashed(r, instance))
             continue;
         fprintf(stderr,
                 "%s on %s has failed, and will be started again: %s. Ctrl-C ends only the "
