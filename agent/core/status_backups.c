@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/core/status_parts.h"
+#include "agent/desired/policy/policy.h"
 
 #define FIRST_COPY_S 60 /* after a change of the claims, for the first copy of a new folder */
 
@@ -39,6 +40,7 @@ static void judge(struct status_app *app, const struct backup_plan *plan, int64_
 static void judge_copies(const struct data *data, const struct data_claim *claim,
                          struct backup_plan plan, struct status_app *app, int64_t now)
 {
+    bool may_have_copy = false;
     int64_t newest = 0;
     uint32_t replica;
 
@@ -50,8 +52,11 @@ static void judge_copies(const struct data *data, const struct data_claim *claim
             return;
         if (time > newest)
             newest = time;
+        may_have_copy = may_have_copy || status_lacks_records(&data->flock->peers[i]);
     }
     note_backup(app, newest);
+    if (newest == 0 && may_have_copy)
+        app->is_backup_unknown = true;
     /* A new claim can have the time at which its program started, long before the first file. */
     if (newest == 0 && unsaved_applies(data_workload(data, claim->instance, &replica)) &&
         data->stored_at <= now && now - data->stored_at < FIRST_COPY_S)
@@ -88,8 +93,11 @@ void status_fill_backups(const struct work *work, struct status *status)
         const struct desired_workload *w = &desired->workloads[i];
         const struct desired_workload *dumped =
             w->apart_from != NULL ? desired_workload(desired, w->apart_from) : NULL;
+        const struct desired_workload *database = policy_linked_database(desired, w);
         bool has_copies = w->backup.folder || w->backup.restore.command != NULL;
 
+        /* The time of its dump is not the app's: the link may be newer than that. */
+        status->apps[i].database = database != NULL ? database->name : NULL;
         /* A CronWorkload is taken for a backup by its name, and judged by its own schedule. */
         if (w->cron && !status->apps[i].off && strstr(w->name, "backup") != NULL)
             judge_runs(&status->apps[i], SIZE_MAX,

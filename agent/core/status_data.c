@@ -36,16 +36,19 @@ static bool is_selected(const struct peer *peer, const struct desired_workload *
     return place_eligible(w, &node);
 }
 
+bool status_lacks_records(const struct peer *peer)
+{
+    return !flock_present(peer) && peer->commit.commit[0] == '\0' &&
+           peer->head.role != VALUE_ROLE_WITNESS;
+}
+
 static bool has_only_local_copies(const struct data *data, const struct data_claim *claim)
 {
     for (size_t i = 0; i < data->flock->peer_count; i++) {
         const struct peer *peer = &data->flock->peers[i];
-        /* After a restart, this node has no records of a member that is off. */
-        bool is_unknown = !flock_present(peer) && peer->commit.commit[0] == '\0' &&
-                          peer->head.role != VALUE_ROLE_WITNESS;
 
         if (!node_id_equal(peer->id, claim->node) &&
-            (is_unknown || data_newest_copy(data, peer->id, claim->folder) > 0))
+            (status_lacks_records(peer) || data_newest_copy(data, peer->id, claim->folder) > 0))
             return false;
     }
     return data_newest_copy(data, claim->node, claim->folder) > 0;

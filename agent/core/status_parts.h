@@ -37,4 +37,8 @@ void status_fill_k3s(const struct work *work, struct status *status);
 /* status_revisions.c. Errors: ERR_NOMEM. */
 int status_fill_revisions(const struct commits *commits, struct status *status);
 
+/* Whether @peer may have copies of which this node knows nothing: after a restart, it has no
+ * records of a member that is off. */
+bool status_lacks_records(const struct peer *peer);
+
 #endif

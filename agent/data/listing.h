@@ -53,10 +53,10 @@ struct listing_entry {
     enum listing_kind kind;
     const char *kind_name;
     const char *name, *id, *node, *path, *time;
-    int64_t time_us;    /* since 1970; 0: it has no time */
+    int64_t time_us;     /* since 1970; 0: it has no time */
     const char *written; /* of a folder that was set aside at .time: its last change */
-    const char *folder; /* the identity of the folder, or of the one that was copied */
-    const char *from;   /* of a copy: the node that had the folder */
+    const char *folder;  /* the identity of the folder, or of the one that was copied */
+    const char *from;    /* of a copy: the node that had the folder */
     struct listing_size size;
     bool damaged;
     bool empty, emptied; /* it has no files; it had some */

@@ -21,7 +21,8 @@ struct tile {
     const struct status_app *cron;
     const struct status_app *backed_up; /* the workload with the oldest last backup, or NULL */
     bool suspended;
-    bool has_outage; /* a workload has no ready replica, even if only for a deployment */
+    bool has_outage;      /* a workload has no ready replica, even if only for a deployment */
+    const char *database; /* a linked server, or NULL */
     enum tile_state state;
 };
 
@@ -56,6 +57,7 @@ static struct tile make_tile(const struct status *status, const char *app)
         tile.has_outage = tile.has_outage || (a->ready == 0 && a->desired > 0);
         if (a->schedule != NULL)
             tile.cron = a;
+        tile.database = a->database;
         if (a->has_backups &&
             (tile.backed_up == NULL || a->last_backup < tile.backed_up->last_backup))
             tile.backed_up = a;
@@ -123,11 +125,20 @@ static void put_release(struct html *html, const struct status *status, const st
         }
         html_raw(html, "</p>");
     }
-    if (tile->backed_up == NULL)
-        return;
-    html_raw(html, "<p class=\"quiet\">Last backup: ");
-    html_time(html, status->now, tile->backed_up->last_backup, "none yet");
-    html_raw(html, "</p>");
+}
+
+static void put_backups(struct html *html, const struct status *status, const struct tile *tile)
+{
+    const struct status_app *oldest = tile->backed_up;
+
+    if (oldest != NULL) {
+        html_raw(html, "<p class=\"quiet\">Last backup: ");
+        html_time(html, status->now, oldest->last_backup,
+                  oldest->is_backup_unknown ? "unknown" : "none yet");
+        html_raw(html, "</p>");
+    }
+    if (tile->database != NULL)
+        html_put(html, "<p class=\"quiet\">Database backup: see %s</p>", tile->database);
 }
 
 static void put_tile(struct html *html, const struct page *page, const struct tile *tile)
@@ -150,6 +161,7 @@ static void put_tile(struct html *html, const struct page *page, const struct ti
     if (!tile->has_outage) /* until its next sample, it would still say "100.0 % up" */
         page_availability(html, page, tile->app);
     put_release(html, page->status, tile);
+    put_backups(html, page->status, tile);
     html_raw(html, "<p class=\"links\">");
     put_links(html, page, tile->app);
     html_raw(html, "</p></li>\n");

@@ -1,4 +1,4 @@
-/* The members "urls", "release" and "lastBackup" of a workload in the status. */
+/* The URLs, the release and the backups of a workload in the status. */
 #include <string.h>
 
 #include "agent/web/status_json.h"
@@ -33,4 +33,8 @@ void status_json_add_app(const struct status *status, const struct status_app *a
             json_object_set_new(item, "release", json_string(status->revisions[i].revision));
     if (app->has_backups)
         json_object_set_new(item, "lastBackup", status_json_time(app->last_backup));
+    if (app->is_backup_unknown)
+        json_object_set_new(item, "lastBackupUnknown", json_true());
+    if (app->database != NULL)
+        json_object_set_new(item, "database", json_string(app->database));
 }

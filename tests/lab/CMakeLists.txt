@@ -42,7 +42,7 @@ covey_schedule(SLOTS 1 TESTS lab.builds=90 lab.pre_update=45 lab.packages=70 lab
 # The longest of the default run, which start first.
 covey_schedule(SLOTS 1 TESTS lab.changes=39 lab.comes_up=39 lab.cron=35 lab.data_interrupted=35
   lab.update=35 lab.state=35 lab.services=30 lab.suspend=30 lab.versions=30 lab.row=30)
-covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=200 lab.summary=150)
+covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=200 lab.summary=190)
 covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=60 lab.releases=240 lab.ssh_commands=120)
 covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.app_upgrade=60)
 covey_schedule(SLOTS 2 TESTS lab.catalog=200)

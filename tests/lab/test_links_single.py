@@ -25,6 +25,8 @@ class Single(LinkTest):
         self.config("shop", "set", "KEY=1")
         self.sql("shop", "INSERT INTO notes VALUES ('a')")
         self.expect_note()
+        self.assertRegex(self.shell("status", check=False).stdout, r"\nshop +\w{10} +see postgres ")
+        self.refused("data backup postgres", "data", "backup", "shop")
 
     def test_2_an_app_that_needs_its_link_keeps_it(self) -> None:
         self.assertIn("keeps its login", self.db("unlink", "shop", check=False).stderr)

@@ -151,5 +151,17 @@ class Summary(SafeTest):
         self.expect("notes", "/", "two")
 
 
+class BootsAlone(SafeTest):
+    def test_the_copies_on_a_pi_that_is_off_are_unknown(self) -> None:
+        self.push("notes", {"Procfile": "web: python3 serve\n", "serve": NOTES, "version": "one"})
+        holder = self.home("notes")
+        eventually(lambda: holder.app("notes").get("lastBackup"), "the status names no backup",
+                   3 * flock.WAIT_S)
+        self.flock.power_off(*self.flock.pis)
+        self.flock.power_on(holder)
+        eventually(lambda: re.search(r"\nnotes +\w{10} +unknown ", holder.ctl("status").stdout),
+                   lambda: holder.ctl("status").stdout)
+
+
 if __name__ == "__main__":
     flock.main()

@@ -301,8 +301,7 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
     if (is_unwritten)
         return err_set(
             err, ERR_NOTFOUND,
-            "%.100s has no data to back up yet. Its backups begin soon after it has written a "
-            "file. A linked database is backed up with its server: agentctl data backup postgres",
+            "%.100s has no data to back up yet. Its backups begin soon after it has written a file",
             instance);
     if (b == NULL)
         return err_set(err, ERR_NOTFOUND, "the folder of %.100s is not on %s", instance,

@@ -53,6 +53,18 @@ bool policy_grants(const struct desired_workload *caller, const struct desired_w
     return ingress != NULL && text_list_has(ingress->from, caller->app);
 }
 
+const struct desired_workload *policy_linked_database(const struct desired *desired,
+                                                      const struct desired_workload *w)
+{
+    for (size_t i = 0; w->links != NULL && i < text_list_count(w->links->workloads); i++) {
+        const struct desired_workload *server = desired_workload(desired, w->links->workloads[i]);
+
+        if (server != NULL && server->backup.restore.command != NULL)
+            return server;
+    }
+    return NULL;
+}
+
 bool policy_exempts(const char *user)
 {
     return text_equals(user, "root") || text_equals(user, "nobody");

@@ -47,6 +47,10 @@ enum policy_closure policy_closure(const struct desired *desired, const struct d
 /* Whether the app of @caller may connect to @target although that is closed. */
 bool policy_grants(const struct desired_workload *caller, const struct desired_workload *target);
 
+/* The first server that the app of @w is linked to and whose backups are dumps; or NULL. */
+const struct desired_workload *policy_linked_database(const struct desired *desired,
+                                                      const struct desired_workload *w);
+
 const struct kind_ingress *policy_ingress(const struct desired_workload *w); /* NULL: it has none */
 const struct kind_egress *policy_egress(const struct desired_workload *w);   /* or the defaults */
 bool policy_limits_egress(const struct desired_workload *w);

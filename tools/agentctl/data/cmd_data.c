@@ -184,6 +184,21 @@ int data_back_up(const struct context *context, const struct listing_item *item,
     return data_perform(context, make_request(item, "backup", node), operation, err);
 }
 
+/* An app without files may have all its data in a linked database. */
+static void point_to_database(const struct call *call, struct err *err)
+{
+    json_t *status = client_get(call->context, "/v1/status", NULL);
+    const json_t *app = member_find(json_object_get(status, "apps"), "name", call->item->workload);
+    const char *server = member_string(app, "database");
+
+    if (server[0] != '\0')
+        err_set(err, err->code,
+                "%s has no files to back up yet. Its database is backed up with its server: "
+                "agentctl data backup %s",
+                call->name, server);
+    json_decref(status);
+}
+
 static int run_backup(const struct call *call, struct err *err)
 {
     json_t *operation;
@@ -196,6 +211,8 @@ static int run_backup(const struct call *call, struct err *err)
         return err_set(err, ERR_CONFLICT, "the folder of %s is not in use: see agentctl data",
                        call->name);
     rc = data_back_up(call->context, call->item, &operation, err);
+    if (rc != ERR_NONE && !call->item->claim.exists && call->item->empty)
+        point_to_database(call, err);
     if (rc == ERR_NONE && call->context->json)
         print_json(call->context, operation);
     else if (rc == ERR_NONE && !call->context->quiet)

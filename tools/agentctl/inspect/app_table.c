@@ -4,6 +4,22 @@
 
 #include "proto/base/text.h"
 
+/* @oldest is the workload with the oldest backup, or NULL. @database may be "". */
+static void put_backup(struct table *table, const json_t *oldest, const char *database)
+{
+    const json_t *time = json_object_get(oldest, "lastBackup");
+    const char *own = member_true(oldest, "lastBackupUnknown") ? "unknown" : "none yet";
+    char text[24];
+
+    if (!json_is_null(time))
+        own = age_of(json_string_value(time), text, sizeof text);
+    if (oldest == NULL && database[0] != '\0')
+        table_cell(table, TABLE_PLAIN, "see %s", database);
+    else
+        table_cell(table, json_is_null(time) ? TABLE_WARNING : TABLE_PLAIN, "%s%s%s", own,
+                   database[0] != '\0' ? "; see " : "", database);
+}
+
 /* Of several folders, the oldest backup says how much the app can lose. */
 static void put_app(struct table *table, const json_t *workloads, const json_t *first)
 {
@@ -28,10 +44,7 @@ static void put_app(struct table *table, const json_t *workloads, const json_t *
     }
     table_cell(table, TABLE_PLAIN, "%s", member_string(first, "app"));
     table_cell(table, TABLE_PLAIN, "%.10s", member_string(first, "release"));
-    if (json_is_null(json_object_get(oldest, "lastBackup")))
-        table_cell(table, TABLE_WARNING, "none yet");
-    else
-        table_age(table, json_object_get(oldest, "lastBackup"));
+    put_backup(table, oldest, member_string(first, "database"));
     table_cell(table, TABLE_PLAIN, "%s", urls.size > 0 ? urls.data : "-");
     text_free(&urls);
 }
