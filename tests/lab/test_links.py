@@ -70,8 +70,9 @@ class Links(LinkTest):
             self.assertIn(b"Nothing was imported", done.stderr)
         self.assertEqual(self.sql("shop", NOTES), "a b")
         for good, notes in ((dump, "a"), (gzip.compress(b"SELECT 'c' AS note INTO notes"), "c")):
-            done = self.db_with_bytes("import", "my-blog", dump=good)
+            done = self.db_with_bytes("import", "my-blog", "--yes", dump=good)
             self.assertEqual(self.sql("my-blog", NOTES), notes, done.stderr)
+        self.assertIn(b"add --yes", self.db_with_bytes("import", "my-blog", dump=dump).stderr)
         self.db("undo", "my-blog")
         self.assertEqual(self.db("open", "my-blog", "--", "-Atc", NOTES).stdout, "a\n")
         self.assertIn("permission denied",
@@ -79,13 +80,14 @@ class Links(LinkTest):
 
     def test_5_one_app_is_restored_alone(self) -> None:
         self.shell("data", "backup", "postgres")
-        for pi in ("pi1", "pi2"):
+        for pi, options in (("pi1", ()), ("pi2", ("--yes",))):
             self.sql("shop", "DROP TABLE notes")
             self.sql("my-blog", f"INSERT INTO notes VALUES ('{pi}')")
             self.inside("shop", "psql $DATABASE_URL -c 'SELECT pg_sleep(999)' >/dev/null 2>&1 &")
-            self.db("restore", "shop", pi=pi)
+            self.db("restore", "shop", *options, pi=pi)
             self.assertEqual(self.sql("shop", NOTES), "a b")
         self.assertEqual(self.sql("my-blog", NOTES), "a pi1 pi2")
+        self.refused("add --yes", "db", "restore", "shop")
         self.refused("has nothing of wiki", "db", "restore", "wiki")
         limited = {"env": {**os.environ, "FORCED": "allow all push-only shop"}, "check": False}
         for words in ("export my-blog", "restore my-blog", "open shop", "import shop", "list"):

@@ -35,7 +35,9 @@ class Queues(LinkTest):
         self.shell("restart", "redis-one")
         self.assertEqual(self.db("open", "one", "--in", "redis", input="get visits\n").stdout,
                          "1\n")
-        for words, visits in (("db undo one --in redis", "3"), ("db restore one --in redis", "2"),
+        self.refused("add --yes", "db", "restore", "one", "--in", "redis")
+        for words, visits in (("db undo one --in redis", "3"),
+                              ("db restore one --in redis --yes", "2"),
                               ("db undo one --in redis", "3"), ("data restore redis-one", "2")):
             self.shell(*words.split())
             self.assertEqual(self.redis("one", "get visits"), visits, words)

@@ -38,7 +38,7 @@ static int run_import(const struct call *call)
 {
     if (isatty(STDIN_FILENO))
         return usage("db", "import reads the dump from standard input: add < FILE");
-    return run_script(call, STDIN_FILENO);
+    return db_run_import(call->context, &call->link, STDIN_FILENO);
 }
 
 static int run_restore(const struct call *call)
@@ -153,7 +153,7 @@ static int cmd_db(const struct context *context, int argc, char **argv)
 
 static const struct command_option db_options[] = {
     {"--in", "ENTRY", .help = "the server, such as redis or rabbitmq (default: postgres)"},
-    {"--yes", .help = "with delete: really delete the data"},
+    {"--yes", .help = "really delete the data, or what undo would bring back"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
     {0},
 };

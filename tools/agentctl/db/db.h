@@ -15,6 +15,9 @@ struct db_script {
 int db_run_script(const struct context *context, const struct app_link *link,
                   const struct db_script *script);
 
+/* The same for the verb import, which gets --yes if the command has it. */
+int db_run_import(const struct context *context, const struct app_link *link, int input);
+
 /* list.c: prints what the servers hold. Returns the exit status. */
 int db_list(const struct context *context, const struct catalog *catalog,
             const struct link_repository *repository);

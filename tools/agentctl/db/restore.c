@@ -102,25 +102,24 @@ static const struct listing_entry *choose_copy(const struct listing *list, const
 int db_restore(const struct context *context, const struct app_link *link, const char *copy)
 {
     char spool[] = SPOOL "/covey-dump.XXXXXX";
-    const struct db_script script = {
-        .verb = "import", .input = mkostemp(spool, O_CLOEXEC), .output = STDOUT_FILENO};
+    int fd = mkostemp(spool, O_CLOEXEC);
     const struct listing_entry *chosen = NULL;
     struct listing list = {0};
     struct err err;
     int status;
 
-    if (script.input < 0)
+    if (fd < 0)
         return fail_with(ERR_IO, "cannot create a file in " SPOOL ": %s", strerror(errno));
     (void)unlink(spool);
     if (data_fetch_settled(context, link->server, &list, &err) == ERR_NONE)
         chosen = choose_copy(&list, link->server, copy, &err);
-    if (chosen != NULL && fetch_dump(context, link, chosen, script.input, &err) == ERR_NONE) {
-        (void)lseek(script.input, 0, SEEK_SET);
-        status = db_run_script(context, link, &script);
+    if (chosen != NULL && fetch_dump(context, link, chosen, fd, &err) == ERR_NONE) {
+        (void)lseek(fd, 0, SEEK_SET);
+        status = db_run_import(context, link, fd);
     } else {
         status = fail_with(err.code, "nothing was restored: %s", err.text);
     }
     listing_free(&list);
-    close(script.input);
+    close(fd);
     return status;
 }

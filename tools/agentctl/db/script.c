@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/shell/one_off.h"
 
@@ -24,4 +26,16 @@ int db_run_script(const struct context *context, const struct app_link *link,
         argv[FIXED_WORDS + i] = script->arguments[i];
     }
     return one_off_run(context, &run, &status, &err) == ERR_NONE ? status : fail(&err);
+}
+
+int db_run_import(const struct context *context, const struct app_link *link, int input)
+{
+    char yes[] = "--yes";
+    char *const consent[] = {yes, NULL};
+    const struct db_script script = {.verb = "import",
+                                     .arguments = option_given(context, yes) ? consent : NULL,
+                                     .input = input,
+                                     .output = STDOUT_FILENO};
+
+    return db_run_script(context, link, &script);
 }

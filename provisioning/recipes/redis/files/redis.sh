@@ -4,7 +4,7 @@
 #   ready            the probe
 #   dump HOST:PORT   the backup
 #   restore          makes a data folder from the dump in $BACKUP_DIR
-#   list, open APP [WORD...], export APP, import APP, undo APP   for "agentctl db"
+#   list, open APP [WORD...], export APP, import APP [--yes], undo APP   for "agentctl db"
 # This script logs in as the user covey, with $ADMIN_PASSWORD.
 set -eu
 umask 077
@@ -120,6 +120,9 @@ export)
     ;;
 import)
     lock
+    if [ "${3:-}" != --yes ] && [ -e previous.rdb ]; then
+        fail "Nothing was changed. This would delete the keys that \"db undo $2 --in redis\" brings back. To do that, add --yes"
+    fi
     replace
     echo "The keys of $2 are replaced. To get the ones before them back: db undo $2 --in redis"
     ;;

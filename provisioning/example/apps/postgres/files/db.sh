@@ -3,10 +3,11 @@
 #   db.sh list                     prints each app that has a database, a tab, and the size
 #   db.sh open APP [ARGUMENT...]   psql, as the app
 #   db.sh export APP               writes a dump in pg_dump's custom format
-#   db.sh import APP               replaces the database by the dump on standard input
+#   db.sh import APP [--yes]       replaces the database by the dump on standard input
 #   db.sh undo APP                 exchanges the database with the one that the last import has replaced
 #   db.sh delete APP               deletes the database and the role of an app that is not linked
 # An import fills NAME.import, and renames it only when it is complete. The old database becomes NAME.previous.
+# Only with --yes does it replace an existing NAME.previous.
 set -eu
 umask 077
 
@@ -20,7 +21,7 @@ read -r major <"$HOME/data/PG_VERSION"
 bin=/usr/lib/postgresql/$major/bin
 PGPORT=$(sed -n 4p "$HOME/data/postmaster.pid")
 export PGPORT PGHOST=127.0.0.1 PGCONNECT_TIMEOUT=30
-verb=${1:-} app=${2:-}
+verb=${1:-} app=${2:-} consent=${3:-}
 name=app_$(printf %s "$app" | tr - _)
 work=$HOME/import/$app
 
@@ -153,6 +154,9 @@ clean_up() {
 }
 
 import() {
+    if [ "$consent" != --yes ] && has_database previous; then
+        fail "Nothing was changed. This would delete the database that \"db undo $app\" brings back. To do that, add --yes"
+    fi
     is_loaded=false
     trap clean_up EXIT
     trap 'exit 1' HUP INT TERM
