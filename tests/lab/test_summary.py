@@ -161,6 +161,9 @@ class BootsAlone(SafeTest):
         self.flock.power_on(holder)
         eventually(lambda: re.search(r"\nnotes +\w{10} +unknown ", holder.ctl("status").stdout),
                    lambda: holder.ctl("status").stdout)
+        eventually(lambda: "no responding node has a copy" in holder.ctl("data").stdout,
+                   lambda: holder.ctl("data").stdout)
+        self.assertIn("may have one", holder.ctl("data", "restore", "notes", "--force").stderr)
 
 
 if __name__ == "__main__":

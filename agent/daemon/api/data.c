@@ -80,13 +80,13 @@ void api_answer_inventory(struct api *api, const char *arguments, wire_done *don
 /* ---- the list ---- */
 
 /* api_query_nodes does not ask nodes that are gone, but they may have the newest copy. */
-static void add_absent_nodes(const struct status *status, json_t *problems)
+static void add_absent_nodes(const struct status *status, json_t *answers)
 {
     for (size_t i = 0; status != NULL && i < status->node_count; i++) {
         const struct status_node *node = &status->nodes[i];
         if (!node->self && !status_is_present(node) && node->role != VALUE_ROLE_WITNESS)
-            json_array_append_new(problems, json_pack("{s:s, s:s}", "node", node->name, "problem",
-                                                      "it does not answer"));
+            json_array_append_new(answers, json_pack("{s:s, s:s}", "node", node->name, "problem",
+                                                     "it does not answer"));
     }
 }
 
@@ -95,13 +95,17 @@ static json_t *make_list(const struct api *api, const json_t *answers, bool all)
     json_t *expected = api->self->node != NULL ? data_expected(api->self) : NULL;
     json_t *list = json_pack("{s:s, s:s}", "apiVersion", API_VERSION, "kind", "DataList");
     struct status *status = self_status(api->self);
+    json_t *of_all_nodes = json_array();
 
-    if (expected == NULL ||
-        json_object_update_new(list, listing_make(expected, answers, all)) != 0) {
+    for (size_t i = 0; i < json_array_size(answers); i++)
+        json_array_append(of_all_nodes, json_array_get(answers, i));
+    add_absent_nodes(status, of_all_nodes);
+    if (expected == NULL || of_all_nodes == NULL ||
+        json_object_update_new(list, listing_make(expected, of_all_nodes, all)) != 0) {
         json_decref(list);
         list = NULL;
     }
-    add_absent_nodes(status, json_object_get(list, "problems"));
+    json_decref(of_all_nodes);
     if (status != NULL && status->pair_count > 0)
         json_object_set_new(list, "pairs", status_json_pairs(status));
     status_free(status);

@@ -170,6 +170,11 @@ static const struct listing_entry *choose_newest(const struct listing *list,
         err_set(err, ERR_NOTFOUND,
                 "%s has no copy, but a folder that is not in use: agentctl data restore %s %s",
                 name, name, item->others->id);
+    else if (silent != NULL && item->state == LISTING_IN_USE)
+        err_set(err, ERR_NOTFOUND,
+                "no responding node has a copy of %s. %s may have one: run this again when it is "
+                "back",
+                name, silent->node);
     else if (silent != NULL)
         err_set(err, ERR_NOTFOUND,
                 "no copy of %s was found, but %s did not answer (%s). To start without the data: "

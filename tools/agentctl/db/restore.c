@@ -93,7 +93,12 @@ static const struct listing_entry *choose_copy(const struct listing *list, const
         return choose_entry(item, id, err);
     data_warn_incomplete(list);
     newest = listing_newest_copy(item, NULL);
-    if (newest == NULL)
+    if (newest == NULL && list->problems != NULL)
+        err_set(err, ERR_NOTFOUND,
+                "no responding node has a backup of %s. %s may have one: run this again when it is "
+                "back",
+                server, list->problems->node);
+    else if (newest == NULL)
         err_set(err, ERR_NOTFOUND, "there is no backup of the present %s. See: data list %s",
                 server, server);
     return newest;
