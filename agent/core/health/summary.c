@@ -33,6 +33,15 @@ static bool may_still_serve(const struct status *status, const struct status_app
     return false;
 }
 
+/* The copy of a pair can be ready and yet admit no client, while it waits for the other one. */
+static bool is_down(const struct status *status, const struct status_app *workload)
+{
+    for (size_t i = 0; i < status->pair_count; i++)
+        if (strcmp(status->pairs[i].name, workload->name) == 0 && !status->pairs[i].serves)
+            return true;
+    return workload->ready == 0;
+}
+
 static enum harm find_harm(const struct status *status, const struct status_revision *revision,
                            enum summary_state state)
 {
@@ -48,7 +57,7 @@ static enum harm find_harm(const struct status *status, const struct status_revi
             continue;
         if (state == SUMMARY_DEPLOYING)
             return HARM_STARTING;
-        if (workload->ready == 0)
+        if (is_down(status, workload))
             return may_still_serve(status, workload) ? HARM_UNKNOWN : HARM_DOWN;
         harm = HARM_PARTIAL;
     }
@@ -122,6 +131,7 @@ static void describe_affected(const struct status *status, bool is_failed_push,
 struct survey {                /* a finding without a condition is none */
     struct finding cause;      /* the most important */
     struct finding other;      /* the most important one that says something else */
+    struct finding router;     /* that the router is silent */
     enum status_health health; /* apart from what a deployment explains */
 };
 
@@ -187,6 +197,8 @@ static void find_other(void *context, const struct finding *finding)
 
     if (rank(finding) > rank(&survey->other) && !repeats_cause(finding, &survey->cause))
         survey->other = *finding;
+    if (is_named(finding, "TieBreakerSilent"))
+        survey->router = *finding;
 }
 
 static const char *state_problem(const struct finding *finding)
@@ -256,7 +268,10 @@ static void describe_problems(const struct status *status, struct survey *survey
 
     describe_affected(status, survey->cause.is_failed_push, is_effect ? other : NULL, out);
     describe_cause(&survey->cause, out);
-    if (!is_effect)
+    if (is_named(&survey->cause, ALERT_NODE_DEAD) && survey->router.condition != NULL)
+        shorten_format(out->also, sizeof out->also,
+                       "%s, so nothing fails over. Check the router too", survey->router.cause);
+    else if (!is_effect)
         snprintf(out->also, sizeof out->also, "%s", state_problem(other));
     if (remedy != NULL)
         text_join(out->next, sizeof out->next, " ", "%s", remedy);

@@ -151,6 +151,21 @@ static void a_silent_router_comes_before_other_notes(void **state)
     assert_contains(w.summary.also, "a name is taken");
 }
 
+static void a_dead_pi_does_not_hide_a_silent_router(void **state)
+{
+    struct status_pair pair = {
+        .name = "notes", .primary = "", .standby = "", .leading = "", .text = "notes waits"};
+
+    (void)state;
+    w.nodes[1].state = STATUS_DEAD;
+    w.app.desired = 2;
+    w.status.pairs = &pair;
+    w.status.pair_count = 1;
+    add_trouble("tie-breaker", "no router responds");
+    expect(SUMMARY_FAILED, "pi2 is not responding", "notes is down.", "Check the power");
+    assert_contains(w.summary.also, "The router does not answer pi1, so nothing fails over");
+}
+
 static void a_crash_loop_is_named_between_two_crashes(void **state)
 {
     (void)state;
@@ -289,6 +304,7 @@ int main(void)
         cmocka_unit_test_setup(a_failing_disk_is_not_called_full, set_up),
         cmocka_unit_test_setup(the_command_of_a_trouble_is_the_next_step, set_up),
         cmocka_unit_test_setup(a_silent_router_comes_before_other_notes, set_up),
+        cmocka_unit_test_setup(a_dead_pi_does_not_hide_a_silent_router, set_up),
         cmocka_unit_test_setup(a_crash_loop_is_named_between_two_crashes, set_up),
         cmocka_unit_test_setup(a_deployment_hides_no_failure, set_up),
         cmocka_unit_test_setup(a_deployment_that_waits_for_long_is_a_problem, set_up),
