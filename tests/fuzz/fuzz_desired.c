@@ -33,6 +33,15 @@ static size_t split(char *text, size_t size, struct desired_file *files)
     return count;
 }
 
+/* Such a commit parses because an earlier release accepted it, but no push may introduce it. */
+static bool has_fault(const struct desired *d)
+{
+    for (size_t i = 0; i < d->note_count; i++)
+        if (d->notes[i].fault)
+            return true;
+    return false;
+}
+
 /* What other layers rely on without looking again. */
 static void check(const struct desired *d)
 {
@@ -47,7 +56,7 @@ static void check(const struct desired *d)
         if (strlen(w->app) + strlen(w->name) + sizeof "/.255" > INSTANCE_MAX)
             abort();
         for (size_t j = 0; w->depends_on[j] != NULL; j++)
-            if (desired_workload(d, w->depends_on[j]) == NULL)
+            if (desired_workload(d, w->depends_on[j]) == NULL && !has_fault(d))
                 abort();
     }
     for (size_t i = 0; i < d->vip_count; i++)
