@@ -8,7 +8,7 @@
 
 #define DIGITS "0123456789"
 
-enum { RANK_NONE, RANK_SUMMARY, RANK_OUTPUT, RANK_ERROR, RANK_LOCATED };
+enum { RANK_NONE, RANK_SUMMARY, RANK_OUTPUT, RANK_DETAIL, RANK_ERROR, RANK_LOCATED };
 
 /* "main.c:12:5: ...", "Makefile:2: ..." or the linker's "main.c:(.text+0x9): ...". */
 static bool is_located_error(const char *line)
@@ -42,6 +42,26 @@ static bool reports_error(const char *line)
             text_starts_with(second, " error "));
 }
 
+/* pip and npm print codes, paths and long lists of versions before the error that says what is
+ * wrong. */
+static bool is_error_detail(const char *line)
+{
+    static const char *const npm_details[] = {"code ", "syscall ", "path ", "errno ",
+                                              "A complete log "};
+    const char *message;
+
+    if (!text_starts_with(line, "npm "))
+        return text_starts_with(line, "ERROR: Ignored the following ") ||
+               text_starts_with(line, "ERROR: Could not find a version ");
+    message = line + strlen("npm ");
+    message += strcspn(message, " "); /* "ERR!" or "error" */
+    message += strspn(message, " ");
+    for (size_t i = 0; i < sizeof npm_details / sizeof npm_details[0]; i++)
+        if (text_starts_with(message, npm_details[i]))
+            return true;
+    return *message == '\0';
+}
+
 static int rank_of(const char *line)
 {
     if (line[strspn(line, " ")] == '\0')
@@ -49,7 +69,7 @@ static int rank_of(const char *line)
     if (is_located_error(line))
         return RANK_LOCATED;
     if (reports_error(line))
-        return RANK_ERROR;
+        return is_error_detail(line) ? RANK_DETAIL : RANK_ERROR;
     if (text_starts_with(line, "make[") || text_starts_with(line, "make: *** ["))
         return RANK_SUMMARY;
     return RANK_OUTPUT;

@@ -1,8 +1,8 @@
 /* Chooses the one line of a failed build's output that is shown as its cause. Pure.
  *
  * In this order: the first message that begins with a file and a line and is no warning; the first
- * line with "error:"; the last line that is not make's own summary. It only chooses what to show;
- * the exit status decides whether the build failed.
+ * line with "error:", if possible one that has more than a code; the last line that is not make's
+ * own summary. It only chooses what to show; the exit status decides whether the build failed.
  *
  * It also notices an unreachable server. pip, npm and Go have no exit status for that, so their
  * output is the only evidence. A mistake costs nothing but retries. */

@@ -29,6 +29,16 @@ static void the_most_useful_line_is_chosen(void **state)
          "make: cc: No such file or directory"},
         {"Collecting flsk\r\nERROR: No matching distribution found for flsk\r\n[notice] pip\r\n",
          "ERROR: No matching distribution found for flsk"},
+        {"ERROR: Ignored the following yanked versions: 0.3\n"
+         "ERROR: Could not find a version that satisfies the requirement flask==99 (from versions: "
+         "0.1, 0.2)\nERROR: No matching distribution found for flask==99\n",
+         "ERROR: No matching distribution found for flask==99"},
+        {"npm error code ETARGET\nnpm error notarget No matching version found for express@99.\n"
+         "npm error notarget In most cases\n",
+         "npm error notarget No matching version found for express@99."},
+        {"npm ERR! code ENOENT\nnpm ERR! syscall open\nnpm ERR! path /a\nnpm ERR! errno -2\n"
+         "npm ERR! \nnpm ERR! enoent Could not read package.json\n",
+         "npm ERR! enoent Could not read package.json"},
         {"npm ERR! code E404\nnpm ERR! A complete log is in /x\n", "npm ERR! code E404"},
         {"[ERR_PNPM_FETCH_404] GET a\n\nNo authorization header\n", "[ERR_PNPM_FETCH_404] GET a"},
         {"12:30:01: started\nlast\twords\033\n\n", "last words "},
