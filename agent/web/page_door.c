@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "agent/core/health/outage.h"
+
 const char *page_json_text(const json_t *object, const char *name)
 {
     const char *value = json_string_value(json_object_get(object, name));
@@ -64,20 +66,21 @@ static void put_route(struct html *html, const struct status *status, const json
 {
     char url[PAGE_URL_MAX];
     const char *at = page_json_text(route, "at");
+    const char *workload = page_json_text(route, "workload");
     const json_t *rate = json_object_get(route, "requestsPerSecond");
     const json_t *p95 = json_object_get(route, "p95Ms");
     long long errors = json_integer_value(json_object_get(route, "errors"));
 
     html_put(html, "<tr role=\"row\" data-key=\"route-%s\"><th role=\"rowheader\" scope=\"row\">",
              at);
-    if (page_route_url(status, route, url))
+    if (page_route_url(status, route, url) && !outage_lacks_address(status, workload))
         html_put(html, "<a rel=\"noreferrer\" href=\"%s\">%s</a>", url, at);
     else
         html_put(html, "%s", at);
     html_put(html,
              "</th><td role=\"cell\" data-label=\"routes to\">%s</td>"
              "<td role=\"cell\" data-label=\"ready on\">",
-             page_json_text(route, "workload"));
+             workload);
     put_endpoints(html, route);
     html_raw(html, "</td><td role=\"cell\" data-label=\"requests/s\" data-calm>");
     html->calm = true;

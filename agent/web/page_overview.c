@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/health/deploying.h"
+#include "agent/core/health/outage.h"
 
 #define NODES_SHOWN 8
 #define APPS_SHOWN 18
@@ -21,7 +22,7 @@ struct tile {
     const struct status_app *cron;
     const struct status_app *backed_up; /* the workload with the oldest last backup, or NULL */
     bool suspended;
-    bool has_outage;      /* a workload has no ready replica, even if only for a deployment */
+    const char *outage;   /* of its first workload that has one, even for a deployment; or NULL */
     const char *database; /* a linked server, or NULL */
     enum tile_state state;
 };
@@ -41,12 +42,35 @@ static const char *find_next_app(const struct status *status, const char *previo
     return next;
 }
 
+/* NULL if @a serves its clients. Otherwise the words that follow the number of ready replicas. */
+static const char *describe_outage(const struct status *status, const struct status_app *a)
+{
+    if (outage_is_down(status, a))
+        return a->ready > 0 ? ", but admits no client" : "";
+    if (outage_lacks_address(status, a->name))
+        return ", but unreachable";
+    return outage_lacks_database(status, a) ? ", but its database is down" : NULL;
+}
+
+static enum tile_state judge_workload(const struct status *status, const struct status_app *a)
+{
+    if (deploying_is_starting(status, a))
+        return DEPLOYING;
+    if (outage_is_down(status, a) || outage_lacks_address(status, a->name))
+        return DOWN;
+    if (a->ready < a->desired || a->suspended != NULL || outage_lacks_database(status, a))
+        return DEGRADED;
+    return HEALTHY;
+}
+
 static struct tile make_tile(const struct status *status, const char *app)
 {
     struct tile tile = {.app = app, .state = HEALTHY};
 
     for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *a = &status->apps[i];
+        enum tile_state state;
+
         if (a->off || strcmp(a->app, tile.app) != 0)
             continue;
         if (tile.workloads++ == 0)
@@ -54,19 +78,18 @@ static struct tile make_tile(const struct status *status, const char *app)
         tile.ready += a->ready < a->desired ? a->ready : a->desired;
         tile.desired += a->desired;
         tile.suspended = tile.suspended || a->suspended != NULL;
-        tile.has_outage = tile.has_outage || (a->ready == 0 && a->desired > 0);
+        if (tile.outage == NULL)
+            tile.outage = describe_outage(status, a);
         if (a->schedule != NULL)
             tile.cron = a;
-        tile.database = a->database;
+        if (tile.database == NULL)
+            tile.database = a->database;
         if (a->has_backups &&
             (tile.backed_up == NULL || a->last_backup < tile.backed_up->last_backup))
             tile.backed_up = a;
-        if (tile.state == HEALTHY && deploying_is_starting(status, a))
-            tile.state = DEPLOYING;
-        else if (a->ready == 0 && a->desired > 0 && !deploying_is_starting(status, a))
-            tile.state = DOWN;
-        else if (tile.state == HEALTHY && (a->ready < a->desired || a->suspended != NULL))
-            tile.state = DEGRADED;
+        state = judge_workload(status, a);
+        if (state < tile.state)
+            tile.state = state;
     }
     return tile;
 }
@@ -99,7 +122,7 @@ static void put_links(struct html *html, const struct page *page, const char *ap
             if (strcmp(page_json_text(route, "workload"), a->name) != 0 ||
                 !page_route_url(page->status, route, url))
                 continue;
-            if (a->ready == 0)
+            if (outage_is_down(page->status, a) || outage_lacks_address(page->status, a->name))
                 html_put(html, "<span class=\"quiet what\">%s</span>", url);
             else
                 put_link(html, url, strcmp(url, page_json_text(route, "at")) == 0 ? url : a->name);
@@ -151,14 +174,15 @@ static void put_tile(struct html *html, const struct page *page, const struct ti
              "<p class=\"state\"><svg class=\"i\" aria-hidden=\"true\"><use href=\"#i-%s\"/></svg>",
              tones[tile->state], tile->app, tile->first, tile->app, tones[tile->state]);
     if (tile->desired > 0) {
-        html_put(html, "%u of %u ready", tile->ready, tile->desired);
+        html_put(html, "%u of %u ready%s", tile->ready, tile->desired,
+                 tile->outage != NULL ? tile->outage : "");
     } else if (tile->cron != NULL) {
         html_raw(html, "<span>next run ");
         html_time(html, page->status->now, tile->cron->next_run, "never");
         html_raw(html, "</span>");
     }
     html_raw(html, tile->suspended ? ", suspended</p>" : "</p>");
-    if (!tile->has_outage) /* until its next sample, it would still say "100.0 % up" */
+    if (tile->outage == NULL) /* until its next sample, it would still say "100.0 % up" */
         page_availability(html, page, tile->app);
     put_release(html, page->status, tile);
     put_backups(html, page->status, tile);

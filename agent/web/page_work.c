@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/health/outage.h"
 #include "proto/base/encoding.h"
 
 struct page_look page_look_instance(const struct status_instance *i)
@@ -160,7 +161,7 @@ static void put_instance(struct html *html, const struct page *page, const struc
 static void put_readiness(struct html *html, const struct status *status,
                           const struct status_app *a)
 {
-    const char *tone = a->ready >= a->desired ? "ok" : a->ready > 0 ? "warn" : "bad";
+    const char *tone = outage_is_down(status, a) ? "bad" : a->ready < a->desired ? "warn" : "ok";
 
     if (a->schedule != NULL) {
         html_put(html, "<p class=\"ready busy\"><code title=\"schedule\">%s</code> next run ",

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "agent/core/health/outage.h"
+
 const char *cause_of_rollback(const struct status *status)
 {
     /* Release 0.2 publishes no cause. */
@@ -36,9 +38,9 @@ const char *cause_crash_reason(const struct status *status, const struct status_
     return NULL;
 }
 
-static bool is_down(const struct status_app *app)
+static bool is_down(const struct status *status, const struct status_app *app)
 {
-    return app->object == NULL && app->ready == 0 && app->desired > 0;
+    return app->object == NULL && outage_is_down(status, app);
 }
 
 static const struct status_app *find_down_dependency(const struct status *status,
@@ -46,7 +48,7 @@ static const struct status_app *find_down_dependency(const struct status *status
 {
     for (const char *const *name = app->depends_on; name != NULL && *name != NULL; name++)
         for (size_t i = 0; i < status->app_count; i++)
-            if (is_down(&status->apps[i]) && strcmp(status->apps[i].name, *name) == 0)
+            if (is_down(status, &status->apps[i]) && strcmp(status->apps[i].name, *name) == 0)
                 return &status->apps[i];
     return NULL;
 }
@@ -62,7 +64,7 @@ const struct status_app *cause_find(const struct status *status, const struct st
         return app;
     for (size_t i = 0; i < status->app_count; i++) {
         next = &status->apps[i];
-        if (is_down(next) && cause_crash_reason(status, next) != NULL &&
+        if (is_down(status, next) && cause_crash_reason(status, next) != NULL &&
             strcmp(next->app, app->app) == 0)
             return next;
     }

@@ -20,6 +20,14 @@ bool check_disk(const struct status *status, size_t i, struct finding *out)
     return true;
 }
 
+static bool has_dead_node(const struct status *status)
+{
+    for (size_t i = 0; i < status->node_count; i++)
+        if (status->nodes[i].state == STATUS_DEAD)
+            return true;
+    return false;
+}
+
 bool check_tie_breaker(const struct status *status, size_t i, struct finding *out)
 {
     const char *node = status->troubles[i].node_name;
@@ -28,8 +36,9 @@ bool check_tie_breaker(const struct status *status, size_t i, struct finding *ou
     for (size_t k = 0; k < status->trouble_count; k++)
         count += strcmp(status->troubles[k].subject, status->troubles[i].subject) == 0;
     out->health = STATUS_OK;
-    shorten_format(out->cause, sizeof out->cause, "The router does not answer %s",
-                   count > 1 ? "either Pi" : node);
+    shorten_format(out->cause, sizeof out->cause, "The router does not answer %s%s",
+                   count > 1 ? "either Pi" : node,
+                   has_dead_node(status) ? ", so nothing fails over. Check the router too" : "");
     shorten_format(out->effect, sizeof out->effect, "If a Pi fails now, %s cannot take over.",
                    count > 1 ? "the other one" : node);
     shorten_format(out->next, sizeof out->next,

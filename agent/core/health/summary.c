@@ -3,20 +3,23 @@
 #include <stdio.h>
 
 #include "agent/core/health/deploying.h"
+#include "agent/core/health/outage.h"
 #include "proto/base/advice.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
 /* ---- the affected apps ---- */
 
-enum harm {
-    HARM_UNKNOWN,
-    HARM_DOWN,
-    HARM_PARTIAL,
-    HARM_STARTING,
-    HARM_OUTDATED,
-    HARM_ABSENT,
-    HARM_NONE,
+enum harm { /* the worst first */
+            HARM_UNKNOWN,
+            HARM_DOWN,
+            HARM_UNREACHABLE,
+            HARM_NO_DATABASE,
+            HARM_PARTIAL,
+            HARM_STARTING,
+            HARM_OUTDATED,
+            HARM_ABSENT,
+            HARM_NONE,
 };
 
 /* Processes outlive their agent, so a replica that was ready on a Pi that is on may still serve. */
@@ -33,13 +36,20 @@ static bool may_still_serve(const struct status *status, const struct status_app
     return false;
 }
 
-/* The copy of a pair can be ready and yet admit no client, while it waits for the other one. */
-static bool is_down(const struct status *status, const struct status_app *workload)
+static enum harm find_workload_harm(const struct status *status, const struct status_app *workload,
+                                    enum summary_state state)
 {
-    for (size_t i = 0; i < status->pair_count; i++)
-        if (strcmp(status->pairs[i].name, workload->name) == 0 && !status->pairs[i].serves)
-            return true;
-    return workload->ready == 0;
+    bool lacks_replicas = workload->ready < workload->desired;
+
+    if (state == SUMMARY_DEPLOYING)
+        return lacks_replicas ? HARM_STARTING : HARM_NONE;
+    if (outage_is_down(status, workload))
+        return may_still_serve(status, workload) ? HARM_UNKNOWN : HARM_DOWN;
+    if (!workload->off && outage_lacks_address(status, workload->name))
+        return HARM_UNREACHABLE;
+    if (outage_lacks_database(status, workload))
+        return HARM_NO_DATABASE;
+    return lacks_replicas ? HARM_PARTIAL : HARM_NONE;
 }
 
 static enum harm find_harm(const struct status *status, const struct status_revision *revision,
@@ -51,20 +61,40 @@ static enum harm find_harm(const struct status *status, const struct status_revi
     if (has_failed && revision->is_app)
         harm = revision->revision[0] != '\0' ? HARM_OUTDATED : HARM_ABSENT;
     for (size_t i = 0; i < status->app_count; i++) {
-        const struct status_app *workload = &status->apps[i];
+        enum harm own;
 
-        if (workload->ready >= workload->desired || strcmp(workload->app, revision->app) != 0)
+        if (strcmp(status->apps[i].app, revision->app) != 0)
             continue;
-        if (state == SUMMARY_DEPLOYING)
-            return HARM_STARTING;
-        if (is_down(status, workload))
-            return may_still_serve(status, workload) ? HARM_UNKNOWN : HARM_DOWN;
-        harm = HARM_PARTIAL;
+        own = find_workload_harm(status, &status->apps[i], state);
+        if (own < harm)
+            harm = own;
     }
     return harm;
 }
 
-/* Adds a sentence such as "notes, shop are down." */
+struct names {
+    char text[STATUS_HEADLINE_MAX]; /* the first SUMMARY_NAMES_SHOWN of them */
+    size_t count;
+};
+
+static void add_name(struct names *names, const char *name)
+{
+    if (names->count++ < SUMMARY_NAMES_SHOWN)
+        text_join(names->text, sizeof names->text, ", ", "%s", name);
+}
+
+/* Adds a sentence such as "notes, shop are down.", unless there are no @names. */
+static void add_sentence(struct names *names, const char *one, const char *several,
+                         struct summary *out)
+{
+    if (names->count > SUMMARY_NAMES_SHOWN)
+        text_join(names->text, sizeof names->text, " and ", "%zu more",
+                  names->count - SUMMARY_NAMES_SHOWN);
+    if (names->count > 0)
+        text_join(out->affected, sizeof out->affected, " ", "%s %s.", names->text,
+                  names->count == 1 ? one : several);
+}
+
 static void add_harmed(const struct status *status, enum harm harm, struct summary *out)
 {
     static const struct {
@@ -72,23 +102,34 @@ static void add_harmed(const struct status *status, enum harm harm, struct summa
     } phrases[] = {
         [HARM_UNKNOWN] = {"may be down", "may be down"},
         [HARM_DOWN] = {"is down", "are down"},
+        [HARM_UNREACHABLE] = {"is unreachable", "are unreachable"},
+        [HARM_NO_DATABASE] = {"runs without its database", "run without their databases"},
         [HARM_PARTIAL] = {"runs with fewer replicas", "run with fewer replicas"},
         [HARM_STARTING] = {"is starting", "are starting"},
         [HARM_OUTDATED] = {"still runs its previous release", "still run their previous releases"},
         [HARM_ABSENT] = {"is not deployed", "are not deployed"},
     };
-    char names[STATUS_HEADLINE_MAX] = "";
-    size_t count = 0;
+    struct names names = {0};
 
     for (size_t i = 0; i < status->revision_count; i++)
-        if (find_harm(status, &status->revisions[i], out->state) == harm &&
-            count++ < SUMMARY_NAMES_SHOWN)
-            text_join(names, sizeof names, ", ", "%s", status->revisions[i].app);
-    if (count > SUMMARY_NAMES_SHOWN)
-        text_join(names, sizeof names, " and ", "%zu more", count - SUMMARY_NAMES_SHOWN);
-    if (count > 0)
-        text_join(out->affected, sizeof out->affected, " ", "%s %s.", names,
-                  count == 1 ? phrases[harm].one : phrases[harm].several);
+        if (find_harm(status, &status->revisions[i], out->state) == harm)
+            add_name(&names, status->revisions[i].app);
+    add_sentence(&names, phrases[harm].one, phrases[harm].several, out);
+}
+
+/* The next step has the command for @effect alone, which must not pass for all that waits. */
+static void add_other_waiting(const struct status *status, const struct finding *effect,
+                              struct summary *out)
+{
+    struct names names = {0};
+
+    for (size_t i = 0; i < status->data_count; i++) {
+        const char *instance = status->data[i].claim->instance;
+
+        if (status->data[i].problem == STATUS_DATA_WAITS && strcmp(instance, effect->subject) != 0)
+            add_name(&names, instance);
+    }
+    add_sentence(&names, "waits for its data too", "wait for their data too", out);
 }
 
 /* Adds @effect of a dead Pi, without the words in which it names that Pi again. */
@@ -112,8 +153,11 @@ static void describe_affected(const struct status *status, bool is_failed_push,
 
     for (enum harm harm = HARM_UNKNOWN; harm <= last; harm++) {
         add_harmed(status, harm, out);
-        if (effect != NULL && harm == (effect->health == STATUS_FAILED ? HARM_DOWN : HARM_PARTIAL))
+        if (effect != NULL &&
+            harm == (effect->health == STATUS_FAILED ? HARM_DOWN : HARM_PARTIAL)) {
             add_effect(effect, out);
+            add_other_waiting(status, effect, out);
+        }
     }
     for (size_t i = 0; out->state != SUMMARY_DEPLOYING && i < status->vip_count; i++)
         if (status->vips[i].owner.v == 0)
@@ -130,8 +174,9 @@ static void describe_affected(const struct status *status, bool is_failed_push,
 
 struct survey {                /* a finding without a condition is none */
     struct finding cause;      /* the most important */
+    struct finding effect;     /* the most important one about the data of a dead Pi */
+    struct finding risk;       /* a note with an effect, which may explain the others */
     struct finding other;      /* the most important one that says something else */
-    struct finding router;     /* that the router is silent */
     enum status_health health; /* apart from what a deployment explains */
 };
 
@@ -191,14 +236,29 @@ static bool repeats_cause(const struct finding *finding, const struct finding *c
            finding->cause[0] == '\0';
 }
 
-static void find_other(void *context, const struct finding *finding)
+/* Data that waits for a dead Pi is no second problem, and has the way out if the Pi stays dead. */
+static bool is_effect(const struct finding *finding, const struct finding *cause)
+{
+    enum condition_scope scope = finding->condition->scope;
+    bool is_about_data = scope == CONDITION_PAIR || scope == CONDITION_DATA;
+
+    return is_named(cause, ALERT_NODE_DEAD) && is_about_data && finding->health != STATUS_OK;
+}
+
+/* A finding competes only with those of its own kind, so that no kind hides another. */
+static void find_others(void *context, const struct finding *finding)
 {
     struct survey *survey = context;
+    struct finding *best = &survey->other;
 
-    if (rank(finding) > rank(&survey->other) && !repeats_cause(finding, &survey->cause))
-        survey->other = *finding;
-    if (is_named(finding, "TieBreakerSilent"))
-        survey->router = *finding;
+    if (repeats_cause(finding, &survey->cause))
+        return;
+    if (is_effect(finding, &survey->cause))
+        best = &survey->effect;
+    else if (rank(finding) == IMPORTANCE_NOTE_WITH_EFFECT)
+        best = &survey->risk;
+    if (rank(finding) > rank(best))
+        *best = *finding;
 }
 
 static const char *state_problem(const struct finding *finding)
@@ -257,22 +317,18 @@ static void describe_cause(struct finding *cause, struct summary *out)
         snprintf(out->next, sizeof out->next, "%s", cause->condition->next);
 }
 
-/* Data that waits for a dead Pi is no second problem, and has the way out if the Pi stays dead. */
 static void describe_problems(const struct status *status, struct survey *survey,
                               struct summary *out)
 {
-    struct finding *other = &survey->other;
-    bool is_effect = is_named(&survey->cause, ALERT_NODE_DEAD) && other->condition != NULL &&
-                     other->condition->has_remedy && other->health != STATUS_OK;
-    const char *remedy = is_effect ? split_remedy(other) : NULL;
+    struct finding *effect = survey->effect.condition != NULL ? &survey->effect : NULL;
+    const char *remedy = effect != NULL ? split_remedy(effect) : NULL;
 
-    describe_affected(status, survey->cause.is_failed_push, is_effect ? other : NULL, out);
+    describe_affected(status, survey->cause.is_failed_push, effect, out);
     describe_cause(&survey->cause, out);
-    if (is_named(&survey->cause, ALERT_NODE_DEAD) && survey->router.condition != NULL)
-        shorten_format(out->also, sizeof out->also,
-                       "%s, so nothing fails over. Check the router too", survey->router.cause);
-    else if (!is_effect)
-        snprintf(out->also, sizeof out->also, "%s", state_problem(other));
+    if (rank(&survey->other) > rank(&survey->risk)) /* a mere note may follow from the risk */
+        snprintf(out->also, sizeof out->also, "%s", state_problem(&survey->other));
+    if (survey->risk.condition != NULL)
+        text_join(out->also, sizeof out->also, "; ", "%s", state_problem(&survey->risk));
     if (remedy != NULL)
         text_join(out->next, sizeof out->next, " ", "%s", remedy);
 }
@@ -327,7 +383,7 @@ void summary_make(const struct status *status, struct summary *out)
         snprintf(out->also, sizeof out->also, "%s", state_problem(&survey.cause));
     } else if (survey.cause.condition != NULL) {
         out->state = states[survey.health];
-        conditions_check(status, find_other, &survey);
+        conditions_check(status, find_others, &survey);
         describe_problems(status, &survey, out);
     } else {
         describe_without_finding(status, out);

@@ -56,7 +56,9 @@ bool policy_grants(const struct desired_workload *caller, const struct desired_w
 const struct desired_workload *policy_linked_database(const struct desired *desired,
                                                       const struct desired_workload *w)
 {
-    for (size_t i = 0; w->links != NULL && i < text_list_count(w->links->workloads); i++) {
+    size_t count = w->links != NULL ? text_list_count(w->links->workloads) : 0;
+
+    for (size_t i = 0; i < count; i++) {
         const struct desired_workload *server = desired_workload(desired, w->links->workloads[i]);
 
         if (server != NULL && server->backup.restore.command != NULL)

@@ -164,6 +164,63 @@ static void a_dead_pi_does_not_hide_a_silent_router(void **state)
     add_trouble("tie-breaker", "no router responds");
     expect(SUMMARY_FAILED, "pi2 is not responding", "notes is down.", "Check the power");
     assert_contains(w.summary.also, "The router does not answer pi1, so nothing fails over");
+    add_trouble("card", "its SD card reports errors");
+    expect(SUMMARY_FAILED, "pi2 is not responding", "notes is down.", "Check the power");
+    assert_contains(w.summary.also, "its SD card reports errors; The router does not answer pi1");
+}
+
+static void waiting_data_and_a_second_problem_are_both_named(void **state)
+{
+    static const struct data_claim claims[] = {{.instance = "notes.0", .state = DATA_KEPT},
+                                               {.instance = "todo.0", .state = DATA_KEPT}};
+    struct status_data data[] = {
+        {&claims[0], true, STATUS_DATA_WAITS, "notes.0 waits. Run: agentctl data restore notes"},
+        {&claims[1], true, STATUS_DATA_WAITS, "todo.0 waits. Run: agentctl data restore todo"}};
+
+    (void)state;
+    w.nodes[1].state = STATUS_DEAD;
+    w.app.ready = 0;
+    w.status.data = data;
+    w.status.data_count = 2;
+    add_trouble("card", "its SD card reports errors");
+    expect(SUMMARY_FAILED, "pi2 is not responding", "notes.0 waits. todo.0 waits for its data too.",
+           "data restore notes");
+    assert_string_equal(w.summary.also, "pi1: its SD card reports errors");
+    add_trouble("disk", "the disk of /var is full: lines are lost");
+    expect(SUMMARY_FAILED, "pi2 is not responding", "notes.0 waits.", "data restore notes");
+    assert_string_equal(w.summary.also, "The disk of pi1 is full");
+}
+
+static void an_app_without_its_database_is_affected(void **state)
+{
+    struct status_app apps[] = {w.app, {.name = "db", .app = "db", .desired = 1}};
+    struct status_revision revisions[] = {w.revision, {.app = "db", .is_app = true}};
+
+    (void)state;
+    apps[0].database = "db";
+    w.status.apps = apps;
+    w.status.revisions = revisions;
+    w.status.app_count = w.status.revision_count = 2;
+    expect(SUMMARY_FAILED, "db has 0 of 1", "db is down. notes runs without its database.", "");
+}
+
+static void an_app_without_its_virtual_ip_is_affected(void **state)
+{
+    struct desired_route route = {.workload = "notes"};
+    struct desired desired = {.routes = &route, .route_count = 1};
+    struct status_vip vips[] = {{.name = "front", .app = ""},
+                                {.name = "other", .app = "", .owner = {1}, .is_pair = true}};
+
+    (void)state;
+    w.status.desired = &desired;
+    w.status.vips = vips;
+    w.status.vip_count = 2;
+    expect(SUMMARY_FAILED, "virtual IP front", "notes is unreachable.", "agentctl vip");
+    vips[1].is_pair = false;
+    expect(SUMMARY_FAILED, "virtual IP front", "", "agentctl vip");
+    assert_string_equal(w.summary.affected, "Nothing answers at the virtual IP front.");
+    route.vip = "front";
+    expect(SUMMARY_FAILED, "virtual IP front", "notes is unreachable.", "agentctl vip");
 }
 
 static void a_crash_loop_is_named_between_two_crashes(void **state)
@@ -305,6 +362,9 @@ int main(void)
         cmocka_unit_test_setup(the_command_of_a_trouble_is_the_next_step, set_up),
         cmocka_unit_test_setup(a_silent_router_comes_before_other_notes, set_up),
         cmocka_unit_test_setup(a_dead_pi_does_not_hide_a_silent_router, set_up),
+        cmocka_unit_test_setup(waiting_data_and_a_second_problem_are_both_named, set_up),
+        cmocka_unit_test_setup(an_app_without_its_database_is_affected, set_up),
+        cmocka_unit_test_setup(an_app_without_its_virtual_ip_is_affected, set_up),
         cmocka_unit_test_setup(a_crash_loop_is_named_between_two_crashes, set_up),
         cmocka_unit_test_setup(a_deployment_hides_no_failure, set_up),
         cmocka_unit_test_setup(a_deployment_that_waits_for_long_is_a_problem, set_up),

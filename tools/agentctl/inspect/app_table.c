@@ -24,6 +24,7 @@ static void put_backup(struct table *table, const json_t *oldest, const char *da
 static void put_app(struct table *table, const json_t *workloads, const json_t *first)
 {
     const json_t *workload, *url, *oldest = NULL;
+    const char *database = "";
     struct text urls = {0};
     size_t i, k;
 
@@ -36,6 +37,8 @@ static void put_app(struct table *table, const json_t *workloads, const json_t *
             (oldest == NULL ||
              member_time(workload, "lastBackup") < member_time(oldest, "lastBackup")))
             oldest = workload;
+        if (database[0] == '\0')
+            database = member_string(workload, "database");
         json_array_foreach(json_object_get(workload, "urls"), k, url)
         {
             if (json_is_string(url))
@@ -44,7 +47,7 @@ static void put_app(struct table *table, const json_t *workloads, const json_t *
     }
     table_cell(table, TABLE_PLAIN, "%s", member_string(first, "app"));
     table_cell(table, TABLE_PLAIN, "%.10s", member_string(first, "release"));
-    put_backup(table, oldest, member_string(first, "database"));
+    put_backup(table, oldest, database);
     table_cell(table, TABLE_PLAIN, "%s", urls.size > 0 ? urls.data : "-");
     text_free(&urls);
 }

@@ -1,0 +1,57 @@
+#include "agent/core/health/outage.h"
+
+bool outage_is_down(const struct status *status, const struct status_app *workload)
+{
+    if (workload->desired == 0)
+        return false;
+    /* The copy of a pair can be ready while it waits for the other one. */
+    for (size_t i = 0; i < status->pair_count; i++)
+        if (!status->pairs[i].serves && strcmp(status->pairs[i].name, workload->name) == 0)
+            return true;
+    return workload->ready == 0;
+}
+
+bool outage_lacks_database(const struct status *status, const struct status_app *workload)
+{
+    if (workload->desired == 0 || workload->database == NULL)
+        return false;
+    for (size_t i = 0; i < status->app_count; i++)
+        if (strcmp(status->apps[i].name, workload->database) == 0)
+            return outage_is_down(status, &status->apps[i]);
+    return false;
+}
+
+/* A defended address has a holder, which only this node cannot reach. */
+static bool is_held(const struct status_vip *vip)
+{
+    return !node_id_none(vip->owner) || vip->defended;
+}
+
+static bool listens_on(const struct desired_route *route, const struct status_vip *vip)
+{
+    if (route->vip != NULL)
+        return strcmp(route->vip, vip->name) == 0;
+    return !vip->is_pair && !status_is_service(vip);
+}
+
+/* Whether a Route of the workload @name listens on a virtual IP that is @held, or that is not. */
+static bool has_address(const struct status *status, const char *name, bool held)
+{
+    const struct desired *desired = status->desired;
+
+    for (size_t i = 0; i < status->vip_count; i++) {
+        if (is_held(&status->vips[i]) != held)
+            continue;
+        for (size_t k = 0; k < desired->route_count; k++)
+            if (strcmp(desired->routes[k].workload, name) == 0 &&
+                listens_on(&desired->routes[k], &status->vips[i]))
+                return true;
+    }
+    return false;
+}
+
+bool outage_lacks_address(const struct status *status, const char *name)
+{
+    return status->desired != NULL && has_address(status, name, false) &&
+           !has_address(status, name, true);
+}
