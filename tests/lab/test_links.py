@@ -5,12 +5,16 @@ import json
 import os
 
 import flock
-from flock import run
+from flock import eventually, run
 from link_lab import MIGRATES, PLAIN, LinkTest
 
 NOTES = "SELECT string_agg(note, ' ' ORDER BY note) FROM notes"
 # More than one part of GET /v1/data/dump.
 FILL = "CREATE TABLE filler AS SELECT md5(n::text) FROM generate_series(1, 20000) AS n"
+SWITCHED_OFF = """apiVersion: covey.dev/v1
+kind: Settings
+spec: {workloads: {postgres: {replicas: 0}}}
+"""
 
 
 class Links(LinkTest):
@@ -131,6 +135,13 @@ class Links(LinkTest):
         self.assertEqual(self.sql("shop", NOTES), "a b")
         self.assertIn("authentication failed", self.sql("shop", NOTES, url))
         self.assertEqual(self.pids("postgres", "wiki"), before)
+
+    def test_9_a_server_that_is_switched_off_is_named(self) -> None:
+        self.pull()
+        self.flock.push({"apps/postgres/settings.yaml": SWITCHED_OFF})
+        eventually(lambda: "postgres is switched off, but " in self.pi1.headline(),
+                   self.pi1.headline, 3 * flock.WAIT_S)
+        self.refused("because it is switched off", "db", "list")
 
 
 if __name__ == "__main__":

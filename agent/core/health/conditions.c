@@ -69,6 +69,9 @@ static bool check_pair_alone(const struct status *status, size_t i, struct findi
         shorten_format(out->next, sizeof out->next,
                        "Wait for the copy. If it makes no progress, run: agentctl logs %s",
                        pair->name);
+    else if (pair->state == PAIR_ALONE)
+        shorten_format(out->next, sizeof out->next,
+                       "If it gets no standby soon, run: agentctl logs %s", pair->name);
     return describe_finding(out, pair->name, "%s", pair->text);
 }
 
@@ -146,8 +149,14 @@ static void explain_failed_push(const struct status *status, const char *commit,
 
     out->is_failed_push = true;
     out->is_deploying = deploying_replaces_failures(status);
-    if (culprit->workload[0] == '\0' || culprit->stage == VALUE_CULPRIT_FIT)
+    if (culprit->workload[0] == '\0' || culprit->stage == VALUE_CULPRIT_FIT) {
+        shorten_format(out->cause, sizeof out->cause, "Commit %.10s was %s: %s", commit,
+                       cause_was_applied(status) ? "rolled back" : "not applied",
+                       cause_of_rollback(status));
+        snprintf(out->next, sizeof out->next,
+                 "Push a fix or a revert. To see each commit's result, run: agentctl history");
         return;
+    }
     if (culprit->stage == VALUE_CULPRIT_BUILD)
         shorten_format(out->cause, sizeof out->cause, "%s", cause_of_rollback(status));
     else
@@ -399,6 +408,8 @@ static const struct condition conditions[] = {
      CONDITION_APP, check_singleton, .delay_s = 600, .is_note = true},
     {"RouteCannotServe", "route", "Push the workload that it needs, with at least one replica.",
      CONDITION_APP, check_route, .delay_s = 60},
+    {"DatabaseOff", "workload", "Push its database server with one replica.",
+     CONDITION_APP, check_database_off, .delay_s = 60, .is_note = true, .explains = true},
     {"K3sObjectFailing", "workload", "Run agentctl apps to see why. Push a fix or a revert.",
      CONDITION_APP, check_object_failing, .delay_s = 300, .intermittent = true, .follow_up = true},
     {"BackupOverdue", "workload", "Run agentctl data backup WORKLOAD to see why.",

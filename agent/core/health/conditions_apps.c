@@ -3,6 +3,7 @@
 
 #include "agent/core/health/cause.h"
 #include "agent/core/health/conditions_inside.h"
+#include "agent/core/health/outage.h"
 #include "proto/base/shorten.h"
 
 #define CRASH_LOOP_RESTARTS 2
@@ -100,6 +101,24 @@ bool check_singleton(const struct status *status, size_t i, struct finding *out)
     out->health = STATUS_OK;
     snprintf(out->next, sizeof out->next, "To check the router, run: sudo agentctl doctor");
     return describe_finding(out, a->name, "%s stops if a Pi fails: %s", a->name, a->no_failover);
+}
+
+/* A server that should run reports its missing replicas itself. The exit status changes only once
+ * the workload lacks a replica. */
+bool check_database_off(const struct status *status, size_t i, struct finding *out)
+{
+    const struct status_app *a = &status->apps[i];
+    const struct status_app *server = outage_missing_database(status, a);
+
+    if (server == NULL || !server->off)
+        return false;
+    if (a->ready >= a->desired)
+        out->health = STATUS_OK;
+    shorten_format(out->next, sizeof out->next,
+                   "Change \"replicas: 0\" of %s to 1 in apps/%s, and push that.", server->name,
+                   server->app);
+    return describe_finding(out, a->name, "%s is switched off, but %s uses it", server->name,
+                            a->name);
 }
 
 /* status_reach.c finds what a Route lacks. */

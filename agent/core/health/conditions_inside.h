@@ -11,6 +11,7 @@ describe_finding(struct finding *out, const char *subject, const char *format, .
 bool check_object_drift(const struct status *status, size_t i, struct finding *out);
 bool check_replicas(const struct status *status, size_t i, struct finding *out);
 bool check_singleton(const struct status *status, size_t i, struct finding *out);
+bool check_database_off(const struct status *status, size_t i, struct finding *out);
 bool check_route(const struct status *status, size_t i, struct finding *out);
 bool check_suspended_replicas(const struct status *status, size_t i, struct finding *out);
 bool check_object_failing(const struct status *status, size_t i, struct finding *out);

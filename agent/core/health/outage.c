@@ -11,14 +11,18 @@ bool outage_is_down(const struct status *status, const struct status_app *worklo
     return workload->ready == 0;
 }
 
-bool outage_lacks_database(const struct status *status, const struct status_app *workload)
+const struct status_app *outage_missing_database(const struct status *status,
+                                                 const struct status_app *workload)
 {
     if (workload->desired == 0 || workload->database == NULL)
-        return false;
-    for (size_t i = 0; i < status->app_count; i++)
-        if (strcmp(status->apps[i].name, workload->database) == 0)
-            return outage_is_down(status, &status->apps[i]);
-    return false;
+        return NULL;
+    for (size_t i = 0; i < status->app_count; i++) {
+        const struct status_app *server = &status->apps[i];
+
+        if (strcmp(server->name, workload->database) == 0)
+            return server->off || outage_is_down(status, server) ? server : NULL;
+    }
+    return NULL;
 }
 
 /* A defended address has a holder, which only this node cannot reach. */

@@ -78,6 +78,7 @@ static const struct example examples[] = {
      .app = {.kind = "Deployment", .object = &crashing, .desired = 1}},
     {"WorkloadNotReady", STATUS_DEGRADED, .app = {.desired = 2, .ready = 1}},
     {"RouteCannotServe", STATUS_DEGRADED, .app = {.blocked_route = "wiki", .route_lacks = "auth"}},
+    {"DatabaseOff", STATUS_OK, .app = {.desired = 1, .ready = 1, .database = "postgres"}},
     {"SuspendedWorkloadNotReady", STATUS_FAILED, .app = {.desired = 1, .suspended = &suspension}},
     {"SingletonNoFailover", STATUS_OK, .app.no_failover = "no router responds"},
     {"BackupOverdue", STATUS_OK, .app.backup_overdue = NOON},
@@ -140,6 +141,7 @@ static const struct alert *run_example(struct example e)
 {
     static struct alerts alerts;
     struct status_node nodes[] = {{.name = "pi1"}, e.node};
+    struct status_app apps[] = {e.app, {.name = "postgres", .app = "postgres", .off = true}};
     struct status status = {.now = NOON,
                             .desired = e.desired,
                             .nodes = nodes,
@@ -150,8 +152,8 @@ static const struct alert *run_example(struct example e)
                             .data_count = e.data.claim != NULL,
                             .pairs = &e.pair,
                             .pair_count = e.pair.name != NULL,
-                            .apps = &e.app,
-                            .app_count = 1,
+                            .apps = apps,
+                            .app_count = e.app.database != NULL ? 2 : 1,
                             .instances = &e.instance,
                             .instance_count = e.app.count,
                             .drifts = &e.drift,
@@ -160,7 +162,7 @@ static const struct alert *run_example(struct example e)
                             .trouble_count = e.trouble.node_name != NULL};
 
     nodes[1].name = "pi2";
-    e.app.name = "backup";
+    apps[0].name = "backup";
     if (e.secret_problem != NULL)
         snprintf(status.secret_problem, sizeof status.secret_problem, "%s", e.secret_problem);
     headline_evaluate(&status);

@@ -202,6 +202,15 @@ static void an_app_without_its_database_is_affected(void **state)
     w.status.revisions = revisions;
     w.status.app_count = w.status.revision_count = 2;
     expect(SUMMARY_FAILED, "db has 0 of 1", "db is down. notes runs without its database.", "");
+    apps[1].desired = 0;
+    apps[1].off = true;
+    expect(SUMMARY_WARNING, "db is switched off, but notes uses it", "without its database",
+           "replicas: 0");
+    assert_null(strstr(w.status.headline, "All good"));
+    apps[0].ready = 0;
+    expect(SUMMARY_FAILED, "db is switched off", "notes is down.", "replicas: 0");
+    apps[0].desired = 0;
+    expect(SUMMARY_OK, "All good", "", "");
 }
 
 static void an_app_without_its_virtual_ip_is_affected(void **state)
@@ -268,6 +277,8 @@ static void a_failed_build_lasts_until_its_fix_is_pushed(void **state)
     w.status.failure = &failure;
     w.status.culprit = (struct value_culprit){.workload = "notes", .stage = VALUE_CULPRIT_BUILD};
     expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "agentctl builds notes");
+    w.status.culprit = (struct value_culprit){0}; /* as after a boot of both Pis */
+    expect(SUMMARY_DEGRADED, "make has failed", "its previous release", "Push a fix");
     push();
     expect(SUMMARY_DEPLOYING, "Deploying notes", "No app is down.", "Wait");
 }
@@ -285,6 +296,8 @@ static void a_pair_that_is_copied_has_a_next_step(void **state)
     (void)state;
     w.status.pairs = &pair;
     w.status.pair_count = 1;
+    expect(SUMMARY_DEGRADED, "runs alone", "No app is down.", "agentctl logs postgres");
+    pair.state = PAIR_ALONE; /* its standby does not start */
     expect(SUMMARY_DEGRADED, "runs alone", "No app is down.", "agentctl logs postgres");
 }
 

@@ -56,8 +56,7 @@ static bool is_server(const struct tree_node *entry, const struct desired_worklo
 {
     const char *owner = app_link_find_owner(entry, w->name);
 
-    if (w->cron || w->replicas == 0 ||
-        app_link_describe(entry, owner != NULL ? owner : "all", link, NULL) != ERR_NONE)
+    if (w->cron || app_link_describe(entry, owner != NULL ? owner : "all", link, NULL) != ERR_NONE)
         return false;
     for (size_t i = 0; strcmp(link->server, w->name) == 0 && i < w->file_count; i++)
         if (strcmp(w->files[i].path, tree_text(link->spec, "script")) == 0)
@@ -100,7 +99,12 @@ int db_list(const struct context *context, const struct catalog *catalog,
 
             if (!is_server(entry, &repository->desired->workloads[i], &link))
                 continue;
-            if (ask_server(context, &link, &answer) == 0)
+            if (repository->desired->workloads[i].replicas == 0)
+                status = fail_with(ERR_DEGRADED,
+                                   "the list lacks what %s holds, because it is switched off. To "
+                                   "start it, push \"replicas: 1\" for it",
+                                   link.server);
+            else if (ask_server(context, &link, &answer) == 0)
                 add_items(entry, repository, applied, answer.data, items);
             else
                 status = fail_with(ERR_DEGRADED, "the list lacks what %s holds", link.server);
