@@ -10,16 +10,17 @@
 
 /* ---- the affected apps ---- */
 
-enum harm { /* the worst first */
-            HARM_UNKNOWN,
-            HARM_DOWN,
-            HARM_UNREACHABLE,
-            HARM_NO_DATABASE,
-            HARM_PARTIAL,
-            HARM_STARTING,
-            HARM_OUTDATED,
-            HARM_ABSENT,
-            HARM_NONE,
+/* The worst comes first. */
+enum harm {
+    HARM_UNKNOWN,
+    HARM_DOWN,
+    HARM_UNREACHABLE,
+    HARM_NO_DATABASE,
+    HARM_PARTIAL,
+    HARM_STARTING,
+    HARM_OUTDATED,
+    HARM_ABSENT,
+    HARM_NONE,
 };
 
 /* Processes outlive their agent, so a replica that was ready on a Pi that is on may still serve. */
