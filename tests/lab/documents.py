@@ -2,6 +2,7 @@
 
 import json
 
+FIXTURE_PROBE = "true"
 VIP = """\
 apiVersion: covey.dev/v1
 kind: VirtualIP
@@ -20,7 +21,7 @@ def fixture(name, command, kind="Workload", **spec):
     """A workload whose readiness is not under test. It gets a probe that passes at once, because a
     commit with an unprobed workload has no verdict for 10 s."""
     if kind == "Workload" and "readinessProbe" not in spec:
-        spec.setdefault("startupProbe", {"exec": {"command": ["true"]}, "periodSeconds": 1,
+        spec.setdefault("startupProbe", {"exec": {"command": [FIXTURE_PROBE]}, "periodSeconds": 1,
                                          "timeoutSeconds": 30})
     return workload(name, command, kind, **spec)
 

@@ -6,6 +6,8 @@ import re
 import signal
 from pathlib import Path
 
+from documents import FIXTURE_PROBE
+
 
 def survives_sigterm(pid):
     """Whether a process catches or ignores SIGTERM by now. An instance without a probe is ready
@@ -27,7 +29,8 @@ def kill_all(pids):
 
 def find_workloads(state, agent):
     """The processes of workloads as the kernel knows them: a list of (instance, pid).
-    Exec probes are the agent's own children, and are left out."""
+    Exec probes are the agent's own children, and are left out. One whose agent was killed has lost
+    that parent, so the probe of the fixtures is also left out by its name."""
     home = f"HOME={state}/instances/".encode()
     found = {}
     for pid in filter(str.isdigit, os.listdir("/proc")):
@@ -36,8 +39,11 @@ def find_workloads(state, agent):
                 variables = file.read()
             if home not in variables:  # most processes belong to other tests
                 continue
-            parent = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[1]
+            head, _, fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")
         except OSError:
+            continue
+        program, parent = head.partition("(")[2], fields.split()[1]
+        if program == FIXTURE_PROBE:
             continue
         environment = variables.split(b"\0")
         instance = next((v[9:] for v in environment if v.startswith(b"INSTANCE=")), None)
