@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import signal
 import sys
 import unittest
 from pathlib import Path
@@ -66,8 +67,14 @@ class Sabotage(unittest.TestCase):
 
     def test_5_two_singletons(self):
         with open(flock.programs / apps.LOCKED) as lock:
-            flock.kill_all([dict(self.find_home("only.0").processes())["only.0"]])
-            fcntl.flock(lock, fcntl.LOCK_EX)
+            singleton = dict(self.find_home("only.0").processes())["only.0"]
+            # A running agent restarts it at once, and the new process could get the lock first.
+            with contextlib.ExitStack() as paused:
+                for pi in self.house.pis:
+                    pi.process.send_signal(signal.SIGSTOP)
+                    paused.callback(pi.process.send_signal, signal.SIGCONT)
+                flock.kill_all([singleton])
+                fcntl.flock(lock, fcntl.LOCK_EX)
             self.expect("one singleton", eventually, self.checks.ran_once, "it is not noticed")
             self.expect("converges alone", self.checks.converges)
 
