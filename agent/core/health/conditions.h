@@ -2,9 +2,9 @@
  * the status (headline.h) and the alerts (alerts.h) are both computed from it, so whatever degrades
  * the status also raises an alert. Pure.
  *
- * To add a condition, add a row and its check function to conditions.c. A problem that a node
- * reports about itself (NODE_TROUBLE) needs no function. It needs a row only to get an alert of its
- * own instead of PiHasTrouble. */
+ * To add a condition, add a row to conditions.c, and a check function beside those of its
+ * subject. A problem that a node reports about itself (NODE_TROUBLE) needs no function. It needs a
+ * row only to get an alert of its own instead of PiHasTrouble. */
 #ifndef COVEY_CORE_HEALTH_CONDITIONS_H
 #define COVEY_CORE_HEALTH_CONDITIONS_H
 

@@ -7,6 +7,18 @@
 __attribute__((format(printf, 3, 4))) bool
 describe_finding(struct finding *out, const char *subject, const char *format, ...);
 
+/* ---- conditions_pairs.c ---- */
+bool check_pair_stopped(const struct status *status, size_t i, struct finding *out);
+bool check_pair_alone(const struct status *status, size_t i, struct finding *out);
+bool check_pair_manual(const struct status *status, size_t i, struct finding *out);
+
+/* ---- conditions_commits.c ---- */
+bool check_commit_refused(const struct status *status, size_t i, struct finding *out);
+bool check_commit_unhealthy(const struct status *status, size_t i, struct finding *out);
+bool check_commit_held(const struct status *status, size_t i, struct finding *out);
+bool check_commits_differ(const struct status *status, size_t i, struct finding *out);
+bool check_app_held(const struct status *status, size_t i, struct finding *out);
+
 /* ---- conditions_apps.c ---- */
 bool check_object_drift(const struct status *status, size_t i, struct finding *out);
 bool check_replicas(const struct status *status, size_t i, struct finding *out);
