@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/health/outage.h"
 #include "proto/base/array.h"
 #include "proto/base/text.h"
 
@@ -180,15 +181,24 @@ struct availability history_availability(uint16_t value)
                                  value >> 2 * COUNT_BITS & COUNT_MAX};
 }
 
+enum sample { UP = 1, DEGRADED, DOWN };
+
+static enum sample judge_workload(const struct status *status, const struct status_app *workload)
+{
+    enum outage outage = outage_find(status, workload);
+
+    if (outage_is_total(outage))
+        return DOWN;
+    return outage != OUTAGE_NONE || workload->ready < workload->desired ? DEGRADED : UP;
+}
+
 /* Counts one sample for each app, in the state of its worst workload. The time until an app is up
  * for the first time is no outage. */
 static void record_availability(struct history *history, const struct status *status)
 {
-    enum { UP = 1, DEGRADED, DOWN };
-
     for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *a = &status->apps[i];
-        uint64_t state = a->ready >= a->desired ? UP : a->ready > 0 ? DEGRADED : DOWN;
+        uint64_t state = judge_workload(status, a);
         struct history_series *series =
             a->desired > 0 && a->app[0] != '\0' && strpbrk(a->app, " \n") == NULL
                 ? find_or_add_series(history, HISTORY_AVAILABILITY, a->app)

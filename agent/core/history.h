@@ -53,8 +53,8 @@ const struct history_series *history_find(const struct history *history, enum hi
 
 struct availability { /* numbers of samples */
     unsigned samples;
-    unsigned down;     /* a workload of the app had no ready replica */
-    unsigned degraded; /* else: one had too few */
+    unsigned down;     /* no request reached a workload of the app */
+    unsigned degraded; /* else: one lacked a replica or its database */
 };
 
 /* Unpacks a value of HISTORY_AVAILABILITY. */

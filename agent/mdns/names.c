@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/status.h"
+#include "agent/desired/vip_routes.h"
 
 #define LOCAL ".local"
 
@@ -15,15 +16,6 @@ static bool is_local(const char *host)
     return host[0] != '*' && len > strlen(LOCAL) && strcmp(host + len - strlen(LOCAL), LOCAL) == 0;
 }
 
-/* If the VirtualIP assigns port 80 to something else, a browser cannot reach the Route there. A
- * @route of NULL stands for the Ingresses. */
-static bool serves_route(const struct desired_vip *vip, const struct desired_route *route)
-{
-    return route != NULL && route->vip != NULL
-               ? strcmp(route->vip, vip->name) == 0
-               : !vip->pair && desired_vip_port(vip, DESIRED_HTTP_PORT, false) == NULL;
-}
-
 static struct addr find_route_address(const struct desired *desired,
                                       const struct desired_route *route, names_address *address_of,
                                       const void *context)
@@ -31,7 +23,7 @@ static struct addr find_route_address(const struct desired *desired,
     for (size_t i = 0; i < desired->vip_count; i++) {
         const struct desired_vip *vip = &desired->vips[i];
         const struct addr *address = address_of(context, vip);
-        if (serves_route(vip, route) && address != NULL && address->family != 0)
+        if (vip_serves_route(vip, route) && address != NULL && address->family != 0)
             return *address;
     }
     return (struct addr){.family = 0};

@@ -43,22 +43,29 @@ static const char *find_next_app(const struct status *status, const char *previo
 }
 
 /* NULL if @a serves its clients. Otherwise the words that follow the number of ready replicas. */
-static const char *describe_outage(const struct status *status, const struct status_app *a)
+static const char *describe_outage(const struct status_app *a, enum outage outage)
 {
-    if (outage_is_down(status, a))
+    switch (outage) {
+    case OUTAGE_DOWN:
         return a->ready > 0 ? ", but admits no client" : "";
-    if (outage_lacks_address(status, a->name))
+    case OUTAGE_NO_ADDRESS:
         return ", but unreachable";
-    return outage_lacks_database(status, a) ? ", but its database is down" : NULL;
+    case OUTAGE_NO_DATABASE:
+        return ", but its database is down";
+    case OUTAGE_NONE:
+        break;
+    }
+    return NULL;
 }
 
-static enum tile_state judge_workload(const struct status *status, const struct status_app *a)
+static enum tile_state judge_workload(const struct status *status, const struct status_app *a,
+                                      enum outage outage)
 {
     if (deploying_is_starting(status, a))
         return DEPLOYING;
-    if (outage_is_down(status, a) || outage_lacks_address(status, a->name))
+    if (outage_is_total(outage))
         return DOWN;
-    if (a->ready < a->desired || a->suspended != NULL || outage_lacks_database(status, a))
+    if (a->ready < a->desired || a->suspended != NULL || outage != OUTAGE_NONE)
         return DEGRADED;
     return HEALTHY;
 }
@@ -70,6 +77,7 @@ static struct tile make_tile(const struct status *status, const char *app)
     for (size_t i = 0; i < status->app_count; i++) {
         const struct status_app *a = &status->apps[i];
         enum tile_state state;
+        enum outage outage;
 
         if (a->off || strcmp(a->app, tile.app) != 0)
             continue;
@@ -78,8 +86,9 @@ static struct tile make_tile(const struct status *status, const char *app)
         tile.ready += a->ready < a->desired ? a->ready : a->desired;
         tile.desired += a->desired;
         tile.suspended = tile.suspended || a->suspended != NULL;
+        outage = outage_find(status, a);
         if (tile.outage == NULL)
-            tile.outage = describe_outage(status, a);
+            tile.outage = describe_outage(a, outage);
         if (a->schedule != NULL)
             tile.cron = a;
         if (tile.database == NULL)
@@ -87,7 +96,7 @@ static struct tile make_tile(const struct status *status, const char *app)
         if (a->has_backups &&
             (tile.backed_up == NULL || a->last_backup < tile.backed_up->last_backup))
             tile.backed_up = a;
-        state = judge_workload(status, a);
+        state = judge_workload(status, a, outage);
         if (state < tile.state)
             tile.state = state;
     }
@@ -122,7 +131,7 @@ static void put_links(struct html *html, const struct page *page, const char *ap
             if (strcmp(page_json_text(route, "workload"), a->name) != 0 ||
                 !page_route_url(page->status, route, url))
                 continue;
-            if (outage_is_down(page->status, a) || outage_lacks_address(page->status, a->name))
+            if (outage_is_total(outage_find(page->status, a)))
                 html_put(html, "<span class=\"quiet what\">%s</span>", url);
             else
                 put_link(html, url, strcmp(url, page_json_text(route, "at")) == 0 ? url : a->name);

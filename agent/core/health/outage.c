@@ -1,5 +1,8 @@
 #include "agent/core/health/outage.h"
 
+#include "agent/desired/vip_routes.h"
+#include "proto/base/array.h"
+
 bool outage_is_down(const struct status *status, const struct status_app *workload)
 {
     if (workload->desired == 0)
@@ -31,11 +34,12 @@ static bool is_held(const struct status_vip *vip)
     return !node_id_none(vip->owner) || vip->defended;
 }
 
-static bool listens_on(const struct desired_route *route, const struct status_vip *vip)
+/* NULL for the address of a Service. */
+static const struct desired_vip *find_document(const struct desired *desired,
+                                               const struct status_vip *vip)
 {
-    if (route->vip != NULL)
-        return strcmp(route->vip, vip->name) == 0;
-    return !vip->is_pair && !status_is_service(vip);
+    return array_find(desired->vips, desired->vip_count, sizeof *desired->vips,
+                      offsetof(struct desired_vip, name), vip->name);
 }
 
 /* Whether a Route of the workload @name listens on a virtual IP that is @held, or that is not. */
@@ -44,11 +48,14 @@ static bool has_address(const struct status *status, const char *name, bool held
     const struct desired *desired = status->desired;
 
     for (size_t i = 0; i < status->vip_count; i++) {
-        if (is_held(&status->vips[i]) != held)
+        const struct status_vip *vip = &status->vips[i];
+        const struct desired_vip *document = find_document(desired, vip);
+
+        if (document == NULL || is_held(vip) != held)
             continue;
         for (size_t k = 0; k < desired->route_count; k++)
             if (strcmp(desired->routes[k].workload, name) == 0 &&
-                listens_on(&desired->routes[k], &status->vips[i]))
+                vip_serves_route(document, &desired->routes[k]))
                 return true;
     }
     return false;
@@ -58,4 +65,13 @@ bool outage_lacks_address(const struct status *status, const char *name)
 {
     return status->desired != NULL && has_address(status, name, false) &&
            !has_address(status, name, true);
+}
+
+enum outage outage_find(const struct status *status, const struct status_app *workload)
+{
+    if (outage_is_down(status, workload))
+        return OUTAGE_DOWN;
+    if (!workload->off && outage_lacks_address(status, workload->name))
+        return OUTAGE_NO_ADDRESS;
+    return outage_missing_database(status, workload) != NULL ? OUTAGE_NO_DATABASE : OUTAGE_NONE;
 }

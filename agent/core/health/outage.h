@@ -1,9 +1,25 @@
-/* Whether a workload can serve its clients. The summary and the status page both ask here, so that
- * they agree. Pure. */
+/* Whether a workload can serve its clients. The summary, the status page and the history of
+ * availability all ask here, so that they agree. Pure. */
 #ifndef COVEY_CORE_HEALTH_OUTAGE_H
 #define COVEY_CORE_HEALTH_OUTAGE_H
 
 #include "agent/core/status.h"
+
+/* Of several outages, the first counts. */
+enum outage {
+    OUTAGE_DOWN,
+    OUTAGE_NO_ADDRESS,
+    OUTAGE_NO_DATABASE,
+    OUTAGE_NONE,
+};
+
+enum outage outage_find(const struct status *status, const struct status_app *workload);
+
+/* Whether no request reaches the workload. */
+static inline bool outage_is_total(enum outage outage)
+{
+    return outage == OUTAGE_DOWN || outage == OUTAGE_NO_ADDRESS;
+}
 
 /* It should run, but has no ready replica, or is a pair that admits no client. */
 bool outage_is_down(const struct status *status, const struct status_app *workload);
@@ -12,12 +28,6 @@ bool outage_is_down(const struct status *status, const struct status_app *worklo
  * Otherwise NULL. */
 const struct status_app *outage_missing_database(const struct status *status,
                                                  const struct status_app *workload);
-
-static inline bool outage_lacks_database(const struct status *status,
-                                         const struct status_app *workload)
-{
-    return outage_missing_database(status, workload) != NULL;
-}
 
 /* The Routes of the workload @name have virtual IPs, and no node holds any of them. */
 bool outage_lacks_address(const struct status *status, const char *name);

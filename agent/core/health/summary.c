@@ -44,12 +44,16 @@ static enum harm find_workload_harm(const struct status *status, const struct st
 
     if (state == SUMMARY_DEPLOYING)
         return lacks_replicas ? HARM_STARTING : HARM_NONE;
-    if (outage_is_down(status, workload))
+    switch (outage_find(status, workload)) {
+    case OUTAGE_DOWN:
         return may_still_serve(status, workload) ? HARM_UNKNOWN : HARM_DOWN;
-    if (!workload->off && outage_lacks_address(status, workload->name))
+    case OUTAGE_NO_ADDRESS:
         return HARM_UNREACHABLE;
-    if (outage_lacks_database(status, workload))
+    case OUTAGE_NO_DATABASE:
         return HARM_NO_DATABASE;
+    case OUTAGE_NONE:
+        break;
+    }
     return lacks_replicas ? HARM_PARTIAL : HARM_NONE;
 }
 

@@ -216,16 +216,21 @@ static void an_app_without_its_database_is_affected(void **state)
 static void an_app_without_its_virtual_ip_is_affected(void **state)
 {
     struct desired_route route = {.workload = "notes"};
-    struct desired desired = {.routes = &route, .route_count = 1};
+    const struct desired_vip_port http = {.port = DESIRED_HTTP_PORT};
+    struct desired_vip documents[] = {{.name = "front"}, {.name = "other", .pair = true}};
+    struct desired desired = {
+        .routes = &route, .route_count = 1, .vips = documents, .vip_count = 2};
     struct status_vip vips[] = {{.name = "front", .app = ""},
-                                {.name = "other", .app = "", .owner = {1}, .is_pair = true}};
+                                {.name = "other", .app = "", .owner = {1}}};
 
     (void)state;
     w.status.desired = &desired;
     w.status.vips = vips;
     w.status.vip_count = 2;
     expect(SUMMARY_FAILED, "virtual IP front", "notes is unreachable.", "agentctl vip");
-    vips[1].is_pair = false;
+    documents[1] = (struct desired_vip){.name = "other", .ports = &http, .port_count = 1};
+    expect(SUMMARY_FAILED, "virtual IP front", "notes is unreachable.", "agentctl vip");
+    documents[1].port_count = 0;
     expect(SUMMARY_FAILED, "virtual IP front", "", "agentctl vip");
     assert_string_equal(w.summary.affected, "Nothing answers at the virtual IP front.");
     route.vip = "front";

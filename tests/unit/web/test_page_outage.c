@@ -18,10 +18,13 @@ static json_t *routes;
 static int set_up(void **state)
 {
     static struct desired_route route = {.workload = "rest-api"};
-    static struct desired desired = {.routes = &route, .route_count = 1};
+    static struct desired_vip vip;
+    static struct desired desired = {
+        .routes = &route, .route_count = 1, .vips = &vip, .vip_count = 1};
 
     (void)state;
     assert_true(status_fixture("healthy", &fixture));
+    vip.name = fixture.vips[0].name;
     fixture.status.desired = &desired;
     routes = json_pack("{s:[{s:s, s:s, s:s}]}", "items", "at", "https://api.local/", "protocol",
                        "http", "workload", "rest-api");
@@ -64,6 +67,17 @@ static void an_app_without_its_virtual_ip_has_no_link(void **state)
     assert_true(shows("/", LINK));
 }
 
+static void an_unreachable_app_does_not_count_as_up(void **state)
+{
+    (void)state;
+    history_free(&fixture.history);
+    history_record(&fixture.history, &fixture.status);
+    fixture.status.now += 60;
+    fixture.vips[0].owner = NODE_NONE;
+    history_record(&fixture.history, &fixture.status);
+    assert_true(shows("/", "50.0 % up in 2 min"));
+}
+
 static void a_pair_that_admits_no_client_is_down(void **state)
 {
     static struct status_pair pair = {
@@ -86,6 +100,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(an_app_without_its_virtual_ip_has_no_link, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(an_unreachable_app_does_not_count_as_up, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_pair_that_admits_no_client_is_down, set_up, tear_down),
     };
 
