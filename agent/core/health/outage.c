@@ -1,5 +1,6 @@
 #include "agent/core/health/outage.h"
 
+#include "agent/desired/policy/policy.h"
 #include "agent/desired/vip_routes.h"
 #include "proto/base/array.h"
 
@@ -14,18 +15,34 @@ bool outage_is_down(const struct status *status, const struct status_app *worklo
     return workload->ready == 0;
 }
 
+static const struct status_app *find_workload(const struct status *status, const char *name)
+{
+    for (size_t i = 0; i < status->app_count; i++)
+        if (strcmp(status->apps[i].name, name) == 0)
+            return &status->apps[i];
+    return NULL;
+}
+
 const struct status_app *outage_missing_database(const struct status *status,
                                                  const struct status_app *workload)
 {
-    if (workload->desired == 0 || workload->database == NULL)
-        return NULL;
-    for (size_t i = 0; i < status->app_count; i++) {
-        const struct status_app *server = &status->apps[i];
+    const struct desired_workload *client = desired_workload(status->desired, workload->name);
+    const struct status_app *down = NULL;
 
-        if (strcmp(server->name, workload->database) == 0)
-            return server->off || outage_is_down(status, server) ? server : NULL;
+    if (client == NULL || workload->desired == 0 || workload->database == NULL)
+        return NULL;
+    for (const char *const *link = client->links->workloads; *link != NULL; link++) {
+        bool is_database = policy_is_database(desired_workload(status->desired, *link));
+        const struct status_app *server = is_database ? find_workload(status, *link) : NULL;
+
+        if (server == NULL)
+            continue;
+        if (server->off)
+            return server;
+        if (outage_is_down(status, server))
+            down = server;
     }
-    return NULL;
+    return down;
 }
 
 /* A defended address has a holder, which only this node cannot reach. */

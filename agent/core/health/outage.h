@@ -24,8 +24,8 @@ static inline bool outage_is_total(enum outage outage)
 /* It should run, but has no ready replica, or is a pair that admits no client. */
 bool outage_is_down(const struct status *status, const struct status_app *workload);
 
-/* The database server of a @workload that should run, if that server is down or switched off.
- * Otherwise NULL. */
+/* Of the database servers of a @workload that should run, one that is switched off, or else one
+ * that is down, or else NULL. */
 const struct status_app *outage_missing_database(const struct status *status,
                                                  const struct status_app *workload);
 

@@ -53,6 +53,11 @@ bool policy_grants(const struct desired_workload *caller, const struct desired_w
     return ingress != NULL && text_list_has(ingress->from, caller->app);
 }
 
+bool policy_is_database(const struct desired_workload *server)
+{
+    return server != NULL && server->backup.restore.command != NULL;
+}
+
 const struct desired_workload *policy_linked_database(const struct desired *desired,
                                                       const struct desired_workload *w)
 {
@@ -61,7 +66,7 @@ const struct desired_workload *policy_linked_database(const struct desired *desi
     for (size_t i = 0; i < count; i++) {
         const struct desired_workload *server = desired_workload(desired, w->links->workloads[i]);
 
-        if (server != NULL && server->backup.restore.command != NULL)
+        if (policy_is_database(server))
             return server;
     }
     return NULL;

@@ -47,7 +47,10 @@ enum policy_closure policy_closure(const struct desired *desired, const struct d
 /* Whether the app of @caller may connect to @target although that is closed. */
 bool policy_grants(const struct desired_workload *caller, const struct desired_workload *target);
 
-/* The first server that the app of @w is linked to and whose backups are dumps; or NULL. */
+/* A server counts as a database if its backups are dumps. @server may be NULL. */
+bool policy_is_database(const struct desired_workload *server);
+
+/* The first database that the app of @w is linked to, or NULL. */
 const struct desired_workload *policy_linked_database(const struct desired *desired,
                                                       const struct desired_workload *w);
 

@@ -11,6 +11,7 @@
 #include "agent/core/health/headline.h"
 #include "agent/core/health/summary.h"
 #include "agent/desired/kinds.h"
+#include "tests/lib/linked_app.h"
 
 #define NOON 1766491200
 #define HOUR_MS 3600000
@@ -163,6 +164,8 @@ static const struct alert *run_example(struct example e)
 
     nodes[1].name = "pi2";
     apps[0].name = "backup";
+    if (e.app.database != NULL)
+        status.desired = linked_app(apps[0].name, e.app.database, NULL);
     if (e.secret_problem != NULL)
         snprintf(status.secret_problem, sizeof status.secret_problem, "%s", e.secret_problem);
     headline_evaluate(&status);

@@ -9,6 +9,7 @@
 #include "agent/core/health/conditions.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/health/summary.h"
+#include "tests/lib/linked_app.h"
 
 #define NOON 1800000000
 
@@ -198,6 +199,7 @@ static void an_app_without_its_database_is_affected(void **state)
 
     (void)state;
     apps[0].database = "db";
+    w.status.desired = linked_app("notes", "db", NULL);
     w.status.apps = apps;
     w.status.revisions = revisions;
     w.status.app_count = w.status.revision_count = 2;
@@ -211,6 +213,24 @@ static void an_app_without_its_database_is_affected(void **state)
     expect(SUMMARY_FAILED, "db is switched off", "notes is down.", "replicas: 0");
     apps[0].desired = 0;
     expect(SUMMARY_OK, "All good", "", "");
+}
+
+static void each_database_of_an_app_counts(void **state)
+{
+    struct status_app apps[] = {w.app,
+                                {.name = "db", .app = "db", .desired = 1, .ready = 1},
+                                {.name = "redis", .app = "redis", .off = true}};
+
+    (void)state;
+    apps[0].database = "db";
+    w.status.desired = linked_app("notes", "db", "redis");
+    w.status.apps = apps;
+    w.status.app_count = 3;
+    expect(SUMMARY_WARNING, "redis is switched off, but notes uses it", "without its database",
+           "apps/redis");
+    apps[1].ready = 0;
+    expect(SUMMARY_FAILED, "db has 0 of 1", "without its database", "");
+    assert_contains(w.summary.also, "redis is switched off");
 }
 
 static void an_app_without_its_virtual_ip_is_affected(void **state)
@@ -382,6 +402,7 @@ int main(void)
         cmocka_unit_test_setup(a_dead_pi_does_not_hide_a_silent_router, set_up),
         cmocka_unit_test_setup(waiting_data_and_a_second_problem_are_both_named, set_up),
         cmocka_unit_test_setup(an_app_without_its_database_is_affected, set_up),
+        cmocka_unit_test_setup(each_database_of_an_app_counts, set_up),
         cmocka_unit_test_setup(an_app_without_its_virtual_ip_is_affected, set_up),
         cmocka_unit_test_setup(a_crash_loop_is_named_between_two_crashes, set_up),
         cmocka_unit_test_setup(a_deployment_hides_no_failure, set_up),

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "agent/web/page.h"
+#include "tests/lib/linked_app.h"
 #include "tests/lib/status_fixture.h"
 
 #define LINK "href=\"https://api.local/\""
@@ -88,6 +89,7 @@ static void a_pair_that_admits_no_client_is_down(void **state)
     fixture.status.pair_count = 1;
     fixture.apps[1].app = "db";
     fixture.apps[2].database = "metrics-app";
+    fixture.status.desired = linked_app(fixture.apps[2].name, "metrics-app", NULL);
     assert_true(shows("/", "tile bad\" data-key=\"app-db"));
     assert_true(shows("/", "ready, but admits no client"));
     assert_true(shows("/apps", "ready bad"));
