@@ -382,7 +382,7 @@ void page_alerts(struct html *html, const struct page *page)
         const struct alert *a = &page->alerts->list[i];
         if (a->fires)
             put_alert(html, page, own++, a->condition->critical ? "critical" : "warning",
-                      a->summary, a->condition->next, a->since);
+                      a->summary, a->next, a->since);
     }
     all = own;
     for (size_t i = 0; i < json_array_size(page->firing); i++) {

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/core/health/next_step.h"
 #include "proto/base/encoding.h"
 
 struct update {
@@ -36,6 +37,8 @@ static void record_finding(void *context, const struct finding *finding)
     struct alert *alert = find_alert(alerts, finding);
 
     if (alert == NULL) {
+        char next[sizeof alert->next];
+
         if (alerts->count == ALERTS_MAX)
             return;
         alert = &alerts->list[alerts->count++];
@@ -43,6 +46,8 @@ static void record_finding(void *context, const struct finding *finding)
         alert->since =
             finding->since > 0 && finding->since < update->wall ? finding->since : update->wall;
         memcpy(alert->subject, finding->subject, sizeof alert->subject);
+        next_step_write(finding, next, sizeof next);
+        copy_utf8(alert->next, sizeof alert->next, next);
     }
     alert->last = alerts->updated;
     copy_utf8(alert->summary, sizeof alert->summary,

@@ -15,6 +15,7 @@ struct alert {
     const struct condition *condition;
     char subject[RECORD_KEY_MAX];
     char summary[FINDING_SUMMARY_MAX];
+    char next[FINDING_SUMMARY_MAX];
     int64_t since;      /* Unix seconds */
     mono_t first, last; /* when the delay started, and when the condition was last true */
     bool fires;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "agent/core/health/deploying.h"
+#include "agent/core/health/next_step.h"
 #include "agent/core/health/outage.h"
 #include "proto/base/advice.h"
 #include "proto/base/shorten.h"
@@ -282,30 +283,6 @@ static const char *split_remedy(struct finding *finding)
     return remedy;
 }
 
-/* Copies the advice of a trouble's condition, with real names for its placeholders. */
-static void fill_advice(const char *advice, const struct status_trouble *trouble,
-                        struct summary *out)
-{
-    const char *slash = strrchr(trouble->subject, '/');
-    bool has_name = slash != NULL && strcmp(trouble->subject, "backup/k3s-overdue") != 0;
-
-    while (*advice != '\0') {
-        size_t length = 1;
-
-        if (text_starts_with(advice, "that Pi")) {
-            length = strlen("that Pi");
-            text_join(out->next, sizeof out->next, "", "%s", trouble->node_name);
-        } else if (has_name &&
-                   (text_starts_with(advice, "APP ") || text_starts_with(advice, "NAME"))) {
-            length = strcspn(advice, " .");
-            text_join(out->next, sizeof out->next, "", "%s", slash + 1);
-        } else {
-            text_join(out->next, sizeof out->next, "", "%c", *advice);
-        }
-        advice += length;
-    }
-}
-
 static void describe_cause(struct finding *cause, struct summary *out)
 {
     const char *next = cause->next[0] != '\0' ? cause->next : split_remedy(cause);
@@ -316,10 +293,8 @@ static void describe_cause(struct finding *cause, struct summary *out)
         text_join(out->affected, sizeof out->affected, " ", "%s", cause->effect);
     if (next != NULL)
         snprintf(out->next, sizeof out->next, "%s", next);
-    else if (!is_said && cause->trouble != NULL)
-        fill_advice(cause->condition->next, cause->trouble, out);
     else if (!is_said)
-        snprintf(out->next, sizeof out->next, "%s", cause->condition->next);
+        next_step_write(cause, out->next, sizeof out->next);
 }
 
 static void describe_problems(const struct status *status, struct survey *survey,

@@ -21,7 +21,7 @@ static json_t *encode_alert(const struct alerts *alerts, const struct alert *ale
     if (condition->label[0] != '\0')
         json_object_set_new(labels, condition->label, json_string(alert->subject));
     return json_pack("{s:o, s:{s:s, s:s}, s:o, s:b, s:b}", "labels", labels, "annotations",
-                     "summary", alert->summary, "next", condition->next, "startsAt",
+                     "summary", alert->summary, "next", alert->next, "startsAt",
                      status_json_time(alert->since), "fires", alert->fires, "lasts",
                      alerts_is_active(alerts, alert));
 }

@@ -201,6 +201,32 @@ static void every_condition_fires_its_alert(void **state)
     }
 }
 
+static void the_next_step_of_an_alert_has_real_names(void **state)
+{
+    static const struct {
+        struct example example;
+        const char *next;
+    } cases[] = {
+        {{"WorkloadCrashes", STATUS_OK, .app.count = 1,
+          .instance = {.name = "web.0", .node_alive = true, .value.state = VALUE_BACKOFF}},
+         "Run agentctl logs -p web.0 to see why."},
+        {{"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "fails"}},
+         "Fix the cause, then run agentctl data verify db.0."},
+        {{"PiHasTrouble", STATUS_DEGRADED, .trouble = {"clock", "pi2", .value.what = "is wrong"}},
+         "Run agentctl doctor on pi2."},
+        {{"K3sNodeNotReady", STATUS_DEGRADED,
+          .trouble = {"k3s-node/pi2", "pi1", .value.what = "is not ready"}},
+         "Run kubectl get nodes, and read the k3s log on pi2."},
+        {{"K3sBackupOverdue", STATUS_OK,
+          .trouble = {"backup/k3s-overdue", "pi2", .value.what = "is late"}},
+         "Run agentctl data, then agentctl data backup NAME to see why."},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        assert_string_equal(run_example(cases[i].example)->next, cases[i].next);
+}
+
 static void a_summary_ends_at_a_whole_character(void **state)
 {
     const struct example e = {"DiskFull", STATUS_DEGRADED,
@@ -214,6 +240,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_condition_fires_its_alert),
+        cmocka_unit_test(the_next_step_of_an_alert_has_real_names),
         cmocka_unit_test(a_summary_ends_at_a_whole_character),
     };
 
