@@ -32,6 +32,9 @@ class Stale(PairTest):
         self.power_on(standby)
         self.expect("waiting", "agentctl data promote ledger --accept-loss")
         self.assertNotIn("ledger.0", dict(standby.processes()))
+        eventually(lambda: f"has no primary, because {primary.name} is not responding"
+                   in standby.ctl("one-off", "ledger", "true").stderr,
+                   lambda: standby.ctl("one-off", "ledger", "true").stderr)
         self.power_on(primary)
         self.paired(primary)
         self.write()

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/work/pairs.h"
 #include "agent/core/work/work.h"
 #include "proto/base/text.h"
 
@@ -51,6 +52,26 @@ static const struct peer *find_eligible(const struct work *work, const struct de
     return NULL;
 }
 
+/* Whether the node of @claim is absent, and a present one has a copy of the pair @w. That copy may
+ * be newer than every backup, so a restore would be the wrong advice. */
+static bool has_only_standby(const struct work *work, const struct desired_workload *w,
+                             const struct data_claim *claim)
+{
+    bool has_copy = false;
+
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+        struct value_pair value;
+
+        if (!flock_present(peer))
+            continue;
+        if (node_id_equal(peer->id, claim->node))
+            return false;
+        has_copy = has_copy || pairs_read(work, peer, w->name, &value);
+    }
+    return has_copy;
+}
+
 /* The node whose folder @name of @owner may be used now. NULL: @reason says why none is. */
 static const struct peer *find_home(const struct work *work, const struct desired_workload *owner,
                                     const char *name, char reason[STATUS_DATA_TEXT_MAX])
@@ -62,6 +83,13 @@ static const struct peer *find_home(const struct work *work, const struct desire
     if (!data->caught_up || !data->synced) {
         snprintf(reason, STATUS_DATA_TEXT_MAX,
                  "waits for the other nodes to report where its data is");
+        return NULL;
+    }
+    if (data_binds(data, claim, owner) && has_only_standby(work, owner, claim)) {
+        snprintf(reason, STATUS_DATA_TEXT_MAX,
+                 "has no primary, because %s is not responding. For the next step, run: "
+                 "agentctl status",
+                 claim->node_name);
         return NULL;
     }
     if (data_binds(data, claim, owner))
