@@ -3,6 +3,7 @@
 import os
 import time
 import shutil
+import subprocess
 from pathlib import Path
 
 import data_lab
@@ -144,6 +145,27 @@ class Commands(data_lab.DataTest):
         self.flock.must(pi, "data", "restore", "notes", "--from", str(old))
         self.assertEqual([self.file().read_text(), (old / "note").read_text()], ["second"] * 2)
         self.assertEqual(os.readlink(self.file().with_name("link")), "/etc/passwd")
+
+    def test_6_restore_reports_a_crash_and_waits_on(self):
+        fragile = UNSCHEDULED.replace("exec sleep", 'grep -q broken "$HOME/note" && exit 7; '
+                                                    'touch "$HOME/up"; exec sleep')
+        probe = """  readinessProbe: {exec: {command: [sh, -c, 'test -e "$HOME/up"']}}\n"""
+        self.flock.apply({PATH: fragile + probe})
+        pi, note = self.kept("notes"), self.file()
+        old = self.flock.folder / "covey.broken/instances/notes.0"
+        shutil.copytree(note.parent, old, symlinks=True, ignore=shutil.ignore_patterns("up"))
+        (old / "note").write_text("broken")
+        restore = self.enterContext(subprocess.Popen(
+            [flock.programs / "agentctl", "--socket", pi.run / "agent.sock", "--timeout", "60",
+             "data", "restore", "notes", "--from", old],
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        self.addCleanup(restore.kill)
+        crash = next((line for line in restore.stdout if "has crashed" in line), "")
+        note.write_text("second")
+        self.assertRegex(crash, "notes.0 has crashed: .*7")
+        self.assertRegex(restore.stdout.read(), "(?s)agentctl logs -p notes.0.* is ready on")
+        self.assertEqual(restore.wait(), 0)
+        self.flock.apply({PATH: UNSCHEDULED})
 
     def test_7_rename_and_remove(self):
         self.refused("still has an owner", "data", "remove", "notes", "--yes")

@@ -137,27 +137,51 @@ int data_perform(const struct context *context, json_t *request, json_t **operat
     return rc;
 }
 
-/* Sets @err to why @name is not ready on @node, or to ERR_NONE. */
-static void check_ready(const json_t *apps, const char *name, const char *node, struct err *err)
+/* NULL unless @node is alive and has the instance @name. */
+static const json_t *find_instance(const json_t *apps, const char *name, const char *node)
 {
     const json_t *app, *instance;
     size_t i, k;
 
-    err_set(err, ERR_TIMEOUT, "it has not started. See agentctl status");
     json_array_foreach(json_object_get(apps, "items"), i, app)
     {
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
-            if (!member_is(instance, "name", name) || !member_is(instance, "node", node) ||
-                !member_true(instance, "nodeAlive"))
-                continue;
-            if (member_is(instance, "state", "ready") || member_is(instance, "state", "completed"))
-                err->code = ERR_NONE;
-            else
-                err_set(err, ERR_TIMEOUT, "it is %s (%s). See agentctl logs %s",
-                        member_string(instance, "state"), member_string(instance, "reason"), name);
+            if (member_is(instance, "name", name) && member_is(instance, "node", node) &&
+                member_true(instance, "nodeAlive"))
+                return instance;
         }
     }
+    return NULL;
+}
+
+/* Sets @err to why @instance, which may be NULL, is not ready; or to ERR_NONE. */
+static void check_ready(const json_t *instance, struct err *err)
+{
+    if (instance == NULL)
+        err_set(err, ERR_TIMEOUT, "it has not started. See agentctl status");
+    else if (member_is(instance, "state", "ready") || member_is(instance, "state", "completed"))
+        err->code = ERR_NONE;
+    else
+        err_set(err, ERR_TIMEOUT, "it is %s (%s). See agentctl logs %s",
+                member_string(instance, "state"), member_string(instance, "reason"),
+                member_string(instance, "name"));
+}
+
+/* Returns whether @instance has crashed. The wait goes on, because a later start may succeed. */
+static bool report_crash(const json_t *instance, long wait_s)
+{
+    const char *name = member_string(instance, "name");
+
+    if (!member_is(instance, "state", "backoff") && !member_is(instance, "state", "failed"))
+        return false;
+    fprintf(stderr,
+            "%s has crashed: %s\n"
+            "To read its last output, run: agentctl logs -p %s\n"
+            "Its data is in place. Waiting up to %ld s for it to be ready; Ctrl-C ends only the "
+            "wait.\n",
+            name, member_string(instance, "reason"), name, wait_s);
+    return true;
 }
 
 int data_wait_ready(const struct context *context, const char *name, const char *node,
@@ -165,12 +189,18 @@ int data_wait_ready(const struct context *context, const char *name, const char 
 {
     long wait_s = context->timeout_given ? context->timeout_s : READY_S;
     int64_t end_ms = os_clock_now().ms + (int64_t)wait_s * 1000;
+    bool is_silent = context->quiet;
 
     do {
         json_t *apps = NULL;
         os_clock_sleep(POLL_MS);
-        if (client_request(context, "GET", "/v1/apps", NULL, &apps, NULL, err) == ERR_NONE)
-            check_ready(apps, name, node, err);
+        if (client_request(context, "GET", "/v1/apps", NULL, &apps, NULL, err) == ERR_NONE) {
+            const json_t *instance = find_instance(apps, name, node);
+
+            check_ready(instance, err);
+            if (!is_silent && report_crash(instance, wait_s))
+                is_silent = true;
+        }
         json_decref(apps);
     } while (err->code != ERR_NONE && os_clock_now().ms < end_ms);
     return err->code == ERR_NONE
