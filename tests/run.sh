@@ -140,6 +140,8 @@ if ((EUID != 0)); then
     step "The tests need root: sudo may ask for your password"
     exec sudo -- env CI="${CI:-}" "$root/tests/run.sh" "$@"
 fi
+# A stage that handles Ctrl-C itself would otherwise only count as failed, and the next would start.
+trap 'exit 130' INT
 cd "$root"
 rm -rf "$results"
 mkdir -p "$results"
