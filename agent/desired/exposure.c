@@ -24,6 +24,13 @@ static bool is_running(const struct desired_workload *w)
     return w != NULL && (w->cron ? !w->schedule.suspend : w->replicas > 0);
 }
 
+bool exposure_vip_serves(const struct desired_vip *vip, const struct desired_route *route)
+{
+    if (route != NULL && route->vip != NULL)
+        return strcmp(route->vip, vip->name) == 0;
+    return !vip->pair && desired_vip_port(vip, DESIRED_HTTP_PORT, false) == NULL;
+}
+
 /* ---- what a workload's document names ---- */
 
 static bool is_name_byte(char c)

@@ -23,6 +23,10 @@ struct exposure {
 
 bool exposure_is_tunnel(const struct desired_workload *w);
 
+/* Whether a browser reaches @route at @vip, which it does not if port 80 leads elsewhere. A @route
+ * of NULL stands for the Ingresses. */
+bool exposure_vip_serves(const struct desired_vip *vip, const struct desired_route *route);
+
 /* @exposure is valid during the call. Workloads that are switched off are left out. */
 typedef void exposure_visitor(void *context, const struct exposure *exposure);
 void exposure_visit(const struct desired *desired, exposure_visitor *visit, void *context);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/core/status.h"
-#include "agent/desired/vip_routes.h"
+#include "agent/desired/exposure.h"
 
 #define LOCAL ".local"
 
@@ -23,7 +23,7 @@ static struct addr find_route_address(const struct desired *desired,
     for (size_t i = 0; i < desired->vip_count; i++) {
         const struct desired_vip *vip = &desired->vips[i];
         const struct addr *address = address_of(context, vip);
-        if (vip_serves_route(vip, route) && address != NULL && address->family != 0)
+        if (exposure_vip_serves(vip, route) && address != NULL && address->family != 0)
             return *address;
     }
     return (struct addr){.family = 0};

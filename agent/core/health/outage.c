@@ -1,7 +1,7 @@
 #include "agent/core/health/outage.h"
 
+#include "agent/desired/exposure.h"
 #include "agent/desired/policy/policy.h"
-#include "agent/desired/vip_routes.h"
 #include "proto/base/array.h"
 
 bool outage_is_down(const struct status *status, const struct status_app *workload)
@@ -72,7 +72,7 @@ static bool has_address(const struct status *status, const char *name, bool held
             continue;
         for (size_t k = 0; k < desired->route_count; k++)
             if (strcmp(desired->routes[k].workload, name) == 0 &&
-                vip_serves_route(document, &desired->routes[k]))
+                exposure_vip_serves(document, &desired->routes[k]))
                 return true;
     }
     return false;

@@ -76,6 +76,7 @@ static void an_unreachable_app_does_not_count_as_up(void **state)
     fixture.status.now += 60;
     fixture.vips[0].owner = NODE_NONE;
     history_record(&fixture.history, &fixture.status);
+    fixture.vips[0].owner = fixture.nodes[0].id;
     assert_true(shows("/", "50.0 % up in 2 min"));
 }
 
