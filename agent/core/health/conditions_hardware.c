@@ -2,18 +2,18 @@
 #include <stdio.h>
 
 #include "agent/core/health/conditions_inside.h"
+#include "agent/core/health/outage.h"
 #include "proto/base/shorten.h"
 
-/* The record, whose format is released, tells a full disk from a failing one only in its text. */
 bool check_disk(const struct status *status, size_t i, struct finding *out)
 {
     const char *node = status->troubles[i].node_name;
 
-    if (strstr(status->troubles[i].value.what, " is full:") == NULL)
+    if (!outage_is_full_disk(&status->troubles[i]))
         return true;
     shorten_format(out->cause, sizeof out->cause, "The disk of %s is full", node);
     shorten_format(out->effect, sizeof out->effect,
-                   "Apps on %s cannot save data, and pushes are not deployed.", node);
+                   "Apps on %s cannot save data, and pushes that need a build wait.", node);
     shorten_format(out->next, sizeof out->next,
                    "Free some space on %s. To see the sizes of the apps' data, run: agentctl data",
                    node);

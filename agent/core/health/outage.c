@@ -84,11 +84,40 @@ bool outage_lacks_address(const struct status *status, const char *name)
            !has_address(status, name, true);
 }
 
+/* The record, whose format is released, tells a full disk from a failing one only in its text. */
+bool outage_is_full_disk(const struct status_trouble *trouble)
+{
+    return strcmp(trouble->subject, "disk") == 0 &&
+           strstr(trouble->value.what, " is full:") != NULL;
+}
+
+static bool has_data_on(const struct status *status, const struct status_app *workload,
+                        const char *node)
+{
+    for (size_t i = workload->first; i < workload->first + workload->count; i++)
+        if (status->instances[i].kept && strcmp(status->instances[i].node_name, node) == 0)
+            return true;
+    return false;
+}
+
+static bool lacks_room(const struct status *status, const struct status_app *workload)
+{
+    for (size_t i = 0; workload->desired > 0 && i < status->trouble_count; i++) {
+        const struct status_trouble *trouble = &status->troubles[i];
+
+        if (outage_is_full_disk(trouble) && has_data_on(status, workload, trouble->node_name))
+            return true;
+    }
+    return false;
+}
+
 enum outage outage_find(const struct status *status, const struct status_app *workload)
 {
     if (outage_is_down(status, workload))
         return OUTAGE_DOWN;
     if (!workload->off && outage_lacks_address(status, workload->name))
         return OUTAGE_NO_ADDRESS;
-    return outage_missing_database(status, workload) != NULL ? OUTAGE_NO_DATABASE : OUTAGE_NONE;
+    if (outage_missing_database(status, workload) != NULL)
+        return OUTAGE_NO_DATABASE;
+    return lacks_room(status, workload) ? OUTAGE_NO_ROOM : OUTAGE_NONE;
 }

@@ -10,6 +10,7 @@ enum outage {
     OUTAGE_DOWN,
     OUTAGE_NO_ADDRESS,
     OUTAGE_NO_DATABASE,
+    OUTAGE_NO_ROOM, /* its data is on a full disk */
     OUTAGE_NONE,
 };
 
@@ -28,6 +29,8 @@ bool outage_is_down(const struct status *status, const struct status_app *worklo
  * that is down, or else NULL. */
 const struct status_app *outage_missing_database(const struct status *status,
                                                  const struct status_app *workload);
+
+bool outage_is_full_disk(const struct status_trouble *trouble);
 
 /* The Routes of the workload @name have virtual IPs, and no node holds any of them. */
 bool outage_lacks_address(const struct status *status, const char *name);

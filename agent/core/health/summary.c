@@ -17,6 +17,7 @@ enum harm {
     HARM_DOWN,
     HARM_UNREACHABLE,
     HARM_NO_DATABASE,
+    HARM_NO_ROOM,
     HARM_PARTIAL,
     HARM_STARTING,
     HARM_OUTDATED,
@@ -52,6 +53,8 @@ static enum harm find_workload_harm(const struct status *status, const struct st
         return HARM_UNREACHABLE;
     case OUTAGE_NO_DATABASE:
         return HARM_NO_DATABASE;
+    case OUTAGE_NO_ROOM:
+        return HARM_NO_ROOM;
     case OUTAGE_NONE:
         break;
     }
@@ -110,6 +113,7 @@ static void add_harmed(const struct status *status, enum harm harm, struct summa
         [HARM_DOWN] = {"is down", "are down"},
         [HARM_UNREACHABLE] = {"is unreachable", "are unreachable"},
         [HARM_NO_DATABASE] = {"runs without its database", "run without their databases"},
+        [HARM_NO_ROOM] = {"has its data on a full disk", "have their data on a full disk"},
         [HARM_PARTIAL] = {"runs with fewer replicas", "run with fewer replicas"},
         [HARM_STARTING] = {"is starting", "are starting"},
         [HARM_OUTDATED] = {"still runs its previous release", "still run their previous releases"},

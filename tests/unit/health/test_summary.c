@@ -127,6 +127,18 @@ static void a_full_disk_comes_before_a_crash(void **state)
     assert_string_equal(w.summary.also, "notes keeps crashing");
 }
 
+static void a_full_disk_names_the_apps_with_data_on_it(void **state)
+{
+    (void)state;
+    add_trouble("disk", "the disk of /var is full: lines are lost");
+    w.instance.kept = true;
+    w.instance.node_name = "pi2";
+    expect(SUMMARY_DEGRADED, "The disk of pi1 is full", "No app is down.", "space on pi1");
+    w.instance.node_name = "pi1";
+    expect(SUMMARY_DEGRADED, "The disk of pi1 is full", "notes has its data on a full disk.",
+           "space on pi1");
+}
+
 static void a_failing_disk_is_not_called_full(void **state)
 {
     (void)state;
@@ -396,6 +408,7 @@ int main(void)
         cmocka_unit_test_setup(a_dead_pi_comes_before_its_data, set_up),
         cmocka_unit_test_setup(a_pi_without_its_agent_is_not_called_off, set_up),
         cmocka_unit_test_setup(a_full_disk_comes_before_a_crash, set_up),
+        cmocka_unit_test_setup(a_full_disk_names_the_apps_with_data_on_it, set_up),
         cmocka_unit_test_setup(a_failing_disk_is_not_called_full, set_up),
         cmocka_unit_test_setup(the_command_of_a_trouble_is_the_next_step, set_up),
         cmocka_unit_test_setup(a_silent_router_comes_before_other_notes, set_up),
