@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/health/deploying.h"
 #include "agent/core/health/outage.h"
 #include "proto/base/array.h"
 #include "proto/base/text.h"
@@ -192,34 +193,64 @@ static enum sample judge_workload(const struct status *status, const struct stat
     return outage != OUTAGE_NONE || workload->ready < workload->desired ? DEGRADED : UP;
 }
 
+/* The series of the app of @workload. NULL: the workload should not run, or there is no room. */
+static struct history_series *find_availability(struct history *history,
+                                                const struct status_app *workload)
+{
+    bool has_valid_name = workload->app[0] != '\0' && strpbrk(workload->app, " \n") == NULL;
+
+    if (workload->desired == 0 || !has_valid_name)
+        return NULL;
+    return find_or_add_series(history, HISTORY_AVAILABILITY, workload->app);
+}
+
+void history_watch(struct history *history, const struct status *status)
+{
+    for (size_t i = 0; i < status->app_count; i++) {
+        const struct status_app *workload = &status->apps[i];
+        struct history_series *series;
+
+        if (judge_workload(status, workload) != DOWN ||
+            deploying_find(status, workload->app) != NULL)
+            continue;
+        series = find_availability(history, workload);
+        if (series != NULL)
+            series->was_down = true;
+    }
+}
+
+static void count_sample(uint16_t *value, uint64_t sample)
+{
+    struct availability a = history_availability(*value);
+
+    if (a.samples < COUNT_MAX)
+        *value = (uint16_t)((a.samples + 1) + ((a.down + (sample == DOWN)) << COUNT_BITS) +
+                            ((a.degraded + (sample == DEGRADED)) << 2 * COUNT_BITS));
+}
+
 /* Counts one sample for each app, in the state of its worst workload. The time until an app is up
  * for the first time is no outage. */
 static void record_availability(struct history *history, const struct status *status)
 {
     for (size_t i = 0; i < status->app_count; i++) {
-        const struct status_app *a = &status->apps[i];
-        uint64_t state = judge_workload(status, a);
-        struct history_series *series =
-            a->desired > 0 && a->app[0] != '\0' && strpbrk(a->app, " \n") == NULL
-                ? find_or_add_series(history, HISTORY_AVAILABILITY, a->app)
-                : NULL;
+        uint64_t state = judge_workload(status, &status->apps[i]);
+        struct history_series *series = find_availability(history, &status->apps[i]);
 
         if (series != NULL && series->previous < state)
             series->previous = state;
     }
     for (size_t i = 0; i < history->count; i++) {
         struct history_series *series = &history->series[i];
-        uint16_t *value = &series->values[get_slot_index(history->slot)];
-        struct availability a = history_availability(*value);
+        bool is_yet_to_start;
 
         if (series->metric != HISTORY_AVAILABILITY)
             continue;
-        if (series->previous != 0 && a.samples < COUNT_MAX &&
-            (series->previous != DOWN || !is_empty(series)))
-            *value =
-                (uint16_t)((a.samples + 1) + ((a.down + (series->previous == DOWN)) << COUNT_BITS) +
-                           ((a.degraded + (series->previous == DEGRADED)) << 2 * COUNT_BITS));
+        is_yet_to_start = series->previous == DOWN && !series->was_down && is_empty(series);
+        if (series->previous != 0 && !is_yet_to_start)
+            count_sample(&series->values[get_slot_index(history->slot)],
+                         series->was_down ? DOWN : series->previous);
         series->previous = 0;
+        series->was_down = false;
     }
 }
 

@@ -32,6 +32,7 @@ struct history_series {
     uint16_t values[HISTORY_SLOTS];
     uint16_t recent[HISTORY_RECENT]; /* oldest first; only of maxima, and not saved */
     uint8_t recent_count;
+    bool was_down; /* history_watch has seen that since the last sample; not saved */
 };
 
 struct history {                   /* starts as {0} */
@@ -45,6 +46,10 @@ struct history {                   /* starts as {0} */
  * a gap. */
 void history_record(struct history *history, const struct status *status);
 
+/* Call it between two samples. An app that is down now counts as down in the next sample, so that
+ * a short outage is not missed. An app that is being deployed does not: its clients wait. */
+void history_watch(struct history *history, const struct status *status);
+
 /* The value @age slots ago; 0 is the current slot. HISTORY_NONE: unknown, or @series is NULL. */
 uint16_t history_value(const struct history *history, const struct history_series *series,
                        size_t age);
@@ -54,7 +59,7 @@ const struct history_series *history_find(const struct history *history, enum hi
 struct availability { /* numbers of samples */
     unsigned samples;
     unsigned down;     /* no request reached a workload of the app */
-    unsigned degraded; /* else: one lacked a replica or its database */
+    unsigned degraded; /* else: one lacked a replica, its database or room for its data */
 };
 
 /* Unpacks a value of HISTORY_AVAILABILITY. */

@@ -57,6 +57,18 @@ static void report_problems(struct agent *agent)
     }
 }
 
+static void watch_status(struct agent *agent)
+{
+    struct status *status = self_status(&agent->self);
+
+    if (status == NULL)
+        return;
+    alerts_update(&agent->api.alerts, status, os_clock_now());
+    if (agent->recorder.samples > 0) /* before that, the peers may not have been heard yet */
+        history_watch(&agent->recorder.history, status);
+    status_free(status);
+}
+
 static void on_periodic(uv_timer_t *timer)
 {
     struct agent *agent = timer->data;
@@ -68,7 +80,7 @@ static void on_periodic(uv_timer_t *timer)
     persist_retry(&agent->persist);
     disk_watch_check(&agent->disk);
     hardware_watch_check(&agent->hardware, agent->api.fetcher);
-    api_evaluate_alerts(&agent->api);
+    watch_status(agent);
     trust_request_keys(&agent->trust);
     repository_retry(&agent->repository);
     k3s_sync(agent->k3s);

@@ -159,6 +159,14 @@ static const char *read_segment(const struct history *history, const struct hist
     return total->samples > before.samples ? "ok" : "";
 }
 
+static void put_minutes(struct html *html, unsigned minutes)
+{
+    if (minutes < 120)
+        html_put(html, "%u min", minutes);
+    else
+        html_put(html, "%u h", (minutes + 30) / 60);
+}
+
 void page_availability(struct html *html, const struct page *page, const char *app)
 {
     const struct history_series *series = history_find(page->history, HISTORY_AVAILABILITY, app);
@@ -185,8 +193,12 @@ void page_availability(struct html *html, const struct page *page, const char *a
             html_put(html, "<path class=\"%s\" d=\"M%u .5H%u\"/>", tones[i], i, end);
     }
     /* There is one sample a minute, so their number is the time that was measured. */
-    html_put(html, "</svg>%u.%u %% up in %u %s</p>", permille / 10, permille % 10,
-             total.samples < 120 ? total.samples : (total.samples + 30) / 60,
-             total.samples < 120 ? "min" : "h");
+    html_put(html, "</svg>%u.%u %% up in ", permille / 10, permille % 10);
+    put_minutes(html, total.samples);
+    if (total.degraded > 0) {
+        html_raw(html, ", degraded for ");
+        put_minutes(html, total.degraded);
+    }
+    html_raw(html, "</p>");
     html->calm = false;
 }

@@ -3,7 +3,7 @@
 
 #include "agent/sys/os_clock.h"
 
-void api_evaluate_alerts(struct api *api)
+static void evaluate_alerts(struct api *api)
 {
     struct status *status = self_status(api->self);
 
@@ -30,7 +30,7 @@ void api_get_alerts(struct api *api, struct http_request *request)
 {
     json_t *items = json_array();
 
-    api_evaluate_alerts(api); /* so that the alerts are as current as /v1/status */
+    evaluate_alerts(api); /* so that the alerts are as current as /v1/status */
     for (size_t i = 0; i < api->alerts.count; i++)
         json_array_append_new(items, encode_alert(&api->alerts, &api->alerts.list[i]));
     api_reply_json(request, status_json_list("AlertList", items));

@@ -86,9 +86,8 @@ int api_open(struct api *api, int fd_page, struct err *err);
  * reachable until it creates or joins a cluster. */
 int api_open_node(struct api *api, struct err *err);
 void api_retry_page(struct api *api); /* call periodically; opens the page if its port was busy */
-void api_evaluate_alerts(struct api *api); /* evaluates the alerts; call it periodically */
-void api_changed(void *api);               /* schedules a stream update; safe before api_open */
-void api_synced(void *api);                /* answers the requests that wait for a sync */
+void api_changed(void *api);          /* schedules a stream update; safe before api_open */
+void api_synced(void *api);           /* answers the requests that wait for a sync */
 
 /* Answers a peer's query (see wire.h). */
 void api_handle_query(void *api, const char *request, wire_done *done, void *context);

@@ -81,6 +81,49 @@ static void availability_counts_the_worst_workload_of_an_app(void **state)
     assert_int_equal(history_find(&f.history, HISTORY_CPU, "pi1")->recent_count, 5);
 }
 
+static unsigned count_down(void)
+{
+    return history_availability(value(HISTORY_AVAILABILITY, f.apps[1].app, 0)).down;
+}
+
+static void an_outage_between_two_samples_counts_once(void **state)
+{
+    uint32_t ready = f.apps[1].ready;
+
+    (void)state;
+    f.status.now -= f.status.now % HISTORY_SLOT_S;
+    record_sample(0);
+    f.apps[1].ready = 0;
+    history_watch(&f.history, &f.status);
+    f.apps[1].ready = ready;
+    history_watch(&f.history, &f.status);
+    record_sample(1);
+    assert_int_equal(count_down(), 1);
+    record_sample(1);
+    assert_int_equal(count_down(), 1);
+}
+
+static void only_a_deployment_excuses_a_new_app(void **state)
+{
+    static struct status_revision revision;
+
+    (void)state;
+    revision = (struct status_revision){
+        .app = f.apps[1].app, .count = 1, .candidates = {{.is_open = true}}};
+    f.status.revisions = &revision;
+    f.status.revision_count = 1;
+    f.status.now -= f.status.now % HISTORY_SLOT_S;
+    f.apps[1].ready = 0;
+    record_sample(0);
+    history_watch(&f.history, &f.status);
+    record_sample(1);
+    assert_int_equal(count_down(), 0);
+    revision.count = 0; /* it has passed, and crashed before any sample saw it up */
+    history_watch(&f.history, &f.status);
+    record_sample(1);
+    assert_int_equal(count_down(), 1);
+}
+
 static void restarts_and_moves_are_counted(void **state)
 {
     struct status_instance *metrics = &f.instances[f.apps[1].first];
@@ -164,6 +207,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(highest_of_a_slot_counts, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_outage_between_two_samples_counts_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_a_deployment_excuses_a_new_app, setup, teardown),
         cmocka_unit_test_setup_teardown(restarts_and_moves_are_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(availability_counts_the_worst_workload_of_an_app, setup,
                                         teardown),

@@ -142,6 +142,10 @@ static void availability_names_the_time_that_was_measured(void **state)
     expect("100.0 % up in 3 min");
     expect("viewBox=\"47 0 1 1\"");
     expect("<path class=\"ok\" d=\"M47 .5H48\"/>");
+    f.apps[1].desired = ready + 1;
+    history_record(&f.history, &f.status);
+    render("/");
+    expect("100.0 % up in 4 min, degraded for 1 min");
 }
 
 /* Leaves one app, whose newest push is @candidate. */
