@@ -99,7 +99,7 @@ static void describe_kept(const struct data *data, const struct status *status,
         out->problem = STATUS_DATA_SAME_CARD;
         snprintf(out->text, sizeof out->text,
                  "The copies of %s are only on %s, the same SD card as the data. Keep one "
-                 "elsewhere: agentctl data export %s",
+                 "elsewhere: sudo agentctl data export %s --to data.tar.gz",
                  claim->instance, claim->node_name, claim->instance);
     } else if (lacks_backup(data, w)) {
         out->problem = STATUS_DATA_NO_BACKUP;

@@ -302,7 +302,8 @@ static json_t *make_note(const struct listing_item *item, bool is_complete)
                             (int)strcspn(item->operation_type, "-"), item->operation_type,
                             item->operation_node);
     if (item->dumps_of != NULL && item->needed)
-        return json_sprintf("it holds the only dumps of %s. To save them: agentctl data export %s",
+        return json_sprintf("it holds the only dumps of %s. To save them: "
+                            "sudo agentctl data export %s --to dumps.tar.gz",
                             item->dumps_of, item->name);
     if (item->state == LISTING_IN_USE)
         return note_in_use(item, is_complete);
