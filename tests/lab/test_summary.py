@@ -76,9 +76,9 @@ class Summary(SafeTest):
         command = self.holder.inside(flock.programs / "agentctl", "--socket",
                                      self.holder.run / "agent.sock", "restart", "notes")
         with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as restart:
-            said = restart.stderr.readline()
+            said = restart.stderr.readline() + restart.stderr.readline()
             restart.terminate()
-        self.assertRegex(said, "notes.0 .* exited with code 1.* logs -p notes.0")
+        self.assertRegex(said, "notes.0 .* exited with code 1.* logs -p notes.0\nWaiting up to")
         step = self.expect_status(self.other, "Failed", "notes keeps crashing", "notes is down.",
                                   ".* logs -p notes")
         eventually(lambda: "the configuration is invalid" in self.run_step(step), "no output")

@@ -179,7 +179,7 @@ static bool has_crashed(const struct restart *r, const json_t *now)
 }
 
 /* Returns whether it has reported an instance that has failed since the request. */
-static bool report_crash(const struct restart *r, const json_t *now)
+static bool report_crash(const struct restart *r, const json_t *now, long wait_s)
 {
     for (size_t i = 0; i < json_array_size(now); i++) {
         const json_t *instance = json_array_get(now, i);
@@ -188,9 +188,10 @@ static bool report_crash(const struct restart *r, const json_t *now)
         if (!has_crashed(r, instance))
             continue;
         fprintf(stderr,
-                "%s on %s has failed, and will be started again: %s. Ctrl-C ends only the "
-                "waiting. See agentctl logs -p %s\n",
-                name, member_string(instance, "node"), member_string(instance, "reason"), name);
+                "%s on %s has failed, and will be started again: %s. See agentctl logs -p %s\n"
+                "Waiting up to %ld s for it to be ready; Ctrl-C ends only the wait.\n",
+                name, member_string(instance, "node"), member_string(instance, "reason"), name,
+                wait_s);
         return true;
     }
     return false;
@@ -231,7 +232,7 @@ static int wait_for_restarts(const struct restart *r)
         json_t *now = fetch_instances(r, &scheduled, &err);
         if (now != NULL)
             remove_restarted(r, now);
-        if (may_report && report_crash(r, now))
+        if (may_report && report_crash(r, now, wait_s))
             may_report = false;
         idle_polls = is_idle(now) ? idle_polls + 1 : 0;
         if (idle_polls == IDLE_POLLS)
