@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # tests/run.sh sets the variables
-# The stages of tests/run.sh --ci and --all. They run one after the other, and everything is compiled
-# before the first test, because a compiler beside a lab test delays its real timers.
+# The stages of tests/run.sh --ci and --all. They run one after the other, because a compiler
+# beside a lab test delays its real timers.
 
 # What --ci adds to the default run. The list does not depend on what has changed.
 CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build,lintian,install} lab.previous_release lab.apps)
@@ -80,17 +80,26 @@ prepare_stages() {
     step "Building with AddressSanitizer and UBSan"
     build asan {agent,tools}/all tests/{unit,fuzz,sim}/all ||
         die "the build with sanitizers has failed (see above)"
-    if [[ $mode == all ]]; then
-        step "Building the fuzzers"
-        build fuzz tests/fuzz/all || die "the build of the fuzzers has failed (see above)"
-    fi
     if has_i386; then build_system 12-i386; fi
     build_system 13
+}
+
+# ---- tests ----
+
+run_linters() {
     step "Linters"
     if tests/lint.sh; then reports+=(--passed lint); else reports+=(--failed lint); fi
 }
 
-# ---- tests ----
+run_fuzzers() {
+    step "Building the fuzzers"
+    if ! build fuzz tests/fuzz/all; then
+        reports+=(--failed "the build of the fuzzers")
+        return
+    fi
+    step "Fuzzing"
+    run_tests fuzz -R '^fuzz[.].*[.]search$'
+}
 
 # test_system SYSTEM NAME...
 test_system() {
@@ -134,6 +143,7 @@ test_armhf() {
 
 run_ci_stages() {
     local short
+    run_linters
     run_tests release -LE "$NOT_BY_DEFAULT"
     step "Journeys"
     run_tests release -R "$(name_pattern "${CI_JOURNEYS[@]}")"
@@ -148,6 +158,7 @@ run_ci_stages() {
     test_armhf portable
 }
 
+# The journeys come first, because no other run has them and a failure there takes longest to fix.
 run_all_stages() {
     local slots=$journey_slots on_32_bits=()
     if has_i386; then
@@ -161,6 +172,6 @@ run_all_stages() {
     test_system 13 "${ON_DEBIAN_13[@]}"
     test_sanitizers
     test_armhf unit portable
-    step "Fuzzing"
-    run_tests fuzz -R '^fuzz[.].*[.]search$'
+    run_fuzzers
+    run_linters
 }
