@@ -10,8 +10,10 @@ from test_data_versions import previous_agentd
 
 
 def notes(name: str, **spec) -> dict[str, str]:
-    """Neither its app nor its command shows that one name continues another."""
-    script = 'echo "$0" >> "$HOME/names"; exec sleep 1d'
+    """Neither its app nor its command shows that one name continues another. It does not stop
+    while its folder has the file "linger"."""
+    script = ('finish() { while test -e "$HOME/linger"; do sleep 0.1; done; exit; }; '
+              'trap finish TERM; echo "$0" >> "$HOME/names"; sleep 1d & wait')
     return {f"apps/{name}/app.yaml": workload(name, ["sh", "-c", script, name], **spec)}
 
 
@@ -32,12 +34,13 @@ class Back(data_lab.DataTest):
         self.assertEqual(self.names("new"), ["old", "new"])
         self.must("data", "move", "new", self.flock.other(self.kept("new")).name)
 
-        # The folder's node cannot run the old name at first, so the folder stays where it is.
-        elsewhere = {"covey.dev/node": self.flock.other(self.kept("new")).name}
-        self.flock.push({"apps/new/app.yaml": None, **notes("old", nodeSelector=elsewhere)})
+        # The folder is handed back as soon as the new name has stopped.
+        linger = self.kept("new").state / "instances/new.0/linger"
+        linger.touch()
+        self.flock.push({"apps/new/app.yaml": None, **notes("old")})
         self.waits("old", "agentctl data restore old")
         self.refused("old.0 waits for it", "data", "remove", "new", "--yes")
-        self.flock.push(notes("old"))
+        linger.unlink()
         eventually(lambda: self.item("old").get("state") == "in use", self.pi1.headline, 60)
         self.assertEqual(self.names("old"), ["old", "new"])
         self.flock.settle()
