@@ -19,8 +19,9 @@ enum {
     SCHEMA_0_2 = 2,   /* release c305fcdb */
     SCHEMA_0_3 = 3,   /* release b39fcf96 */
     SCHEMA_0_4 = 4,   /* release 27ad2f3c */
-    SCHEMA_0_5 = 5,
-    SCHEMA_CURRENT = SCHEMA_0_5,
+    SCHEMA_0_5 = 5,   /* release 0377163a */
+    SCHEMA_0_6 = 6,
+    SCHEMA_CURRENT = SCHEMA_0_6,
 };
 
 #define VERSIONS_MEMBERS_MAX 8 /* outdated members that an error names */
