@@ -24,14 +24,14 @@
 /* ---- what this node can do ---- */
 
 /* Made since the program that makes it was installed: an agent that restarts need not wait for it.
- */
+ * dpkg gives a program the mtime of its source, so the installation shows only in its ctime. */
 static bool is_fresh(const char *filter, const char *program)
 {
     struct stat made;
     struct stat maker;
 
     return os_stat(filter, &made) == 0 && os_stat(program, &maker) == 0 &&
-           made.st_mtime > maker.st_mtime;
+           made.st_mtime > maker.st_ctime;
 }
 
 static void make_filter(struct instance_keeper *keeper)

@@ -11,8 +11,10 @@
 #include "agent/sys/os_file.h"
 
 /* Without the groups, what the command leaves behind would live on beyond its instance's end and
- * limits: Erlang's tools start a daemon. */
+ * limits: Erlang's tools start a daemon. And with agentd's OOM score, a command that needs too
+ * much memory would have the workload killed in its place. */
 static const char join_groups[] =
+    "{ echo 0 >/proc/self/oom_score_adj; } 2>/dev/null\n"
     "n=$1; shift\n"
     "while [ $n -gt 0 ]; do { echo 0 >\"$1/cgroup.procs\"; } 2>/dev/null; shift; n=$((n - 1)); "
     "done\n"

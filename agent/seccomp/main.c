@@ -12,12 +12,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "agent/sys/os_file.h"
 
 #define NUMBERS_MAX 1024     /* system calls are numbered below this */
 #define ARM_PRIVATE 0x0f0000 /* those of 32-bit ARM, a handful, begin here */
 #define ARM_PRIVATE_MAX 8
+#define REFUSE SCMP_ACT_ERRNO(EPERM)
 
 /* Fail with EPERM. */
 static const char *const refused[] = {
@@ -106,6 +108,66 @@ static int add_clone(scmp_filter_ctx filter)
                             SCMP_A0(SCMP_CMP_MASKED_EQ, namespaces, 0));
 }
 
+/* The calls that could make a setuid or setgid program. chmod may set the setgid bit, because
+ * folders need it, and openat2 has its mode in memory, where a filter cannot see it. So the shim
+ * also mounts a workload's writable folders with nosuid. */
+static const struct mode_call {
+    const char *name;
+    unsigned mode;  /* the index of that argument */
+    mode_t refused; /* bits of it */
+    bool has_flags; /* the argument before it says whether a file is created */
+} mode_calls[] = {
+    {"chmod", 1, S_ISUID, false},
+    {"fchmod", 1, S_ISUID, false},
+    {"fchmodat", 2, S_ISUID, false},
+    {"fchmodat2", 2, S_ISUID, false},
+    {"creat", 1, S_ISUID | S_ISGID, false},
+    {"mknod", 1, S_ISUID | S_ISGID, false},
+    {"mknodat", 2, S_ISUID | S_ISGID, false},
+    {"open", 2, S_ISUID | S_ISGID, true},
+    {"openat", 3, S_ISUID | S_ISGID, true},
+};
+
+static const struct mode_call *find_mode_call(const char *name)
+{
+    for (size_t i = 0; i < sizeof mode_calls / sizeof mode_calls[0]; i++)
+        if (strcmp(mode_calls[i].name, name) == 0)
+            return &mode_calls[i];
+    return NULL;
+}
+
+/* Adds the rules for a mode whose refused bits are exactly @bits. */
+static int add_mode(scmp_filter_ctx filter, const struct mode_call *call, mode_t bits)
+{
+    enum { UNNAMED = O_TMPFILE & ~O_DIRECTORY, CREATING = O_CREAT | UNNAMED };
+    static const scmp_datum_t flags[] = {0, O_CREAT, UNNAMED};
+    const struct scmp_arg_cmp mode = SCMP_CMP(call->mode, SCMP_CMP_MASKED_EQ, call->refused, bits);
+    int number = seccomp_syscall_resolve_name(call->name);
+    int rc = 0;
+
+    if (!call->has_flags)
+        return seccomp_rule_add(filter, bits != 0 ? REFUSE : SCMP_ACT_ALLOW, number, 1, mode);
+    for (size_t i = 0; rc == 0 && i < sizeof flags / sizeof flags[0]; i++) {
+        bool is_refused = bits != 0 && flags[i] != 0;
+
+        rc = seccomp_rule_add(filter, is_refused ? REFUSE : SCMP_ACT_ALLOW, number, 2, mode,
+                              SCMP_CMP(call->mode - 1, SCMP_CMP_MASKED_EQ, CREATING, flags[i]));
+    }
+    return rc;
+}
+
+/* libseccomp has no order among the rules of one call, so they must not overlap. */
+static int add_modes(scmp_filter_ctx filter, const struct mode_call *call)
+{
+    static const mode_t bits[] = {0, S_ISUID, S_ISGID, S_ISUID | S_ISGID};
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < sizeof bits / sizeof bits[0]; i++)
+        if ((bits[i] & ~call->refused) == 0)
+            rc = add_mode(filter, call, bits[i]);
+    return rc;
+}
+
 /* Of the system call that @arch numbers so, for both widths; nothing if @done has it too. */
 static int add_number(scmp_filter_ctx filter, uint32_t arch, int number, uint32_t done)
 {
@@ -119,8 +181,10 @@ static int add_number(scmp_filter_ctx filter, uint32_t arch, int number, uint32_
         rc = 0;
     } else if (strcmp(name, "clone") == 0) {
         rc = add_clone(filter);
+    } else if (find_mode_call(name) != NULL) {
+        rc = add_modes(filter, find_mode_call(name));
     } else if (strcmp(name, "clone3") != 0) {
-        action = text_list_has(refused, name) ? SCMP_ACT_ERRNO(EPERM) : SCMP_ACT_ALLOW;
+        action = text_list_has(refused, name) ? REFUSE : SCMP_ACT_ALLOW;
         rc = seccomp_rule_add(filter, action, seccomp_syscall_resolve_name(name), 0);
     }
     free(name);

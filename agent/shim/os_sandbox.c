@@ -89,11 +89,21 @@ static int lock_root(bool private_tmp)
     return 0;
 }
 
-static bool is_noexec(const char *path)
+static bool has_mount_flag(const char *path, unsigned long flag)
 {
     struct statvfs fs;
 
-    return path != NULL && statvfs(path, &fs) == 0 && (fs.f_flag & ST_NOEXEC) != 0;
+    return path != NULL && statvfs(path, &fs) == 0 && (fs.f_flag & flag) != 0;
+}
+
+/* Undoes ProtectSystem of agentd.service, so that the manifest alone says what is writable. Best
+ * effort: without that setting, these are usually no mounts. */
+static void unlock_system(void)
+{
+    static const char *const places[] = {"/usr", "/etc", "/boot", "/boot/firmware"};
+
+    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++)
+        (void)set_read_only(places[i], false, 0);
 }
 
 /* Debian mounts /run with noexec. A bind mount has flags of its own, so the files stay in memory
@@ -124,6 +134,19 @@ static int detach_trees(const char *const *paths, struct trees *trees)
         if (fd < 0 && errno != ENOENT)
             return -1;
         trees->fds[trees->count++] = fd;
+    }
+    return 0;
+}
+
+/* A program that a workload has written gives its user to no other workload. */
+static int ignore_setuid(const struct trees *trees)
+{
+    struct mount_attr attributes = {.attr_set = MOUNT_ATTR_NOSUID};
+
+    for (size_t i = 0; i < trees->count; i++) {
+        if (trees->fds[i] >= 0 && mount_setattr(trees->fds[i], "", AT_EMPTY_PATH | AT_RECURSIVE,
+                                                &attributes, sizeof attributes) != 0)
+            return -1;
     }
     return 0;
 }
@@ -194,25 +217,29 @@ static int lock_folder(const char *path)
     return close(tree);
 }
 
-int sandbox_mount(const struct shim_sandbox *s)
+int sandbox_mount(const struct shim_sandbox *s, bool is_workload)
 {
     struct trees writable, readable;
     bool needed = s->private_tmp || s->read_only;
     char overlay[PATH_MAX];
     bool has_overlay = find_overlay(&s->overlay, overlay);
     bool has_link = has_overlay && s->hidden[0] != NULL;
-    bool noexec = is_noexec(s->executable);
+    bool noexec = has_mount_flag(s->executable, ST_NOEXEC);
+    bool unlocks =
+        is_workload && has_mount_flag("/etc", ST_RDONLY) && !has_mount_flag("/", ST_RDONLY);
 
-    if (!needed && !noexec)
+    if (!needed && !noexec && !unlocks)
         return 0;
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0)
         return needed ? -1 : 0;
+    if (unlocks)
+        unlock_system();
     if (noexec)
         allow_execution(s->executable);
     if (!needed)
         return 0;
     if (detach_trees(s->paths, &writable) != 0 || detach_trees(s->readable, &readable) != 0 ||
-        hide_neighbours(s) != 0)
+        ignore_setuid(&writable) != 0 || hide_neighbours(s) != 0)
         return -1;
     if (s->private_tmp && mount_tmp(s->tmp_bytes) != 0)
         return -1;

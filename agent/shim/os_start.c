@@ -173,7 +173,7 @@ static struct failure restrict_self(const struct shim_spec *s)
         return (struct failure){STAGE_LIMITS, errno};
     if (sandbox_read_filter(&s->sandbox, &filter) != 0)
         return (struct failure){STAGE_FILTER, errno};
-    if (sandbox_mount(&s->sandbox) != 0)
+    if (sandbox_mount(&s->sandbox, s->switch_user) != 0)
         return (struct failure){STAGE_MOUNT, errno};
     if (chdir(s->working_dir != NULL ? s->working_dir : "/") != 0)
         return (struct failure){STAGE_FOLDER, errno};

@@ -4,8 +4,9 @@
 
 #include "agent/shim/shim.h"
 
-/* A file system view of its own. Errors: -1 and errno; ENOSYS: the kernel is older than 5.12. */
-int sandbox_mount(const struct shim_sandbox *sandbox);
+/* A file system view of its own. Errors: -1 and errno; ENOSYS: the kernel is older than 5.12.
+ * Without @is_workload, as for HAProxy, what is read-only for agentd stays so. */
+int sandbox_mount(const struct shim_sandbox *sandbox, bool is_workload);
 
 /* Gives up capabilities for ever. Before the change of user; keeps what sandbox_keep needs. */
 int sandbox_bound(const struct shim_sandbox *sandbox);

@@ -2,6 +2,7 @@
 
 import json
 import pwd
+import re
 import shutil
 import tempfile
 from pathlib import Path
@@ -32,6 +33,27 @@ print(json.dumps({{
     "oom": open("/proc/self/oom_score_adj").read().strip()}}), flush=True)
 time.sleep(1000)
 """
+MODES = """
+import ctypes, json, os, time
+def attempt(call, *arguments):
+    try:
+        call(*arguments)
+        return "done"
+    except OSError as error:
+        return type(error).__name__
+libc, OPENAT2 = ctypes.CDLL(None), 437
+file, here = os.open("file", os.O_CREAT), os.open(".", os.O_RDONLY)
+print(json.dumps({
+    "folders": [attempt(os.mkdir, "uploads", 0o2775), attempt(os.chmod, "uploads", 0o2775)],
+    "openat2": libc.syscall(OPENAT2, here, b".", bytes(24), 24) >= 0,
+    "programs": [attempt(os.chmod, "file", 0o4755), attempt(os.chmod, file, 0o6755),
+                 attempt(lambda: os.chmod("file", 0o4755, dir_fd=here)),
+                 attempt(os.mknod, "node", 0o4755),
+                 attempt(os.open, ".", os.O_TMPFILE | os.O_RDWR, 0o4755),
+                 *(attempt(os.open, "new", os.O_CREAT, mode) for mode in (0o2755, 0o4755, 0o6755))],
+    "nosuid": bool(os.statvfs(".").f_flag & os.ST_NOSUID)}), flush=True)
+time.sleep(1000)
+"""
 HOOKED = """
 trap 'echo asked >>steps; exit 0' INT
 echo runs >>steps
@@ -54,9 +76,9 @@ class Privileges(flock.FlockTest):
         cls.addClassCleanup(cls.seen.close)
         cls.flock.apply({"cluster.yaml": flock.CLUSTER})
 
-    def look(self, **specs):
+    def look(self, script=None, **specs):
         """What each workload sees of itself, by name."""
-        script = LOOK.format(*self.folders, self.seen.name, own=OWN_USERS)
+        script = script or LOOK.format(*self.folders, self.seen.name, own=OWN_USERS)
         self.flock.push({f"apps/x/{name}.yaml": fixture(name, ["/usr/bin/python3", "-c", script],
                                                         **spec, **ON_PI1)
                          for name, spec in specs.items()})
@@ -95,6 +117,27 @@ class Privileges(flock.FlockTest):
             self.assertEqual(seen[name], {**plain, **user, **differs}, name)
         users = [found["user"] for found in seen.values()]
         self.assertEqual(len(set(users)), len(users), "each has a user of its own")
+
+    def test_setgid_folders_work_and_setuid_programs_do_not(self):
+        self.assertEqual(self.look(MODES, modes={})["modes"], {
+            "folders": ["done"] * 2, "openat2": True, "programs": ["PermissionError"] * 8,
+            "nosuid": True})
+
+    def test_the_unit_has_only_settings_whose_effect_on_workloads_is_known(self):
+        unit = (flock.ROOT / "provisioning/systemd/agentd.service").read_text()
+        service = unit[unit.index("[Service]"):unit.index("[Install]")]
+        not_inherited = """Type ExecStart Environment Restart RestartSec WatchdogSec TimeoutStopSec
+            KillMode Delegate RuntimeDirectory RuntimeDirectoryPreserve RuntimeDirectoryMode
+            StateDirectory StateDirectoryMode TasksMax OOMPolicy""".split()
+        self.assertEqual(set(re.findall(r"^(\w+)=", service, re.M)) - set(not_inherited),
+                         {"LimitNOFILE", "OOMScoreAdjust", "CapabilityBoundingSet", "ProtectSystem"})
+
+    def test_a_probe_does_not_inherit_the_oom_score_of_agentd(self):
+        Path(f"/proc/{self.pi1.process.pid}/oom_score_adj").write_text("7")
+        probe = {"exec": {"command": ["/bin/sh", "-c", "cat /proc/self/oom_score_adj >>score"]}}
+        self.flock.apply({"apps/x/probed.yaml": fixture("probed", ["/bin/sleep", "1d"],
+                                                        readinessProbe=probe, **ON_PI1)})
+        self.assertEqual((self.pi1.state / "instances/probed.0/score").read_text().split()[0], "0")
 
     def test_hooks_and_the_signal_of_its_stop(self):
         document = lambda replicas: {"apps/x/hooked.yaml": fixture(

@@ -63,8 +63,7 @@ static bool drop_capabilities(void)
 
     if (syscall(SYS_capget, &header, data) != 0)
         return false;
-    data[0].effective &=
-        ~(1U << CAP_DAC_READ_SEARCH | 1U << CAP_MKNOD | 1U << CAP_FSETID | 1U << CAP_SETFCAP);
+    data[0].effective &= ~(1U << CAP_DAC_READ_SEARCH | 1U << CAP_MKNOD | 1U << CAP_SETFCAP);
     return syscall(SYS_capset, &header, data) == 0;
 }
 
@@ -143,6 +142,12 @@ static void data_stays_and_code_comes_from_the_push(void **state)
     assert_string_equal(last->conflicts.replaced, "");
     assert_string_equal(last->conflicts.edited, "config.py");
     assert_true(as_root(HOME, "[ $(find . ! -type d | wc -l) = 2 ]"));
+}
+
+static void a_folder_keeps_its_setgid_bit(void **state)
+{
+    (void)state;
+    assert_true(run(V1, "mkdir uploads; chmod 2775 uploads; [ -g uploads ]"));
 }
 
 static void a_conflict_loses_neither_version(void **state)
@@ -355,6 +360,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(data_stays_and_code_comes_from_the_push, make_builds),
+        cmocka_unit_test_setup(a_folder_keeps_its_setgid_bit, make_builds),
         cmocka_unit_test_setup(a_conflict_loses_neither_version, make_builds),
         cmocka_unit_test_setup(a_committed_copy_of_the_data_stays_data, make_builds),
         cmocka_unit_test_setup(a_rollback_returns_code_that_the_owner_has_committed, make_builds),

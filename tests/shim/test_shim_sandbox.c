@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -105,6 +106,24 @@ static void without_a_sandbox_it_may_what_its_user_may(void **state)
            "touch /tmp/covey-test-shared && rm /tmp/covey-test-shared && echo shared >$FIFO; "
            "sleep 1000",
            "shared");
+}
+
+/* A read-only /etc is what ProtectSystem of agentd.service passes on. */
+static void only_its_sandbox_makes_the_system_read_only(void **state)
+{
+    struct rig *rig = *state;
+    const char *script = "findmnt -no VFS-OPTIONS -T /etc/apt | tail -n 1 | cut -c 1-2 >$FIFO; "
+                         "sleep 1000";
+
+    assert_int_equal(unshare(CLONE_NEWNS), 0);
+    assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL), 0);
+    assert_int_equal(mount("/etc", "/etc", NULL, MS_BIND, NULL), 0);
+    assert_int_equal(mount(NULL, "/etc", NULL, MS_BIND | MS_REMOUNT | MS_RDONLY, NULL), 0);
+    expect(rig, &(struct shim_sandbox){.read_only = true}, script, "ro");
+    expect(rig, &(struct shim_sandbox){.read_only = true, .paths = {"/etc/apt"}}, script, "rw");
+    expect(rig, &(struct shim_sandbox){0}, script, "rw");
+    assert_int_not_equal(access("/etc", W_OK), 0);
+    assert_int_equal(umount2("/etc", MNT_DETACH), 0);
 }
 
 static void capabilities_are_bounded_and_kept_by_name(void **state)
@@ -390,6 +409,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(without_its_view_of_the_files_it_does_not_start, rig_setup,
                                         rig_teardown),
         cmocka_unit_test_setup_teardown(without_a_sandbox_it_may_what_its_user_may, rig_setup,
+                                        rig_teardown),
+        cmocka_unit_test_setup_teardown(only_its_sandbox_makes_the_system_read_only, rig_setup,
                                         rig_teardown),
         cmocka_unit_test_setup_teardown(capabilities_are_bounded_and_kept_by_name, rig_setup,
                                         rig_teardown),

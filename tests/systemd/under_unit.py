@@ -43,7 +43,7 @@ def start(pi: flock.Pi) -> None:
     pi.process = subprocess.Popen(["systemctl", "start", "--wait", unit_of(pi)])
     flock.eventually(pi.status, pi.log_tail)
     granted = re.search(r"CapEff:\s+(\w+)", Path(f"/proc/{main_pid(pi)}/status").read_text())[1]
-    listed = re.search(r"CapabilityBoundingSet=(.*)", UNIT)[1].split()
+    listed = " ".join(re.findall(r"CapabilityBoundingSet=(.*)", UNIT)).split()
     assert int(granted, 16).bit_count() <= len(listed), "agentd has too many capabilities"
 
 

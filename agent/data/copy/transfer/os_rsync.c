@@ -252,7 +252,7 @@ struct client {
     const char *argv[ARGS_MAX];
 };
 
-/* Devices are left out, and so are the setuid and setgid bits, which agentd's unit may not set. Of
+/* Devices are left out, and so are the setuid and setgid bits, because root writes the copy. Of
  * the extended attributes, only the users' are kept: the others grant privileges or name user ids.
  */
 static void build_arguments(struct client *c)
