@@ -292,7 +292,7 @@ struct node_event_instance {
     struct value_port ports[VALUE_PORTS_MAX];
     struct endpoints endpoints; /* FOUND: as given in EFFECT_START */
     struct supervise_exit exit; /* EXITED */
-    bool starved;               /* EXITED: it ran out of memory */
+    bool starved;               /* EXITED, NOTE: it has just run out of memory */
     bool port_in_use;           /* EXITED: its last output says that an address is in use */
     const char *reason;         /* EXITED: why it did not start, or details of its exit; or NULL */
 };

@@ -14,6 +14,13 @@
 
 #define PATH_SIZE 4096
 
+struct memory_kills { /* of an instance that has lived on */
+    uint64_t count;   /* since its start, as of the last look */
+    uint64_t limit_hits;
+    bool is_new; /* the last look has found one */
+    char note[VALUE_REASON_MAX];
+};
+
 struct run { /* one instance with a shim, or with what a killed shim left */
     struct uv_instances *owner;
     char name[INSTANCE_MAX];
@@ -46,6 +53,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     mono_t lost_at;                  /* lines of its log were lost last; 0 ms: none were */
     char note[VALUE_REASON_MAX];     /* that the node was told last */
     int64_t probe_ms[HEALTH_PROBES]; /* −1: none answered yet */
+    struct memory_kills kills;
     struct run *next;
 };
 

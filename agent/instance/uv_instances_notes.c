@@ -15,6 +15,7 @@
 #include "agent/sys/os_folder.h"
 #include "agent/instance/run_output.h"
 #include "agent/instance/uv_instances_inside.h"
+#include "proto/base/shorten.h"
 
 #define LOOK_MS 5000
 #define FLOOD_LINES 1000           /* a second */
@@ -63,22 +64,30 @@ static bool quote_error(const struct run *run, const struct shim_record *record,
     return true;
 }
 
+static void explain_kill(const struct run *run, bool is_at_limit, char *text, size_t size)
+{
+    uint64_t limit = run->memory_limit >> 20;
+
+    if (!is_at_limit)
+        snprintf(text, size, "out of memory, because its node had none left: see agentctl top");
+    else if (limit > 0)
+        snprintf(text, size, "out of memory, at its limit of %" PRIu64 " MiB: " RAISE_LIMIT, limit);
+    else
+        snprintf(text, size, "out of memory, at its limit: " RAISE_LIMIT);
+}
+
 const char *instance_explain_end(const struct run *run, const struct shim_record *record,
                                  char *text, size_t size, bool *starved)
 {
     struct os_cgroup_usage now;
-    uint64_t limit = run->memory_limit >> 20;
 
     os_cgroup_refused(run->owner->keeper.cgroup, run->name, &now);
-    *starved = now.oom_kills > run->before.oom_kills;
+    /* A kill that the instance has survived for a whole look is not why it has ended. */
+    *starved = run->kills.is_new || now.oom_kills > run->before.oom_kills + run->kills.count;
     if (run->fills_disk)
         snprintf(text, size, "because it was filling the disk");
-    else if (*starved && now.limit_hits == run->before.limit_hits)
-        snprintf(text, size, "out of memory, because its node had none left: see agentctl top");
-    else if (*starved && limit > 0)
-        snprintf(text, size, "out of memory, at its limit of %" PRIu64 " MiB: " RAISE_LIMIT, limit);
     else if (*starved)
-        snprintf(text, size, "out of memory, at its limit: " RAISE_LIMIT);
+        explain_kill(run, now.limit_hits > run->before.limit_hits, text, size);
     else if (record->killed) /* before the forks: the shim refuses those while it kills */
         snprintf(text, size, "because it did not stop within its grace period");
     else if (now.pids_refused > run->before.pids_refused)
@@ -166,17 +175,35 @@ static void note_log(struct run *run, uint64_t seconds, struct notes *notes)
     run->seen_bytes = now->log_bytes;
 }
 
-static void note_limits(const struct run *run, struct notes *notes)
+static void look_at_kills(struct run *run, const struct os_cgroup_usage *now)
+{
+    struct memory_kills *kills = &run->kills;
+    char process[48] = "a process", others[48] = "", why[96];
+
+    kills->is_new = now->oom_kills > run->before.oom_kills + kills->count;
+    if (!kills->is_new)
+        return;
+    explain_kill(run, now->limit_hits > run->before.limit_hits + kills->limit_hits, why,
+                 sizeof why);
+    kills->count = now->oom_kills - run->before.oom_kills;
+    kills->limit_hits = now->limit_hits - run->before.limit_hits;
+    (void)os_cgroup_last_killed(run->owner->keeper.cgroup, run->name, process, sizeof process);
+    if (kills->count > 1)
+        snprintf(others, sizeof others, " (%" PRIu64 " kills since its start)", kills->count);
+    shorten_format(kills->note, sizeof kills->note, "%s was killed %s%s", process, why, others);
+}
+
+static void note_limits(struct run *run, struct notes *notes)
 {
     struct os_cgroup_usage now;
 
     os_cgroup_refused(run->owner->keeper.cgroup, run->name, &now);
+    look_at_kills(run, &now);
+    if (run->kills.count > 0)
+        add(notes, "%s", run->kills.note);
     if (now.pids_refused > run->before.pids_refused)
         add(notes, "%" PRIu64 " forks were refused, at its limit of processes",
             now.pids_refused - run->before.pids_refused);
-    if (now.oom_kills > run->before.oom_kills)
-        add(notes, "%" PRIu64 " of its processes were killed at its memory limit: " RAISE_LIMIT,
-            now.oom_kills - run->before.oom_kills);
 }
 
 /* As prlimit(2) would tell a privileged agentd. UINT64_MAX: not known. */
@@ -237,6 +264,7 @@ static void tell(struct run *run, const char *text)
     snprintf(run->note, sizeof run->note, "%s", text);
     event.instance.instance = run->name;
     event.instance.reason = run->note;
+    event.instance.starved = run->kills.is_new;
     run->owner->post.event(run->owner->post.context, &event);
 }
 
@@ -330,8 +358,8 @@ static void on_look(uv_timer_t *timer)
         struct notes notes = {.used = 0};
         if (run->over || run->shim == NULL || !run->started)
             continue;
-        note_log(run, LOOK_MS / 1000, &notes);
         note_limits(run, &notes);
+        note_log(run, LOOK_MS / 1000, &notes);
         note_files(run, &notes);
         if (full)
             note_disk(run, &notes);

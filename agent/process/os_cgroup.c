@@ -1,5 +1,6 @@
 #include "agent/process/os_cgroup.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_kernel_log.h"
 
 #define PATH_BYTES 512
 #define OWN_RUN_DIR "/run/covey"
@@ -96,6 +98,25 @@ static bool make_base(const char *mount, const char *base, char folder[PATH_BYTE
     return false;
 }
 
+/* At a memory limit the kernel kills the largest process, and no other: a server usually survives
+ * the loss of a child. Releases up to 0.5 had it kill the whole group, and their groups outlive an
+ * upgrade. */
+static void disable_group_kills(const char *base)
+{
+    DIR *groups = opendir(base);
+    const struct dirent *group;
+    char path[NAME_MAX + sizeof "/memory.oom.group"];
+
+    if (groups == NULL)
+        return;
+    while ((group = readdir(groups)) != NULL) {
+        snprintf(path, sizeof path, "%s/memory.oom.group", group->d_name);
+        if (group->d_type == DT_DIR && group->d_name[0] != '.')
+            (void)os_file_set(dirfd(groups), path, "0");
+    }
+    closedir(groups);
+}
+
 /* All controllers in one hierarchy. False: it has none of them for us. */
 static bool open_v2(struct os_cgroup *c, const char *base)
 {
@@ -117,7 +138,9 @@ static bool open_v2(struct os_cgroup *c, const char *base)
             any = true;
         }
     }
-    if (!any)
+    if (any)
+        disable_group_kills(folder);
+    else
         rmdir(folder);
     return any;
 }
@@ -248,10 +271,9 @@ static int set_memory(const struct os_cgroup *c, const char *folder, uint64_t by
     if (c->version == 1)
         return set_limit(folder, "memory.limit_in_bytes", "-1", bytes);
     rc = set_limit(folder, "memory.max", "max", bytes);
-    /* A limit that swap would soften is none on a card that wears out; and half a workload is of no
-     * use. Kernels without swap lack the file. */
+    /* A limit that swap would soften is none on a card that wears out. Kernels without swap lack
+     * the file. */
     (void)write_file(folder, "memory.swap.max", bytes != 0 ? "0" : "max");
-    (void)write_file(folder, "memory.oom.group", "1");
     return rc;
 }
 
@@ -386,6 +408,17 @@ void os_cgroup_refused(const struct os_cgroup *c, const char *instance,
     else if (usage->oom_kills > 0)
         (void)read_count(c, OS_CGROUP_MEMORY, instance, "memory.failcnt", NULL, &usage->limit_hits);
     (void)read_count(c, OS_CGROUP_PIDS, instance, "pids.events", "max", &usage->pids_refused);
+}
+
+bool os_cgroup_last_killed(const struct os_cgroup *c, const char *instance, char *text, size_t size)
+{
+    const char *base = strrchr(c->folder[OS_CGROUP_MEMORY], '/');
+    char path[PATH_BYTES];
+
+    if (base == NULL)
+        return false;
+    group_path(c, OS_CGROUP_MEMORY, instance, path);
+    return os_kernel_log_last_killed(path + (base - c->folder[OS_CGROUP_MEMORY]), text, size);
 }
 
 void os_cgroup_usage(const struct os_cgroup *c, const char *instance, struct os_cgroup_usage *usage)

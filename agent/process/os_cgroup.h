@@ -91,6 +91,11 @@ void os_cgroup_usage(const struct os_cgroup *cgroup, const char *instance,
 void os_cgroup_refused(const struct os_cgroup *cgroup, const char *instance,
                        struct os_cgroup_usage *usage);
 
+/* Names the instance's process that was last killed for memory, as "convert (pid 812)". False: it
+ * is not known, and @text is unchanged. */
+bool os_cgroup_last_killed(const struct os_cgroup *cgroup, const char *instance, char *text,
+                           size_t size);
+
 /* Removes the instance's groups. False: processes are left in one, which stays. */
 bool os_cgroup_remove(const struct os_cgroup *cgroup, const char *instance);
 

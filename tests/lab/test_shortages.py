@@ -61,6 +61,24 @@ class Memory(Shortage):
         self.assertAlmostEqual(self.limit_mib(), half, delta=1)
 
 
+class LargeChild(Shortage):
+    def test_its_server_lives_on_and_each_kill_is_an_event(self):
+        pi = self.deploy(1, "resources: {limits: {memory: 64Mi}}")
+        server = self.inside("echo $PPID")
+        for _ in range(2):
+            child = self.inside(f"{HUNGRY} & echo $!; wait").split()[0]
+            event = f"python3 (pid {child}) was killed out of memory, at its limit of 64 MiB"
+            eventually(lambda event=event: pi.has_event("guest.0", event), pi.events)
+        self.assertEqual(self.inside("echo $PPID"), server)
+
+        # This note shows that agentd has looked again, so the kills do not explain a later end.
+        self.inside(r"printf '\0\1\n' >/proc/$PPID/fd/1")
+        eventually(lambda: "binary data" in str(pi.instances("guest")), pi.events)
+        self.start("kill -HUP $PPID")
+        eventually(lambda: pi.has_event("guest.0", "signal 1"), pi.events)
+        self.assertFalse(pi.has_event("guest.0", "(Hangup) out of memory"))
+
+
 class Processor(Shortage):
     def read_quota(self):
         """The app's microseconds in each period, or "max", with either version of cgroups."""

@@ -493,7 +493,7 @@ void work_note(struct work *work, const struct node_event_instance *event)
 
     if (process == NULL || !supervise_alive(&process->machine))
         return;
-    if (process->note[0] == '\0' && note[0] != '\0')
+    if (note[0] != '\0' && (process->note[0] == '\0' || event->starved))
         outbox_app_event(work->outbox, EFFECT_WARNING, process->instance->name, "%s: %s",
                          process->instance->name, note);
     snprintf(process->note, sizeof process->note, "%s", note);
