@@ -7,6 +7,7 @@
 #include "agent/door/plan/hosts.h"
 #include "agent/door/plan/sign_in.h"
 #include "agent/door/plan/stats.h"
+#include "agent/door/plan/unanswered.h"
 
 #define CONNECT_MS 500 /* "timeout connect" below */
 
@@ -22,6 +23,7 @@ static const char head[] =
     "    tune.bufsize 40960\n"
     "    tune.maxrewrite 2048\n"
     "    tune.http.maxhdr 256\n"
+    "    lua-load " DOOR_UNANSWERED_FILE "\n"
     "defaults base\n"
     "    mode http\n"
     "    timeout connect 500ms\n"
@@ -36,6 +38,9 @@ static const char head[] =
     "    srvtcpka-intvl 2s\n"
     "    srvtcpka-cnt 3\n"
     "    default-server pool-purge-delay 250ms\n"
+    "    http-error status 502 content-type \"text/plain; charset=utf-8\" lf-string "
+    "\"%[be_name,field(1,.)] has given no valid answer.\\n"
+    "It may have carried out the request, so check that before you repeat it.\\n\"\n"
     "    http-error status 503 content-type \"text/plain; charset=utf-8\" hdr Retry-After 2 "
     "hdr Refresh 5 lf-string \"%[be_name,field(1,.)] %[be_name,map(" DOOR_STATE_FILE ")].\\n"
     "The app is down. Try again in a moment; a browser reloads this page automatically.\\n\"\n";
@@ -175,7 +180,8 @@ const char *door_file_name(enum door_file file)
         [DOOR_FILE_KNOWN] = POLICY_KNOWN_FILE,     [DOOR_FILE_TLS] = "tls.lst",
         [DOOR_FILE_STATE] = DOOR_STATE_FILE,       [DOOR_FILE_LEAVING] = DOOR_LEAVING_FILE,
         [DOOR_FILE_ACCESS] = "access.txt",         [DOOR_FILE_UNKNOWN] = "unknown.txt",
-        [DOOR_FILE_REVOKED] = POLICY_REVOKED_FILE, [DOOR_FILE_SIGN_IN] = DOOR_SIGN_IN_FILE};
+        [DOOR_FILE_REVOKED] = POLICY_REVOKED_FILE, [DOOR_FILE_SIGN_IN] = DOOR_SIGN_IN_FILE,
+        [DOOR_FILE_UNANSWERED] = DOOR_UNANSWERED_FILE};
 
     return names[file];
 }
@@ -260,6 +266,8 @@ static void put_service(struct text *out, const struct door_service *service,
     bool uses_slots = assigned && !uses_last;
 
     text_put(out, "backend %s from %s\n", service->name, service->http ? "service" : "plain");
+    if (service->http)
+        door_unanswered_put_rules(out);
     if (service->port != NULL && service->port->proxy)
         text_put(out, "    default-server send-proxy-v2\n");
     for (uint8_t i = 0; i < row->slots; i++)
@@ -458,6 +466,7 @@ int door_config_make(const struct door_plan *plan, const struct door_slots *slot
     put_listeners(&config->files[DOOR_FILE_LISTENERS], plan);
     door_hosts_put_maps(plan, &config->files[DOOR_FILE_NAMES], &config->files[DOOR_FILE_STRICT]);
     door_sign_in_put_script(plan, &config->files[DOOR_FILE_SIGN_IN]);
+    door_unanswered_put_script(&config->files[DOOR_FILE_UNANSWERED]);
     put_states(&config->files[DOOR_FILE_STATE], slots);
     door_hosts_put_unknown(plan, &config->files[DOOR_FILE_UNKNOWN]);
     door_policies_put_summary(plan, &config->files[DOOR_FILE_ACCESS]);

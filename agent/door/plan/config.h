@@ -36,6 +36,7 @@ enum door_file {
     DOOR_FILE_NAMES,     /* maps a host name and path to a service */
     DOOR_FILE_STRICT,    /* DOOR_STRICT_FILE */
     DOOR_FILE_SIGN_IN,   /* DOOR_SIGN_IN_FILE */
+    DOOR_FILE_UNANSWERED, /* DOOR_UNANSWERED_FILE */
     DOOR_FILE_TLS,       /* lists the certificate files */
     DOOR_FILE_STATE,     /* DOOR_STATE_FILE */
     DOOR_FILE_LEAVING,   /* DOOR_LEAVING_FILE, written empty */
