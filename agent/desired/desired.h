@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "agent/desired/cron/backup_settings.h"
+#include "agent/desired/lifecycle/hooks.h"
 #include "agent/desired/yaml/values.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
@@ -197,16 +198,6 @@ struct desired_security { /* all zero is the strictest, and the default */
     uint64_t capabilities;             /* bit n: Linux' capability n is kept */
     const char *const *writable_paths; /* NULL-terminated, or NULL */
     const char *const *groups;         /* likewise: names or numbers of supplementary groups */
-};
-
-struct desired_pair_hooks { /* spec.pair: docs/postgresql-failover.md */
-    struct desired_hook follow, pair, alone, keeps_up;
-};
-
-struct desired_release {      /* spec.lifecycle.preUpdate */
-    struct desired_hook hook; /* its command is NULL if the workload has no step */
-    const char *const *needs; /* NULL-terminated: the other workloads that the step may talk to */
-    const char *owner; /* the workload whose step comes before this one's versions; or NULL */
 };
 
 /* Workload and CronWorkload. */

@@ -46,6 +46,7 @@ covey_schedule(SLOTS 1 TESTS lab.service_address=80 lab.shortages=200 lab.summar
 covey_schedule(SLOTS 1 TESTS lab.merge=70 lab.other_port=60 lab.releases=240 lab.ssh_commands=120)
 covey_schedule(SLOTS 1 TESTS lab.apps=80 lab.app_settings=45 lab.app_upgrade=60)
 covey_schedule(SLOTS 2 TESTS lab.catalog=200)
+covey_schedule(SLOTS 1 TESTS lab.going_back=150)
 covey_schedule(SLOTS 1 TESTS lab.app_files=150 lab.app_offsite=90)
 covey_schedule(SLOTS 1 TESTS lab.recreate=90 lab.safe_app=30 lab.app_mistakes=45)
 covey_schedule(SLOTS 1 TESTS lab.data_verify=50 lab.start_first=90 lab.good_push=60 lab.acme=55 lab.https=30)

@@ -340,6 +340,8 @@ static const struct route {
     {"GET", "/v1/releases", .handle = api_get_releases},
     /* Prepares a commit that restores a release, for /v1/commit. Query: app, to, settings=1. */
     {"GET", "/v1/releases/rollback", .handle = api_get_app_rollback},
+    /* The same with a manifest that was generated anew for that code. Body: manifest. */
+    {"POST", "/v1/releases/rollback", .handle = api_post_app_rollback},
     /* The repository's path and branch, and whether it needs signatures or pulls from a remote. */
     {"GET", "/v1/repository", .handle = api_get_repository},
     /* Submits a commit. The body is the text of the Git commit object. */

@@ -154,8 +154,8 @@ api_answer api_answer_k3s_job, api_answer_k3s_key;
 json_t *api_k3s(const struct api *api, const struct status *status); /* the state on each node */
 /* trust.c */
 api_handler api_get_trust, api_post_trust, api_get_rollback, api_post_commit, api_post_webhook;
-api_handler api_get_releases, api_get_app_rollback; /* releases.c */
-api_handler api_get_brief_status;                   /* status_brief.c; only with a node */
+api_handler api_get_releases, api_get_app_rollback, api_post_app_rollback; /* releases.c */
+api_handler api_get_brief_status; /* status_brief.c; only with a node */
 api_handler api_get_repository;
 /* {"path", "content", "subject"}: returns the text of a commit that adds the file, as rollback
  * does */

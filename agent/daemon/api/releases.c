@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
-#include "agent/git/os_git_releases.h"
+#include "agent/git/releases/os_git_releases.h"
 #include "agent/sys/os_clock.h"
 #include "agent/web/status_json.h"
 
@@ -18,6 +18,7 @@ struct releases_query {
     json_t *(*answer)(const struct git_repo *repo, const struct releases_query *query,
                       const struct git_releases *releases, const struct git_release *named,
                       struct err *err);
+    char manifest[]; /* "": none was given */
 };
 
 static bool is_dropped(const struct git_releases *releases, const struct git_release *release)
@@ -62,7 +63,11 @@ static json_t *propose_rollback(const struct git_repo *repo, const struct releas
                                 const struct git_releases *releases, const struct git_release *to,
                                 struct err *err)
 {
-    const struct git_rollback rollback = {to, query->with_settings, os_clock_wall_ms() / 1000};
+    const struct git_rollback rollback = {.to = to,
+                                          .with_settings = query->with_settings,
+                                          .now = os_clock_wall_ms() / 1000,
+                                          .manifest =
+                                              query->manifest[0] != '\0' ? query->manifest : NULL};
     char text[ROLLBACK_TEXT_MAX];
 
     if (to == NULL) {
@@ -97,31 +102,55 @@ static json_t *run_query(struct api *api, void *value, struct store *store, stru
 }
 
 /* @commit may be NULL. */
-static void start_query(struct api *api, struct http_request *request, struct releases_query *query,
-                        const char *commit)
+static void start_query(struct api *api, struct http_request *request,
+                        const struct releases_query *base, const char *commit, const char *manifest)
 {
     const char *app = http_query(request, "app");
+    size_t manifest_size = strlen(manifest) + 1;
+    struct releases_query *query;
 
     if (app == NULL || !name_valid(app) || (commit != NULL && strlen(commit) >= COMMIT_TEXT)) {
         uv_http_text(request, 400, "name an app, as in ?app=shop, and a commit by its full id\n");
         return;
     }
+    query = malloc(sizeof *query + manifest_size);
+    if (query == NULL) {
+        api_reply_nomem(request);
+        return;
+    }
+    *query = *base;
+    memcpy(query->manifest, manifest, manifest_size);
     snprintf(query->app, sizeof query->app, "%s", app);
     snprintf(query->commit, sizeof query->commit, "%s", commit != NULL ? commit : "");
-    api_run(api, request, api->repository->git, run_query, NULL, query, sizeof *query);
+    api_run(api, request, api->repository->git, run_query, NULL, query,
+            sizeof *query + manifest_size);
+    free(query);
 }
 
 void api_get_releases(struct api *api, struct http_request *request)
 {
     struct releases_query query = {.answer = list_releases};
 
-    start_query(api, request, &query, http_query(request, "running"));
+    start_query(api, request, &query, http_query(request, "running"), "");
 }
 
-void api_get_app_rollback(struct api *api, struct http_request *request)
+static void start_rollback(struct api *api, struct http_request *request, const char *manifest)
 {
     struct releases_query query = {.answer = propose_rollback,
                                    .with_settings = api_query_number(request, "settings", 0) != 0};
 
-    start_query(api, request, &query, http_query(request, "to"));
+    start_query(api, request, &query, http_query(request, "to"), manifest);
+}
+
+void api_get_app_rollback(struct api *api, struct http_request *request)
+{
+    start_rollback(api, request, "");
+}
+
+void api_post_app_rollback(struct api *api, struct http_request *request)
+{
+    const char *manifest = api_body_string(api, request, "manifest", "apiVersion: …");
+
+    if (manifest != NULL)
+        start_rollback(api, request, manifest);
 }

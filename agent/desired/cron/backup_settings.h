@@ -5,10 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct desired_hook {
-    const char *const *command; /* NULL: no hook */
-    uint32_t timeout_s;
-};
+#include "agent/desired/lifecycle/hooks.h"
 
 #define DESIRED_VERIFY_SCHEDULE "30 4 * * 0" /* the default of backup.verify.schedule */
 

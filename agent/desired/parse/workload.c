@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/desired/parse/build.h"
+#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/desired/parse/files.h"
 #include "proto/base/array.h"
 #include "proto/base/text.h"
 #include "proto/record/value.h"
@@ -373,6 +374,24 @@ static void apply_default_data(const struct desired *desired, struct desired_wor
         w->data = DESIRED_DATA_ONCE_WRITTEN;
 }
 
+static int read_earlier_steps(struct build *build, struct desired_workload *w)
+{
+    const struct desired_file *file;
+    struct earlier_steps *steps;
+    char path[DESIRED_PATH_MAX];
+
+    earlier_steps_path(w->app, path);
+    file = files_find(build, path);
+    if (file == NULL)
+        return 0;
+    steps = arena_array(build->arena, 1, sizeof *steps);
+    if (steps == NULL)
+        return report_no_memory(&build->report);
+    earlier_steps_read(file, build->desired, w, steps);
+    w->release.earlier = steps;
+    return 0;
+}
+
 int workloads_finish(struct build *build)
 {
     struct desired_workload *workloads;
@@ -387,7 +406,8 @@ int workloads_finish(struct build *build)
         return report_no_memory(&build->report);
     count = 0;
     for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
-        workload_secrets(build, item);
+        if (workload_secrets(build, item) == 0 && item->workload.release.hook.command != NULL)
+            read_earlier_steps(build, &item->workload);
         apply_default_data(build->desired, &item->workload);
         workloads[count++] = item->workload;
     }

@@ -9,6 +9,9 @@
 #include "proto/base/text.h"
 
 #define SETTINGS_KIND "Settings"
+#define GENERATED_HEADER_0_4                                                                       \
+    "# Written by Covey (" /* of a pushed app's manifest in that release                           \
+                            */
 
 enum generated_state {
     GENERATED_NO,     /* its first line has no checksum */

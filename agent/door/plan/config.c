@@ -174,14 +174,19 @@ static const char service_tcp[] = "defaults plain from base\n"
 
 const char *door_file_name(enum door_file file)
 {
-    static const char *const names[DOOR_FILES] = {
-        [DOOR_FILE_CONFIG] = "haproxy.cfg",        [DOOR_FILE_LISTENERS] = "gates.map",
-        [DOOR_FILE_NAMES] = DOOR_NAMES_FILE,       [DOOR_FILE_STRICT] = DOOR_STRICT_FILE,
-        [DOOR_FILE_KNOWN] = POLICY_KNOWN_FILE,     [DOOR_FILE_TLS] = "tls.lst",
-        [DOOR_FILE_STATE] = DOOR_STATE_FILE,       [DOOR_FILE_LEAVING] = DOOR_LEAVING_FILE,
-        [DOOR_FILE_ACCESS] = "access.txt",         [DOOR_FILE_UNKNOWN] = "unknown.txt",
-        [DOOR_FILE_REVOKED] = POLICY_REVOKED_FILE, [DOOR_FILE_SIGN_IN] = DOOR_SIGN_IN_FILE,
-        [DOOR_FILE_UNANSWERED] = DOOR_UNANSWERED_FILE};
+    static const char *const names[DOOR_FILES] = {[DOOR_FILE_CONFIG] = "haproxy.cfg",
+                                                  [DOOR_FILE_LISTENERS] = "gates.map",
+                                                  [DOOR_FILE_NAMES] = DOOR_NAMES_FILE,
+                                                  [DOOR_FILE_STRICT] = DOOR_STRICT_FILE,
+                                                  [DOOR_FILE_KNOWN] = POLICY_KNOWN_FILE,
+                                                  [DOOR_FILE_TLS] = "tls.lst",
+                                                  [DOOR_FILE_STATE] = DOOR_STATE_FILE,
+                                                  [DOOR_FILE_LEAVING] = DOOR_LEAVING_FILE,
+                                                  [DOOR_FILE_ACCESS] = "access.txt",
+                                                  [DOOR_FILE_UNKNOWN] = "unknown.txt",
+                                                  [DOOR_FILE_REVOKED] = POLICY_REVOKED_FILE,
+                                                  [DOOR_FILE_SIGN_IN] = DOOR_SIGN_IN_FILE,
+                                                  [DOOR_FILE_UNANSWERED] = DOOR_UNANSWERED_FILE};
 
     return names[file];
 }

@@ -31,19 +31,19 @@
 #define DOOR_LEAVING_FILE "leaving.acl" /* addresses that are being handed to another node */
 
 enum door_file {
-    DOOR_FILE_CONFIG,    /* "haproxy.cfg" */
-    DOOR_FILE_LISTENERS, /* maps an address and port to a service */
-    DOOR_FILE_NAMES,     /* maps a host name and path to a service */
-    DOOR_FILE_STRICT,    /* DOOR_STRICT_FILE */
-    DOOR_FILE_SIGN_IN,   /* DOOR_SIGN_IN_FILE */
+    DOOR_FILE_CONFIG,     /* "haproxy.cfg" */
+    DOOR_FILE_LISTENERS,  /* maps an address and port to a service */
+    DOOR_FILE_NAMES,      /* maps a host name and path to a service */
+    DOOR_FILE_STRICT,     /* DOOR_STRICT_FILE */
+    DOOR_FILE_SIGN_IN,    /* DOOR_SIGN_IN_FILE */
     DOOR_FILE_UNANSWERED, /* DOOR_UNANSWERED_FILE */
-    DOOR_FILE_TLS,       /* lists the certificate files */
-    DOOR_FILE_STATE,     /* DOOR_STATE_FILE */
-    DOOR_FILE_LEAVING,   /* DOOR_LEAVING_FILE, written empty */
-    DOOR_FILE_KNOWN,     /* POLICY_KNOWN_FILE, written empty */
-    DOOR_FILE_REVOKED,   /* POLICY_REVOKED_FILE, written empty */
-    DOOR_FILE_ACCESS,    /* for agentd: see door_policies_put_summary */
-    DOOR_FILE_UNKNOWN,   /* the page for names that do not exist */
+    DOOR_FILE_TLS,        /* lists the certificate files */
+    DOOR_FILE_STATE,      /* DOOR_STATE_FILE */
+    DOOR_FILE_LEAVING,    /* DOOR_LEAVING_FILE, written empty */
+    DOOR_FILE_KNOWN,      /* POLICY_KNOWN_FILE, written empty */
+    DOOR_FILE_REVOKED,    /* POLICY_REVOKED_FILE, written empty */
+    DOOR_FILE_ACCESS,     /* for agentd: see door_policies_put_summary */
+    DOOR_FILE_UNKNOWN,    /* the page for names that do not exist */
     DOOR_FILES
 };
 

@@ -21,7 +21,8 @@ static const char script[] =
     "    return true\n"
     "end)\n"
     "core.register_filter('unanswered',\n"
-    "    {id = 'unanswered', flags = filter.FLT_CFG_FL_HTX, new = new, end_analyze = end_analyze},\n"
+    "    {id = 'unanswered', flags = filter.FLT_CFG_FL_HTX, new = new, end_analyze = "
+    "end_analyze},\n"
     "    function(class) return class end)\n";
 
 void door_unanswered_put_script(struct text *out)

@@ -41,6 +41,13 @@ int apps_check_files(json_t *before, json_t *files, bool warns, struct desired *
 struct recipe_platform;
 json_t *apps_read_platform(const struct context *context, struct recipe_platform *platform);
 
+/* Plans a push of the files that the app of @import has in @commit, on top of @head. Errors:
+ * ERR_DENIED (this user cannot read the repository), and those of import_plan. */
+struct import;
+struct import_changes;
+int apps_plan_push(const struct context *context, const char *head, const char *commit,
+                   struct import *import, struct import_changes *changes, struct err *err);
+
 /* The generated manifest in @before from which @w comes; NULL: its owner has written it. */
 const char *apps_find_generated(const json_t *before, const struct desired_workload *w);
 
@@ -91,10 +98,15 @@ int apps_convert(const struct context *context, json_t *before, const char *app,
 int apps_rollback(const struct context *context, int argc, char **argv);
 bool apps_has_releases(const struct context *context, const char *app);
 
-/* If the branch has code of the pushed @app that has failed, commits the code that runs in its
- * place. Errors: ERR_CONFLICT (it has other code that is still at a gate), and those of
- * client_request and submit_commit. */
+/* If the branch has code or a generated manifest of the pushed @app that has failed, commits what
+ * runs in its place. The settings stay. Errors: ERR_CONFLICT (it has other code that is still at a
+ * gate), and those of client_request and submit_commit. */
 int apps_withdraw_failed_code(const struct context *context, const char *app, struct err *err);
+
+/* The same, but a conversion that came with the failed push is taken back too. Then it sets
+ * *@is_unconverted, and the caller must read the app's files again. */
+int apps_withdraw_failed_push(const struct context *context, const char *app, bool *is_unconverted,
+                              struct err *err);
 
 /* os_address.c: tells for each of @count IPv4 @candidates whether it is in the network of @own and
  * nothing answers for it. It takes three seconds. Errors: ERR_IO. */

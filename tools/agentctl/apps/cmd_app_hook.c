@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "agent/git/os_git_merge.h"
-#include "agent/git/os_git_releases.h"
+#include "agent/git/releases/os_git_releases.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"

@@ -19,6 +19,7 @@ struct settings {
     json_t *before;          /* the answer to GET /v1/files */
     struct desired *desired; /* of those files */
     json_t *files;           /* the changes */
+    json_t *values;          /* of the variables that they set, by name; null: it is removed */
 };
 
 static bool is_own(const struct settings *s, const struct desired_workload *w)
@@ -164,7 +165,32 @@ static int change_setting(const struct context *context, struct settings *s, con
     } else if (desired_secret(s->desired, secret) != NULL) {
         json_object_set_new(s->files, path, json_null());
     }
+    json_object_set_new(s->values, name, value != NULL ? json_string_nocheck(value) : json_null());
     return rc == ERR_NONE ? edit_files(s, name, value, err) : rc;
+}
+
+/* If that undoes a conversion, the variables belong in the manifest again. */
+static int withdraw_failed_push(const struct context *context, struct settings *s, struct err *err)
+{
+    bool is_unconverted = false;
+    char path[DESIRED_PATH_MAX];
+    const json_t *value;
+    const char *name;
+    int rc = apps_withdraw_failed_push(context, s->app, &is_unconverted, err);
+
+    if (rc != ERR_NONE || !is_unconverted)
+        return rc;
+    settings_path(s->app, path);
+    json_object_del(s->files, path);
+    desired_free(s->desired);
+    json_decref(s->before);
+    rc = read_settings(context, s, err);
+    json_object_foreach(s->values, name, value)
+    {
+        if (rc == ERR_NONE)
+            rc = edit_files(s, name, json_string_value(value), err);
+    }
+    return rc;
 }
 
 static int change_settings(const struct context *context, struct settings *s, int argc, char **argv)
@@ -183,7 +209,7 @@ static int change_settings(const struct context *context, struct settings *s, in
     if (rc == ERR_NONE && subject.failed)
         rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && json_object_size(s->files) > 0)
-        rc = apps_withdraw_failed_code(context, s->app, &err);
+        rc = withdraw_failed_push(context, s, &err);
     if (rc != ERR_NONE)
         status = fail(&err);
     else if (json_object_size(s->files) == 0)
@@ -217,6 +243,7 @@ static int cmd_config(const struct context *context, int argc, char **argv)
         return usage("config", "takes --dry-run only with convert");
     s.app = argv[0];
     s.files = json_object();
+    s.values = json_object();
     if (read_settings(context, &s, &err) != ERR_NONE)
         status = fail(&err);
     else if (converts)
@@ -228,6 +255,7 @@ static int cmd_config(const struct context *context, int argc, char **argv)
     desired_free(s.desired);
     json_decref(s.before);
     json_decref(s.files);
+    json_decref(s.values);
     return status;
 }
 

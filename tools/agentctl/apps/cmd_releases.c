@@ -2,9 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/git/os_git_releases.h"
+#include "agent/git/releases/os_git_releases.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/releases.h"
+#include "tools/agentctl/apps/rollback_manifest.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 
@@ -113,13 +114,37 @@ static void name_dropped(const struct context *context, const char *app, json_t 
     json_decref(status);
 }
 
-static int commit_rollback(const struct context *context, const char *app,
-                           const struct release_choice *choice, json_t **done, struct err *err)
+/* The conversion may be what has failed, so the app gets back the very manifest that runs. */
+static bool unconverts(const struct release_choice *choice,
+                       const struct rollback_manifest *manifest)
 {
-    const char *to = member_string(choice->release, "commit");
+    return choice->may_unconvert && manifest->change == MANIFEST_CONVERTED;
+}
+
+static int fetch_proposal(const struct context *context, const struct release_choice *choice,
+                          const struct rollback_manifest *manifest, json_t **proposal,
+                          struct err *err)
+{
+    bool with_settings = choice->with_settings || unconverts(choice, manifest);
+    json_t *body = NULL;
+    char path[PATH_SIZE];
+    int rc = with_settings ? ERR_NONE : rollback_manifest_generate(context, manifest, &body, err);
+
+    snprintf(path, sizeof path, "/v1/releases/rollback?app=%s&to=%.40s&settings=%d", manifest->app,
+             manifest->to, with_settings);
+    if (rc == ERR_NONE)
+        rc =
+            client_request(context, body != NULL ? "POST" : "GET", path, body, proposal, NULL, err);
+    json_decref(body);
+    return rc;
+}
+
+static int commit_rollback(const struct context *context, const struct release_choice *choice,
+                           const struct rollback_manifest *manifest, json_t **done, struct err *err)
+{
+    const char *app = manifest->app, *to = manifest->to;
     const char *subject = member_string(choice->release, "subject");
     json_t *proposal = NULL;
-    char path[PATH_SIZE];
     int rc;
 
     if (member_is(choice->release, "result", "failed") && !option_given(context, "--again"))
@@ -127,9 +152,7 @@ static int commit_rollback(const struct context *context, const char *app,
                        "%.10s has failed, so nothing was changed. To try it once more, push it "
                        "again, or add --again to agentctl rollback",
                        to);
-    snprintf(path, sizeof path, "/v1/releases/rollback?app=%s&to=%.40s&settings=%d", app, to,
-             choice->with_settings);
-    rc = client_request(context, "GET", path, NULL, &proposal, NULL, err);
+    rc = fetch_proposal(context, choice, manifest, &proposal, err);
     if (rc != ERR_NONE)
         return rc;
     if (choice->is_for_setting)
@@ -166,9 +189,36 @@ static int refuse_setting(const char *app, struct err *err)
                    app, app);
 }
 
+/* A failed setting stays, because the next one may correct it. @is_unconverted may be NULL. */
+static int withdraw(const struct context *context, const char *app, struct release_choice *choice,
+                    bool *is_unconverted, struct err *err)
+{
+    struct rollback_manifest manifest = {.app = app,
+                                         .to = member_string(choice->release, "commit")};
+    json_t *done = NULL;
+    int rc = rollback_manifest_compare(context, &manifest, err);
+    bool has_failed_manifest;
+
+    if (is_unconverted != NULL)
+        *is_unconverted = unconverts(choice, &manifest);
+    else
+        choice->may_unconvert = false;
+    has_failed_manifest = manifest.change == MANIFEST_REGENERATED || unconverts(choice, &manifest);
+    if (rc == ERR_NONE && (!choice->has_same_code || has_failed_manifest))
+        rc = commit_rollback(context, choice, &manifest, &done, err);
+    json_decref(done);
+    return rc;
+}
+
 int apps_withdraw_failed_code(const struct context *context, const char *app, struct err *err)
 {
-    json_t *status = client_get(context, "/v1/status", err), *document, *done = NULL;
+    return apps_withdraw_failed_push(context, app, NULL, err);
+}
+
+int apps_withdraw_failed_push(const struct context *context, const char *app, bool *is_unconverted,
+                              struct err *err)
+{
+    json_t *status = client_get(context, "/v1/status", err), *document;
     const json_t *candidate = json_object_get(app_revisions_find(status, app), "candidate");
     bool has_failed = member_is(candidate, "state", "failed");
     bool is_pending =
@@ -182,10 +232,12 @@ int apps_withdraw_failed_code(const struct context *context, const char *app, st
     document = fetch_releases(context, app, err);
     if (document == NULL)
         return err->code;
-    if (releases_choose_for_setting(json_object_get(document, "items"), &choice))
-        rc = has_failed ? commit_rollback(context, app, &choice, &done, err)
-                        : refuse_setting(app, err);
-    json_decref(done);
+    if (releases_choose_for_setting(json_object_get(document, "items"), &choice)) {
+        if (has_failed)
+            rc = withdraw(context, app, &choice, is_unconverted, err);
+        else if (!choice.has_same_code)
+            rc = refuse_setting(app, err);
+    }
     json_decref(document);
     return rc;
 }
@@ -196,6 +248,7 @@ static int roll_back(const struct context *context, const char *app, const char 
 {
     json_t *document = fetch_releases(context, app, err);
     const json_t *releases = json_object_get(document, "items");
+    struct rollback_manifest manifest = {.app = app};
     struct release_choice choice;
     int rc;
 
@@ -205,8 +258,12 @@ static int roll_back(const struct context *context, const char *app, const char 
                         : releases_choose(releases, app, &choice, err);
     if (rc == ERR_NONE) {
         choice.push = releases_find_push(releases, choice.release);
-        rc = commit_rollback(context, app, &choice, done, err);
+        manifest.to = member_string(choice.release, "commit");
     }
+    if (rc == ERR_NONE && choice.push != NULL)
+        rc = rollback_manifest_compare(context, &manifest, err);
+    if (rc == ERR_NONE)
+        rc = commit_rollback(context, &choice, &manifest, done, err);
     json_decref(document);
     return rc;
 }

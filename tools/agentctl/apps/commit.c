@@ -2,11 +2,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/desired/parse/sources.h"
 #include "agent/desired/versions.h"
 #include "agent/sys/os_file.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/os_import.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/manifest/recipe.h"
@@ -47,6 +49,30 @@ json_t *apps_read_platform(const struct context *context, struct recipe_platform
     platform->architectures = architectures;
     platform->edition = cluster_knows(context, SCHEMA_0_5) ? EDITION_CURRENT : EDITION_0_4;
     return architectures;
+}
+
+int apps_plan_push(const struct context *context, const char *head, const char *commit,
+                   struct import *import, struct import_changes *changes, struct err *err)
+{
+    json_t *architectures = apps_read_platform(context, &import->platform), *repository = NULL;
+    int rc = client_request(context, "GET", "/v1/repository", NULL, &repository, NULL, err);
+    const struct git_repo repo = {.path = member_string(repository, "path")};
+    char source[COMMIT_TEXT + IMPORT_PATH_SIZE];
+    const struct git_call find = {.args = {"rev-parse", "--verify", source}};
+
+    snprintf(source, sizeof source, "%.40s:apps/%s/src", commit, import->name);
+    if (rc == ERR_NONE && access(repo.path, R_OK | X_OK) != 0)
+        rc = err_set(err, ERR_DENIED,
+                     "cannot read the cluster's repository. Run this on a Pi with sudo, or with "
+                     "ssh covey@PI in place of agentctl");
+    if (rc == ERR_NONE && import_read_id(&repo, &find, "find its files", import->tree, err) != 0)
+        rc = err_wrap(err, "%s seems to be no pushed app", import->name);
+    if (rc == ERR_NONE)
+        rc = import_plan(&repo, head, import, changes, err);
+    import->platform.architectures = NULL;
+    json_decref(architectures);
+    json_decref(repository);
+    return rc;
 }
 
 const char *apps_find_generated(const json_t *before, const struct desired_workload *w)

@@ -18,11 +18,12 @@ struct import {
     char tree[COMMIT_TEXT];   /* its files, which the cluster's repository must be able to read */
     struct git_commit info;
     struct recipe_platform platform;
-    bool converts; /* an edited manifest becomes a generated one and settings */
+    bool converts;    /* an edited manifest becomes a generated one and settings */
+    bool is_rollback; /* only the manifest is wanted, and only if it is Covey's */
 };
 
 struct import_changes {
-    struct git_change list[3];
+    struct git_change list[4];
     size_t count;
     bool is_first;       /* the app had no manifest */
     bool is_unchanged;   /* the cluster has these files already */
@@ -30,7 +31,8 @@ struct import_changes {
     bool awaits_upgrade; /* it gets the manifest of release 0.4 */
     char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 3 * COMMIT_TEXT];
     char source[IMPORT_PATH_SIZE], manifest_path[DESIRED_PATH_MAX], settings_path[DESIRED_PATH_MAX];
-    struct text manifest, settings;
+    char steps_path[DESIRED_PATH_MAX];
+    struct text manifest, settings, steps;
 };
 
 /* Runs Git, which must succeed. Free @result with child_result_free, also after an error. @what
@@ -55,6 +57,11 @@ int import_read_files(const struct git_repo *repo, const char *tree, const char 
  * content no rule needs, or that are too large, count as empty. */
 int import_read_app(const struct git_repo *repo, const char *tree, const char *folder,
                     enum recipe_edition edition, json_t *files, struct err *err);
+
+/* os_steps.c: adds the file of earlier release steps to @changes, if the app needs one. Errors:
+ * those of Git and of desired_parse. */
+int import_add_steps(const struct git_repo *repo, const char *head, const struct import *import,
+                     struct import_changes *changes, struct err *err);
 
 /* ---- os_plan.c ---- */
 

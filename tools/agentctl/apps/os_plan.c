@@ -62,6 +62,9 @@ static int read_cluster(struct planner *p, struct err *err)
     first = settings_find_target(manifest, "workloads", p->import->name);
     p->has_data =
         first != NULL && strcmp(tree_text(tree_get(first, "spec"), "data"), "scratch") != 0;
+    /* A rollback converts nothing, because that would take a new build. */
+    if (p->import->is_rollback)
+        p->platform.edition = EDITION_0_4;
     /* 0.4's manifest would run without the settings. */
     if (p->settings != NULL || generated_state(p->manifest, strlen(p->manifest)) != GENERATED_NO)
         p->platform.edition = EDITION_CURRENT;
@@ -370,10 +373,10 @@ static int plan_without_checksum(struct planner *p, struct err *err)
     if (p->import->converts)
         return plan_conversion(p, err);
     if (!p->origin.is_unedited || p->next.manifest.size == 0 || loses_data)
-        return plan_kept(p, err);
+        return p->import->is_rollback ? ERR_NONE : plan_kept(p, err);
     if (p->platform.edition == EDITION_CURRENT)
         return plan_conversion(p, err);
-    p->changes->awaits_upgrade = true;
+    p->changes->awaits_upgrade = !p->import->is_rollback;
     rc = manifest_copy_variables(&p->next.manifest, p->origin.original.data, p->manifest, err);
     if (rc == ERR_NONE)
         take_manifest(p);
@@ -427,6 +430,8 @@ int import_plan(const struct git_repo *repo, const char *head, const struct impo
                                                          : plan_first(&p, err);
     if (changes->manifest.failed || changes->settings.failed)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE && !changes->is_first && !changes->is_unchanged && !import->is_rollback)
+        rc = import_add_steps(repo, head, import, changes, err);
     if (rc == ERR_NONE && changes->awaits_upgrade && !p.next.plan.scratch)
         fprintf(stderr,
                 VERDICT_PREFIX "warning: a Pi may still run Covey 0.4, so %s has that release's "
@@ -446,4 +451,5 @@ void import_changes_free(struct import_changes *changes)
 {
     text_free(&changes->manifest);
     text_free(&changes->settings);
+    text_free(&changes->steps);
 }

@@ -101,6 +101,23 @@ const char *releases_find_unbuilt(const json_t *status, const char *app)
     return commit;
 }
 
+/* Chooses the release that runs, in place of the branch's. */
+static struct release_choice choose_withdrawal(const json_t *releases)
+{
+    size_t at = find_flag(releases, "running");
+    const json_t *running = json_array_get(releases, at);
+    const json_t *newest = json_array_get(releases, find_flag(releases, "inBranch"));
+    struct release_choice choice = {
+        .release = running, .withdraws = true, .has_same_code = has_same_code(running, newest)};
+
+    /* The oldest of those changes may be the conversion itself. */
+    choice.may_unconvert = true;
+    for (size_t i = 0; i + 1 < at; i++)
+        if (member_string(json_array_get(releases, i), "sourceCommit")[0] == '\0')
+            choice.may_unconvert = false;
+    return choice;
+}
+
 int releases_choose(const json_t *releases, const char *app, struct release_choice *choice,
                     struct err *err)
 {
@@ -111,9 +128,8 @@ int releases_choose(const json_t *releases, const char *app, struct release_choi
 
     *choice = (struct release_choice){0};
     if (is_held_back && member_is(running, "result", "ready")) {
-        choice->release = running;
-        choice->withdraws = true;
-        choice->with_settings = has_same_code(running, newest);
+        *choice = choose_withdrawal(releases);
+        choice->with_settings = choice->has_same_code;
         return ERR_NONE;
     }
     for (size_t i = running != NULL ? at + 1 : 0; i < json_array_size(releases); i++) {
@@ -155,10 +171,10 @@ bool releases_choose_for_setting(const json_t *releases, struct release_choice *
     for (size_t i = 0; i < json_array_size(releases); i++)
         if (member_string(json_array_get(releases, i), "sourceCommit")[0] != '\0')
             is_pushed = true;
-    *choice =
-        (struct release_choice){.release = running, .withdraws = true, .is_for_setting = true};
+    *choice = choose_withdrawal(releases);
+    choice->is_for_setting = true;
     return is_pushed && member_string(running, "code")[0] != '\0' && newest != NULL &&
-           !has_same_code(running, newest);
+           newest != running;
 }
 
 const json_t *releases_find_push(const json_t *releases, const json_t *release)

@@ -15,6 +15,8 @@ struct release_choice {
     const json_t *push;  /* that has brought its code, or NULL; the caller sets it */
     bool withdraws;      /* it runs, and the rollback takes back a newer change that does not */
     bool with_settings;  /* that change is one of the settings */
+    bool may_unconvert;  /* no setting has followed the first change that is taken back */
+    bool has_same_code;  /* as the branch */
     bool is_for_setting; /* a new setting follows, which is meant for the code that runs */
 };
 
@@ -30,7 +32,7 @@ const char *releases_find_unbuilt(const json_t *status, const char *app);
 int releases_choose(const json_t *releases, const char *app, struct release_choice *choice,
                     struct err *err);
 
-/* The release that runs, if the app is a pushed one and the branch has other code. */
+/* The release that runs, if the app is a pushed one and the branch has another. */
 bool releases_choose_for_setting(const json_t *releases, struct release_choice *choice);
 
 /* The push that has brought the code of @release, which may be a setting or a rollback. NULL: the

@@ -4,7 +4,9 @@
  *    have the builds too, and none of them offers or runs a step of that workload.
  * 2. A group waits at its gate for the step if that can run beside what runs. Otherwise the
  *    group is applied first, and only the workload and those that share its build wait.
- * 3. A version whose step has succeeded on any present node is done, so a rollback runs none. */
+ * 3. A version whose step has succeeded on any present node is done, so a rollback runs none.
+ *    So is one whose step is needless after earlier ones (agent/desired/lifecycle/earlier_steps.h).
+ */
 #include "agent/core/work/release/release.h"
 
 #include <stdio.h>
@@ -16,6 +18,7 @@
 #include "agent/core/work/release/step.h"
 #include "agent/core/work/update/recreate.h"
 #include "agent/core/work/update/update_copy.h"
+#include "agent/desired/lifecycle/earlier_steps.h"
 #include "proto/base/shorten.h"
 
 #define KEY "release/"
@@ -73,18 +76,42 @@ static struct value_release read_peer(const struct work *work, const struct peer
     return value;
 }
 
-static bool is_done(const struct work *work, const struct desired_workload *w)
+static bool has_succeeded(const struct work *work, const char *workload, uint64_t version)
 {
-    uint64_t version = result_release_version(w);
-    const struct release *release = version != 0 ? release_find(work, w->name) : NULL;
-    bool done = version == 0 || (release != NULL && release_lists(&release->own.value, version));
+    bool done = release_is_done(work, workload, version);
 
     for (size_t i = 0; !done && i < work->flock->peer_count; i++) {
-        struct value_release value = read_peer(work, &work->flock->peers[i], w->name);
+        struct value_release value = read_peer(work, &work->flock->peers[i], workload);
 
         done = is_consulted(&work->flock->peers[i]) && release_lists(&value, version);
     }
     return done;
+}
+
+static bool has_earlier_step(const struct work *work, const struct desired_workload *w,
+                             enum earlier_kind kind)
+{
+    const struct earlier_steps *earlier = w->release.earlier;
+
+    for (size_t i = 0; earlier != NULL && i < earlier->counts[kind]; i++)
+        if (has_succeeded(work, w->name, earlier->versions[kind][i]))
+            return true;
+    return false;
+}
+
+/* Whether the data of @w has been migrated for it, and then for newer code. */
+static bool has_gone_back(const struct work *work, const struct desired_workload *w)
+{
+    return has_earlier_step(work, w, EARLIER_SAME_CODE) &&
+           has_earlier_step(work, w, EARLIER_NEWER_CODE);
+}
+
+static bool is_done(const struct work *work, const struct desired_workload *w)
+{
+    uint64_t version = result_release_version(w);
+
+    return version == 0 || has_succeeded(work, w->name, version) ||
+           has_earlier_step(work, w, EARLIER_SAME_SETTINGS) || has_gone_back(work, w);
 }
 
 struct survey {
@@ -266,7 +293,8 @@ static const struct desired_workload *find_with_step(const struct desired *desir
     return w != NULL && result_release_version(w) != 0 ? w : NULL;
 }
 
-/* Stores what a peer has done, so that it still counts when that peer is gone. */
+/* Stores what a peer has done, so that it still counts when that peer is gone. A needless step is
+ * stored as done too, which is how a peer with release 0.5 learns of it. */
 static void remember(struct work *work, struct release *release, const struct desired_workload *w,
                      size_t among_first)
 {
@@ -274,8 +302,13 @@ static void remember(struct work *work, struct release *release, const struct de
 
     if (recent.count > among_first)
         recent.count = (uint8_t)among_first;
-    if (w != NULL && !release_lists(&recent, result_release_version(w)) && is_done(work, w))
-        release_set_done(work, release, result_release_version(w));
+    if (w == NULL || release_lists(&recent, result_release_version(w)) || !is_done(work, w))
+        return;
+    if (!has_succeeded(work, w->name, result_release_version(w)) && has_gone_back(work, w))
+        outbox_app_event(work->outbox, EFFECT_INFO, w->name,
+                         "%s does not repeat its release step, because that of newer code has run",
+                         w->name);
+    release_set_done(work, release, result_release_version(w));
 }
 
 static void publish(struct work *work, const struct release *release)

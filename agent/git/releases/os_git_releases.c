@@ -1,4 +1,4 @@
-#include "agent/git/os_git_releases.h"
+#include "agent/git/releases/os_git_releases.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -152,38 +152,54 @@ static int describe_all(const struct git_repo *repo, const struct text *ids,
     return ERR_NONE;
 }
 
+int git_identify_objects(const struct git_repo *repo, const struct text *names, uint64_t *hashes,
+                         size_t count, struct err *err)
+{
+    const struct git_call call = {.args = {"cat-file", "--batch-check=%(objectname)", "--buffer"},
+                                  .input = names->data,
+                                  .input_size = names->size,
+                                  .output_max = OUTPUT_MAX};
+    struct child_result ids;
+    const char *line;
+    int rc;
+
+    if (names->failed)
+        return err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM));
+    rc = git_read(repo, &call, &ids, err, WHAT);
+    if (rc != ERR_NONE)
+        return rc;
+    line = ids.output;
+    for (size_t i = 0; i < count; i++) {
+        char id[COMMIT_TEXT + 1]; /* or the beginning of "NAME missing" */
+
+        line = git_take_line(line, id, sizeof id);
+        hashes[i] = git_check_commit(id, NULL) == ERR_NONE ? hash64_string(id) : 0;
+    }
+    child_result_free(&ids);
+    return ERR_NONE;
+}
+
 static int hash_code(const struct git_repo *repo, struct git_releases *releases, struct err *err)
 {
-    struct git_call call = {.args = {"cat-file", "--batch-check=%(objectname)", "--buffer"},
-                            .output_max = OUTPUT_MAX};
-    struct child_result ids;
+    uint64_t hashes[GIT_RELEASES_MAX * GIT_APP_FOLDERS_MAX] = {0};
     struct text names = {0};
-    const char *line;
     int rc;
 
     for (size_t i = 0; i < releases->count; i++)
         for (size_t k = 0; k < releases->folder_count; k++)
             text_put(&names, "%s:%s%s\n", releases->items[i].commit, releases->folders[k],
                      k == 0 && releases->is_pushed ? "/src" : "");
-    call.input = names.data;
-    call.input_size = names.size;
-    rc = names.failed ? ERR_NOMEM : git_read(repo, &call, &ids, err, WHAT);
+    rc = git_identify_objects(repo, &names, hashes, releases->count * releases->folder_count, err);
     text_free(&names);
-    if (rc != ERR_NONE)
-        return rc == ERR_NOMEM ? err_set(err, rc, WHAT ": %s", err_text(rc)) : rc;
-    line = ids.output;
-    for (size_t i = 0; i < releases->count; i++)
-        for (size_t k = 0; k < releases->folder_count; k++) {
-            struct git_release *release = &releases->items[i];
-            bool app_exists = k == 0 || release->code != 0;
-            char id[COMMIT_TEXT + 1]; /* or the beginning of "NAME missing" */
+    for (size_t i = 0; i < releases->count; i++) {
+        const uint64_t *folders = hashes + i * releases->folder_count;
+        bool app_exists = folders[0] != 0;
 
-            line = git_take_line(line, id, sizeof id);
-            if (app_exists && git_check_commit(id, NULL) == ERR_NONE)
-                release->code = hash64_mix(release->code, hash64_string(id));
-        }
-    child_result_free(&ids);
-    return ERR_NONE;
+        for (size_t k = 0; app_exists && k < releases->folder_count; k++)
+            if (folders[k] != 0)
+                releases->items[i].code = hash64_mix(releases->items[i].code, folders[k]);
+    }
+    return rc;
 }
 
 static int mark_set_aside(const struct git_repo *repo, struct git_releases *releases,

@@ -1,9 +1,10 @@
 /* The releases of one app, and the commit that brings one back. A release is a commit that changed
  * the app's folder or sources, or deployed it again. Threads and errors are as in os_git.h. */
-#ifndef COVEY_GIT_OS_GIT_RELEASES_H
-#define COVEY_GIT_OS_GIT_RELEASES_H
+#ifndef COVEY_GIT_RELEASES_OS_GIT_RELEASES_H
+#define COVEY_GIT_RELEASES_OS_GIT_RELEASES_H
 
 #include "agent/git/os_git.h"
+#include "proto/base/text.h"
 
 #define GIT_RELEASES_MAX 100 /* the newest that are listed */
 #define GIT_APP_FOLDERS_MAX 16
@@ -41,10 +42,16 @@ int git_list_releases(const struct git_repo *repo, const char *app, struct git_r
 int git_find_release(const struct git_repo *repo, const struct git_releases *releases,
                      const char *commit, const struct git_release **release, struct err *err);
 
+/* For each of the @count lines "COMMIT:PATH" of @names, sets one of @hashes to the hash64_string of
+ * that object's id, or to 0 if there is none. */
+int git_identify_objects(const struct git_repo *repo, const struct text *names, uint64_t *hashes,
+                         size_t count, struct err *err);
+
 struct git_rollback {
     const struct git_release *to; /* one of the listed releases */
-    bool with_settings; /* of a pushed app; any other app always gets its whole folder back */
-    int64_t now;        /* Unix seconds */
+    bool with_settings;   /* of a pushed app; any other app always gets its whole folder back */
+    int64_t now;          /* Unix seconds */
+    const char *manifest; /* of a pushed app: generated anew for that code; or NULL */
 };
 
 /* os_git_rollback.c: the text of an unsigned commit on top of releases->head. Errors: ERR_CONFLICT

@@ -1,0 +1,23 @@
+/* The commands that a workload runs beside its process. A part of desired.h. */
+#ifndef COVEY_DESIRED_LIFECYCLE_HOOKS_H
+#define COVEY_DESIRED_LIFECYCLE_HOOKS_H
+
+#include <stdint.h>
+
+struct desired_hook {
+    const char *const *command; /* NULL: no hook */
+    uint32_t timeout_s;
+};
+
+struct desired_pair_hooks { /* spec.pair: docs/postgresql-failover.md */
+    struct desired_hook follow, pair, alone, keeps_up;
+};
+
+struct desired_release {      /* spec.lifecycle.preUpdate */
+    struct desired_hook hook; /* its command is NULL if the workload has no step */
+    const char *const *needs; /* NULL-terminated: the other workloads that the step may talk to */
+    const char *owner; /* the workload whose step comes before this one's versions; or NULL */
+    const struct earlier_steps *earlier; /* that may make this one needless; or NULL */
+};
+
+#endif

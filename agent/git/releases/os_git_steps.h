@@ -1,0 +1,25 @@
+/* Finds the earlier release steps of a pushed app (agent/desired/lifecycle/earlier_steps.h) in the
+ * history. Threads and errors are as in os_git.h. */
+#ifndef COVEY_GIT_RELEASES_OS_GIT_STEPS_H
+#define COVEY_GIT_RELEASES_OS_GIT_STEPS_H
+
+#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/git/os_git.h"
+
+struct git_steps {
+    struct {
+        char id[COMMIT_TEXT];
+        enum earlier_kind kind; /* EARLIER_SAME_SETTINGS includes EARLIER_SAME_CODE */
+    } commits[2 * EARLIER_STEPS_MAX];
+    size_t count; /* 0: the code is new */
+};
+
+/* Chooses the commits that matter if @app gets the source folder @tree on top of @head. */
+int git_find_steps(const struct git_repo *repo, const char *head, const char *app, const char *tree,
+                   struct git_steps *steps, struct err *err);
+
+/* Appends the content of the app's file for the coming commit @next, if that needs one. */
+int git_describe_steps(const struct git_repo *repo, const struct git_steps *steps, const char *app,
+                       const struct desired *next, struct text *file, struct err *err);
+
+#endif

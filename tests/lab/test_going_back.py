@@ -1,0 +1,95 @@
+"""A conversion or a new recipe repeats no release step, and rollback and config work across it."""
+
+import upgrade_lab
+from app_lab import server
+
+
+def version(number):
+    """Each version has commands of its own, and its step adds its number to a log."""
+    return {"Procfile": f"web: STATE={number}:$A:$(cat ~/log) python3 serve\n"
+                        f"release: printf {number} >> ~/log\n", **server(f"v{number}")}
+
+
+class GoingBack(upgrade_lab.UpgradeTest):
+    def runs(self, app, number, setting, steps):
+        self.assertEqual(self.get(app, "/STATE"), f"v{number} {number}:{setting}:{steps}")
+
+    def manifest(self, app):
+        return self.in_cluster("show", f"main:apps/{app}/{app}.yaml")
+
+
+class FromRelease4(GoingBack):
+    def test_across_the_conversion(self):
+        for app in ("shop", "blog"):
+            self.push(app, version(1))
+            self.push(app, version(2))
+        self.config("blog", "set", "A=a")
+        for pi in self.flock.pis:
+            self.upgrade(pi)
+        self.take_back_a_failed_conversion()
+        self.roll_back_before_and_after_a_conversion()
+
+    def take_back_a_failed_conversion(self):
+        before = self.manifest("shop")
+        self.push("shop", {"Procfile": "web: python3 serv\n"}, succeeds=False)
+        self.assertIn("keeps running", self.shell("rollback", "shop").stderr)
+        self.assertEqual(self.manifest("shop"), before)
+        self.push("shop", None, succeeds=False)
+        self.config("shop", "seal", "A", input="a")
+        self.runs("shop", 2, "a", "122")
+        self.assertIn("converting", self.push("shop", None, "-f", "HEAD~2:refs/heads/main"))
+        self.runs("shop", 1, "a", "122")
+
+    def roll_back_before_and_after_a_conversion(self):
+        self.shell("rollback", "blog")
+        self.runs("blog", 1, "a", "122")
+        self.config("blog", "convert")
+        self.runs("blog", 1, "a", "122")
+        self.shell("rollback", "blog", pi="pi2")
+        self.runs("blog", 2, "a", "122")
+        self.assertIn("backup:", self.manifest("blog"))
+        self.push("blog", version(3))
+        self.runs("blog", 3, "a", "1223")
+
+
+class FromRelease5(GoingBack):
+    release = "0.5"
+
+    def change_recipes(self):
+        """Whatever this release writes, its manifests now differ from those of 0.5."""
+        program = self.top / "new/agentctl"
+        program.write_bytes(program.read_bytes().replace(b"DYNO, value: %s.1", b"DYNO, value: %s.2"))
+
+    def test_across_a_new_recipe(self):
+        self.change_recipes()
+        self.push("shop", version(1))
+        self.push("shop", version(2))
+        self.upgrade(self.pi1)
+        self.flock.git("commit", "-qm", "Again", "--allow-empty",
+                       folder=self.flock.folder / "own/shop")
+        self.assertIn("updated apps/shop/shop.yaml", self.push("shop", None))
+        self.runs("shop", 2, "", "12")
+        self.upgrade(self.pi2)
+        self.config("shop", "set", "A=a")
+        self.runs("shop", 2, "a", "122")
+        self.shell("rollback", "shop")
+        self.runs("shop", 1, "a", "122")
+        self.config("shop", "set", "A=b")
+        self.runs("shop", 1, "b", "122")
+        self.assertIn("does not repeat its release step", self.shell("events").stdout)
+
+        # Another database has seen none of the steps.
+        self.config("shop", "set", "DATABASE_URL=sqlite:///other")
+        self.runs("shop", 1, "b", "1221")
+        self.shell("rollback", "shop")
+        self.runs("shop", 2, "b", "12212")
+
+        # A step that has failed stands for nothing.
+        self.push("shop", {"Procfile": "web: python3 serve\nrelease: false\n"}, succeeds=False)
+        self.config("shop", "set", "A=c")
+        self.runs("shop", 2, "c", "122122")
+        self.assertIn("failed its release step", self.push("shop", None, succeeds=False))
+
+
+if __name__ == "__main__":
+    upgrade_lab.main("0.4", "0.5")
