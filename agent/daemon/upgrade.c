@@ -19,6 +19,7 @@
 #define REPLY_MS 50  /* lets the reply reach the client before the exec */
 #define CHECK_MS 10000
 #define REAP_MS 1000
+#define UNKNOWN_VERSION "of unknown version"
 
 /* ---- the new program ---- */
 
@@ -37,6 +38,7 @@ static void on_passed(uv_timer_t *timer)
     char text[EFFECT_TEXT_MAX];
 
     os_trial_pass();
+    enforcer_end_trial(&u->executor->enforcer);
     u->under_way = false;
     u->trial.state = OS_TRIAL_NONE;
     store_drop_backup(u->self->config->state_dir);
@@ -55,6 +57,12 @@ static void on_reap(uv_timer_t *timer)
     os_trial_reap(&u->trial);
     if (u->trial.child_count == 0)
         uv_timer_stop(timer);
+}
+
+void upgrade_prepare_start(struct upgrade *u)
+{
+    if (u->trial.state == OS_TRIAL_RUNNING)
+        enforcer_begin_trial(&u->executor->enforcer, versions_schema(u->trial.from));
 }
 
 void upgrade_report_start(struct upgrade *u)
@@ -88,7 +96,8 @@ static void on_exec(uv_timer_t *timer)
     uv_empty_clear(&u->executor->folders->empty); /* the exec would wait for these watches too */
     if (u->fd_page >= 0)
         os_notify_hand_on(u->fd_page, true);
-    (void)os_trial_start(u->program, u->argv, COVEY_VERSION, raw, count, &err);
+    if (enforcer_hand_over(u->schema, &err) == ERR_NONE)
+        (void)os_trial_start(u->program, u->argv, COVEY_VERSION, raw, count, &err);
     if (u->fd_page >= 0)
         os_notify_hand_on(u->fd_page, false);
     uv_instances_extras(u->executor->instances, true);
@@ -104,6 +113,7 @@ struct upgrade_job {
     char applied[COMMIT_TEXT];
     char unchecked[COMMIT_TEXT]; /* a commit that a downgrade could not parse; "": none */
     struct data_claim unpinned;  /* its .instance is "" if there is none */
+    unsigned schema;             /* of the new program */
     int rc;
     struct err err;
 };
@@ -116,6 +126,7 @@ static void finish_request(void *value)
 
     u->under_way = job->rc == ERR_NONE;
     if (u->under_way) {
+        u->schema = job->schema;
         snprintf(text, sizeof text, "becomes %s", u->program);
         uv_timer_start(&u->timer, on_exec, REPLY_MS, 0);
     }
@@ -146,26 +157,37 @@ static int check_owner(const char *program, struct err *err)
     return ERR_NONE;
 }
 
-/* Checks that the program knows every field of the applied commit and of the branch, and keeps each
- * workload with its data. */
-static int check_version(struct upgrade_job *job, struct err *err)
+static int read_version(const char *program, char version[VERSIONS_TEXT_MAX], struct err *err)
 {
     static const char prefix[] = "agentd ";
-    const struct git_repo *repo = &job->upgrade->repository->repo;
-    const char *argv[] = {job->upgrade->program, "--version", NULL};
+    const char *argv[] = {program, "--version", NULL};
     const struct child_spec spec = {.argv = argv, .output_max = 65536, .timeout_ms = CHECK_MS};
-    char head[COMMIT_TEXT] = "";
-    const char *const commits[] = {job->applied, head};
-    const char *version = "of unknown version";
     struct child_result result;
     int rc = child_run(&spec, &result, err);
 
     if (rc != ERR_NONE)
         return rc;
     result.output[strcspn(result.output, "\n")] = '\0';
-    if (strncmp(result.output, prefix, strlen(prefix)) == 0)
-        version = result.output + strlen(prefix);
-    if (versions_schema(version) < SCHEMA_CURRENT) {
+    snprintf(version, VERSIONS_TEXT_MAX, "%s",
+             text_starts_with(result.output, prefix) ? result.output + strlen(prefix)
+                                                     : UNKNOWN_VERSION);
+    child_result_free(&result);
+    return ERR_NONE;
+}
+
+/* Checks that the program knows every field of the applied commit and of the branch, and keeps each
+ * workload with its data. */
+static int check_version(struct upgrade_job *job, struct err *err)
+{
+    const struct git_repo *repo = &job->upgrade->repository->repo;
+    char head[COMMIT_TEXT] = "", version[VERSIONS_TEXT_MAX];
+    const char *const commits[] = {job->applied, head};
+    int rc = read_version(job->upgrade->program, version, err);
+
+    if (rc != ERR_NONE)
+        return rc;
+    job->schema = versions_schema(version);
+    if (job->schema < SCHEMA_CURRENT) {
         (void)git_head(repo, head, NULL); /* the branch may have no commit */
         for (size_t i = 0; i < 2 && rc == ERR_NONE; i++) {
             struct desired *desired = git_load_desired(repo, commits[i]);
@@ -178,7 +200,6 @@ static int check_version(struct upgrade_job *job, struct err *err)
     }
     if (rc == ERR_NONE && job->unpinned.instance[0] != '\0')
         rc = versions_check_claim(job->unpinned.instance, job->unpinned.node_name, version, err);
-    child_result_free(&result);
     return rc;
 }
 
@@ -234,6 +255,22 @@ void upgrade_own_program(char path[4096])
     path[len] = '\0';
     if (len > sizeof deleted && strcmp(path + len - (sizeof deleted - 1), deleted) == 0)
         path[len - (sizeof deleted - 1)] = '\0';
+}
+
+void upgrade_prepare_exit(void)
+{
+    char program[4096], version[VERSIONS_TEXT_MAX];
+    struct stat own;
+    struct err err;
+    bool is_replaced = os_stat("/proc/self/exe", &own) == 0 && own.st_nlink == 0;
+
+    upgrade_own_program(program);
+    if (!is_replaced || check_owner(program, &err) != ERR_NONE)
+        return;
+    if (read_version(program, version, &err) != ERR_NONE || strcmp(version, UNKNOWN_VERSION) == 0)
+        return;
+    if (enforcer_hand_over(versions_schema(version), &err) != ERR_NONE)
+        fprintf(stderr, "agentd: %s\n", err.text);
 }
 
 void upgrade_begin(struct upgrade *upgrade, const char *program,
