@@ -28,7 +28,9 @@ class Overlapping(RevisionTest):
 
         last = self.deploy({"apps/wiki/wiki.yaml": None, "apps/wiki/src/input": None})
         self.assertRegex(self.pi2.ctl("status").stdout, f"blog +{first[:10]} .* {bad[:10]} +failed")
-        self.assertIn("~ Workload blog", self.pi2.ctl("diff").stdout)
+        self.assertIn("~ Workload blog", self.flock.must(self.pi2, "diff").stdout)
+        self.assertEqual(self.pi2.json("diff", self.flock.desired)["changes"], [])
+        self.assertEqual(self.pi2.ctl("diff", first).status, 1)
         results = {one["commit"]: one["result"] for one in self.pi2.json("history")["deployments"]}
         self.assertEqual((results[bad], results[shop]), ("failed", "ready"))
         page = self.flock.inside("pi2", "curl", "-s", "http://127.0.0.1:8800/deployments").stdout

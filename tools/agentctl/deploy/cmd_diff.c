@@ -10,6 +10,7 @@
 #include "agent/sys/os_terminal.h"
 #include "tools/agentctl/deploy/os_tree.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/deploy/diff_folders.h"
 #include "tools/agentctl/deploy/diff_lines.h"
@@ -190,11 +191,44 @@ static void free_side(struct side *side)
     json_decref(side->blobs);
 }
 
+/* An app that is held back has had its turn, so its failed change counts as applied. If only that
+ * sets what runs apart from the applied commit, @from becomes that commit. *@held, which the caller
+ * frees, then has their differences. */
+static int skip_held_back(const struct context *context, struct side *from, char **held,
+                          struct err *err)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    bool is_held =
+        app_revisions_find_state(status, "failed") != NULL && !app_revisions_are_open(status);
+    struct side applied = {.commit = ""};
+    char path[sizeof from->commit + 16];
+    int rc;
+
+    json_decref(status);
+    if (!is_held || from->commit[0] == '\0')
+        return ERR_NONE;
+    snprintf(path, sizeof path, "/v1/files?rev=%s", from->commit);
+    rc = read_commit(context, path, &applied, err);
+    if (rc == ERR_NONE)
+        *held = desired_diff(from->desired, applied.desired);
+    free_side(from);
+    *from = applied;
+    return rc;
+}
+
+static void show_held_back(const struct context *context, char *held)
+{
+    if (held == NULL || held[0] == '\0' || context->json || context->quiet)
+        return;
+    printf("Held back, which does not count as a difference (see agentctl status):\n");
+    show_text(context, held);
+}
+
 static int cmd_diff(const struct context *context, int argc, char **argv)
 {
     struct side from = {.commit = ""}, to = {.commit = ""};
     char path[256] = "/v1/files?rev=branch";
-    char *report = NULL;
+    char *report = NULL, *held = NULL;
     struct stat st;
     struct err err;
     int status;
@@ -203,6 +237,8 @@ static int cmd_diff(const struct context *context, int argc, char **argv)
     if (argc > 1)
         return usage("diff", "takes one folder or revision at most");
     rc = read_commit(context, "/v1/files", &from, &err);
+    if (rc == ERR_NONE)
+        rc = skip_held_back(context, &from, &held, &err);
     if (rc == ERR_NONE && argc == 1 && os_stat(argv[0], &st) == 0 && S_ISDIR(st.st_mode)) {
         rc = read_folder(argv[0], &to, &report, &err);
     } else if (rc == ERR_NONE) {
@@ -213,6 +249,9 @@ static int cmd_diff(const struct context *context, int argc, char **argv)
         rc = read_commit(context, path, &to, &err);
     }
     status = rc == ERR_NONE ? compare(context, &from, &to) : trouble(&err);
+    if (rc == ERR_NONE)
+        show_held_back(context, held);
+    free(held);
     if (report != NULL)
         fputs(report, stderr);
     free(report);
@@ -227,7 +266,8 @@ const struct command diff_command = {
     .summary = "show what a folder, a commit or the branch would change",
     .help = "Without an argument, shows the changes on the branch that are not applied yet.\n"
             "The changed objects come first, then the changed lines of workloads' files.\n"
-            "Exit status: 0 no differences, 1 differences, more than 1 an error.\n",
+            "Exit status: 0 no differences, 1 differences, more than 1 an error. The failed\n"
+            "change of an app that is held back is listed, but is no difference.\n",
     .examples = "  agentctl diff .            # a working copy, before it is committed\n"
                 "  agentctl diff main~1       # what a rollback would change\n",
     .run = cmd_diff,
