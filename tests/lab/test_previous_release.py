@@ -128,7 +128,7 @@ class PreviousRelease(flock.FlockTest):
 
     def change(self, pi, programs):
         """Has @pi run @programs while it serves requests. Returns the customers that were added."""
-        self.flock.hand_to(self.flock.other(pi))  # only one that was handed over stays in 0.4
+        self.flock.hand_to(self.flock.other(pi))  # only one that was handed over stays
         self.flock.hand_to(pi)
         eventually(lambda: self.front in pi.addresses(), pi.addresses)
         visitors = [Visitor(self, self.add_customer),

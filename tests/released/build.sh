@@ -8,7 +8,7 @@
 set -euo pipefail
 export LC_ALL=C
 
-commit=${1:-27ad2f3c}
+commit=${1:-0377163a}
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 # shellcheck source=/dev/null
 system=$(. /etc/os-release && echo "$ID${VERSION_ID:-}-$(cc -dumpmachine)")
