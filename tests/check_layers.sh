@@ -62,7 +62,7 @@ tools/agentctl/data tools/agentctl/deploy tools/agentctl/shell
 tools/agentctl/apps tools/agentctl/inspect
 tools/agentctl/admin
 tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s tools/agentctl/offsite
-tools/agentctl/db tools/agentctl/manage
+tools/agentctl/db tools/agentctl/manage tools/agentctl/upgrade
 tools/agentctl tools/schema workloads'
 
 # "FILES: ALL THAT THEY MAY INCLUDE", for what must use less than the order above allows.

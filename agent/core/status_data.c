@@ -104,8 +104,8 @@ static void describe_kept(const struct data *data, const struct status *status,
     } else if (lacks_backup(data, w)) {
         out->problem = STATUS_DATA_NO_BACKUP;
         snprintf(out->text, sizeof out->text,
-                 "%s has no backup, so its data would be lost with the SD card of %s. Add "
-                 "\"backup: {}\" to its spec, or \"backup: {suspend: true}\" if it needs none",
+                 "%s has no backup, so its data would be lost with the SD card of %s. To add one, "
+                 "run: agentctl protect",
                  claim->instance, claim->node_name);
     } else {
         out->text[0] = '\0';

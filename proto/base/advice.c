@@ -7,10 +7,10 @@
 
 #define PROGRAM "agentctl "
 
-const char *const advice_ssh_commands[] = {"add",      "alerts", "apps",    "builds",   "config",
-                                           "cron",     "data",   "db",      "describe", "events",
-                                           "history",  "logs",   "members", "releases", "restart",
-                                           "rollback", "routes", "status",  "top",      NULL};
+const char *const advice_ssh_commands[] = {
+    "add",      "alerts",   "apps",     "builds",  "config", "cron",    "data",
+    "db",       "describe", "events",   "history", "logs",   "members", "protect",
+    "releases", "restart",  "rollback", "routes",  "status", "top",     NULL};
 
 /* As strstr, outside of quotes. A program's output gives no advice, and the second half of a split
  * quote would not be hidden. */

@@ -1,6 +1,6 @@
 #!/bin/bash
 # agentctl upgrade --all: one Pi after the other; the first that is not well afterwards ends the row.
-#   agent-upgrade [--system] [PACKAGE.deb... | SOURCE] -- NAME=ADDRESS... NAME=    the last is this Pi itself
+#   agent-upgrade [--system | --check] [PACKAGE.deb... | SOURCE] -- NAME=ADDRESS... NAME=    the last is this Pi itself
 set -euo pipefail
 export LC_ALL=C
 programs=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
@@ -9,10 +9,11 @@ programs=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 
 BACK_S=${COVEY_BACK_S:-900} # a slow card after a new kernel
 APT_WAIT_S=${COVEY_APT_WAIT_S:-1800} # for another apt, such as unattended-upgrades
-system="" source="" drained="" packages=() waiting=()
+system="" check="" source="" drained="" packages=() waiting=()
 while [[ $1 != -- ]]; do
     case $1 in
     --system) system=1 ;;
+    --check) check=1 ;;
     *.deb)
         [[ -r $1 ]] || die "there is no package $1"
         packages+=("$1")
@@ -231,7 +232,11 @@ if [[ -n $source ]]; then
     trap 'rm -r "$built"' EXIT
     compile "$built"
     # agentctl checks the packages' version, and the members once more after this long wait.
-    agentctl upgrade --all ${system:+--system} "$built"/*.deb
+    agentctl upgrade --all ${system:+--system} ${check:+--check} "$built"/*.deb
+    exit
+fi
+if [[ -n $check ]]; then
+    say "nothing was installed, because of --check"
     exit
 fi
 trap undrain EXIT # also after Ctrl-C

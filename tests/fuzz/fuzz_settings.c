@@ -5,6 +5,8 @@
 #include "agent/desired/desired.h"
 #include "tests/fuzz/fuzz.h"
 #include "tools/agentctl/manifest/settings_file.h"
+#include "tools/agentctl/upgrade/connections.h"
+#include "tools/agentctl/upgrade/yaml_add.h"
 
 static const char manifest[] =
     "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: shop}\n"
@@ -18,8 +20,12 @@ static void merge(const struct text *generated, const struct text *settings)
         {"apps/shop/shop.yaml", generated->data, generated->size},
         {"apps/shop/settings.yaml", settings->data, settings->size}};
     struct desired *desired = NULL;
+    struct text refused = {0};
 
     (void)desired_parse("", files, 2, &desired, NULL, NULL);
+    for (size_t i = 0; desired != NULL && i < desired->workload_count; i++)
+        connections_list_refused(desired, NULL, &desired->workloads[i], &refused);
+    text_free(&refused);
     desired_free(desired);
 }
 
@@ -36,6 +42,8 @@ static void convert(const char *edited)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const hosts[] = {"spec", "routes", "shop", "hosts", NULL};
+    static const struct yaml_field backup = {
+        "f", SETTINGS_KIND, NULL, {"spec", "workloads", "shop", "backup"}, "{}"};
     struct text generated = {0}, input = {0};
 
     generated_write(manifest, &generated);
@@ -44,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         (void)generated_state((const char *)data, size);
         merge(&generated, &input);
         convert(input.data);
+        (void)yaml_add_field(&input, &backup, NULL);
         (void)settings_file_set(&input, "f", hosts, "[a.local]", NULL);
         (void)settings_file_set_variable(&input, "f", manifest, "A", NULL, NULL);
     }

@@ -52,6 +52,11 @@ class Upgrade(unittest.TestCase):
     def test_no_package_fits(self) -> None:
         self.assertIn("nothing was begun", self.upgrade("covey_1~deb12u1_armhf.deb"))
 
+    def test_a_check_installs_nothing(self) -> None:
+        said = self.upgrade("--check", "covey_1~deb13u1_arm64.deb",
+                            fault="*--check*) echo a warning ;;\n*install*) touch drained ;;")
+        self.assertRegex(said, "pi2: a warning\npi3: a warning\n.*nothing was installed.*\n$")
+
     def test_its_work_stays(self) -> None:
         self.assertIn("does not go to the others", self.upgrade(fault="*drained*) exit 7 ;;"))
 

@@ -321,7 +321,7 @@ static const struct condition conditions[] = {
     {"SecretOnOneCard", "", "Run agentctl status to see what to add to the secret's file.",
      CONDITION_CLUSTER, check_secret_on_one_card, .delay_s = 600, .is_note = true,
      .has_remedy = true},
-    {"DataHasNoBackup", "", "Run agentctl status to see what to add to each manifest.",
+    {"DataHasNoBackup", "", "To add backups, run: agentctl protect",
      CONDITION_CLUSTER, check_no_backup, .delay_s = 1800, .is_note = true},
 };
 /* clang-format on */

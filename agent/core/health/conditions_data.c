@@ -43,8 +43,6 @@ bool check_no_backup(const struct status *status, size_t i, struct finding *out)
     if (count == 0)
         return false;
     out->health = STATUS_OK;
-    snprintf(out->next, sizeof out->next,
-             "Add \"backup: {}\" to the workload's spec, and push it.");
     if (count == 1)
         return describe_finding(out, "", "the data of %s has no backup", first);
     return describe_finding(out, "", "the data of %s and of %zu more has no backup", first,

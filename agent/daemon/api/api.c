@@ -11,6 +11,8 @@
 
 #include "agent/core/node.h"
 #include "agent/daemon/api/inside.h"
+#include "agent/desired/policy/policy.h"
+#include "agent/desired/policy/recommended.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "proto/base/shorten.h"
@@ -176,6 +178,24 @@ static json_t *machine_json(const struct api *api)
                      (int)config->web.logs);
 }
 
+/* What agentctl protect would add, apart from backups. It is no fault, so it is no condition. */
+static void add_protections(json_t *document, const struct desired *desired)
+{
+    json_t *settings = json_array(), *apps = json_array();
+
+    for (size_t i = 0; recommended_at(i) != NULL; i++)
+        if (recommended_is_missing(desired, recommended_at(i)))
+            json_array_append_new(settings, json_string(recommended_at(i)->key));
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (w->links->is_of_0_4 && strcmp(w->name, w->app) == 0)
+            json_array_append_new(apps, json_string(w->app));
+    }
+    json_object_set_new(document, "missingSettings", settings);
+    json_object_set_new(document, "unconvertedApps", apps);
+}
+
 json_t *api_status(struct api *api)
 {
     struct status *status;
@@ -197,6 +217,8 @@ json_t *api_status(struct api *api)
         return NULL;
     document = status_json(status);
     json_object_set_new(document, "k3s", api_k3s(api, status));
+    if (status->desired != NULL)
+        add_protections(document, status->desired);
     status_free(status);
     json_object_set_new(document, "wire", wire_json(api));
     json_object_set_new(document, "machine", machine_json(api));

@@ -443,7 +443,8 @@ int backups_start(struct data_machine *machine, const char *instance,
     const struct desired_workload *w = node_workload_of(machine->node, instance);
 
     if (w == NULL || w->backup.schedule == NULL)
-        return err_set(err, ERR_NOTFOUND, "%.100s has no backup. Add \"backup: {}\" to its spec",
+        return err_set(err, ERR_NOTFOUND,
+                       "%.100s has no backup. See agentctl protect, or docs/data-and-backups.md",
                        instance);
     return w->backup.folder ? request_copy(machine, w, instance, watcher, err)
                             : request_dump(machine, w, watcher, err);

@@ -31,6 +31,8 @@ struct desired_links {
     const char *const *workloads; /* of other apps; NULL-terminated */
     bool to_all;
     bool is_tunnel; /* it may use the reverse proxy's local ports, and so name the client */
+    bool is_pushed; /* Covey has derived its manifest from source, so its commands link nothing */
+    bool is_of_0_4; /* that release did, and an edit keeps the manifest from following the app */
 };
 
 /* Why a workload's ports are closed to other apps. */

@@ -43,6 +43,9 @@ static void test_decisions(void **state)
     } cases[] = {
         {"", false, "logs shop -f -n 5 -o json", "yes"},
         {"", false, "data", "yes"},
+        {"", false, "protect shop --yes", "yes"},
+        {"", false, "protect --key file", "no"},
+        {"allow all push-only shop", false, "protect shop", "no"},
         {"", false, "data --node pi2 restore shop", "yes"},
         {"", false, "token create", "no"},
         {"", false, "data export shop", "no"},

@@ -94,6 +94,11 @@ int apps_commit_in_clone(const char *head, const char *tree, const char *message
 /* cmd_convert.c: agentctl config APP convert, on top of @before. Returns the exit status. */
 int apps_convert(const struct context *context, json_t *before, const char *app, bool is_dry_run);
 
+/* Adds to @files, contents by path, what that would commit, and prints notes to standard error.
+ * Errors: those of import_plan and client_request. */
+int apps_plan_conversion(const struct context *context, const json_t *before, const char *app,
+                         json_t *files, struct err *err);
+
 /* cmd_releases.c: agentctl rollback APP [RELEASE]. */
 int apps_rollback(const struct context *context, int argc, char **argv);
 bool apps_has_releases(const struct context *context, const char *app);

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/os_import.h"
 
@@ -29,46 +30,56 @@ static int plan(const json_t *repository, const char *head, struct import *impor
     return import_plan(&repo, head, import, changes, err);
 }
 
-static int commit(const struct context *context, json_t *before, const char *app,
-                  const struct import_changes *changes)
-{
-    json_t *files = json_pack("{s:s, s:s}", changes->manifest_path, changes->manifest.data,
-                              changes->settings_path, changes->settings.data);
-    char subject[GIT_SUBJECT_MAX];
-    int status;
-
-    snprintf(subject, sizeof subject, "Configure %s: convert its manifest", app);
-    status = apps_commit_files(context, before, files, subject, app);
-    json_decref(files);
-    return status;
-}
-
-int apps_convert(const struct context *context, json_t *before, const char *app, bool is_dry_run)
+int apps_plan_conversion(const struct context *context, const json_t *before, const char *app,
+                         json_t *files, struct err *err)
 {
     struct import import = {.name = app, .converts = true};
     json_t *architectures = apps_read_platform(context, &import.platform), *repository = NULL;
     struct import_changes changes = {0};
-    struct err err;
-    int status = 0, rc = manifest_check_name(app, &err);
+    int rc = manifest_check_name(app, err);
 
     if (rc == ERR_NONE)
-        rc = apps_get_repository(context, is_dry_run || option_given(context, "--key"), INSTEAD,
-                                 &repository, &err);
+        rc = client_request(context, "GET", "/v1/repository", NULL, &repository, NULL, err);
     if (rc == ERR_NONE)
-        rc = plan(repository, member_string(before, "commit"), &import, &changes, &err);
-    if (rc != ERR_NONE) {
-        status = fail(&err);
-    } else if (!changes.is_converted) {
-        printf("Nothing has changed: %s is generated already, and settings belong in %s.\n",
-               changes.manifest_path, changes.settings_path);
-    } else {
-        printf("\n%s\n%s", changes.settings.data,
-               is_dry_run ? "Nothing has changed, because of --dry-run.\n" : "");
-        fflush(stdout);
-        status = is_dry_run ? 0 : commit(context, before, app, &changes);
+        rc = plan(repository, member_string(before, "commit"), &import, &changes, err);
+    if (rc == ERR_NONE && changes.is_converted) {
+        json_t *converted = json_pack("{s:s, s:s}", changes.manifest_path, changes.manifest.data,
+                                      changes.settings_path, changes.settings.data);
+
+        if (json_object_update_new(files, converted) != 0)
+            rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
     import_changes_free(&changes);
     json_decref(architectures);
+    json_decref(repository);
+    return rc;
+}
+
+int apps_convert(const struct context *context, json_t *before, const char *app, bool is_dry_run)
+{
+    char manifest[DESIRED_PATH_MAX], settings[DESIRED_PATH_MAX], subject[GIT_SUBJECT_MAX];
+    bool can_sign = is_dry_run || option_given(context, "--key");
+    json_t *files = json_object(), *repository = NULL;
+    struct err err;
+    int status = 0, rc = apps_get_repository(context, can_sign, INSTEAD, &repository, &err);
+
+    generated_path(app, manifest);
+    settings_path(app, settings);
+    snprintf(subject, sizeof subject, "Configure %s: convert its manifest", app);
+    if (rc == ERR_NONE)
+        rc = apps_plan_conversion(context, before, app, files, &err);
+    if (rc != ERR_NONE) {
+        status = fail(&err);
+    } else if (json_object_size(files) == 0) {
+        printf("Nothing has changed: %s is generated already, and settings belong in %s.\n",
+               manifest, settings);
+    } else {
+        printf("\n%s\n%s", member_string(files, settings),
+               is_dry_run ? "Nothing has changed, because of --dry-run.\n" : "");
+        fflush(stdout);
+        status = is_dry_run ? 0 : apps_commit_files(context, before, files, subject, app);
+    }
+    json_decref(files);
     json_decref(repository);
     return status;
 }

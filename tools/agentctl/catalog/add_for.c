@@ -292,3 +292,19 @@ int add_for_app(struct addition *a, const char *app, bool is_in_clone)
         print_links(&l, a->desired);
     return status;
 }
+
+json_t *add_list_outdated(const struct context *context, json_t *before, struct desired *desired)
+{
+    struct addition a = {.context = context, .before = before, .desired = desired};
+    json_t *names = json_array();
+    struct err err;
+
+    if (catalog_load(&a.catalog, &err) == ERR_NONE)
+        for (size_t i = 0; i < desired->workload_count; i++)
+            (void)add_for_load_server(&a.catalog, desired->workloads[i].app, &err);
+    for (const struct tree_node *entry = a.catalog.entries.node.first; entry; entry = entry->next)
+        if (catalog_is_app(entry) && addition_state_of(&a, entry) == ADDITION_OUTDATED)
+            json_array_append_new(names, json_string(entry->key));
+    catalog_free(&a.catalog);
+    return names;
+}

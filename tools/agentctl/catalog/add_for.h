@@ -11,4 +11,8 @@ int add_for_app(struct addition *a, const char *app, bool is_in_clone);
 /* If @name could be one app's own server, such as redis-shop, makes it an entry of @catalog. */
 int add_for_load_server(struct catalog *catalog, const char *name, struct err *err);
 
+/* The names of the entries that the commit @before has, and that this release would write
+ * differently. @desired is that commit. The caller releases the array. */
+json_t *add_list_outdated(const struct context *context, json_t *before, struct desired *desired);
+
 #endif

@@ -205,7 +205,8 @@ static int run_backup(const struct call *call, struct err *err)
     int rc;
 
     if (call->item->backup == LISTING_BACKUP_NONE)
-        return err_set(err, ERR_CONFLICT, "%s has no backup. Add backup: {} to its spec and push",
+        return err_set(err, ERR_CONFLICT,
+                       "%s has no backup. See agentctl protect, or docs/data-and-backups.md",
                        call->name);
     if (call->item->state != LISTING_IN_USE)
         return err_set(err, ERR_CONFLICT, "the folder of %s is not in use: see agentctl data",

@@ -281,7 +281,7 @@ static void look_at_data_copies(const json_t *status, json_t *items)
     if (missing.data != NULL)
         add(items, "data-copies", DOCTOR_WARNING,
             "a workload's data would be lost if its SD card fails", missing.data,
-            "add \"backup: {}\" to its spec, or \"backup: {suspend: true}\" if it needs none");
+            "agentctl protect shows how to add backups, and commits them");
     text_free(&missing);
 }
 

@@ -224,6 +224,32 @@ static void print_drift(const json_t *drifts)
                member_string(drift, "what"));
 }
 
+static void print_names(const char *before, const json_t *names, const char *after)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        printf("%s%s", i == 0 ? before : ", ", json_string_value(json_array_get(names, i)));
+    if (json_array_size(names) > 0)
+        printf("%s\n", after);
+}
+
+static void print_protections(const json_t *document)
+{
+    static const char advice[] = "To see and add them, run: agentctl protect";
+    const json_t *settings = json_object_get(document, "missingSettings");
+    const json_t *apps = json_object_get(document, "unconvertedApps");
+    char over_ssh[ADVICE_MAX];
+
+    if (json_array_size(settings) + json_array_size(apps) == 0)
+        return;
+    advice_for_ssh(advice, member_string(json_object_get(document, "self"), "name"), over_ssh);
+    printf("\nA new cluster has more protections. %s\n",
+           getenv(LOGIN_VARIABLE) != NULL ? over_ssh : advice);
+    print_names("  cluster.yaml does not set ", settings, ".");
+    print_names("  Release 0.4 wrote the manifest of ", apps,
+                ". Run that command before you change a field: an edited one no longer follows "
+                "its app.");
+}
+
 static void print_summary_line(const char *label, const char *text)
 {
     if (text[0] != '\0')
@@ -274,6 +300,7 @@ static void print_status(const struct context *context, const json_t *document)
     if (json_array_size(json_object_get(document, "waitingForK3s")) > 0)
         printf("\n%zu documents wait for k3s.\n",
                json_array_size(json_object_get(document, "waitingForK3s")));
+    print_protections(document);
 }
 
 static int cmd_status(const struct context *context, int argc, char **argv)

@@ -115,7 +115,7 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
         fprintf(out, "No copy from before is known: see agentctl data list %s\n", name);
     else
         fprintf(out, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
-                     "before each update\n");
+                     "before each update; a pushed app gets that from agentctl protect\n");
     if (first != NULL && first != copy)
         fprintf(out,
                 "%searlier versions have failed on that folder too. The copy from before the first "

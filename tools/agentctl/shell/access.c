@@ -43,6 +43,8 @@ static const struct access_row rows[] = {
      .usage = "APP [set USER|remove]", .summary = "put an app behind a password"},
     {"destroy", .right = RIGHT_ADMIN, .options = "--yes --no-wait",
      .usage = "APP", .summary = "remove an app, and keep its data"},
+    {"protect", .right = RIGHT_ADMIN, .options = "--yes --dry-run --patch --no-wait",
+     .usage = "[--yes]", .summary = "add the protections that an older cluster lacks"},
 
     {"data", .verb = "", .right = RIGHT_VIEW},
     {"data", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,

@@ -85,21 +85,25 @@ static void link_text(struct search *search, const struct desired_workload *w, c
         search->links->to_all = true;
 }
 
-/* Whether Covey has derived the manifest of @w from pushed source, such as a Procfile. */
-static bool comes_from_source(const struct build *build, const struct desired_workload *w)
+enum author { AUTHOR_OWNER, AUTHOR_COVEY, AUTHOR_COVEY_0_4 };
+
+/* Covey is the author if it has derived the manifest of @w from pushed source. */
+static enum author find_author(const struct build *build, const struct desired_workload *w)
 {
     char path[DESIRED_PATH_MAX], settings[DESIRED_PATH_MAX];
     const struct desired_file *file;
 
     if (w->spec->build == NULL && w->spec->build_from == NULL)
-        return false;
+        return AUTHOR_OWNER;
     generated_path(w->app, path);
     settings_path(w->app, settings);
     file = files_find(build, path);
     if (file == NULL || (strcmp(w->file, path) != 0 && strcmp(w->file, settings) != 0))
-        return false;
-    return generated_state(file->data, file->size) != GENERATED_NO ||
-           memmem(file->data, file->size, HEADER_0_4, strlen(HEADER_0_4)) != NULL;
+        return AUTHOR_OWNER;
+    if (generated_state(file->data, file->size) != GENERATED_NO)
+        return AUTHOR_COVEY;
+    return memmem(file->data, file->size, HEADER_0_4, strlen(HEADER_0_4)) != NULL ? AUTHOR_COVEY_0_4
+                                                                                  : AUTHOR_OWNER;
 }
 
 static bool has_command_in_settings(struct build *build, const struct desired_workload *w)
@@ -117,11 +121,14 @@ static void link_workload(struct search *search, const struct desired_workload *
 {
     const struct desired *desired = search->build->desired;
     const struct kind_egress *egress = policy_egress(w);
-    bool is_pushed = comes_from_source(search->build, w);
+    enum author author = find_author(search->build, w);
+    bool is_pushed = author != AUTHOR_OWNER;
     bool trusts_command = !is_pushed || has_command_in_settings(search->build, w);
     bool is_prometheus = !is_pushed && strcmp(files_base_name(w->command[0]), "prometheus") == 0;
     char kind[SCHEMA_PATH_MAX];
 
+    search->links->is_pushed |= is_pushed;
+    search->links->is_of_0_4 |= author == AUTHOR_COVEY_0_4;
     for (size_t i = 0; trusts_command && w->command[i] != NULL; i++)
         link_text(search, w, w->command[i]);
     for (size_t i = 0; i < w->env.count; i++)

@@ -7,7 +7,7 @@
 
 #include "agent/desired/versions.h"
 #include "agent/sys/os_clock.h"
-#include "tools/agentctl/admin/upgrade_report.h"
+#include "tools/agentctl/upgrade/upgrade_report.h"
 
 #define WAIT_S 45 /* longer than a trial lasts */
 #define POLL_MS 200
@@ -159,7 +159,7 @@ static void warn_of_steps(const json_t *steps)
 {
     if (json_array_size(steps) > 0)
         fprintf(stderr, "warning: the workloads keep running, but Covey " COVEY_VERSION
-                        " treats this differently. Change it, and push:\n");
+                        " treats the following differently (docs/upgrading.md):\n");
     print_list(stderr, steps);
 }
 
@@ -176,6 +176,7 @@ static int check_release(const struct context *context)
                        json_pack("{s:s, s:O}", "version", COVEY_VERSION, "steps", steps));
     } else if (rc == ERR_NONE) {
         printf("Covey " COVEY_VERSION " can run this node's agent.yaml and the applied commit\n");
+        fflush(stdout);
         warn_of_steps(steps);
     }
     json_decref(steps);
@@ -206,14 +207,15 @@ static int upgrade_node(const struct context *context, const char *program)
 
 static int cmd_upgrade(const struct context *context, int argc, char **argv)
 {
+    bool checks = option_given(context, "--check"), is_for_all = option_given(context, "--all");
     char path[PATH_MAX];
     struct err err;
 
-    if (option_given(context, "--check"))
-        return argc > 0 || option_given(context, "--all") || option_given(context, "--system")
-                   ? usage("upgrade", "--check takes no other argument")
-                   : check_release(context);
-    if (option_given(context, "--all"))
+    if (checks && (option_given(context, "--system") || is_for_all != (argc > 0)))
+        return usage("upgrade", "--check stands alone, or with --all and the new release");
+    if (checks && !is_for_all)
+        return check_release(context);
+    if (is_for_all)
         return check_packages(context, argc, argv, &err) == ERR_NONE ? others_upgrade(context)
                                                                      : fail(&err);
     if (argc > 1 || option_given(context, "--system"))
@@ -226,7 +228,7 @@ static int cmd_upgrade(const struct context *context, int argc, char **argv)
 static const struct command_option upgrade_options[] = {
     {"--all", .help = "upgrade every Pi, one after the other"},
     {"--system", .help = "with --all: upgrade Debian's packages too"},
-    {"--check", .help = "only check agent.yaml and the applied commit with this release"},
+    {"--check", .help = "only say what the new release refuses or does differently here"},
     {0},
 };
 
@@ -247,6 +249,7 @@ const struct command upgrade_command = {
             "in with agent forwarding: ssh -A pi@pi1.local\n",
     .examples = "  agentctl upgrade\n"
                 "  agentctl upgrade ./build/release/bin/agentd\n"
+                "  agentctl upgrade --all --check covey.tar.gz\n"
                 "  agentctl upgrade --all covey.tar.gz\n"
                 "  agentctl upgrade --all --system covey_*.deb\n",
     .options = upgrade_options,

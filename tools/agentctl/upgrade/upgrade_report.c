@@ -1,4 +1,4 @@
-#include "tools/agentctl/admin/upgrade_report.h"
+#include "tools/agentctl/upgrade/upgrade_report.h"
 
 #include <libgen.h>
 #include <limits.h>
@@ -10,6 +10,8 @@
 #include "agent/process/os_shim.h"
 #include "agent/sys/os_child.h"
 #include "agent/sys/os_file.h"
+#include "tools/agentctl/catalog/add_for.h"
+#include "tools/agentctl/upgrade/changes.h"
 
 #define CHECK_MS 10000
 
@@ -28,52 +30,34 @@ static void add_step(json_t *steps, const char *text)
     json_array_append_new(steps, json_string(text));
 }
 
-static bool runs_older_release(const struct context *context)
+/* The release of the agent that runs. One that does not answer counts as this one. */
+static unsigned ask_schema(const struct context *context)
 {
     json_t *answer = client_get(context, "/v1/upgrade", NULL);
-    bool is_older =
-        answer != NULL && versions_schema(member_string(answer, "version")) < SCHEMA_0_4;
+    unsigned schema =
+        answer != NULL ? versions_schema(member_string(answer, "version")) : SCHEMA_CURRENT;
 
     json_decref(answer);
-    return is_older;
+    return schema;
 }
 
-static bool has_https(const struct desired_route *route)
+/* What this release does differently with the commit @files, which it accepts. */
+static void add_changes(const struct context *context, json_t *files, struct desired *desired,
+                        json_t *steps)
 {
-    return route->certificate != NULL || route->issuer != DESIRED_ISSUER_NONE;
-}
-
-/* A host of @route that another Route serves by HTTPS, or NULL. */
-static const char *find_https_host(const struct desired *desired, const struct desired_route *route)
-{
-    for (size_t i = 0; i < desired->route_count; i++)
-        for (const char *const *other = desired->routes[i].hosts; *other != NULL; other++)
-            for (const char *const *host = route->hosts; *host != NULL; host++)
-                if (has_https(&desired->routes[i]) && strcmp(*host, *other) == 0)
-                    return *host;
-    return NULL;
-}
-
-/* What release 0.4 does differently with a commit that it accepts. */
-static void add_changes(const struct desired *desired, json_t *steps)
-{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    json_t *outdated = add_list_outdated(context, files, desired);
+    const struct cluster_facts facts = {desired, status, outdated};
     struct text lines = {0};
 
-    for (size_t i = 0; i < desired->workload_count; i++)
-        workload_report_order(&desired->workloads[i], &lines);
-    for (size_t i = 0; i < desired->route_count; i++) {
-        const struct desired_route *route = &desired->routes[i];
-        const char *host = has_https(route) ? NULL : find_https_host(desired, route);
-
-        if (host != NULL)
-            text_put(&lines,
-                     "%s:%d: http://%s%s is redirected to HTTPS, which another Route gives that "
-                     "host. If it needs plain HTTP, give it a host of its own\n",
-                     route->file, route->line, host, route->path);
-    }
+    changes_list(&facts, ask_schema(context), &lines);
     for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL && rest != NULL;)
         add_step(steps, line);
+    if (status == NULL || lines.failed)
+        add_step(steps, "this check is incomplete, so read all steps in docs/upgrading.md");
     text_free(&lines);
+    json_decref(outdated);
+    json_decref(status);
 }
 
 int upgrade_check_commits(const struct context *context, json_t *steps, struct err *err)
@@ -90,6 +74,8 @@ int upgrade_check_commits(const struct context *context, json_t *steps, struct e
         if (rc != ERR_NONE)
             return rc;
         rc = parse_commit_files(files, &desired, err);
+        if (rc == ERR_NONE)
+            add_changes(context, files, desired, steps);
         json_decref(files);
         if (rc != ERR_NONE && i == 0)
             return err_wrap(err, "Covey " COVEY_VERSION " cannot run the applied commit");
@@ -98,8 +84,6 @@ int upgrade_check_commits(const struct context *context, json_t *steps, struct e
         for (size_t k = 0; desired != NULL && k < desired->note_count; k++)
             if (desired->notes[k].fault)
                 add_step(steps, desired->notes[k].text);
-        if (desired != NULL && runs_older_release(context))
-            add_changes(desired, steps);
         desired_free(desired);
     }
     return ERR_NONE;
@@ -136,7 +120,8 @@ void upgrade_pass_verdicts(const struct context *context)
     char socket[PATH_MAX];
     const char *run_dir;
     const json_t *app, *instance;
-    json_t *status = runs_older_release(context) ? client_get(context, "/v1/status", NULL) : NULL;
+    json_t *status =
+        ask_schema(context) < SCHEMA_0_4 ? client_get(context, "/v1/status", NULL) : NULL;
     size_t i, k;
 
     snprintf(socket, sizeof socket, "%s", context->socket);

@@ -1,11 +1,11 @@
 /* What agentctl upgrade finds out before an upgrade, and what it compares afterwards. */
-#ifndef COVEY_AGENTCTL_ADMIN_UPGRADE_REPORT_H
-#define COVEY_AGENTCTL_ADMIN_UPGRADE_REPORT_H
+#ifndef COVEY_AGENTCTL_UPGRADE_REPORT_H
+#define COVEY_AGENTCTL_UPGRADE_REPORT_H
 
 #include "tools/agentctl/lib/agentctl.h"
 
 /* Checks the running agent's commits by the rules of this release. Appends to @steps a message for
- * each thing that must be changed, or that changes coming from release 0.3. Errors: those of
+ * each thing that must be changed, or that changes after the agent's release. Errors: those of
  * desired_parse, if this release cannot run the applied commit, and those of client_request. */
 int upgrade_check_commits(const struct context *context, json_t *steps, struct err *err);
 

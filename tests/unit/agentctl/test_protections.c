@@ -1,0 +1,191 @@
+/* What agentctl protect commits, and what it leaves out. */
+#include "agent/desired/policy/recommended.h"
+#include "tools/agentctl/catalog/add_for.h"
+#include "tools/agentctl/upgrade/protections.h"
+
+#include "tests/unit/desired_fixture.h" /* last, because cmocka's macro fail hides a function */
+
+#define HEAD "apiVersion: covey.dev/v1\nkind: Cluster\nmetadata: {name: home}\n"
+#define WIKI WORKLOAD_HEAD("wiki") "  command: [x]\n  ports: [{name: http, port: 9510}]\n"
+#define WIKI_FILE "apps/wiki/wiki.yaml"
+
+struct scene {
+    const char *cluster, *wiki, *bot; /* files; each may be NULL */
+    const char *answers;              /* JSON with the members of the status and of the usage */
+    const char *only;
+    bool has_old_pi;
+};
+
+/* Returns the "files" and "items" of the plan, after which a second one must change nothing. */
+static json_t *plan_for(struct scene scene)
+{
+    json_t *answers = json_loads(scene.answers != NULL ? scene.answers : "{}", 0, NULL), *result;
+    const char *const names[] = {scene.only, NULL};
+    struct protections plan = {.status = answers, .usage = answers, .names = names};
+    struct err err;
+
+    plan.before =
+        json_pack("{s:s, s:{s:s*, s:s*, s:s*}}", "commit", COMMIT, "files", "cluster.yaml",
+                  scene.cluster, WIKI_FILE, scene.wiki, "apps/bot/bot.yaml", scene.bot);
+    if (scene.has_old_pi)
+        versions_add_member(&plan.members, "pi2", "0.4.0", SCHEMA_0_4);
+    if (protections_plan(&plan, &err) != ERR_NONE)
+        fail_msg("%s", err.text);
+    result = json_pack("{s:O, s:O}", "files", plan.files, "items", plan.items);
+    json_object_update(json_object_get(plan.before, "files"), plan.files);
+    protections_free(&plan);
+    assert_int_equal(protections_plan(&plan, &err), ERR_NONE);
+    assert_int_equal(json_object_size(plan.files), 0);
+    protections_free(&plan);
+    json_decref(plan.before);
+    json_decref(answers);
+    return result;
+}
+
+static void expect_file(struct scene scene, const char *path, const char *words)
+{
+    json_t *result = plan_for(scene), *files = json_object_get(result, "files");
+
+    if (json_object_size(files) != 1 || strstr(member_string(files, path), words) == NULL)
+        fail_msg("expected %s in %s", words, json_dumps(result, 0));
+    json_decref(result);
+}
+
+/* @words NULL: it is not even listed. */
+static void expect_left_out(struct scene scene, const char *words)
+{
+    json_t *result = plan_for(scene), *item = json_array_get(json_object_get(result, "items"), 0);
+
+    assert_int_equal(json_object_size(json_object_get(result, "files")), 0);
+    if (words != NULL ? strstr(member_string(item, "obstacle"), words) == NULL : item != NULL)
+        fail_msg("the plan is %s", json_dumps(result, 0));
+    json_decref(result);
+}
+
+static void the_settings_are_those_of_bootstrap(void **state)
+{
+    const struct tree_document *document;
+    const struct recommended_setting *setting;
+    const struct tree_node *spec;
+    const char *example = "";
+    struct arena arena = {0};
+    size_t count = 0;
+
+    (void)state;
+    for (int i = 0; i < first_file_count; i++)
+        if (strcmp(first_files[i].name, "cluster.yaml") == 0)
+            example = first_files[i].text;
+    assert_int_equal(tree_parse(&arena, "", example, strlen(example), &document, NULL), ERR_NONE);
+    spec = tree_get(document->root, "spec");
+    for (; (setting = recommended_at(count)) != NULL; count++)
+        assert_string_equal(tree_text(tree_get(spec, setting->section), setting->key),
+                            setting->value);
+    assert_int_equal(count, tree_get(spec, "defaults")->count + tree_get(spec, "sync")->count);
+    expect_left_out((struct scene){.cluster = example}, NULL);
+    expect_file((struct scene){.wiki = WIKI}, "cluster.yaml", "compareRequests: true");
+    arena_free(&arena);
+}
+
+static void only_text_is_inserted(void **state)
+{
+    static const char *const cases[][2] = {
+        {HEAD "spec:\n  defaults: {data: keep} # mine\n",
+         "  defaults: {memoryLimit: 1Gi, data: keep} # mine\n"},
+        {HEAD "spec:\r\n   defaults: # {a}\r\n      # why\r\n      data: keep",
+         "# {a}\r\n      memoryLimit: 1Gi\r\n      # why\r\n      data: keep"},
+        {HEAD "spec:\n  defaults:", "  defaults:\n    memoryLimit: 1Gi\n"},
+        {HEAD "spec: {}", "spec: {defaults: {memoryLimit: 1Gi}}"},
+        {HEAD, "Cluster\nspec:\n  defaults:\n    memoryLimit: 1Gi\nmetadata"},
+        {"{apiVersion: covey.dev/v1, kind: Cluster, metadata: {name: a}, spec: {defaults: {}}}",
+         "{name: a}, spec: {defaults: {memoryLimit: 1Gi}}}"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        expect_file((struct scene){cases[i][0], .only = "memoryLimit"}, "cluster.yaml",
+                    cases[i][1]);
+}
+
+static void choices_stay(void **state)
+{
+    static const char chosen[] =
+        CLUSTER "  defaults: {data: scratch, updateOrder: StopFirst, singletonFailover: false,\n"
+                "    networkPolicy: Open, serviceAddress: Replica, memoryLimit: null,\n"
+                "    diskReserve: 2Gi}\n  sync: {compareRequests: false}\n";
+
+    (void)state;
+    expect_left_out((struct scene){chosen, .wiki = WIKI "  data: keep\n  backup: {suspend: true}"},
+                    NULL);
+}
+
+static void a_backup_never_edits_a_generated_manifest(void **state)
+{
+    struct scene scene = {CLUSTER, WIKI "  data: keep\n", .only = "wiki"};
+    struct text generated = {0};
+
+    (void)state;
+    expect_file(scene, WIKI_FILE, "spec:\n  backup: {}\n  command");
+    generated_write(scene.wiki, &generated);
+    scene.wiki = generated.data;
+    expect_file(scene, "apps/wiki/settings.yaml", "    wiki:\n      backup: {}\n");
+    scene.wiki = WIKI "---\n" WORKLOAD_HEAD("db") "  command: [mariadbd]\n  data: keep\n";
+    expect_file(scene, WIKI_FILE, "{name: db}\nspec:\n  backup: {stop: true}\n");
+    text_free(&generated);
+}
+
+static void what_would_do_harm_is_left_out(void **state)
+{
+    static const char *const cases[][2] = {
+        {"networkPolicy", "bot can no longer connect to wiki"},
+        {"memoryLimit", "wiki.0 uses 572 MiB"},
+        {"diskReserve", "pi1 has only 95 MiB free"},
+        {"wiki", "the last change of wiki has not passed"},
+    };
+    struct scene scene = {
+        CLUSTER, WIKI "  data: keep\n", WORKLOAD_HEAD("bot") "  command: [curl, 'pi1:9510']\n",
+        .answers = "{\"nodes\": [{\"name\": \"pi1\"}],"
+                   " \"revisions\": [{\"app\": \"wiki\", \"candidate\": {\"state\": \"failed\"}}],"
+                   " \"items\": [{\"name\": \"pi1\", \"memoryBytes\": 1e9, \"diskBytes\": 3e10,"
+                   " \"diskFreeBytes\": 1e8,"
+                   " \"instances\": [{\"name\": \"wiki.0\", \"memoryBytes\": 6e8}]}]}"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        scene.only = cases[i][0];
+        expect_left_out(scene, cases[i][1]);
+    }
+    expect_left_out((struct scene){CLUSTER, .only = "memoryLimit", .has_old_pi = true}, "pi2");
+}
+
+static void an_outdated_entry_is_found(void **state)
+{
+    struct text manifest = {0};
+    struct desired *desired;
+    json_t *before, *names;
+
+    (void)state;
+    generated_write("# entry: rabbitmq\n" WORKLOAD_HEAD("rabbitmq") "  command: [x]\n", &manifest);
+    before = json_pack("{s:{s:s}}", "files", "apps/rabbitmq/rabbitmq.yaml", manifest.data);
+    assert_int_equal(parse_commit_files(before, &desired, NULL), ERR_NONE);
+    names = add_list_outdated(NULL, before, desired);
+    assert_int_equal(json_array_size(names), 1);
+    assert_string_equal(json_string_value(json_array_get(names, 0)), "rabbitmq");
+    json_decref(names);
+    json_decref(before);
+    desired_free(desired);
+    text_free(&manifest);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_settings_are_those_of_bootstrap),
+        cmocka_unit_test(only_text_is_inserted),
+        cmocka_unit_test(choices_stay),
+        cmocka_unit_test(a_backup_never_edits_a_generated_manifest),
+        cmocka_unit_test(what_would_do_harm_is_left_out),
+        cmocka_unit_test(an_outdated_entry_is_found),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
