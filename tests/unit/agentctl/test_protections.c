@@ -1,4 +1,5 @@
 /* What agentctl protect commits, and what it leaves out. */
+#include "agent/desired/parse/sources.h"
 #include "agent/desired/policy/recommended.h"
 #include "tools/agentctl/catalog/add_for.h"
 #include "tools/agentctl/upgrade/protections.h"
@@ -22,11 +23,14 @@ static json_t *plan_for(struct scene scene)
     json_t *answers = json_loads(scene.answers != NULL ? scene.answers : "{}", 0, NULL), *result;
     const char *const names[] = {scene.only, NULL};
     struct protections plan = {.status = answers, .usage = answers, .names = names};
+    char folder[DESIRED_PATH_MAX], marker[DESIRED_PATH_MAX];
     struct err err;
 
     plan.before =
         json_pack("{s:s, s:{s:s*, s:s*, s:s*}}", "commit", COMMIT, "files", "cluster.yaml",
                   scene.cluster, WIKI_FILE, scene.wiki, "apps/bot/bot.yaml", scene.bot);
+    assert_null(sources_resolve("apps/bot/bot.yaml", SOURCES_DEFAULT, folder, marker));
+    json_object_set_new(json_object_get(plan.before, "files"), marker, json_string(COMMIT));
     if (scene.has_old_pi)
         versions_add_member(&plan.members, "pi2", "0.4.0", SCHEMA_0_4);
     if (protections_plan(&plan, &err) != ERR_NONE)
@@ -157,6 +161,25 @@ static void what_would_do_harm_is_left_out(void **state)
     expect_left_out((struct scene){CLUSTER, .only = "memoryLimit", .has_old_pi = true}, "pi2");
 }
 
+static void a_sealed_address_needs_the_owners_word(void **state)
+{
+    struct scene scene = {
+        CLUSTER, WIKI,
+        .bot = WORKLOAD_HEAD(
+            "bot") "  command: [x]\n  build: {command: [make]}\n"
+                   "  env: [{name: URL, value: '${secret:db/url}'}]\n---\n"
+                   "apiVersion: covey.dev/v1\nkind: SealedSecret\nmetadata: {name: db}\n"
+                   "spec: {recipients: [{node: pi1, key: QUJD}], encryptedData: {url: QUJD}}"};
+    json_t *result = plan_for(scene);
+    const json_t *item = member_find(json_object_get(result, "items"), "name", "networkPolicy");
+
+    (void)state;
+    assert_non_null(strstr(member_string(item, "obstacle"), "wiki would be closed to bot"));
+    scene.only = "networkPolicy";
+    expect_file(scene, "cluster.yaml", "networkPolicy: Isolated");
+    json_decref(result);
+}
+
 static void an_outdated_entry_is_found(void **state)
 {
     struct text manifest = {0};
@@ -184,6 +207,7 @@ int main(void)
         cmocka_unit_test(choices_stay),
         cmocka_unit_test(a_backup_never_edits_a_generated_manifest),
         cmocka_unit_test(what_would_do_harm_is_left_out),
+        cmocka_unit_test(a_sealed_address_needs_the_owners_word),
         cmocka_unit_test(an_outdated_entry_is_found),
     };
 

@@ -5,12 +5,15 @@
 #include "tests/unit/desired_fixture.h"
 #include "tools/agentctl/upgrade/changes.h"
 
-#define SERVER WORKLOAD_HEAD("wiki") "  command: [x]\n  ports: [{name: http, port: 9510}, {name: ssh, port: 81}]\n"
+#define SERVER                                                                                     \
+    WORKLOAD_HEAD("wiki")                                                                          \
+    "  command: [x]\n  ports: [{name: http, port: 9510}, {name: ssh, port: 81}]\n"
 #define ROUTE(more)                                                                                \
     "---\napiVersion: covey.dev/v1\nkind: Route\nmetadata: {name: wiki}\n"                         \
     "spec: {hosts: [wiki.local], service: {name: wiki, port: http}" more "}\n---\n"
 #define CLOSED                                                                                     \
-    SERVER ROUTE(", allow: [10.0.0.0/24]") VIP("front", "ports: [{port: 81, workload: wiki, targetPort: ssh}]")
+    SERVER ROUTE(", allow: [10.0.0.0/24]")                                                         \
+        VIP("front", "ports: [{port: 81, workload: wiki, targetPort: ssh}]")
 #define REFUSED "bot can no longer connect to wiki"
 #define IDLE "command: [x]"
 
@@ -98,7 +101,8 @@ static void each_change_names_its_workloads(void **state)
     expect(WORKLOAD_HEAD("late") "  " IDLE, IDLE, "late: what is held back");
     expect(SERVER "  data: auto", IDLE ", data: keep", "bot, wiki: kept data without a backup");
     assert_string_equal(list(SCHEMA_0_4, SERVER "  backup: {}", IDLE ", data: auto"), "");
-    expect(SERVER "  readinessProbe: {httpGet: {path: /, port: http}}\n" ROUTE(""), IDLE, "wiki: HTTP probes");
+    expect(SERVER "  readinessProbe: {httpGet: {path: /, port: http}}\n" ROUTE(""), IDLE,
+           "wiki: HTTP probes");
     expect(SERVER, "command: [ls, /var/lib/covey/instances/wiki.0]", "bot: from its next start");
     expect(SERVER "  replicas: 0\n  backup: {exec: {" IDLE "}, restore: {exec: {" IDLE "}}}",
            "command: [x, 'localhost:9510']", "bot: a database server");

@@ -93,6 +93,8 @@ static bool has_old_manifest(const struct cluster_facts *facts, const struct des
 static bool is_probed_by_host(const struct cluster_facts *facts, const struct desired_workload *w)
 {
     (void)facts;
+    if (strcmp(w->app, "welcome") == 0) /* the page of bootstrap accepts any host */
+        return false;
     return w->startup.origin != NULL || w->readiness.origin != NULL || w->liveness.origin != NULL;
 }
 

@@ -28,11 +28,44 @@ static double member_number(const json_t *object, const char *name)
     return json_number_value(json_object_get(object, name));
 }
 
+/* Without a Route, a port with a number is there for clients that are given its address. */
+static bool is_server(const struct desired *desired, const struct desired_workload *w)
+{
+    for (size_t i = 0; i < desired->route_count; i++)
+        if (strcmp(desired->routes[i].workload, w->name) == 0)
+            return policy_is_database(w);
+    return w->port_count > 0 && w->ports[0].port != 0;
+}
+
+/* The URL of a database is usually sealed. No health check would notice that it is refused, because
+ * open connections stay. */
+static void list_possible_clients(const struct desired *next, const struct desired_workload *w,
+                                  struct text *lines)
+{
+    bool may_hide_address = w->spec->build != NULL && text_list_count(w->secrets) > 0;
+    size_t count = 0;
+
+    for (size_t i = 0; may_hide_address && i < next->workload_count; i++) {
+        const struct desired_workload *server = &next->workloads[i];
+
+        if (is_server(next, server) && connections_are_closed(next, w, server))
+            text_put(lines, "%s%s", count++ > 0 ? ", " : "", server->name);
+    }
+    if (count > 0)
+        text_put(lines,
+                 " would be closed to %s, whose sealed values may have such an address. Link what "
+                 "it uses (docs/network-policies.md), then run: protect networkPolicy\n",
+                 w->name);
+}
+
 static void list_cut_connections(const struct protections *plan, const struct desired *next,
                                  struct text *lines)
 {
-    for (size_t i = 0; i < next->workload_count; i++)
+    for (size_t i = 0; i < next->workload_count; i++) {
         connections_list_refused(next, plan->status, &next->workloads[i], lines);
+        if (text_list_count(plan->names) == 0) /* naming the setting settles a doubt */
+            list_possible_clients(next, &next->workloads[i], lines);
+    }
 }
 
 /* The limits are those of docs/shortages.md. */
@@ -184,7 +217,7 @@ static void plan_conversion(struct protections *plan, const char *app)
         attempt.err.code = ERR_NONE;
     end_attempt(plan, &attempt, app, json_sprintf("%s: convert its manifest of release 0.4", app),
                 "its data gets backups and is never shared by two versions, and your edits move to "
-                "settings.yaml. The app is built and started again");
+                "settings.yaml. The app restarts, and may be built again");
 }
 
 static void plan_setting(struct protections *plan, const struct recommended_setting *setting)
