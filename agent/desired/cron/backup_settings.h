@@ -1,4 +1,4 @@
-/* The part of desired.h for a workload's spec.backup, and the hooks that it shares with others. */
+/* The part of desired.h for a workload's spec.backup. */
 #ifndef COVEY_DESIRED_CRON_BACKUP_SETTINGS_H
 #define COVEY_DESIRED_CRON_BACKUP_SETTINGS_H
 
