@@ -111,12 +111,30 @@ static void each_change_names_its_workloads(void **state)
            IDLE, "only pi1 can open the secret key");
 }
 
+static void a_release_is_quiet_about_its_own_changes(void **state)
+{
+    static const char *const cases[][2] = {
+        {IDLE ", securityContext: {seccompProfile: {type: Unconfined}}", "bot: once agentd"},
+        {IDLE ", files: [{path: a, content: 'a | \"$scripts/rabbitmqctl\" --quiet "
+              "import_definitions'}]",
+         "bot: on Debian 13"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_non_null(strstr(list(SCHEMA_0_4, CLOSED, cases[i][0]), cases[i][1]));
+        assert_true(text_starts_with(list(SCHEMA_0_5, CLOSED, cases[i][0]), cases[i][1]));
+        assert_string_equal(list(SCHEMA_0_6, CLOSED, cases[i][0]), "");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refused_connections_are_named),
         cmocka_unit_test(other_connections_are_not),
         cmocka_unit_test(each_change_names_its_workloads),
+        cmocka_unit_test(a_release_is_quiet_about_its_own_changes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -178,6 +178,26 @@ static void list_lone_secrets(const struct cluster_facts *facts, struct text *li
     }
 }
 
+/* ---- release 0.6 ---- */
+
+static bool is_unconfined(const struct cluster_facts *facts, const struct desired_workload *w)
+{
+    (void)facts;
+    return w->security.unfiltered;
+}
+
+/* It may also come from a copy of the example, or be edited, so that no update replaces it. */
+static bool has_old_broker_script(const struct cluster_facts *facts,
+                                  const struct desired_workload *w)
+{
+    (void)facts;
+    for (size_t i = 0; !w->cron && i < w->file_count; i++)
+        if (strstr(w->files[i].text, "| \"$scripts/rabbitmqctl\" --quiet import_definitions") !=
+            NULL)
+            return true;
+    return false;
+}
+
 /* ---- every release ---- */
 
 static void list_outdated(const struct cluster_facts *facts, struct text *lines)
@@ -225,6 +245,13 @@ static const struct change changes[] = {
      .text = "a database server with \"replicas: 0\" ends \"All good\" and raises an alert. Switch "
              "the server on, or what uses it off"},
     {SCHEMA_0_5, .list = list_lone_secrets},
+
+    {SCHEMA_0_6, is_unconfined,
+     .text = "once agentd and the workload have restarted, an Unconfined workload can create "
+             "setuid files, which the systemd unit has forbidden so far (docs/isolation.md)"},
+    {SCHEMA_0_6, has_old_broker_script,
+     .text = "on Debian 13, this rabbitmq.sh cannot change the users of a running broker. After "
+             "the upgrade, update it from the catalogue, or as in docs/example.md"},
 
     {SCHEMA_CURRENT, .list = list_outdated},
 };
