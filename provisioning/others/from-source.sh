@@ -11,6 +11,7 @@ umask 022
 cache=/var/cache/covey/source
 work=$cache/work
 log=$cache/build.log
+group=/sys/fs/cgroup/covey-compile
 KEPT=3          # builds, so that a downgrade needs no compiler
 ROOM_MIB=1500   # for the compiler, the libraries and the build
 
@@ -63,14 +64,27 @@ report_progress() {
     done < <(tail -n +1 -F --pid="$1" "build/packages/$release-$architecture.log" 2>/dev/null)
 }
 
+# With cgroup v2's cpu controller, nice counts only inside a group. So this process moves to a group beside
+# that of the workloads, with the smallest weight. Without the controller, nice is enough.
+lower_priority() {
+    grep -qsw cpu "${group%/*}/cgroup.subtree_control" || return 0
+    mkdir -p "$group" && echo 1 >"$group/cpu.weight" && echo 0 >"$group/cgroup.procs" || return
+    [[ ! -e $group/io.weight ]] || echo 1 >"$group/io.weight"
+}
+
 # Workloads that run meanwhile get the processor and the memory first.
 compile() {
-    local pid
+    local pid status=0
     echo "compiling Covey: 0%"
-    COVEY_COMMIT=$commit nice -n 19 choom -n 1000 -- provisioning/package.sh --native >>"$log" 2>&1 &
+    {
+        lower_priority || echo "the compiler has no cgroup of its own, so it may slow the workloads down"
+        COVEY_COMMIT=$commit exec nice -n 19 choom -n 1000 -- provisioning/package.sh --native
+    } >>"$log" 2>&1 &
     pid=$!
     report_progress "$pid"
-    wait "$pid"
+    wait "$pid" || status=$?
+    rmdir "$group" 2>/dev/null || true
+    return "$status"
 }
 
 build() {
