@@ -435,8 +435,9 @@ def write_card(options: argparse.Namespace) -> str:
                 else f"It has no packages for Debian {release}, so the Pi")
     return (f"{options.name}'s card is ready ({form}, {network}, login {flock['user']}).\n"
             f"Eject it, put it into the Pi, switch it on: it {does}.\n"
-            f"{compiles} compiles Covey first, which needs internet access.\n"
-            "covey.txt on the card shows the progress.\n"
+            f"{compiles} compiles Covey first, which needs internet access and takes about 10 to "
+            "20 minutes.\ncovey.txt on the card shows the progress: "
+            f"ssh {flock['user']}@{options.name}.local cat /boot/firmware/covey.txt\n"
             "When all Pis have joined, make the first commit: "
             f"ssh -t {flock['user']}@{options.name}.local agentctl bootstrap")
 

@@ -12,16 +12,80 @@ state=/var/lib/covey
 own=. # the folder of Covey's own packages
 export DEBIAN_FRONTEND=noninteractive
 
-tell() {
-    echo "$1"
+STEPS=6
+TICK_S=30
+usual="a few minutes" # for all steps
+ticker=''
+
+write_card() {
     if [ -d "$boot" ] && [ "$1" != "$(cat "$boot/covey.txt" 2>/dev/null)" ]; then
-        { echo "$1" >"$boot/covey.txt" && sync -f "$boot"; } || true # a card that is locked stops nothing
+        { printf '%s\n' "$1" >"$boot/covey.txt" && sync -f "$boot"; } || true # a card that is locked stops nothing
     fi
 }
 
+# The time of day may be wrong, and may jump. Later it counts hours, so that a Pi that waits spares its card.
+format_time() {
+    minutes=$(($(cut -d . -f 1 /proc/uptime) / 60))
+    if [ "$minutes" -lt 120 ]; then since="$minutes min"; else since="$((minutes / 60)) hours"; fi
+    echo "Switched on $since ago. The first boot takes $usual in all."
+}
+
+# write_progress [TEXT]: with the time below it. Without a TEXT, only the time changes.
+write_progress() (
+    flock 9
+    write_card "${1:-$(grep -sv '^Switched on ' "$boot/covey.txt")}
+$(format_time)"
+) 9<.
+
+tell() {
+    echo "$(hostname): $1"
+    write_progress "$(hostname): $1"
+}
+
+# tell_step NUMBER TEXT
+tell_step() {
+    echo "$1" >step
+    tell "$2 (step $1 of $STEPS)"
+}
+
+# The same, but a step that is tried again leaves the reason of its last failure on the card.
+begin_step() {
+    reached=$(cat step 2>/dev/null) || true
+    if [ ! -e "$boot/covey.txt" ] || [ "$1" -gt "${reached:-0}" ]; then
+        tell_step "$@"
+    fi
+}
+
+stop_ticker() {
+    [ -z "$ticker" ] || (flock 9 && kill "$ticker") 9<. || true
+    ticker=''
+}
+
+finish() {
+    stop_ticker
+    echo "$1"
+    write_card "$1"
+}
+
 fail() {
-    tell "$(hostname): $1"
+    tell "$1"
     exit 1
+}
+
+# Some images leave their first user without a shell, whatever cloud-init is told.
+allow_login() {
+    case $(getent passwd "$user") in
+    */nologin | */false) usermod --shell /bin/bash "$user" ;;
+    esac
+}
+
+# Shows that a long step is still running.
+tick() {
+    exec >/dev/null 2>&1 # nobody who reads the output waits for this process
+    while sleep "$TICK_S" && kill -0 $$; do
+        write_progress
+        allow_login || true # cloud-init may create the user after this script has started
+    done
 }
 
 # Why there is no network; nothing if there is one.
@@ -62,6 +126,7 @@ add() {
     packages=$(find_packages "$(dpkg --print-architecture)" "$1")
     has_package "$1" || fail "the card has no package $1 for Debian $(cut -d . -f 1 /etc/debian_version), \
 $(dpkg --print-architecture): provisioning/package.sh makes it, and card.py --again puts it there"
+    begin_step 5 "installing Covey's packages"
     # shellcheck disable=SC2086 # one word each
     apt-get install -y --no-install-recommends $packages ||
         { [ -z "$cause" ] && apt-get update && apt-get install -y --no-install-recommends $packages; } ||
@@ -82,13 +147,17 @@ compile() {
         case $line in
         0) ;;
         2) # The log is on a partition that Windows cannot read.
-            tell "$(hostname): $step. The next boot tries again. The log ends with:
+            tell "$step. The next boot tries again. The log ends with:
 $(tail -n 40 /var/cache/covey/source/build.log)"
             exit 78 # covey-join.service is not restarted
             ;;
         [0-9]*) exit 1 ;;
-        *) step=$line && tell "$(hostname): $step" ;;
+        installing*) tell_step 2 "$line" ;;
+        compiling*%) tell_step 3 "$line" ;;
+        making* | *built) tell_step 4 "$line" ;;
+        *) tell "$line" ;;
         esac
+        step=$line
     done
 }
 
@@ -103,8 +172,12 @@ if [ -e country ] && command -v raspi-config >/dev/null &&
     rm country
 fi
 
-# Only at the first try, so that a later one leaves the reason of the last failure on the card.
-[ -e "$boot/covey.txt" ] || tell "$(hostname): installing Covey"
+has_package covey || usual="about 10 to 20 minutes"
+begin_step 1 "installing Covey"
+allow_login || true
+tick &
+ticker=$!
+trap stop_ticker EXIT
 cause=$(find_cause)
 # After a power cut apt does nothing until these are done.
 dpkg --configure -a || true
@@ -124,7 +197,9 @@ if ! grep -q "^interface: $interface\$" /etc/covey/agent.yaml; then
     sed -i "s/^interface: .*/interface: $interface/" /etc/covey/agent.yaml
     systemctl restart agentd
 fi
-agentctl ssh-key add authorized_keys
+begin_step 6 "joining the cluster"
+allow_login
+said=$(agentctl ssh-key add authorized_keys 2>&1) || fail "$said"
 usermod --append --groups covey "$user" # who may ask the agent
 
 if [ -e cluster.key ]; then
@@ -141,9 +216,9 @@ elif [ -e token ] && [ ! -e $state/cluster.pub ]; then
 fi
 
 if [ -e $state/cluster.pub ]; then
-    tell "$(hostname) is in the cluster${first:+ of $first}"
+    finish "$(hostname) is in the cluster${first:+ of $first}"
 else
-    tell "$(hostname) has Covey, and waits for agentctl restore or agentctl join"
+    finish "$(hostname) has Covey, and waits for agentctl restore or agentctl join"
 fi
 for name in covey-workloads covey-workloads-dev; do
     ! has_package $name || is_installed $name || add $name

@@ -60,7 +60,9 @@ report_progress() {
     while IFS= read -r line; do
         [[ $line =~ ^\[([0-9]+)/([0-9]{3,})\] ]] || continue
         tenths=$((BASH_REMATCH[1] * 10 / BASH_REMATCH[2]))
-        ((tenths <= shown)) || echo "compiling Covey: $((shown = tenths))0%"
+        ((tenths > shown)) || continue
+        shown=$tenths
+        if ((tenths < 10)); then echo "compiling Covey: ${tenths}0%"; else echo "making the packages"; fi
     done < <(tail -n +1 -F --pid="$1" "build/packages/$release-$architecture.log" 2>/dev/null)
 }
 

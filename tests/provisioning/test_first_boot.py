@@ -209,13 +209,13 @@ class Compiles(unittest.TestCase):
         (HOME / "compiler").write_text(
             system + package.format("half") + 'echo "[350/700] cc" >"$VERSION_ID-$machine.log"\n'
             f"until grep -q 50% {BOOT}/covey.txt; do sleep 0.1; done\n" + CUT_ALL.format(home=HOME))
-        self.join(-signal.SIGKILL, "compiling Covey: 50%")
+        self.join(-signal.SIGKILL, "compiling Covey: 50% (step 3 of 6)", "10 to 20 minutes")
         (HOME / "compiler").write_text(
             system + package.format("$COVEY_COMMIT") + "cp covey_* covey-workloads$(ls | cut -c 6-)"
         )
         # Joins has the steps after the installation.
         write_program(HOME / "bin/sed", 'case $* in *agent.yaml) exit 9; esac; /usr/bin/sed "$@"')
-        self.join(9, "the packages are built")
+        self.join(9, "installing Covey's packages (step 5 of 6)")
         installed = re.findall(r"install .* (/\S+deb)", SAID.read_text())
         self.assertEqual([Path(file).name.partition("_")[0] for file in installed[:2]],
                          ["covey", "covey-workloads"])
@@ -228,7 +228,20 @@ class Compiles(unittest.TestCase):
         self.assertNotEqual(Path(installed[0]).resolve(), from_tar)
         self.assertEqual(Path(installed[0]).read_text(), from_tar.read_text())
         (HOME / "compiler").write_text("false")
-        self.join(9, "the packages are built")
+        self.join(9, "installing Covey's packages (step 5 of 6)")
+
+    def test_the_time_advances_during_a_step(self) -> None:
+        prepare()
+        write_card()
+        shutil.move(CARD, OWN)
+        (HOME / "uptime").write_text("61.50 0\n")
+        run("mount", "--bind", HOME / "uptime", "/proc/uptime")
+        self.addCleanup(run, "umount", "/proc/uptime")
+        write_program(HOME / "bin/sleep", "exec /bin/sleep 0.05")
+        write_program(HOME / "bin/apt-get", f"""echo 421.0 1<>{HOME}/uptime
+timeout {WAIT_S} sh -c 'until grep -B 1 " 7 min" {BOOT}/covey.txt; do sleep 1; done' >{HOME}/seen""")
+        self.join(1, "the card has no package", "Switched on 7 min ago")
+        self.assertIn("(step 1 of 6)\nSwitched on 7 min ago", (HOME / "seen").read_text())
 
 
 class Joins(unittest.TestCase):
@@ -260,7 +273,7 @@ class Joins(unittest.TestCase):
         with open("/etc/hosts", "a") as hosts:
             hosts.write(f"{ADDRESS} pi1.local\n")
         run("systemd-sysusers", ROOT / "provisioning/sysusers.d/covey.conf")
-        run("useradd", "ann")
+        run("useradd", "--shell", "/usr/sbin/nologin", "ann")
 
     @classmethod
     def ask(cls, *words: str, check: bool = True) -> subprocess.CompletedProcess:
@@ -359,6 +372,8 @@ class Joins(unittest.TestCase):
         self.start_agent()
         self.addCleanup(self.end, self.agent)
         self.join(0, "is in the cluster of pi1")
+        self.assertNotIn("Switched on", (BOOT / "covey.txt").read_text())
+        self.assertIn(":/bin/bash", run("getent", "passwd", "ann").stdout)
         self.assertFalse(OWN.exists(), "the token is gone")
         self.assertIn("systemctl disable covey-join.service", SAID.read_text())
 
