@@ -76,6 +76,9 @@ add_test(NAME lab.maintainer_scripts
 set_tests_properties(lab.maintainer_scripts PROPERTIES LABELS lab SKIP_RETURN_CODE 77
   TIMEOUT ${COVEY_TEST_TIMEOUT})
 
+add_test(NAME lab.reach COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_reach.py)
+set_tests_properties(lab.reach PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
+
 foreach(subject IN ITEMS setup software first_boot readme)
   add_test(NAME lab.${subject}
     COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/provisioning/test_${subject}.py

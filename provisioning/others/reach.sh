@@ -32,6 +32,21 @@ on() {
     fi
 }
 
+# agent_refusal NODE USER: why a login fails although the agent lists keys. An old agent of Windows closes the
+# connection at a request that ssh has sent since 8.9, and ssh says so only with -v.
+agent_refusal() {
+    case $("${ssh[@]}" -v "${address[$1]}" true 2>&1 </dev/null) in
+    *"communication with agent failed"*)
+        echo "the SSH agent on your PC lists its keys, but fails when this Pi's ssh uses it, as that of OpenSSH 8.6 for
+Windows does. Install a current OpenSSH on the PC (ssh -V shows the version), restart its agent, and log in again"
+        ;;
+    *"signing failed"*)
+        echo "$1 knows your key, but the SSH agent on your PC does not sign with it. Unlock the agent, or confirm its prompt"
+        ;;
+    *) echo "$1 accepts none of your SSH agent's keys for $2. Add your public key to .ssh/authorized_keys there" ;;
+    esac
+}
+
 # refusal NODE: why "on NODE" has failed, and what to do.
 refusal() {
     local said user
@@ -45,7 +60,7 @@ refusal() {
     elif [[ -n ${SUDO_USER:-} && $user == root ]]; then
         echo "$1 does not let you in as root. Run this command without sudo, after ssh -A $SUDO_USER@$(uname -n).local"
     elif ssh-add -l >/dev/null 2>&1; then
-        echo "$1 accepts none of your SSH agent's keys for $user. Add your public key to .ssh/authorized_keys there"
+        agent_refusal "$1" "$user"
     else
         echo "$1 does not let you in as $user, because no SSH key was forwarded. ssh -A needs an SSH agent on your PC.
 Start one: on Linux with eval \"\$(ssh-agent)\"; on Windows once, in PowerShell as administrator, with
