@@ -2,8 +2,6 @@
 """Writes what a Raspberry Pi needs on its SD card, so that it joins the flock at its first boot."""
 
 import argparse
-import codecs
-import getpass
 import hashlib
 import hmac
 import io
@@ -19,6 +17,7 @@ import time
 import uuid
 from pathlib import Path
 
+from card_input import Refused, check_ssh_key, find_ssh_key, read_password, read_text
 from cluster_key import cluster_key_file, derive_public_key, make_token
 from source_archive import pack_source
 
@@ -66,38 +65,7 @@ cat >cluster.key.new; grep -q '^check = ' cluster.key.new; sync cluster.key.new
 mv cluster.key.new cluster.key; systemctl restart agentd"""
 
 
-class Refused(Exception):
-    """Nothing was written."""
-
-
 # ---- what the owner keeps ----
-
-
-def decode_text(data: bytes, name: object, errors: str = "strict") -> str:
-    """UTF-8 with or without a byte order mark, or the UTF-16 that PowerShell's > writes."""
-    utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    try:
-        return data.decode("utf-16" if utf16 else "utf-8-sig", errors).replace("\r\n", "\n")
-    except UnicodeDecodeError:
-        raise Refused(f"{name} is neither UTF-8 nor UTF-16: save it as UTF-8") from None
-
-
-def read_text(path: Path, errors: str = "strict") -> str:
-    try:
-        return decode_text(path.read_bytes(), path, errors)
-    except OSError as error:
-        raise Refused(f"cannot read {path}: {error.strerror}") from None
-
-
-def read_password(source: str | None, question: str) -> str:
-    if source is None:
-        try:
-            return getpass.getpass(f"{question}: ")
-        except EOFError:
-            raise Refused("no passphrase was given: --wifi-password, --key-password") from None
-    if source == "-":
-        return decode_text(sys.stdin.buffer.readline(), "standard input").rstrip("\r\n")
-    return read_text(Path(source)).rstrip("\r\n")
 
 
 def mask_seed(seed: bytes, password: str, salt: bytes, costs: dict) -> tuple[bytes, bytes]:
@@ -146,19 +114,11 @@ def wifi_key(ssid: str, password: str) -> str:
     """The 64 digits that WPA makes of a passphrase (IEEE 802.11i, H.4)."""
     if re.fullmatch(r"[0-9a-fA-F]{64}", password):
         return password.lower()
+    if "\n" in password or "\0" in password:
+        raise Refused("a WiFi's passphrase is one line of text: save only that line, as UTF-8")
     if not 8 <= len(password.encode()) <= 63:
         raise Refused("a WiFi's passphrase has 8 to 63 characters")
     return hashlib.pbkdf2_hmac("sha1", password.encode(), ssid.encode(), 4096, 32).hex()
-
-
-def find_ssh_key(path: str | None) -> str:
-    files = [Path(path)] if path else sorted(Path.home().glob(".ssh/id_*.pub"))
-    # On Windows the comment, a user's name, can be in a code page.
-    text = read_text(files[0], "ignore").strip() if files else ""
-    if not re.fullmatch(r"(ssh|ecdsa|sk)-\S+ AAAA\S+( [^\n\"]*)?", text):
-        raise Refused(f"{files[0] if files else '~/.ssh'} has no public key: ssh-keygen -t ed25519 "
-                      "makes one; --ssh-key FILE.pub names another")
-    return text
 
 
 def choose_wifi(known: dict | None, options: argparse.Namespace) -> dict | None:
@@ -190,6 +150,7 @@ def choose_settings(flock: dict, options: argparse.Namespace) -> None:
         raise Refused(f"--user {options.user}: a user's name has a to z, 0 to 9 and -, at most 32")
     if options.ssh_key or "ssh_key" not in flock:
         flock["ssh_key"] = find_ssh_key(options.ssh_key)
+    check_ssh_key(flock["ssh_key"], "flock.json")  # releases up to 0.5 kept a damaged one
     flock["wifi"] = choose_wifi(flock.get("wifi"), options)
 
 

@@ -142,12 +142,25 @@ check_sudo() {
     fi
 }
 
+# sshd skips a damaged line, so one can be there unnoticed.
+filter_whole_keys() {
+    local key
+    while read -r key; do
+        if ssh-keygen -lf - <<<"$key" &>/dev/null; then
+            echo "$key"
+        else
+            echo "A key in authorized_keys is cut off or damaged, so it may not push: ...${key: -20}" >&2
+        fi
+    done
+}
+
 # A key that may push can run programs as root. So only a login that needs no password for that passes its
 # keys on, without those that have restrictions, and only once: a key that was removed stays removed.
 check_push_keys() {
     local user=${SUDO_USER:-root} keys
     [[ ! -e /var/lib/covey/.ssh/authorized_keys ]] || return 0
-    keys=$(grep -sE '^(ssh|ecdsa|sk)-[^"]*$' "$(getent passwd "$user" | cut -d : -f 6)/.ssh/authorized_keys") || true
+    keys=$(grep -sE '^(ssh|ecdsa|sk)-[^"]*$' "$(getent passwd "$user" | cut -d : -f 6)/.ssh/authorized_keys" |
+        filter_whole_keys) || true
     if [[ -n $keys ]] && { [[ $user == root || -n $free_sudo ]] || runuser -u "$user" -- sudo -kn true 2>/dev/null; }; then
         change "let the SSH keys of $user push to this Pi" agentctl -q ssh-key add - <<<"$keys"
     else

@@ -25,9 +25,11 @@ static int load_users(const struct self *self, const struct desired *desired,
     return rc;
 }
 
-/* OpenSSL ignores empty lines between PEM blocks, but misses a block after a byte order mark. */
-static void blank_byte_order_marks(char *pem)
+/* OpenSSL ignores empty lines between PEM blocks, but misses a block after a byte order mark, or
+ * with CR alone. */
+static void repair_pem(char *pem)
 {
+    (void)newline_convert(pem, strlen(pem), NEWLINE_ANY_CR);
     while ((pem = strstr(pem, UTF8_BOM)) != NULL)
         memset(pem, '\n', strlen(UTF8_BOM));
 }
@@ -53,7 +55,7 @@ static int load_policy(const struct self *self, const struct desired *desired,
         rc = rc != ERR_NONE ? rc : ERR_DENIED;
     }
     if (policy->certificate != NULL)
-        blank_byte_order_marks(policy->certificate);
+        repair_pem(policy->certificate);
     return rc;
 }
 

@@ -99,3 +99,34 @@ bool utf16_decode(const char *bytes, size_t len, bool big_endian, char *text, si
     }
     return at == len;
 }
+
+/* A file that was converted to CRLF twice has two CRs before each LF. */
+static bool precedes_lf(const char *text, size_t size, size_t cr)
+{
+    size_t next = cr + 1 < size && text[cr + 1] == '\r' ? cr + 2 : cr + 1;
+
+    return next < size && text[next] == '\n';
+}
+
+bool newline_is_cr(const char *text, size_t size)
+{
+    for (size_t at = 0; at < size && text[at] != '\n'; at++)
+        if (text[at] == '\r')
+            return !precedes_lf(text, size, at);
+    return false;
+}
+
+size_t newline_convert(char *text, size_t size, enum newline_lone_cr lone_cr)
+{
+    bool cr_ends_line = lone_cr == NEWLINE_ANY_CR || newline_is_cr(text, size);
+    size_t kept = 0;
+
+    for (size_t at = 0; at < size; at++) {
+        if (text[at] != '\r')
+            text[kept++] = text[at];
+        else if (!precedes_lf(text, size, at))
+            text[kept++] = cr_ends_line ? '\n' : '\r';
+    }
+    memset(text + kept, 0, size - kept);
+    return kept;
+}

@@ -1,4 +1,4 @@
-/* Writing and cutting UTF-8; byte order marks and UTF-16, as Windows programs write them. */
+/* Writing and cutting UTF-8; byte order marks, UTF-16 and line ends, as editors write them. */
 #ifndef COVEY_BASE_UNICODE_H
 #define COVEY_BASE_UNICODE_H
 
@@ -36,5 +36,17 @@ bool utf16_has_bom(const char *bytes, size_t len);
 /* Converts UTF-16 to UTF-8, without a terminating zero. A byte order mark is dropped and overrides
  * @big_endian. False: the input is invalid, and *@size counts what was converted before that. */
 bool utf16_decode(const char *bytes, size_t len, bool big_endian, char *text, size_t *size);
+
+/* Whether the first line of the @size bytes ends in CR alone. */
+bool newline_is_cr(const char *text, size_t size);
+
+enum newline_lone_cr {
+    NEWLINE_ANY_CR,  /* each CR ends a line: for lists, to which another editor may have added */
+    NEWLINE_AS_FIRST /* only if the first line ends so: a script or a secret may contain a CR */
+};
+
+/* Converts the line ends to LF, in place, and returns the new size. It sets the bytes between the
+ * new size and @size to zero, so a string stays terminated and a secret leaves no remainder. */
+size_t newline_convert(char *text, size_t size, enum newline_lone_cr lone_cr);
 
 #endif

@@ -136,7 +136,7 @@ int token_parse(const char *text, struct token *token, struct err *err)
         return err_set(
             err, ERR_INVALID,
             "the join token is damaged (%zu characters): copy it whole, from " TOKEN_PREFIX
-            " to its last character",
+            " to its last character, on one line",
             used);
     return ERR_NONE;
 }

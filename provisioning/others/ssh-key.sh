@@ -17,7 +17,7 @@ keys=$(mktemp)
 trap 'rm -f "$keys"' EXIT
 if [[ ${words[0]} == add ]]; then
     cat -- "${words[1]}" >"$keys" || die "the key cannot be read, so nothing was changed"
-    ! tr -d '\0' <"$keys" | grep -a 'PRIVATE KEY' >/dev/null ||
+    ! tr -d '\0' <"$keys" | grep -aE 'PRIVATE KEY|PuTTY-User-Key-File' >/dev/null ||
         die "this is a private key, which you should not share: give the matching file that ends in .pub"
     words[1]=-
 fi

@@ -17,6 +17,9 @@ add_test(NAME unit.agentctl_input
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_input.py $<TARGET_FILE:agentctl>)
 add_test(NAME unit.agentctl_saved_files
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_saved_files.py $<TARGET_FILE:agentctl>)
+add_test(NAME lab.pasted_keys
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_keys.py $<TARGET_FILE:agentctl>)
+set_tests_properties(lab.pasted_keys PROPERTIES LABELS lab TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME unit.agentctl_unsupported
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_unsupported.py $<TARGET_FILE:agentctl>)
 add_test(NAME unit.agentctl_advice

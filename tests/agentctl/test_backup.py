@@ -31,6 +31,7 @@ FILES = {
     "flock.git/HEAD": "ref: refs/heads/main",
     "flock.git/objects/11/22": "a commit",
 }
+WORDS = "three small words\n"
 LEFT = ("covey.db.backup", "spare.0")
 
 
@@ -57,6 +58,13 @@ class Request(socketserver.StreamRequestHandler):
 
 class Backup(unittest.TestCase):
     def test_what_a_node_alone_has_comes_back(self) -> None:
+        self.back_up_and_restore(WORDS.encode(), WORDS.encode("utf-16"))
+
+    def test_a_passphrase_that_an_earlier_release_took_with_its_bom(self) -> None:
+        """Only the first of two marks is dropped."""
+        self.back_up_and_restore(f"\ufeff{WORDS}".encode("utf-8-sig"), WORDS.encode("utf-8-sig"))
+
+    def back_up_and_restore(self, first: bytes, second: bytes) -> None:
         with tempfile.TemporaryDirectory() as name:
             folder = pathlib.Path(name)
             for path, text in FILES.items():
@@ -69,9 +77,8 @@ class Backup(unittest.TestCase):
                     said = subprocess.run(
                         [program, "--socket", folder / "agent.sock", *words],
                         cwd=folder,
-                        input="three small words\n",
+                        input=first if words[0] == "backup" else second,
                         capture_output=True,
-                        text=True,
                         timeout=60,
                         check=False,
                     )

@@ -201,6 +201,16 @@ class Languages(unittest.TestCase):
             self.refuses(files, "32 bits.*64-bit", "--bits", "32")
         self.gets(python("torch"), "warning: .*nodeSelector")
 
+    def test_lines_that_end_in_cr_alone(self) -> None:
+        texts = {"requirements.txt": "# ours\rpsycopg2\r", ".python-version": "3.14 \r",
+                 "Procfile": "# ours\rweb: serve\rworker: work\r"}
+        for encoding in ("utf-8", "utf-16"):
+            files = {name: text.encode(encoding) for name, text in texts.items()}
+            script = self.gets(files, '(?s)serve".*libpq-dev.*cpython-3.14.*work"')
+            lines = [line for line in script.splitlines() if line.startswith(("to_utf8", "sed -i"))]
+            self.call(self.app, "env", f"TMPDIR={self.top}", "sh", "-ec", "\n".join(lines))
+            self.assertEqual((self.app / "requirements.txt").read_bytes(), b"# ours\npsycopg2\n")
+
     def test_the_encodings_of_windows(self) -> None:
         texts = {"requirements.txt": "psycopg2\r\n# č\r\n", ".python-version": "3.14\r\n",
                  "Procfile": "web: serve č\r\n"}

@@ -31,7 +31,8 @@ WEB = (
 def windows_forms(text):
     crlf = text.replace("\n", "\r\n")
     marked = "\ufeff" + crlf
-    return [crlf.encode(), marked.encode(), marked.encode("utf-16-le"), marked.encode("utf-16-be")]
+    return [crlf.encode(), marked.encode(), marked.encode("utf-16-le"), marked.encode("utf-16-be"),
+            text.replace("\n", "\r").encode()]
 
 
 def agentctl(*words, data=b""):
@@ -81,6 +82,7 @@ class Validate(unittest.TestCase):
         self.assert_says(self.with_file("a.sh", b"true\r\n"), 1, "files/a.sh has Windows line ends")
         self.assert_says(self.with_file("a", b"#!/usr/bin/env bash\r\n"), 1, "CRLF")
         self.assert_says(self.with_file("a", BOM + b"#!/bin/sh\n"), 1, "byte order mark")
+        self.assert_says(self.with_file("a", b"#!/bin/sh\rtrue\r"), 1, "CR alone")
         python = b"#!/usr/bin/python3\r\n"
         for command, status, words in (
             ('"${file:a.py}"', 1, "cannot run"),
@@ -136,6 +138,11 @@ class Seal(unittest.TestCase):
         for data in windows_forms("v=sésame\n \n# comment\nw=2\n"):
             self.assertEqual(self.seal(data, "--from-env-file", "-"), ("sésame".encode(), ""))
 
+    def test_a_blank_at_the_end_is_sealed_with_a_warning(self):
+        value, errors = self.seal(b"x \n", "v")
+        self.assertEqual(value, b"x ")
+        self.assertIn("ends with a space", errors)
+
     def test_an_empty_pipe_is_sealed_with_a_warning(self):
         for data in b"", b"\n":
             value, errors = self.seal(data, "v")
@@ -169,6 +176,7 @@ class Seal(unittest.TestCase):
             "export=1\nv=$export": "1", "v=1\nv=2": "2", "v=a=b": "a=b", "v=it's": "it's",
             'v=" a # b " # why': " a # b ", "v='$2y$10$abc'": "$2y$10$abc", "v=5$": "5$",
             r"v='a\nb\'c'": r"a\nb'c", r'v="a\nb\"\\\$x\q\0101"': 'a\nb"\\$x\\qA',
+            "a=1\nv=2\rw=3": "2",
             r"v=C:\new": r"C:\new", 'v="one\n# two\n"\nw=3': "one\n# two\n",
             'w=1\nv="$w ${w}x ${w:-d} ${u:-d} ${u-}"': "1 1x 1 d ", "w=\nv=${w-a}${w:-b}": "b",
         }.items():
@@ -188,7 +196,6 @@ class Seal(unittest.TestCase):
             'w="1\n2"\nv="word': ":3: the value of v has no closing",
             "v='it's word'": ":1: the value of v continues",
             "\nword": ":2: expected",
-            "v=word\rw=2\r": "CR alone",
             "# word\n": "sets no variable",
             "a word=1": ":1: expected",
             doubling: ":15: the value of a has more",

@@ -53,6 +53,7 @@ covey_fuzz_target(kube LINKS covey_kube)
 covey_fuzz_target(sops LINKS covey_kube)
 covey_fuzz_target(service LINKS covey_core)
 covey_fuzz_target(env_file LINKS covey_agentctl)
+covey_fuzz_target(ssh_keys LINKS covey_agentctl)
 covey_fuzz_target(app LINKS covey_agentctl)
 covey_fuzz_target(settings LINKS covey_agentctl)
 

@@ -118,6 +118,11 @@ class Builds(Case):
         self.assertEqual((self.results / "a/out").read_bytes(), b"built\n")
         self.assertEqual((self.results / "a/data.txt").read_bytes(), b"a\r\n")
 
+    def test_a_cr_ends_a_line_only_if_it_ends_the_first(self):
+        files = {"build": "#!/bin/sh\r./print >out\r", "print": "#!/bin/sh\necho 'a\rb'\n"}
+        self.assertEqual(self.build("a", "./build", files=files), "ready")
+        self.assertEqual((self.results / "a/out").read_bytes(), b"a\rb\n")
+
     def test_committed_programs_and_objects_are_made_again(self):
         files = {"hello.c": HELLO, "hello.o": "from Windows", "hello": "\x7fELF old",
                  "Makefile": "hello: hello.o\n"}

@@ -210,6 +210,7 @@ class Offsite(offsite_lab.OffsiteTest):
         self.addCleanup(server.terminate)
         eventually(lambda: list(folder.glob("covey/snapshots/*")), self.pi1.headline, BACKUP_S)
         self.says("All good")
+        (folder / "key").write_text("\n" + (folder / "key").read_text().replace("\n", " \r"))
         card = self.flock.folder / "new card"
         run(*self.pi1.inside(flock.programs / "agentctl", "--socket", card / "none", "offsite",
                              "recover", repository, "--ssh-key", folder / "key",

@@ -129,8 +129,8 @@ class Privileges(flock.FlockTest):
         not_inherited = """Type ExecStart Environment Restart RestartSec WatchdogSec TimeoutStopSec
             KillMode Delegate RuntimeDirectory RuntimeDirectoryPreserve RuntimeDirectoryMode
             StateDirectory StateDirectoryMode TasksMax OOMPolicy""".split()
-        self.assertEqual(set(re.findall(r"^(\w+)=", service, re.M)) - set(not_inherited),
-                         {"LimitNOFILE", "OOMScoreAdjust", "CapabilityBoundingSet", "ProtectSystem"})
+        self.assertEqual(set(re.findall(r"^(\w+)=", service, re.M)) - set(not_inherited), {
+            "LimitNOFILE", "OOMScoreAdjust", "CapabilityBoundingSet", "ProtectSystem"})
 
     def test_a_probe_does_not_inherit_the_oom_score_of_agentd(self):
         Path(f"/proc/{self.pi1.process.pid}/oom_score_adj").write_text("7")

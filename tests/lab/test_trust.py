@@ -27,6 +27,7 @@ class Trust(flock.FlockTest):
         signers = cls.flock.folder / "signers"
         signers.write_text(f"ann@home {cls.ann.with_suffix('.pub').read_text()}")
         cls.flock.must(cls.pi1, "trust", "on", signers)
+        signers.write_text("# ours\n \n" + signers.read_text(), "utf-16", newline="\r")
         cls.flock.must(cls.pi2, "trust", "on", signers)
 
     def commit(self, replicas, key=None):

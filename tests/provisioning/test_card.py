@@ -14,6 +14,7 @@ import unittest
 from pathlib import Path
 
 import yaml
+from public_keys import ANN, BOB
 
 ROOT = Path(__file__).resolve().parents[2]
 BOOKWORM = "console=tty1 root=PARTUUID=1 rootwait init=/usr/lib/raspberrypi-sys-mods/firstboot"
@@ -45,7 +46,7 @@ class Card(unittest.TestCase):
         self.addCleanup(scratch.cleanup)
         self.home = Path(scratch.name)
         (self.home / ".ssh").mkdir()
-        (self.home / ".ssh/id_ed25519.pub").write_text("ssh-ed25519 AAAAC3 ann@laptop\n")
+        (self.home / ".ssh/id_ed25519.pub").write_text(f"{ANN} ann@laptop\n")
         self.packages = self.home / "packages"
         self.packages.mkdir()
         self.program = [self.copy_scripts() / "card.py"]  # packing the source takes a second
@@ -124,10 +125,10 @@ class Card(unittest.TestCase):
         self.assertNotEqual(again("--wifi-password", "-")["wlan"]["password"], wrong["password"])
         other = again("--wifi", "other", "--wifi-password", "-")["wlan"]
         self.assertEqual((other["ssid"], other["country"]), ("other", "GB"))
-        (self.home / "bob.pub").write_text("ssh-ed25519 AAAAC4 bob\n")
+        (self.home / "bob.pub").write_text(f"{BOB} bob\n")
         wired = again("--wired", "--user", "bob", "--ssh-key", str(self.home / "bob.pub"))
         self.assertEqual((wired.get("wlan"), wired["user"], wired["ssh"]["authorized_keys"]),
-                         (None, {"name": "bob"}, ["ssh-ed25519 AAAAC4 bob"]))
+                         (None, {"name": "bob"}, [f"{BOB} bob"]))
 
     def test_the_first_card_again(self) -> None:
         """The cards that were written meanwhile still fit it."""
@@ -172,7 +173,7 @@ class Card(unittest.TestCase):
         for file in filter(Path.is_file, checkout.rglob("*")):
             file.write_bytes(file.read_bytes().replace(b"\n", b"\r\n"))
         self.program = ["-c", WINDOWS, checkout / "card.py"]
-        (self.home / ".ssh/id_ed25519.pub").write_bytes(b"ssh-ed25519 AAAAC3 pc\\j\xfcrgen\r\n")
+        (self.home / ".ssh/id_ed25519.pub").write_bytes(ANN.encode() + b" pc\\j\xfcrgen\r\n")
         ssid, keys = "Büro; 🏠", set()
         for number, encoding in enumerate(("utf-8", "utf-8-sig", "utf-16")):
             (self.home / "phrase").write_bytes("schöne Grüße\r\n".encode(encoding))

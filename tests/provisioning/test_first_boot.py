@@ -13,6 +13,7 @@ import unittest
 from pathlib import Path
 
 from own_copy import ROOT, commit_source, enter, make_package, run
+from public_keys import ANN
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from polling import eventually  # noqa: E402
@@ -69,7 +70,7 @@ def write_card(first: str = "pi1", token: str = SECRET) -> None:
     shutil.copytree(ROOT / "provisioning/card", CARD)
     (CARD / "settings").write_text(
         f"first={first}\nuser=ann\ninterface=wlan0\nwritten={WRITTEN}\n")
-    (CARD / "authorized_keys").write_text("ssh-ed25519 AAAAC3 ann@laptop\n")
+    (CARD / "authorized_keys").write_text(f"{ANN} ann@laptop\n")
     (CARD / "token").write_text(f"{token}\n")
     (CARD / "wifi.nmconnection").write_text(f"psk={SECRET}\n")
     (CARD / "country").write_text("DE\n")
@@ -143,7 +144,7 @@ class FirstBoot(unittest.TestCase):
         (BOOT / "cmdline.txt").write_text(
             "root=PARTUUID=1 rootwait init=/usr/lib/raspberrypi-sys-mods/firstboot\n")
         (BOOT / "issue.txt").write_text("Raspberry Pi reference 2025-05-13\n")
-        for name, text in (("key.pub", "ssh-ed25519 AAAAC3 ann@laptop\n"), ("wifi", SECRET),
+        for name, text in (("key.pub", f"{ANN} ann@laptop\n"), ("wifi", SECRET),
                            ("covey_1~deb12u1_arm64.deb", "package")):
             (HOME / name).write_text(text)
         run(ROOT / "provisioning/card.py", BOOT, "--name", "pi1", "--wifi", "net", "--country",
@@ -238,8 +239,9 @@ class Compiles(unittest.TestCase):
         run("mount", "--bind", HOME / "uptime", "/proc/uptime")
         self.addCleanup(run, "umount", "/proc/uptime")
         write_program(HOME / "bin/sleep", "exec /bin/sleep 0.05")
-        write_program(HOME / "bin/apt-get", f"""echo 421.0 1<>{HOME}/uptime
-timeout {WAIT_S} sh -c 'until grep -B 1 " 7 min" {BOOT}/covey.txt; do sleep 1; done' >{HOME}/seen""")
+        write_program(HOME / "bin/apt-get", f"""printf 421.0 1<>{HOME}/uptime
+timeout {WAIT_S} sh -c 'until grep -B 1 " 7 min" {BOOT}/covey.txt; do sleep 1; done' >{HOME}/seen
+""")
         self.join(1, "the card has no package", "Switched on 7 min ago")
         self.assertIn("(step 1 of 6)\nSwitched on 7 min ago", (HOME / "seen").read_text())
 

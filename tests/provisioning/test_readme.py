@@ -10,6 +10,7 @@ import unittest
 from pathlib import Path
 
 from own_copy import ROOT, commit_source, enter, make_package, run
+from public_keys import BOB
 
 BUILD = Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else ROOT / "build/release"
 CLONE = Path("/root/clone")
@@ -146,12 +147,12 @@ class Readme(unittest.TestCase):
 
     def test_2_a_key_for_all(self) -> None:
         """As PowerShell's pipe delivers it."""
-        (CLONE / "bob.pub").write_bytes(b"\xef\xbb\xbfssh-ed25519 AAAAC4 bob\r\n")
+        (CLONE / "bob.pub").write_bytes(f"\ufeff{BOB} bob\r\n".encode())
         self.type(blocks("docs/installation.md", "Let another key push")[0]
                   .replace("pi@pi1.local", "pi1"), agent=True)
         keys = "ssh {} cat /var/lib/covey/.ssh/authorized_keys"
         for name in ADDRESS:
-            self.assertIn("\nrestrict ssh-ed25519 AAAAC4 bob\n", self.type(keys.format(name)))
+            self.assertIn(f"\nrestrict {BOB} bob\n", self.type(keys.format(name)))
         self.type("ssh pi2 agentctl ssh-key remove bob")
         remove = "ssh-add; ssh -A pi1 agentctl ssh-key remove --all bob"
         self.type(remove, agent=True)

@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 
 from own_copy import ROOT, commit_source, enter, make_package, run
+from public_keys import ANN, BOB
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 from polling import eventually  # noqa: E402
@@ -78,10 +79,10 @@ class Setup(unittest.TestCase):
         self.addCleanup(run, "dpkg", "--purge", "covey")
         Path("/home/bob/.ssh").mkdir(parents=True)
         Path("/home/bob/.ssh/authorized_keys").write_text(
-            "ssh-ed25519 AAAAC4 bob@pc\nrestrict ssh-ed25519 AAAAC5 backups\n")
+            f"{BOB} bob@pc\n{ANN[:60]}\nrestrict {ANN} backups\n")
         self.assertIn("No SSH key may push", setup(**bob).stdout)
         self.assertIn("let bob use sudo", setup("--sudo-without-password", **bob).stdout)
-        self.assertRegex(run("agentctl", "ssh-key", "list").stdout, r"^bob@pc +…AAAAC4\n$")
+        self.assertRegex(run("agentctl", "ssh-key", "list").stdout, r"^bob@pc +…B+\n$")
         run("agentctl", "ssh-key", "remove", "bob@pc")
         self.assertEqual(run(*refusal).stdout, "")
         self.assertNotIn("bob", setup("--dry-run", "--sudo-without-password", **bob).stdout)

@@ -15,38 +15,46 @@
 
 /* ---- scripts and programs ---- */
 
-/* Returns the new size. */
-static size_t convert_text(char *text, size_t size)
+/* Sets @plain to @script in UTF-8, with LF and without a BOM. False: it must stay as it is. A
+ * script with an archive at its end has a zero byte somewhere. */
+static bool convert_text(const struct text *script, struct text *plain)
 {
-    size_t kept = 0;
+    size_t bom = utf8_bom_length(script->data, script->size);
 
-    for (size_t i = utf8_bom_length(text, size); i < size; i++)
-        if (text[i] != '\r' || i + 1 == size || text[i + 1] != '\n')
-            text[kept++] = text[i];
-    return kept;
+    if (!text_reserve(plain, script->size + UTF16_DECODED(script->size)))
+        return false;
+    plain->size = script->size - bom;
+    if (!utf16_has_bom(script->data, script->size))
+        memcpy(plain->data, script->data + bom, plain->size);
+    else if (!utf16_decode(script->data, script->size, false, plain->data, &plain->size))
+        return false;
+    if (memchr(plain->data, '\0', plain->size) != NULL)
+        return false;
+    plain->size = newline_convert(plain->data, plain->size, NEWLINE_AS_FIRST);
+    return plain->size != script->size || memcmp(plain->data, script->data, plain->size) != 0;
 }
 
-/* A script with an archive at its end has a zero byte somewhere, and stays as it is. */
 static int convert_script(struct job *job, const struct tree_entry *entry, struct err *err)
 {
-    struct text script;
-    size_t size;
+    struct text script, plain = {0};
     int fd;
     int rc = os_file_read(entry->dir, entry->name, O_NOFOLLOW, SCRIPT_BYTES_MAX, &script, err);
 
     if (rc != ERR_NONE)
         return rc;
-    size =
-        strlen(script.data) == script.size ? convert_text(script.data, script.size) : script.size;
-    if (size != script.size) {
-        build_log_note(&job->log, "%s was saved on Windows; its copy has LF line ends and no BOM",
+    if (convert_text(&script, &plain)) {
+        build_log_note(&job->log,
+                       "%s was saved on Windows or with CR; its copy has LF line ends and no BOM",
                        entry->path);
         fd = openat(entry->dir, entry->name, O_WRONLY | O_TRUNC | O_NOFOLLOW | O_CLOEXEC);
-        if (fd < 0 || !os_write_all(fd, script.data, size))
+        if (fd < 0 || !os_write_all(fd, plain.data, plain.size))
             rc = err_errno(err, ERR_IO, errno, "write %.200s", entry->path);
         if (fd >= 0)
             close(fd);
     }
+    if (plain.failed)
+        rc = err_set(err, ERR_NOMEM, "convert %.200s: %s", entry->path, err_text(ERR_NOMEM));
+    text_free(&plain);
     text_free(&script);
     return rc;
 }
@@ -88,6 +96,13 @@ static void note_broken_link(struct job *job, const struct tree_entry *entry)
                        entry->path, (int)len, target);
 }
 
+static bool has_shebang(const char *start, size_t size)
+{
+    if (utf16_has_bom(start, size))
+        return memmem(start, size, "#\0!", 3) != NULL; /* in either byte order */
+    return text_starts_with(start + utf8_bom_length(start, size), "#!");
+}
+
 static int visit_program(void *context, const struct tree_entry *entry, struct err *err)
 {
     struct programs *programs = context;
@@ -101,8 +116,7 @@ static int visit_program(void *context, const struct tree_entry *entry, struct e
     (void)os_file_read_into(entry->dir, entry->name, O_NOFOLLOW, start, sizeof start);
     if (programs->are_sources && backdate_compiled(programs, entry, start, err) != ERR_NONE)
         return err->code;
-    is_script = strncmp(start + utf8_bom_length(start, strlen(start)), "#!", 2) == 0 ||
-                text_ends_with(entry->name, ".sh");
+    is_script = has_shebang(start, sizeof start) || text_ends_with(entry->name, ".sh");
     if (!is_script && strncmp(start, ELF_MAGIC, strlen(ELF_MAGIC)) != 0)
         return ERR_NONE;
     if (fchmodat(entry->dir, entry->name, 0755, 0) != 0)

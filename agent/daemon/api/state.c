@@ -14,19 +14,32 @@
 
 /* ---- the files of a commit, for agentctl diff ---- */
 
+/* agentctl edits a manifest by its lines, which must be in UTF-8 and end in LF or CRLF. */
+static bool needs_conversion(const struct desired_file *file)
+{
+    return utf16_has_bom(file->data, file->size) || newline_is_cr(file->data, file->size);
+}
+
 /* NULL: the file is not text in UTF-8 or UTF-16. */
 static json_t *file_json(const struct desired_file *file)
 {
     json_t *string = NULL;
-    size_t size;
+    size_t size = file->size;
+    bool is_valid = true;
     char *text;
 
-    if (!utf16_has_bom(file->data, file->size))
-        return memchr(file->data, '\0', file->size) == NULL ? json_stringn(file->data, file->size)
-                                                            : NULL;
-    text = malloc(UTF16_DECODED(file->size));
-    if (text != NULL && utf16_decode(file->data, file->size, false, text, &size) &&
-        memchr(text, '\0', size) == NULL)
+    if (!needs_conversion(file))
+        return memchr(file->data, '\0', size) == NULL ? json_stringn(file->data, size) : NULL;
+    text = malloc(UTF16_DECODED(size) + 1);
+    if (text == NULL)
+        return NULL;
+    if (utf16_has_bom(file->data, size))
+        is_valid = utf16_decode(file->data, file->size, false, text, &size);
+    else
+        memcpy(text, file->data, size);
+    if (newline_is_cr(text, size))
+        size = newline_convert(text, size, NEWLINE_ANY_CR);
+    if (is_valid && memchr(text, '\0', size) == NULL)
         string = json_stringn(text, size);
     free(text);
     return string;
@@ -45,8 +58,7 @@ static json_t *encode_base64(const struct desired_file *file)
     return string;
 }
 
-/* "binaryFiles" has the exact bytes of the files that "files" lacks or has converted from UTF-16.
- */
+/* "binaryFiles" has the exact bytes of the files that "files" lacks or has converted. */
 static json_t *files_json(const char *commit, const struct desired_file *files, size_t count)
 {
     json_t *texts = json_object(), *binaries = json_object();
@@ -54,7 +66,7 @@ static json_t *files_json(const char *commit, const struct desired_file *files, 
     for (const struct desired_file *file = files; file < files + count; file++)
         if (desired_wants(file->path) &&
             (json_object_set_new(texts, file->path, file_json(file)) != 0 ||
-             utf16_has_bom(file->data, file->size)))
+             needs_conversion(file)))
             json_object_set_new(binaries, file->path, encode_base64(file));
     return json_pack("{s:s, s:s, s:s, s:o, s:o}", "apiVersion", API_VERSION, "kind", "Files",
                      "commit", commit, "files", texts, "binaryFiles", binaries);

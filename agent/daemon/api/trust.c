@@ -41,7 +41,7 @@ static bool are_signers(const char *text)
         size_t len = strcspn(text, "\n");
         bool is_entry = len > 0 && text[0] != '#';
         if (is_entry && memmem(text, len, " ssh-", 5) == NULL &&
-            memmem(text, len, " sk-ssh-", 8) == NULL && memmem(text, len, " ecdsa-", 7) == NULL)
+            memmem(text, len, " sk-", 4) == NULL && memmem(text, len, " ecdsa-", 7) == NULL)
             return false;
         any |= is_entry;
         text += len + (text[len] == '\n');

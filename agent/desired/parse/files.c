@@ -101,10 +101,12 @@ bool desired_wants(const char *path)
 
 bool files_has_line(const char *text, size_t size, const char *begin)
 {
+    int line_end = newline_is_cr(text, size) ? '\r' : '\n';
+
     for (const char *at = text, *end; size >= strlen(begin); size -= (size_t)(end - at), at = end) {
         if (strncmp(at, begin, strlen(begin)) == 0)
             return true;
-        end = memchr(at, '\n', size);
+        end = memchr(at, line_end, size);
         if (end == NULL)
             break;
         end++;

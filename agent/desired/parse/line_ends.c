@@ -1,5 +1,6 @@
-/* Finds CRLF line ends and byte order marks in the files that a workload takes from the repository.
- * Such files are installed byte for byte, and many programs then fail with an obscure message. */
+/* Finds CR in line ends and byte order marks in the files that a workload takes from the
+ * repository. Such files are installed byte for byte, and many programs then fail with an obscure
+ * message. */
 #include <stdio.h>
 #include <string.h>
 
@@ -48,6 +49,10 @@ int line_ends_check(const struct object *object, const char *path, const char *s
         return note_add(object->build, script, object->file, object->root, path,
                         "%s: apps/%s/files/%s begins with a byte order mark (BOM), %s. Save it "
                         "as UTF-8 without BOM, with LF line ends",
+                        path, object->app, source, effect);
+    if (newline_is_cr(text, strlen(text)))
+        return note_add(object->build, script, object->file, object->root, path,
+                        "%s: apps/%s/files/%s has lines that end in CR alone, %s. Save it with LF",
                         path, object->app, source, effect);
     if (strstr(text, "\r\n") != NULL)
         return note_add(object->build, script, object->file, object->root, path,

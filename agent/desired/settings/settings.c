@@ -12,11 +12,14 @@
 
 uint64_t generated_hash(const char *data, size_t size)
 {
+    bool has_cr = newline_is_cr(data, size);
     uint64_t hash = 0;
 
     for (size_t i = 0; i < size; i++)
         if (data[i] != '\r')
             hash = hash64_mix(hash, (unsigned char)data[i]);
+        else if (has_cr)
+            hash = hash64_mix(hash, '\n');
     return hash;
 }
 
@@ -34,7 +37,7 @@ enum generated_state generated_state(const char *data, size_t size)
     if (size - bom < strlen(MARK) + CHECKSUM_DIGITS || memcmp(data + bom, MARK, strlen(MARK)) != 0)
         return GENERATED_NO;
     written = data + bom + strlen(MARK);
-    line_end = memchr(data, '\n', size);
+    line_end = memchr(data, newline_is_cr(data, size) ? '\r' : '\n', size);
     if (line_end == NULL)
         return GENERATED_EDITED;
     format_checksum(line_end + 1, data + size, checksum);

@@ -80,12 +80,13 @@ int door_policy_add_users(struct door_policy *policy, const char *lines, struct 
 
     while (*lines != '\0') {
         lines += utf8_bom_length(lines, strnlen(lines, 3)); /* of each file that was appended */
-        size_t whole = strcspn(lines, "\n");
-        size_t len = whole > 0 && lines[whole - 1] == '\r' ? whole - 1 : whole;
+        size_t whole = strcspn(lines, "\r\n"), len = whole;
+        while (len > 0 && strchr(" \t", lines[len - 1]) != NULL)
+            len--;
         if (len > 0 && lines[0] != '#' &&
             !read_user(policy, lines, len, rc == ERR_NONE ? err : NULL))
             rc = ERR_INVALID;
-        lines += whole + (lines[whole] == '\n');
+        lines += whole + (lines[whole] != '\0');
     }
     return policy->users.failed ? err_set(err, ERR_NOMEM, "read the users") : rc;
 }

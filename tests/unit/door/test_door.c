@@ -532,7 +532,7 @@ static void test_users_that_haproxy_can_verify(void **state)
     char lines[256], users[256];
 
     (void)state;
-    snprintf(lines, sizeof lines, "# of ours\n\nann@x.de:%s\r\nold:$apr1$x$y\n", hash);
+    snprintf(lines, sizeof lines, "# of ours\n\n#\rann@x.de:%s \r\nold:$apr1$x$y\n", hash);
     snprintf(users, sizeof users, "    user ann@x.de password %s\n", hash);
     expect_users(
         lines, users,

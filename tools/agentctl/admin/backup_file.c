@@ -6,6 +6,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "proto/base/unicode.h"
 #include "proto/wire/keys.h"
 #include "tools/agentctl/deploy/secret_file.h"
 
@@ -54,16 +55,21 @@ static int prompt_passphrase(bool twice, char **text, size_t *len, struct err *e
 
 int passphrase_read(const char *file, bool twice, char **text, size_t *len, struct err *err)
 {
-    int rc = file == NULL && isatty(STDIN_FILENO)
-                 ? prompt_passphrase(twice, text, len, err)
-                 : secret_file_read(file != NULL ? file : "-", BACKUP_PASSPHRASE_MAX + 1, text, len,
-                                    err);
-    size_t line;
+    const size_t file_max = 2 * (BACKUP_PASSPHRASE_MAX + sizeof "\r\n"); /* in UTF-16 */
+    const char *oddity = NULL;
+    int rc =
+        file == NULL && isatty(STDIN_FILENO)
+            ? prompt_passphrase(twice, text, len, err)
+            : secret_file_read_text(file != NULL ? file : "-", file_max, text, len, &oddity, err);
+    size_t line, least = BACKUP_PASSPHRASE_MIN;
 
     if (rc != ERR_NONE)
         return rc;
+    if (!twice && oddity != NULL)
+        least -= strlen(UTF8_BOM); /* see read_with_bom */
     line = strcspn(*text, "\r\n");
-    if (line >= BACKUP_PASSPHRASE_MIN && line <= BACKUP_PASSPHRASE_MAX) {
+    secret_warn_of_blanks("passphrase", *text, line);
+    if (line >= least && line <= BACKUP_PASSPHRASE_MAX) {
         keys_wipe(*text + line, *len - line);
         *len = line;
         return ERR_NONE;
@@ -143,20 +149,28 @@ int backup_write_end(struct backup_writer *writer, bool good, struct err *err)
 
 /* ---- reading ---- */
 
-static int read_pieces(FILE *in, struct backup *backup, struct archive_reader *reader,
-                       struct err *err)
-{
+/* The beginning of a backup, which is kept for a second passphrase. */
+struct start {
+    uint8_t header[BACKUP_HEADER];
     uint8_t sealed[BACKUP_PIECE + BACKUP_SEAL];
+    size_t len;
+};
+
+/* After ERR_AUTH, nothing was read and @start is unchanged. */
+static int read_pieces(FILE *in, struct start *start, const char *passphrase, size_t passphrase_len,
+                       struct archive_reader *reader, struct err *err)
+{
     uint8_t plain[BACKUP_PIECE];
+    struct backup *backup = NULL;
     bool first = true;
     bool last = false;
-    int rc = ERR_NONE;
+    int rc = backup_open(passphrase, passphrase_len, start->header, &backup, err);
 
     while (rc == ERR_NONE && !last) {
-        size_t len = fread(sealed, 1, sizeof sealed, in);
+        size_t len = first ? start->len : fread(start->sealed, 1, sizeof start->sealed, in);
         if (len < BACKUP_SEAL)
             rc = err_set(err, ERR_CORRUPT, "the backup is incomplete: it was cut off");
-        else if (backup_unseal(backup, sealed, len, plain, &last) != ERR_NONE)
+        else if (backup_unseal(backup, start->sealed, len, plain, &last) != ERR_NONE)
             rc = first ? err_set(err, ERR_AUTH,
                                  "cannot decrypt the backup: the passphrase is wrong, or the file "
                                  "is incomplete")
@@ -166,8 +180,22 @@ static int read_pieces(FILE *in, struct backup *backup, struct archive_reader *r
         first = false;
     }
     keys_wipe(plain, sizeof plain);
+    backup_free(backup);
     if (rc == ERR_NONE && (!reader->ended || fgetc(in) != EOF))
         rc = err_set(err, ERR_CORRUPT, "the backup is damaged at its end");
+    return rc;
+}
+
+/* Releases up to 0.5 took the byte order mark of a passphrase's file as part of the passphrase. */
+static int read_with_bom(FILE *in, struct start *start, const char *passphrase, size_t len,
+                         struct archive_reader *reader, struct err *err)
+{
+    char marked[sizeof UTF8_BOM + BACKUP_PASSPHRASE_MAX];
+    int rc;
+
+    snprintf(marked, sizeof marked, UTF8_BOM "%.*s", (int)len, passphrase);
+    rc = read_pieces(in, start, marked, strlen(marked), reader, err);
+    keys_wipe(marked, sizeof marked);
     return rc;
 }
 
@@ -189,17 +217,14 @@ static int read_plain(FILE *in, struct archive_reader *reader, struct err *err)
 int backup_read(FILE *in, const char *passphrase, size_t len, struct archive_reader *reader,
                 struct err *err)
 {
-    uint8_t header[BACKUP_HEADER] = {0};
-    struct backup *backup = NULL;
+    struct start start;
     int rc;
 
     if (passphrase == NULL)
         return read_plain(in, reader, err);
-    if (fread(header, 1, sizeof header, in) != sizeof header)
+    if (fread(start.header, 1, sizeof start.header, in) != sizeof start.header)
         return err_set(err, ERR_INVALID, "this file is not a backup from agentctl backup");
-    rc = backup_open(passphrase, len, header, &backup, err);
-    if (rc == ERR_NONE)
-        rc = read_pieces(in, backup, reader, err);
-    backup_free(backup);
-    return rc;
+    start.len = fread(start.sealed, 1, sizeof start.sealed, in);
+    rc = read_pieces(in, &start, passphrase, len, reader, err);
+    return rc == ERR_AUTH ? read_with_bom(in, &start, passphrase, len, reader, err) : rc;
 }

@@ -6,7 +6,6 @@
 
 #include "agent/desired/versions.h"
 #include "agent/sys/os_clock.h"
-#include "proto/base/unicode.h"
 #include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/lib/agentctl.h"
 
@@ -125,15 +124,24 @@ static void print_tokens(const struct context *context, const json_t *document)
     table_print(table);
 }
 
-/* A token is a secret: "-" reads it from standard input, so that it stands in no history. */
+/* A token is a secret: "-" reads it from standard input, so that it stands in no history. That is
+ * the first line with text, because a person who pastes it sends no end of file. A token is ASCII
+ * and has a checksum, so blanks, quotes, a byte order mark and the zeros of UTF-16 can be dropped.
+ */
 static const char *read_token(const char *argument, char *buffer, size_t size)
 {
+    size_t len = 0;
+
     if (strcmp(argument, "-") != 0)
         return argument;
-    if (fgets(buffer, (int)size, stdin) == NULL)
-        return "";
-    buffer[strcspn(buffer, "\r\n")] = '\0';
-    return buffer + utf8_bom_length(buffer, strlen(buffer)); /* PowerShell's pipe may add one */
+    for (int c; len + 1 < size && (c = getchar()) != EOF;) {
+        if (len > 0 && (c == '\r' || c == '\n'))
+            break;
+        if (c > ' ' && c <= '~' && c != '"')
+            buffer[len++] = (char)c;
+    }
+    buffer[len] = '\0';
+    return buffer;
 }
 
 /* One that was made beforehand, with the flock's key: for 30 days, once. */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "tools/agentctl/admin/ssh_keys.h"
 #include "tools/agentctl/shell/access.h"
 #include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/deploy/secret_file.h"
@@ -17,6 +18,8 @@
 #define FORCED OPTIONS ",command=\""
 #define FORCED_MAX 256
 #define PATH_SIZE 4096
+#define TAIL 12 /* characters of a key that the list shows */
+#define BLANKS " \t\r"
 
 /* Finds the path of authorized_keys, and creates its folder if @make. Errors: ERR_NOTFOUND (the
  * user does not exist), ERR_IO. */
@@ -144,37 +147,47 @@ static int add_line(struct text *out, const char *line, const char *key, size_t 
     return ERR_NONE;
 }
 
-/* Adds the keys of @added, which is split in place, to the whole lines of @out. */
-static int add_lines(struct text *out, char *added, const struct access_key *access,
+/* Adds the keys of @added, which is overwritten, to the whole lines of @out. */
+static int add_lines(struct text *out, char *added, size_t size, const struct access_key *access,
                      unsigned *count, struct err *err)
 {
-    char *rest = NULL;
-    int number = 0;
-    size_t len;
+    struct text lines = {0};
+    int rc = ssh_keys_read(added, size, SSH_KEYS_PLAIN, &lines, err);
+    char *rest = lines.data;
 
-    for (char *line = strtok_r(added, "\n", &rest); line != NULL;
-         line = strtok_r(NULL, "\n", &rest)) {
+    for (int number = 1; rc == ERR_NONE && rest != NULL; number++) {
+        const char *line = strsep(&rest, "\n");
+        size_t len = 0;
+        const char *key = line[0] != '#' ? find_key(line, &len) : NULL;
         struct err why;
-        const char *key;
-        number++;
-        line += strspn(line, " \t\r");
-        if (*line == '\0' || *line == '#')
-            continue;
-        if (strstr(line, "PRIVATE KEY") != NULL)
-            return err_set(err, ERR_INVALID,
-                           "this is a private key, which you should not share: give the matching "
-                           "file that ends in .pub");
-        key = find_key(line, &len);
-        if (key == NULL || strchr(line, '"') != NULL)
-            return err_set(err, ERR_INVALID,
-                           "line %d is not a valid public key; expected the format of ssh-keygen, "
-                           "\"ssh-ed25519 AAAA… ann@laptop\"",
-                           number);
-        line[strcspn(line, "\r")] = '\0';
-        if (add_line(out, line, key, len, *access, count, &why) != ERR_NONE)
-            return err_set(err, why.code, "the key on line %d %s", number, why.text);
+
+        if (key != NULL && add_line(out, line, key, len, *access, count, &why) != ERR_NONE)
+            rc = err_set(err, why.code, "the key on line %d %s", number, why.text);
     }
-    return ERR_NONE;
+    text_free(&lines);
+    return rc;
+}
+
+/* Returns @text without the blanks around it, which releases up to 0.5 stored with a comment. */
+static const char *trim_name(const char *text, size_t *len)
+{
+    text += strspn(text, BLANKS);
+    *len = strlen(text);
+    while (*len > 0 && strchr(BLANKS, text[*len - 1]) != NULL)
+        (*len)--;
+    return text;
+}
+
+/* Whether @name is what the list shows for @key: its comment, or its last characters. */
+static bool has_name(const char *key, size_t len, const char *name)
+{
+    size_t tail = len < TAIL ? len : TAIL, name_len, comment_len;
+    const char *comment = trim_name(key + len, &comment_len);
+
+    name = trim_name(name + (text_starts_with(name, "…") ? strlen("…") : 0), &name_len);
+    if (name_len == comment_len && memcmp(name, comment, name_len) == 0)
+        return true;
+    return name_len == tail && memcmp(name, key + len - tail, tail) == 0;
 }
 
 /* Copies the lines of @known, which is split in place, except the keys named @name. Returns how
@@ -188,7 +201,7 @@ static unsigned copy_other_keys(struct text *out, char *known, const char *name)
          line = strtok_r(NULL, "\n", &rest)) {
         size_t len = 0;
         const char *key = find_key(line, &len);
-        if (key != NULL && strcmp(key + len + strspn(key + len, " \t"), name) == 0)
+        if (key != NULL && has_name(key, len, name))
             found++;
         else
             text_put(out, "%s\n", line);
@@ -215,7 +228,7 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
         rc = read_authorized_keys(path, &known, &err);
     if (rc == ERR_NONE && adds) {
         text_put(&out, "%s%s", known, known[0] == '\0' || text_ends_with(known, "\n") ? "" : "\n");
-        rc = add_lines(&out, added, access, &count, &err);
+        rc = add_lines(&out, added, size, access, &count, &err);
     } else if (rc == ERR_NONE) {
         count = copy_other_keys(&out, known, argument);
         if (count == 0)
@@ -253,15 +266,20 @@ static int list_keys(void)
         const char *key = find_key(line, &len);
         const struct access_key access = read_access(line);
         struct text notes = {0};
+        size_t tail = len < TAIL ? len : TAIL, name_len;
+        const char *name;
         if (key == NULL)
             continue;
+        name = trim_name(key + len, &name_len);
         if (access.app[0] != '\0')
             text_put(&notes, "  only %s", access.app);
         if (access.granted != 0)
             text_put(&notes, "  allow ");
         access_put_rights(&notes, access.granted);
-        printf("%-30s …%.*s%s\n", key + len + strspn(key + len, " \t"), len > 12 ? 12 : (int)len,
-               key + (len > 12 ? len - 12 : 0), notes.size > 0 ? notes.data : "");
+        if (!ssh_keys_is_whole(line))
+            text_put(&notes, "  cut off or damaged: remove it");
+        printf("%-30.*s …%.*s%s\n", (int)name_len, name, (int)tail, key + len - tail,
+               notes.size > 0 ? notes.data : "");
         text_free(&notes);
     }
     free(known);
@@ -309,7 +327,7 @@ const struct command ssh_key_command = {
     .summary = "manage the ssh keys that may push to this node",
     .help = "These public keys may push to covey@THIS-PI:flock.git and to the repositories of\n"
             "apps, and run the commands that ssh covey@THIS-PI help lists. Each node has its\n"
-            "own list. NAME is the comment of a key.\n\n"
+            "own list. NAME is the comment of a key, or its last characters as listed.\n\n"
             "A key with --app, and every key of a cluster that accepts only signed commits,\n"
             "needs --allow for those commands. Add a key again to grant it more; remove it\n"
             "first to grant it less.\n",

@@ -9,7 +9,9 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/desired/protection.h"
+#include "tools/agentctl/admin/ssh_keys.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define SIGNERS_MAX 32768
@@ -26,6 +28,18 @@ static int read_file(const char *path, char *text, size_t size, struct err *err)
     return err_errno(err, ERR_NOTFOUND, errno, "read %s", path);
 }
 
+static int read_signers(const char *path, struct text *signers, struct err *err)
+{
+    char *text = NULL;
+    size_t size = 0;
+    int rc = secret_file_read_text(path, SIGNERS_MAX, &text, &size, NULL, err);
+
+    if (rc == ERR_NONE)
+        rc = ssh_keys_read(text, size, SSH_KEYS_SIGNERS, signers, err);
+    secret_free(text, size);
+    return rc;
+}
+
 static void print_trust(const struct context *context, const json_t *document)
 {
     (void)context;
@@ -35,7 +49,7 @@ static void print_trust(const struct context *context, const json_t *document)
 
 static int cmd_trust(const struct context *context, int argc, char **argv)
 {
-    static char signers[SIGNERS_MAX];
+    struct text signers = {0};
     json_t *document = NULL;
     struct err err;
     int rc = ERR_NONE;
@@ -43,12 +57,14 @@ static int cmd_trust(const struct context *context, int argc, char **argv)
     if (argc == 0)
         return show(context, "/v1/trust", print_trust);
     if (argc == 2 && strcmp(argv[0], "on") == 0)
-        rc = read_file(argv[1], signers, sizeof signers, &err);
+        rc = read_signers(argv[1], &signers, &err);
     else if (argc != 1 || strcmp(argv[0], "off") != 0)
         return usage("trust", "needs on FILE, or off");
     if (rc == ERR_NONE)
-        rc = client_post(context, "/v1/trust", json_pack("{s:s}", "signers", signers), &document,
-                         &err);
+        rc = client_post(context, "/v1/trust",
+                         json_pack("{s:s}", "signers", signers.size > 0 ? signers.data : ""),
+                         &document, &err);
+    text_free(&signers);
     if (rc != ERR_NONE)
         return fail(&err);
     if (context->json)

@@ -78,7 +78,7 @@ int import_read_app(const struct git_repo *repo, const char *tree, const char *f
     if (rc == ERR_NONE && !sort_files(&listing, globs, files, unread))
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE)
-        rc = import_read_files(repo, tree, folder, files, err);
+        rc = import_read_texts(repo, tree, folder, edition != EDITION_0_4, files, err);
     if (rc == ERR_NONE && json_object_update_missing(files, unread) != 0)
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     child_result_free(&listing);

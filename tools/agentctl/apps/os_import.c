@@ -46,20 +46,23 @@ int import_list_submodules(const struct git_repo *repo, const char *tree,
     return import_run_git(repo, &call, "list the app's files", result, err);
 }
 
-static json_t *copy_without_returns(char *text, size_t size)
+static json_t *copy_with_lf(char *text, size_t size, bool keeps_cr)
 {
-    size_t used = 0;
+    bool is_wide = utf16_has_bom(text, size) || memchr(text, '\0', size) != NULL;
 
-    if (utf16_has_bom(text, size) || memchr(text, '\0', size) != NULL)
+    if (is_wide || (keeps_cr && newline_is_cr(text, size)))
         return json_stringn_nocheck(text, size);
-    for (size_t i = 0; i < size; i++)
-        if (text[i] != '\r')
-            text[used++] = text[i];
-    return json_stringn_nocheck(text, used);
+    return json_stringn_nocheck(text, newline_convert(text, size, NEWLINE_ANY_CR));
 }
 
 int import_read_files(const struct git_repo *repo, const char *tree, const char *folder,
                       json_t *files, struct err *err)
+{
+    return import_read_texts(repo, tree, folder, false, files, err);
+}
+
+int import_read_texts(const struct git_repo *repo, const char *tree, const char *folder,
+                      bool keeps_cr, json_t *files, struct err *err)
 {
     struct git_call call = {.args = {"cat-file", "--batch", "--buffer"},
                             .output_max = GIT_PUSH_MAX};
@@ -92,7 +95,7 @@ int import_read_files(const struct git_repo *repo, const char *tree, const char 
         size = strtoul(header + COMMIT_TEXT + strcspn(header + COMMIT_TEXT, " "), NULL, 10);
         at += size + 1;
         if (at <= result.output_size && header[COMMIT_TEXT] == 'b')
-            json_object_set_new(files, path, copy_without_returns(body, size));
+            json_object_set_new(files, path, copy_with_lf(body, size, keeps_cr));
         else if (path[0] == '\0')
             json_object_set_new(files, path, json_stringn(header, COMMIT_TEXT - 1));
     }

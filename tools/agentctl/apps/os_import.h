@@ -53,6 +53,11 @@ int import_list_submodules(const struct git_repo *repo, const char *tree,
 int import_read_files(const struct git_repo *repo, const char *tree, const char *folder,
                       json_t *files, struct err *err);
 
+/* The same. With @keeps_cr, a file whose lines end in CR alone stays as it is, so that the recipe
+ * can convert it for the build too. */
+int import_read_texts(const struct git_repo *repo, const char *tree, const char *folder,
+                      bool keeps_cr, json_t *files, struct err *err);
+
 /* os_app_files.c: the same, and it adds the files that the globs of the recipes match. Those whose
  * content no rule needs, or that are too large, count as empty. */
 int import_read_app(const struct git_repo *repo, const char *tree, const char *folder,

@@ -7,6 +7,7 @@
 #include "agent/desired/desired.h"
 #include "agent/desired/yaml/formats.h"
 #include "proto/base/id.h"
+#include "proto/base/unicode.h"
 #include "proto/keys/seal.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/deploy/env_file.h"
@@ -129,6 +130,7 @@ static int read_input(struct sealing *s, struct err *err)
     secret_warn_of_lost_letters(text, oddity);
     if (len > 0 && text[len - 1] == '\n')
         text[--len] = '\0';
+    secret_warn_of_blanks("value", text, len);
     if (len == 0 && s->given != NULL) {
         secret_free(text, len);
         return err_set(err, ERR_INVALID,
@@ -185,8 +187,10 @@ static int read_list(struct sealing *s, const char *path, struct err *err)
 
     if (rc == ERR_NONE && strlen(text) < len)
         rc = err_set(err, ERR_INVALID, "%s contains a zero byte: save it as UTF-8 text", path);
-    if (rc == ERR_NONE)
+    if (rc == ERR_NONE) {
+        len = newline_convert(text, len, NEWLINE_ANY_CR);
         rc = env_file_parse(path, text, values, &warnings, err);
+    }
     json_object_foreach(values, key, value)
     {
         if (rc == ERR_NONE)

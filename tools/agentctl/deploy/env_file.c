@@ -224,9 +224,6 @@ int env_file_parse(const char *name, const char *text, json_t *values, struct te
                        .err = err};
     int rc = ERR_NONE;
 
-    if (strchr(text, '\r') != NULL && strchr(text, '\n') == NULL)
-        return err_set(err, ERR_INVALID, "%s:1: the lines end in CR alone: save the file with LF",
-                       name);
     if (!find_statement(&r))
         return err_set(err, ERR_INVALID, "%s:%d: the file sets no variable: expected KEY=VALUE",
                        name, r.line);

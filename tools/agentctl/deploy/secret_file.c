@@ -28,6 +28,17 @@ void secret_warn_of_lost_letters(const char *text, const char *oddity)
               stderr);
 }
 
+void secret_warn_of_blanks(const char *what, const char *text, size_t len)
+{
+    bool is_one_line = len > 0 && strcspn(text, "\n") >= len;
+
+    if (is_one_line && (strchr(" \t", text[0]) != NULL || strchr(" \t", text[len - 1]) != NULL))
+        fprintf(stderr,
+                "warning: the %s begins or ends with a space or a tab, which counts as part of it. "
+                "If you did not mean that, repeat the command without it\n",
+                what);
+}
+
 void secret_free(char *text, size_t len)
 {
     if (text != NULL)

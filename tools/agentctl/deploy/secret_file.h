@@ -21,6 +21,10 @@ void secret_free(char *text, size_t len); /* wipes it first */
  */
 void secret_warn_of_lost_letters(const char *text, const char *oddity);
 
+/* Warns of a blank at either end of the @len bytes, as copying and cmd's echo add one. @what is
+ * their name, such as "password". */
+void secret_warn_of_blanks(const char *what, const char *text, size_t len);
+
 /* Asks for the value @name without showing it. Errors: ERR_IO. */
 int secret_prompt(const char *name, char **text, size_t *len, struct err *err);
 

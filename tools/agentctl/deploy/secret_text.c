@@ -35,6 +35,8 @@ const char *secret_text_oddity(const char *text, size_t len)
         return NULL;
     if (utf8_bom_length(text, len) > 0)
         return crlf ? "a byte order mark (BOM) and CRLF line ends" : "a byte order mark (BOM)";
+    if (newline_is_cr(text, len))
+        return "lines that end in CR alone";
     return crlf ? "CRLF line ends" : NULL;
 }
 
@@ -58,17 +60,16 @@ static int decode_utf16(char **text, size_t *len)
 
 int secret_text_clean(char **text, size_t *len)
 {
-    size_t kept = 0;
+    size_t bom;
     int rc;
 
     if (secret_text_oddity(*text, *len) == NULL)
         return ERR_NONE;
     if (is_utf16(*text, *len) && (rc = decode_utf16(text, len)) != ERR_NONE)
         return rc;
-    for (size_t at = utf8_bom_length(*text, *len); at < *len; at++)
-        if ((*text)[at] != '\r' || (*text)[at + 1] != '\n')
-            (*text)[kept++] = (*text)[at];
-    explicit_bzero(*text + kept, *len - kept);
-    *len = kept;
+    bom = utf8_bom_length(*text, *len);
+    memmove(*text, *text + bom, *len - bom);
+    explicit_bzero(*text + *len - bom, bom);
+    *len = newline_convert(*text, *len - bom, NEWLINE_AS_FIRST);
     return ERR_NONE;
 }

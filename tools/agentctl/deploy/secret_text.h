@@ -1,4 +1,4 @@
-/* Text as Windows writes it: with CRLF line ends, a byte order mark, or in UTF-16. */
+/* Text as other systems write it: with CRLF or CR line ends, a byte order mark, or in UTF-16. */
 #ifndef COVEY_AGENTCTL_SECRET_TEXT_H
 #define COVEY_AGENTCTL_SECRET_TEXT_H
 

@@ -58,6 +58,7 @@ static int read_password(char password[PASSWORD_MAX + 1], struct err *err)
         return rc;
     secret_warn_of_lost_letters(text, oddity);
     line = strcspn(text, "\r\n");
+    secret_warn_of_blanks("password", text, line);
     if (line == 0 || line > PASSWORD_MAX || line + 1 < len)
         rc = err_set(err, ERR_INVALID, "the password must be one line of 1 to %d bytes",
                      PASSWORD_MAX);

@@ -43,9 +43,9 @@ json_t *recipe_list_files(enum recipe_edition edition);
 json_t *recipe_list_globs(enum recipe_edition edition);
 bool recipe_matches_glob(const char *glob, const char *path);
 
-/* @files has the content of those that exist, in UTF-16 or with LF line ends. Free @plan with
- * recipe_plan_free, also after an error. Errors: ERR_INVALID (.notes says what was looked for),
- * ERR_LIMIT, ERR_NOMEM. */
+/* @files has the content of those that exist, in UTF-16, or with LF or CR line ends. Free @plan
+ * with recipe_plan_free, also after an error. Errors: ERR_INVALID (.notes says what was looked
+ * for), ERR_LIMIT, ERR_NOMEM. */
 int recipe_plan(const json_t *files, const struct recipe_platform *platform,
                 struct recipe_plan *plan, struct err *err);
 void recipe_plan_free(struct recipe_plan *plan);

@@ -18,6 +18,7 @@
 #include "proto/base/shorten.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/admin/backup_file.h"
+#include "tools/agentctl/admin/ssh_keys.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/offsite/offsite.h"
 
@@ -79,23 +80,35 @@ static int set_credential(const char *name, const char *value, struct err *err)
     return set_variable(name, value, len, err);
 }
 
-/* ssh refuses a key with CR or without a final newline. */
-static int use_ssh_key(const struct offsite *offsite, const char *key, struct err *err)
+/* ssh refuses a key with a BOM, with CR, with blanks at a line's end or without a final newline. */
+static int write_ssh_key(const char *key, struct err *err)
 {
-    static const char path[] = OFFSITE_MEMORY ":" CHILD_PATH;
-    char *text = malloc(strlen(key) + 1);
-    char hosts[PATH_MAX];
-    size_t len = 0;
+    size_t size = strlen(key) + sizeof "\n", len = 0;
+    char *text = malloc(size);
     int rc;
 
     if (text == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    for (; *key != '\0'; key++)
-        if (*key != '\r')
-            text[len++] = *key;
-    text[len++] = '\n';
-    rc = os_file_replace(AT_FDCWD, OFFSITE_MEMORY "/key", text, len, 0600, OS_VOLATILE, err);
-    secret_free(text, len - 1);
+    key += utf8_bom_length(key, strlen(key));
+    snprintf(text, size, "%s\n", key + strspn(key, " \t\r\n"));
+    (void)newline_convert(text, strlen(text), NEWLINE_ANY_CR);
+    for (const char *at = text; *at != '\0'; at++)
+        if (*at == '\n' || at[strspn(at, " \t")] != '\n')
+            text[len++] = *at;
+    text[len] = '\0';
+    rc = ssh_keys_check_private(text, err);
+    if (rc == ERR_NONE)
+        rc = os_file_replace(AT_FDCWD, OFFSITE_MEMORY "/key", text, len, 0600, OS_VOLATILE, err);
+    secret_free(text, size);
+    return rc;
+}
+
+static int use_ssh_key(const struct offsite *offsite, const char *key, struct err *err)
+{
+    static const char path[] = OFFSITE_MEMORY ":" CHILD_PATH;
+    char hosts[PATH_MAX];
+    int rc = write_ssh_key(key, err);
+
     if (rc == ERR_NONE)
         rc = os_file_replace(AT_FDCWD, OFFSITE_MEMORY "/ssh", SSH_SCRIPT, strlen(SSH_SCRIPT), 0700,
                              OS_VOLATILE, err);
