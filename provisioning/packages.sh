@@ -9,7 +9,7 @@
 # release has is taken.
 set -euo pipefail
 
-KNOWN="build run demo monitoring test recipes lint k3s bench fresh fuzz picture package native release containers armhf arm64 emulator card wifi"
+KNOWN="build run demo monitoring test recipes lint k3s bench fresh fuzz picture package native release containers armhf arm64 emulator kernel card wifi"
 
 packages_of() {
     case $1 in
@@ -53,6 +53,7 @@ packages_of() {
     armhf) echo gcc-arm-linux-gnueabihf libc6-dev-armhf-cross mmdebstrap ;;
     arm64) echo gcc-aarch64-linux-gnu libc6-dev-arm64-cross mmdebstrap ;;
     emulator) echo qemu-user-static ;;
+    kernel) echo qemu-system-x86 busybox-static cpio kmod xz-utils ;;
     card) echo qemu-system-x86 busybox-static cpio kmod dosfstools mtools e2fsprogs iproute2 openssh-client ;;
     wifi)
         echo qemu-system-x86 busybox-static cpio kmod hostapd wpasupplicant iw iproute2 nftables \

@@ -104,6 +104,12 @@ add_test(NAME e2e.demo COMMAND ${CMAKE_SOURCE_DIR}/provisioning/demo.sh --check
   --name e2e-${build_name} --build ${CMAKE_BINARY_DIR})
 # It runs alone because it checks how soon clients are answered after a power cut.
 set_tests_properties(e2e.demo PROPERTIES LABELS "e2e;journey" TIMEOUT ${COVEY_TEST_TIMEOUT} RUN_SERIAL TRUE)
+if(CMAKE_LIBRARY_ARCHITECTURE STREQUAL x86_64-linux-gnu) # the machine runs this system's programs
+  add_test(NAME kernel.cgroup_v2
+    COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/kernel/test_cgroup_v2.py $<TARGET_FILE_DIR:agentd>)
+  set_tests_properties(kernel.cgroup_v2 PROPERTIES LABELS long TIMEOUT 3600 RUN_SERIAL TRUE)
+endif()
+
 add_subdirectory(e2e)
 add_subdirectory(bench)
 add_subdirectory(systemd)

@@ -114,6 +114,7 @@ package_groups() {
     if $staged; then echo armhf emulator fresh; fi
     if [[ $mode == all || ${selection[*]} =~ recipes|lab.languages ]]; then echo recipes; fi
     if [[ $mode == all || ${selection[*]} =~ bench ]]; then echo bench; fi
+    if [[ $mode == all || ${selection[*]} =~ kernel ]]; then echo kernel; fi
     if [[ $mode == all ]]; then echo fuzz; fi
 }
 

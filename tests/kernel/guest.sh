@@ -3,7 +3,7 @@
 # usage: guest.sh BUILD RESULTS
 set -u
 build=$1 results=$2
-export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C
+export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C COVEY_EMULATED=1
 
 # try NAME LOG
 try() {
