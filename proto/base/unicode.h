@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #define UTF8_BOM "\xef\xbb\xbf"
+#define NO_BREAK_SPACE "\xc2\xa0"
 
 /* Returns 3 if the @len bytes begin with the byte order mark of UTF-8, else 0. */
 size_t utf8_bom_length(const char *bytes, size_t len);

@@ -69,6 +69,11 @@ class Validate(unittest.TestCase):
         broken = "\ufeffa:\nb: \ud800x".encode("utf-16-le", "surrogatepass")
         self.assert_says({"apps/a/web.yaml": broken}, 1, "web.yaml:2: invalid UTF-16")
 
+    def test_what_pasting_adds_is_named(self):
+        for text, words in ((f"```yaml\n{WEB}```\n", ":1: invalid YAML: ``` is Markdown"),
+                            (WEB.replace("kind: ", "kind:\xa0"), ":2: invalid YAML: a no-break")):
+            self.assert_says({"apps/a/web.yaml": text.encode()}, 1, words)
+
     def test_booleans_in_capitals(self):
         for word in ("TRUE", "True", "FALSE"):
             self.assert_says(self.with_file("a", b"x", f", template: {word}"), 0, "1 workload")

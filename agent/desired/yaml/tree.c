@@ -6,7 +6,10 @@
 #include <yaml.h>
 
 #include "proto/base/id.h"
+#include "proto/base/text.h"
 #include "proto/base/unicode.h"
+
+#define PASTED_LINE_MAX 128 /* bytes of a line in which a fault of pasting is looked for */
 
 /* An open list or map. */
 struct frame {
@@ -62,17 +65,27 @@ static int line_of_offset(const struct builder *b, size_t offset)
     return line;
 }
 
-/* The line is indented with a tab, which libyaml reports as a character out of place. */
-static bool indented_by_tab(const struct builder *b, int wanted)
+/* What pasting has done to a line, which libyaml reports as a character out of place; or NULL. */
+static const char *find_paste_fault(const struct builder *b, int wanted)
 {
-    int line = 1;
-    size_t i = 0;
+    char line_end = newline_is_cr(b->data, b->size) ? '\r' : '\n';
+    char text[PASTED_LINE_MAX];
+    size_t i = 0, len = 0;
 
-    while (i < b->size && line < wanted)
-        line += b->data[i++] == '\n';
+    for (int line = 1; i < b->size && line < wanted; i++)
+        line += b->data[i] == line_end;
     while (i < b->size && b->data[i] == ' ')
         i++;
-    return i < b->size && b->data[i] == '\t';
+    while (i < b->size && b->data[i] != line_end && len + 1 < sizeof text)
+        text[len++] = b->data[i++];
+    text[len] = '\0';
+    if (text[0] == '\t')
+        return "indented with a tab; use spaces";
+    if (text_starts_with(text, "```"))
+        return "``` is Markdown; remove that line";
+    if (text_starts_with(text, NO_BREAK_SPACE) || strstr(text, ":" NO_BREAK_SPACE) != NULL)
+        return "a no-break space, as web pages have them; type a space in its place";
+    return NULL;
 }
 
 static int syntax_error(struct builder *b)
@@ -86,9 +99,13 @@ static int syntax_error(struct builder *b)
     if (p->error == YAML_READER_ERROR)
         return err_set(b->err, ERR_INVALID, "%s:%d: invalid UTF-8: %s (byte %zu)", b->file,
                        line_of_offset(b, p->problem_offset), problem, p->problem_offset);
-    if (indented_by_tab(b, line))
-        return err_set(b->err, ERR_INVALID, "%s:%d: invalid YAML: indented with a tab; use spaces",
-                       b->file, line);
+    /* A key that lacks its space is noticed only on the next line. */
+    for (int at = line; at >= 1 && at >= line - 1; at--) {
+        const char *fault = find_paste_fault(b, at);
+
+        if (fault != NULL)
+            return err_set(b->err, ERR_INVALID, "%s:%d: invalid YAML: %s", b->file, at, fault);
+    }
     if (p->context != NULL && p->context_mark.line != p->problem_mark.line)
         return err_set(b->err, ERR_INVALID, "%s:%d: invalid YAML: %s, %s that begins on line %d",
                        b->file, line, problem, p->context, mark_line(p->context_mark));

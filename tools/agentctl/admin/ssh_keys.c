@@ -9,7 +9,6 @@
 #define KEY_BYTES_MAX 4096 /* OpenSSH's largest RSA key has half of that */
 #define LENGTH_BYTES 4
 #define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
-#define NO_BREAK_SPACE "\xc2\xa0"
 #define PUTTY_PRIVATE "PuTTY-User-Key-File"
 #define EXAMPLE "\"ssh-ed25519 AAAA… ann@laptop\""
 
