@@ -31,13 +31,13 @@ jobs:
           apt-get install -y --no-install-recommends git ca-certificates kmod zstd
           modprobe br_netfilter
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the linters and the tests of earlier releases read the history
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cache/ccache
@@ -47,7 +47,7 @@ jobs:
           restore-keys: builds-
       - run: ${{ inputs.command || '.ci/run' }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: results
           overwrite: true

@@ -29,9 +29,9 @@ jobs:
         arch: [arm64, amd64]
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: provisioning/package.sh --release ${{ matrix.release }} --arch ${{ matrix.arch }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ matrix.release }}-${{ matrix.arch }}
           path: build/packages/*.deb
@@ -46,21 +46,21 @@ jobs:
       id-token: write
     environment: github-pages
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v6
+      - uses: actions/download-artifact@v7
         with:
           pattern: packages-*
           merge-multiple: true
           path: build/packages
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: |
           gpg --batch --import <<<"$SIGNING_KEY"
           provisioning/release.sh --url "$URL" build/repository
         env:
           SIGNING_KEY: ${{ secrets.APT_SIGNING_KEY }}
           URL: ${{ steps.pages.outputs.base_url }}
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: build/repository
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5
