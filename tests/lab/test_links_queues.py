@@ -64,6 +64,21 @@ class Queues(LinkTest):
         self.assertNotIn("my-blog", self.db("list").stdout)
         self.assertEqual(self.publish("shop"), "2")
 
+    def test_rabbitmq_of_an_older_catalogue(self) -> None:
+        """Its reload hook fails, as that of 0.5 does on Debian 13."""
+        older = self.flock.folder / "agentctl"
+        older.write_bytes((flock.programs / "agentctl").read_bytes().replace(
+            b"reload) reload ;;", b"reload) exit 1 ;;"))
+        older.chmod(0o755)
+        self.shell("add", "rabbitmq")
+        flock.run(older, "--socket", self.pi1.run / "agent.sock", "add", "rabbitmq", "--update")
+        self.push("mail", {**PLAIN, "publish": PUBLISH})
+        self.assertIn("First run: add rabbitmq --update",
+                      self.shell("add", "rabbitmq", "--for", "mail", check=False).stderr)
+        self.shell("add", "rabbitmq", "--update")
+        self.shell("add", "rabbitmq", "--for", "mail")
+        self.assertEqual(self.publish("mail"), "1")
+
 
 if __name__ == "__main__":
     flock.main()

@@ -172,6 +172,21 @@ static int plan_servers(struct linking *l, struct err *err)
     return rc;
 }
 
+/* An upgrade of Covey leaves a server's scripts as they are, and so their faults too. */
+static void advise_updates(const struct linking *l)
+{
+    for (size_t i = 0; i < l->count; i++) {
+        const char *server = l->links[i].server;
+        const struct tree_node *entry = catalog_find(&l->addition->catalog, server);
+
+        if (addition_state_of(l->addition, entry) == ADDITION_OUTDATED)
+            fprintf(stderr,
+                    VERDICT_PREFIX "%s is from an older catalogue, which may be the cause. "
+                                   "First run: add %s --update\n",
+                    server, server);
+    }
+}
+
 /* ---- the app's commit ---- */
 
 static int set_variables(const struct linking *l, const struct link_repository *repository,
@@ -279,6 +294,8 @@ int add_for_app(struct addition *a, const char *app, bool is_in_clone)
         return fail_with(rc, "nothing was changed: %s", err.text);
     a->has_sequel = !is_one_commit;
     status = deliver_addition(a, is_in_clone);
+    if (status == err_exit_status(ERR_DEGRADED))
+        advise_updates(&l);
     if (renews && status == 0 && !is_dry_run)
         fprintf(stderr, VERDICT_PREFIX "that commit gives %s a new password for %s, in its URL\n",
                 app, l.entries);

@@ -76,11 +76,20 @@ listens() {
     bash -c ": </dev/tcp/127.0.0.1/$PORT" 2>/dev/null
 }
 
+# The rabbitmqctl of Debian 13 (4.0.5) never reads its standard input here, and would wait for ever. The
+# file has passwords, so it lies in the workload's own /tmp.
+import_definitions() (
+    folder=$(mktemp -d)
+    trap 'rm -r "$folder"' EXIT
+    definitions >"$folder/definitions.json"
+    "$scripts/rabbitmqctl" --quiet import_definitions "$folder/definitions.json"
+)
+
 reload() {
     until listens; do sleep 1; done
     rm -f "$HOME/unlinked-due" # a probe would go by the old files
     note_linked_users
-    definitions | "$scripts/rabbitmqctl" --quiet import_definitions
+    import_definitions
     delete_unlinked_users
 }
 
