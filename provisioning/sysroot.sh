@@ -6,7 +6,8 @@
 #   provisioning/sysroot.sh arm64         64-bit
 #
 # Then: cmake --preset armhf && cmake --build --preset armhf && ctest --preset armhf
-# Packages are only unpacked, never run; the folder is build/sysroot/ARCHITECTURE, deleted to start anew.
+# Packages are only unpacked, never run. The folder is build/sysroot/ARCHITECTURE, a copy of root's
+# ~/.cache/covey/roots/sysroot-ARCHITECTURE, which all checkouts share. Delete both to start anew.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -28,16 +29,34 @@ mkdir -p "$root/build" # so that it belongs to the user
 release=$(. /etc/os-release && echo "$VERSION_ID")
 # The libraries among what a build and its tests need; programs come from this machine.
 libraries=$("$here/packages.sh" --list build test | grep -E '^z?lib.*-dev$' | paste -sd,)
-if [[ $(cat "$folder/libraries" 2>/dev/null) == "$release $libraries" ]]; then
+cached=${XDG_CACHE_HOME:-~/.cache}/covey/roots/sysroot-$architecture
+
+# is_current FOLDER
+is_current() {
+    [[ $(cat "$1/libraries" 2>/dev/null) == "$release $libraries" ]]
+}
+
+# unpack_libraries FOLDER
+unpack_libraries() {
+    rm -rf "$1"
+    debian_bootstrap "$release" "$1" --variant=extract --architectures="$architecture" --include="$libraries"
+    rm -rf "${1:?}/dev" # qemu would show programs these devices instead of the machine's
+    # Links by absolute path would lead to this machine's own files.
+    find "$1/usr/lib" -type l -lname '/*' -print0 | while IFS= read -r -d '' link; do
+        ln -sfn "$(realpath -m --relative-to="$(dirname "$link")" "$1$(readlink "$link")")" "$link"
+    done
+    echo "$release $libraries" >"$1/libraries"
+}
+
+if is_current "$folder"; then
     echo "The libraries for $architecture are there: $folder"
     exit 0
 fi
-rm -rf "$folder"
-debian_bootstrap "$release" "$folder" --variant=extract --architectures="$architecture" --include="$libraries"
-rm -rf "${folder:?}/dev" # qemu would show programs these devices instead of the machine's
-# Links by absolute path would lead to this machine's own files.
-find "$folder/usr/lib" -type l -lname '/*' -print0 | while IFS= read -r -d '' link; do
-    ln -sfn "$(realpath -m --relative-to="$(dirname "$link")" "$folder$(readlink "$link")")" "$link"
-done
-echo "$release $libraries" >"$folder/libraries"
+mkdir -p "$(dirname "$cached")" "$(dirname "$folder")"
+exec 9>"$cached.lock"
+flock 9
+is_current "$cached" || unpack_libraries "$cached"
+rm -rf "$folder" "$folder.new"
+cp -a "$cached" "$folder.new"
+mv "$folder.new" "$folder"
 echo "Ready: cmake --preset $architecture && cmake --build --preset $architecture"
