@@ -11,6 +11,9 @@ slots=$((cores < 8 ? 5 * cores : 40))
 NOT_BY_DEFAULT='^(journey|k3s|long|bench|lint|package)$' # labels
 # These tests have no real timer, and each keeps a core busy.
 COMPUTING='^(sim|model|fuzz)[.]'
+PROGRAMS=({agent,tools,workloads}/all)
+# These folders have hundreds of programs, and no test of another folder runs one of them.
+SELF_CONTAINED='^tests/(unit|sim|fuzz)$'
 # CI starts from a new clone in another folder each time, and most files are as they were.
 CACHED_COMPILER="-DCMAKE_C_COMPILER_LAUNCHER=env;CCACHE_BASEDIR=$root;CCACHE_NOHASHDIR=1;ccache"
 # shellcheck source-path=SCRIPTDIR source=stages.sh
@@ -22,11 +25,11 @@ usage() {
     cat <<'TEXT'
 usage: tests/run.sh                   unit tests, simulations and the short lab tests
        tests/run.sh --ci              also the linters, the sanitizers, the short lab tests on 32
-                                      bits, the armhf build, and one journey each for Debian 13,
-                                      Kubernetes (needs micromamba), the shop, the Debian package
-                                      and the previous release
+                                      bits, the builds for armhf and arm64, and one journey each for
+                                      the package on Debian 13, Kubernetes (needs micromamba), the
+                                      shop and the previous release
        tests/run.sh --all             every test, simulations with new seeds, and each fuzzer
-       tests/run.sh --build           only installs and builds
+       tests/run.sh --build [NAME...] only installs and builds, for all tests or for these
        tests/run.sh NAME...           only these tests: lab.door, 'unit.*'
        tests/run.sh FOLDER            the unit tests of agent/door, and all tests named after it
        tests/run.sh -L LABEL ...      options go to ctest
@@ -44,8 +47,8 @@ die() {
     exit 1
 }
 
-# build PRESET [TARGET...]
-build() {
+# configure PRESET
+configure() {
     local options=(-DBUILD_TESTING=ON)
     if $staged; then options+=("$CACHED_COMPILER"); fi
     if $staged && [[ $1 == release ]]; then options+=(-DCOVEY_WERROR=ON); fi
@@ -53,6 +56,10 @@ build() {
         cat "$results/$1.log"
         return 1
     }
+}
+
+# build FOLDER [TARGET...]: in build/FOLDER.
+build() {
     ninja -C "build/$1" --quiet -j "$cores" "${@:2}"
 }
 
@@ -105,13 +112,30 @@ folder_tests() {
     echo "$pattern$units"
 }
 
+# Prints the targets that the tests need: fewer if they are selected by name.
+selected_targets() {
+    local file folder
+    if [[ " ${selection[*]} " != *" -R "* ]]; then
+        echo all
+        return
+    fi
+    echo "${PROGRAMS[@]}"
+    for file in tests/*/CMakeLists.txt; do
+        folder=${file%/*}
+        if [[ ! $folder =~ $SELF_CONTAINED ||
+            -n $(list_tests "release/$folder" "${selection[@]}" 2>/dev/null) ]]; then
+            echo "$folder/all"
+        fi
+    done
+}
+
 # Prints the package groups that the selected tests need.
 package_groups() {
     echo build test release
     if $staged || [[ ${selection[*]} =~ k3s|kube ]]; then echo k3s; fi
     if $staged || [[ ${selection[*]} =~ lint ]]; then echo lint; fi
     if $staged || [[ ${selection[*]} =~ package ]]; then echo containers; fi
-    if $staged; then echo armhf emulator fresh; fi
+    if $staged; then echo armhf arm64 emulator fresh; fi
     if [[ $mode == all || ${selection[*]} =~ recipes|lab.languages ]]; then echo recipes; fi
     if [[ $mode == all || ${selection[*]} =~ bench ]]; then echo bench; fi
     if [[ $mode == all || ${selection[*]} =~ kernel ]]; then echo kernel; fi
@@ -126,7 +150,10 @@ case ${1:-} in
     mode=${1#--} staged=true
     ;;
 '') mode=default ;;
---build) mode=build ;;
+--build)
+    mode=build
+    (($# == 1)) || selection=(-R "$(name_pattern "${@:2}")")
+    ;;
 -*) mode=options selection=("$@") ;;
 *)
     mode=names selection=(-R "$(name_pattern "$@")")
@@ -157,7 +184,9 @@ provisioning/packages.sh $(package_groups)
 lab_possible || die "the tests in network namespaces cannot run on this machine (see above)"
 
 step "Building in build/release"
-build release || die "the build has failed (see above)"
+configure release || die "CMake has failed (see above)"
+# shellcheck disable=SC2046 # one word each
+build release $(selected_targets) || die "the build has failed (see above)"
 if $staged; then prepare_stages; fi
 
 [[ $mode != build ]] || exit 0

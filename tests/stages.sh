@@ -3,7 +3,7 @@
 # beside a lab test delays its real timers.
 
 # What --ci adds to the default run. The list does not depend on what has changed.
-CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build,lintian,install} lab.previous_release lab.apps)
+CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build.13,lintian.13,links} lab.previous_release lab.apps)
 CI_ON_DEBIAN_13=(lab.safe_app)
 # Both --ci and --all run these with agentd and agentctl under the sanitizers.
 SANITIZED_JOURNEYS=(lab.safe_app)
@@ -13,11 +13,11 @@ ON_32_BITS='^(lab|shim|smartbiz|workloads|pipeline)$' NOT_ON_32_BITS='^(long|bro
 # qemu cannot start the programs that two of these start, and is too slow for unit.cron. The 32-bit
 # Debian 12 runs them instead.
 NOT_UNDER_QEMU=(unit.git unit.trial unit.cron)
-# These depend on Debian's HAProxy, PostgreSQL, restic, lego, Git or pip. --all also runs them on
-# Debian 13.
+# These depend on Debian's HAProxy, PostgreSQL, Redis, RabbitMQ, restic, lego, Git or pip. --all also
+# runs them on Debian 13.
 ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
     lab.{passwords,stateful,offsite,offsite_fire,push,remote,agent_build,safe_app}
-    postgres.{hooks,switch_on,dumps} smartbiz.api unit.git)
+    lab.{links,links_queues,links_single} postgres.{hooks,switch_on,dumps,links} smartbiz.api unit.git)
 
 # Journeys use more processor time than the short tests, so they get three slots per core.
 journey_slots=$((slots * 3 / 5))
@@ -36,38 +36,44 @@ quietly() {
 fetch_programs() {
     tests/k3s/programs.sh || true
     tests/released/build.sh || true
-    # shellcheck source=/etc/os-release disable=SC1091
-    tests/systemd/pis image "$(. /etc/os-release && echo "$VERSION_ID")" || true
+    tests/systemd/pis image 13 || true
     if [[ $mode == all ]]; then
+        tests/systemd/pis image 12 || true
         (($(getconf LONG_BIT) == 32)) || tests/e2e/playwright.sh || true
         tests/lab/victorialogs.sh || true
         tests/lab/lego5.sh || true
     fi
 }
 
-# Covey as a 32-bit Pi builds it, with warnings as errors. Wrong sizes and formats are found without
-# optimization too, which is much faster.
-build_armhf() {
-    quietly sysroot provisioning/sysroot.sh armhf &&
-        quietly armhf cmake --preset armhf -B build/armhf-check -DCMAKE_BUILD_TYPE=None \
+# cross_build ARCHITECTURE [TARGET...]: the programs as a Pi builds them, with warnings as errors. Wrong
+# sizes, formats and system calls are found without optimization too, which is much faster.
+cross_build() {
+    step "Building for $1"
+    quietly "sysroot-$1" provisioning/sysroot.sh "$1" &&
+        quietly "$1" cmake --preset "$1" -B "build/$1-check" -DCMAKE_BUILD_TYPE=None \
             -DBUILD_TESTING=ON "$CACHED_COMPILER" &&
-        ninja -C build/armhf-check --quiet -j "$cores" {agent,tools,workloads}/all \
-            tests/{unit,portable}/all
+        build "$1-check" "${PROGRAMS[@]}" "${@:2}"
+}
+
+build_sanitized() {
+    step "Building with AddressSanitizer and UBSan"
+    configure asan && build asan {agent,tools}/all tests/{unit,fuzz,sim}/all
 }
 
 has_i386() {
     arch-test i386 >/dev/null
 }
 
-# The other systems start bare and get only what tests/run.sh installs there.
+# The other systems start bare and get only what tests/run.sh installs there. A lab test needs the
+# programs; test_system builds whatever else its tests need.
 build_system() {
     step "Building on Debian $1"
-    quietly "debian-$1" tests/fresh.sh "$1" -- tests/run.sh --build ||
+    quietly "debian-$1" tests/fresh.sh "$1" -- tests/run.sh --build lab.safe_app ||
         die "the build on Debian $1 has failed (see above)"
 }
 
 prepare_stages() {
-    local name known
+    local name known armhf_tests=(tests/portable/all)
     known=$(list_tests release)
     for name in "${CI_JOURNEYS[@]}" "${CI_ON_DEBIAN_13[@]}" "${SANITIZED_JOURNEYS[@]}" \
         "${ON_DEBIAN_13[@]}" "${NOT_UNDER_QEMU[@]}"; do
@@ -75,11 +81,10 @@ prepare_stages() {
     done
     step "Fetching the programs that the journeys need"
     fetch_programs >/dev/null
-    step "Building for armhf"
-    build_armhf || die "the build for armhf has failed (see above)"
-    step "Building with AddressSanitizer and UBSan"
-    build asan {agent,tools}/all tests/{unit,fuzz,sim}/all ||
-        die "the build with sanitizers has failed (see above)"
+    if [[ $mode == all ]]; then armhf_tests+=(tests/unit/all); fi
+    cross_build armhf "${armhf_tests[@]}" || die "the build for armhf has failed (see above)"
+    cross_build arm64 || die "the build for arm64 has failed (see above)"
+    build_sanitized || die "the build with sanitizers has failed (see above)"
     if has_i386; then build_system 12-i386; fi
     build_system 13
 }
@@ -93,7 +98,7 @@ run_linters() {
 
 run_fuzzers() {
     step "Building the fuzzers"
-    if ! build fuzz tests/fuzz/all; then
+    if ! configure fuzz || ! build fuzz tests/fuzz/all; then
         reports+=(--failed "the build of the fuzzers")
         return
     fi

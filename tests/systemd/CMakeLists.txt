@@ -1,20 +1,38 @@
-# What users install: the Debian packages of this build, checked by lintian and installed by the README.
+# What users install: the Debian packages of this source, checked by lintian and installed by the README.
 set(packages ${CMAKE_BINARY_DIR}/packages)
-add_test(NAME package.build COMMAND sh -ec [[rm -rf "$2" && "$0" --compiled "$1" --output "$2"]]
-  ${CMAKE_SOURCE_DIR}/provisioning/package.sh ${CMAKE_BINARY_DIR} ${packages})
-add_test(NAME package.lintian COMMAND sh -ec
-  [[lintian --allow-root --fail-on error,warning --tag-display-limit 0 "$0"/*.deb]] ${packages})
-add_test(NAME package.install
-  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_install.py ${packages})
-set_tests_properties(package.build PROPERTIES FIXTURES_SETUP packages)
-set_tests_properties(package.lintian package.install PROPERTIES FIXTURES_REQUIRED packages)
-set_tests_properties(package.build package.lintian package.install PROPERTIES LABELS package TIMEOUT 1600)
-# The other two wait for package.build, so it counts with their time.
-covey_schedule(SLOTS 2 TESTS package.build=150 package.lintian=20 package.install=120)
 
-add_test(NAME package.add COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_add.py ${packages})
-set_tests_properties(package.add PROPERTIES FIXTURES_REQUIRED packages LABELS "package;long" TIMEOUT 1600
-                     RUN_SERIAL TRUE)
+# covey_package_test(NAME RELEASE COMMAND...): the test package.NAME, which needs that Debian's packages.
+function(covey_package_test name release)
+  add_test(NAME package.${name} COMMAND ${ARGN} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(package.${name} PROPERTIES FIXTURES_REQUIRED packages_${release} LABELS package
+                       TIMEOUT 1600)
+endfunction()
+
+# covey_package_journey(NAME RELEASE PROGRAM): a journey on two containers of that Debian.
+function(covey_package_journey name release program)
+  covey_package_test(${name} ${release} ${SYSTEM_PYTHON} -B ${program} ${packages}/${release} ${release})
+endfunction()
+
+foreach(release IN ITEMS 12 13)
+  add_test(NAME package.build.${release} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/make-packages ${release}
+           ${CMAKE_BINARY_DIR} ${packages}/${release})
+  # Its first run may install that Debian and compile there.
+  set_tests_properties(package.build.${release} PROPERTIES FIXTURES_SETUP packages_${release}
+                       LABELS package TIMEOUT 3600)
+  covey_package_test(lintian.${release} ${release} sh -ec
+    [[lintian --allow-root --fail-on error,warning --tag-display-limit 0 "$0"/*.deb]] ${packages}/${release})
+  covey_package_journey(catalog.${release} ${release} test_catalog.py)
+  # The others wait for the packages, so their build counts with the time of a journey.
+  covey_schedule(SLOTS 3 TESTS package.build.${release}=330)
+  covey_schedule(SLOTS 2 TESTS package.lintian.${release}=20)
+endforeach()
+covey_package_journey(links 13 test_links.py)
+covey_package_journey(add 13 test_add.py)
+covey_package_journey(install 12 test_install.py)
+covey_schedule(SLOTS 3 TESTS package.links=300)
+covey_schedule(SLOTS 2 TESTS package.install=120)
+set_tests_properties(package.add package.catalog.12 package.catalog.13
+                     PROPERTIES LABELS "package;long" RUN_SERIAL TRUE)
 
 add_test(NAME lab.release
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/provisioning/test_release.py ${CMAKE_BINARY_DIR})

@@ -6,8 +6,6 @@ Grafana and cloudflared beforehand, and the app brings its wheels along."""
 
 import json
 import re
-import subprocess
-import sys
 
 from test_install import (
     HOME,
@@ -15,17 +13,18 @@ from test_install import (
     ROOT,
     WAIT_S,
     TwoPis,
+    await_answer,
     describe,
     eventually,
     main,
     make_repository,
     on_pc,
     pis,
+    request,
     type_in,
+    write_requirements,
 )
 
-ADDRESS = "10.77.0.240"
-PYTHON = {"12": "3.11", "13": "3.13"}
 REQUIREMENTS = ["Django==5.2.7", "dj-database-url==3.0.1", "gunicorn==23.0.0",
                 "psycopg2-binary==2.9.10"]
 NOTES = """import dj_database_url
@@ -53,17 +52,6 @@ SCRAPED = {"covey", "smartbiz-api", "rest-api", "metrics-app", "order-generator"
            "rabbitmq"}
 
 
-def request(host, path, options=""):
-    """The body of a successful answer over verified HTTPS, or else ""."""
-    done = on_pc(f"curl -fsS -m 30 --noproxy '*' --cacert ca.crt {options} "
-                 f"--resolve {host}.local:443:{ADDRESS} 'https://{host}.local{path}'", check=False)
-    return done.stdout if done.returncode == 0 else ""
-
-
-def await_answer(host, path, options=""):
-    return eventually(lambda: request(host, path, options), lambda: host + describe(), WAIT_S)
-
-
 def list_scraped():
     answer = json.loads(await_answer("grafana", "/api/v1/query?query=up==1"))
     return {series["metric"]["job"] for series in answer["data"]["result"]}
@@ -81,8 +69,8 @@ def describe_failover():
 
 
 class Add(TwoPis):
-    more_packages = ("busybox", "postgresql", "rabbitmq-server", "prometheus",
-                     "prometheus-alertmanager", "python3-venv")
+    more_packages = ("postgresql", "rabbitmq-server", "prometheus", "prometheus-alertmanager",
+                     "python3-venv")
 
     def test_the_example_and_an_app_with_a_database(self):
         self.install()
@@ -91,8 +79,7 @@ class Add(TwoPis):
                   f"sudo install /dev/stdin /usr/local/bin/grafana' <{ROOT}/tests/systemd/grafana")
             on_pc(f"ssh {name} sudo install /dev/stdin /usr/local/bin/cloudflared "
                   f"<{ROOT}/tests/lab/cloudflared")
-        type_in(HOME, "ssh pi1 agentctl bootstrap --yes")
-        on_pc("curl -fsS --noproxy '*' -O http://pi1.local:8800/ca.crt")
+        self.bootstrap()
         mistyped = on_pc("ssh covey@pi1.local add web postgress", check=False)
         self.assertRegex(mistyped.stdout, "nothing was changed.*Did you mean postgres")
         self.add_the_example()
@@ -121,11 +108,7 @@ class Add(TwoPis):
 
     def push_an_app(self):
         folder = HOME / "notes"
-        subprocess.run([sys.executable, "-m", "pip", "download", "-q", "--only-binary=:all:",
-                        "--python-version", PYTHON[self.release], "-d", folder / "wheels",
-                        *REQUIREMENTS], check=True)
-        (folder / "requirements.txt").write_text(
-            "\n".join(["--no-index", "--find-links wheels", *REQUIREMENTS, ""]))
+        write_requirements(folder, REQUIREMENTS)
         (folder / "Procfile").write_text("web: gunicorn notes\n")
         (folder / "notes.py").write_text(NOTES)
         make_repository("notes")

@@ -13,6 +13,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 import unittest
 from contextlib import suppress
 from pathlib import Path
@@ -26,6 +27,8 @@ NAMES = ("pi1", "pi2")
 MEMORY = Path(f"/var/tmp/covey-install{os.getpid()}")
 FOLDER = MEMORY / MEMORY.name
 HOME = FOLDER / "pc"
+ADDRESS = "10.77.0.240"  # the virtual IP that bootstrap chooses
+PYTHON = {"12": "3.11", "13": "3.13"}
 PASSWORD = "raspberry"
 LIMIT_S = 1500  # below the TIMEOUT in CMakeLists.txt
 WAIT_S = 300  # on a machine that compiles and runs other tests meanwhile
@@ -45,6 +48,7 @@ def on_pc(commands, check=True):
 
 def type_in(folder, block):
     """In a terminal on the PC, where the user answers sudo's question for the password."""
+    began = time.monotonic()
     terminal, inside = pty.openpty()
     shell = subprocess.Popen([PIS, "pc", "bash", "-exo", "pipefail", "-c", block], cwd=folder,
                              stdin=inside, stdout=inside, stderr=inside)
@@ -58,7 +62,7 @@ def type_in(folder, block):
                 os.write(terminal, f"{PASSWORD}\n".encode())
     os.close(terminal)
     text = re.sub(r".*\r(?!\n)", "", shown.decode(errors="replace"))  # as a terminal leaves it
-    print(text, flush=True)
+    print(f"{text}({time.monotonic() - began:.0f} s)", flush=True)
     if shell.wait() != 0:
         raise AssertionError(f"the README's commands failed: {text[-500:]}")
     return text
@@ -81,6 +85,29 @@ def describe():
                    for name in NAMES)
 
 
+def request(host, path, options=""):
+    """The body of a successful answer over verified HTTPS, or else ""."""
+    done = on_pc(f"curl --fail-with-body -sS -m 30 --noproxy '*' --cacert ca.crt {options} "
+                 f"--resolve {host}.local:443:{ADDRESS} 'https://{host}.local{path}'", check=False)
+    if done.returncode != 0:
+        print(f"{host}.local{path}: {done.stdout}", flush=True)
+        return ""
+    return done.stdout
+
+
+def await_answer(host, path, options=""):
+    return eventually(lambda: request(host, path, options), lambda: host + describe(), WAIT_S)
+
+
+def write_requirements(folder, requirements):
+    """The Pis cannot reach PyPI, so a Python app brings its wheels along."""
+    subprocess.run([sys.executable, "-m", "pip", "download", "-q", "--only-binary=:all:",
+                    "--python-version", PYTHON[TwoPis.release], "-d", folder / "wheels",
+                    *requirements], check=True)
+    (folder / "requirements.txt").write_text(
+        "\n".join(["--no-index", "--find-links wheels", *requirements, ""]))
+
+
 def packages():
     architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
     folder = Path(TwoPis.source).resolve()
@@ -100,14 +127,15 @@ class TwoPis(unittest.TestCase):
         os.environ["COVEY_PIS"] = str(FOLDER)
         self.addCleanup(pis, "down", check=False)
         pis("up", TwoPis.release)
+        wanted = ("busybox", *self.more_packages)  # busybox serves the page of bootstrap
         if TwoPis.source == "--compile":
             groups = ("build", "native", "run")
-            pis("fetch", *self.more_packages, *subprocess.check_output(
+            pis("fetch", *wanted, *subprocess.check_output(
                 ["chroot", FOLDER / "image", "bash", "-s", "--", "--list", *groups],
                 input=(ROOT / "provisioning/packages.sh").read_text(), text=True).split())
         else:
             self.assertTrue(packages(), f"{self.source} has no package for Debian {self.release}")
-            pis("fetch", *self.more_packages, *packages())
+            pis("fetch", *wanted, *packages())
         for name in NAMES:
             pis("start", name)
             # As on current images, sudo asks for a password.
@@ -126,6 +154,16 @@ class TwoPis(unittest.TestCase):
                 on_pc(f"scp -r packages {name}:")
         self.assertNotRegex(type_in(HOME / "covey", readme_block("setup.sh")), "(?m)^E: ")
         self.wait_for("members=2")
+
+    def bootstrap(self):
+        type_in(HOME, "ssh pi1 agentctl bootstrap --yes")
+        on_pc("curl -fsS --noproxy '*' -O http://pi1.local:8800/ca.crt")
+
+    def check_units(self):
+        for name in NAMES:
+            units = on_pc(f"ssh {name} 'systemctl is-enabled agentd; systemctl is-active agentd; "
+                          "systemctl list-units --failed --plain --no-legend agentd* covey*'")
+            self.assertEqual(units.stdout.split(), ["enabled", "active"])
 
     def wait_for(self, condition):
         for name in NAMES:
@@ -146,10 +184,7 @@ class Install(TwoPis):
         eventually(lambda: on_pc(request, check=False).returncode == 0, describe, WAIT_S)
         self.wait_for("healthy")
         print(f"{address} answers.", on_pc("ssh pi1 agentctl status").stdout)
-        for name in NAMES:
-            units = on_pc(f"ssh {name} 'systemctl is-enabled agentd; systemctl is-active agentd; "
-                          "systemctl list-units --failed --plain --no-legend agentd* covey*'")
-            self.assertEqual(units.stdout.split(), ["enabled", "active"])
+        self.check_units()
 
 
 def main():
