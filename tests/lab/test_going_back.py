@@ -58,7 +58,8 @@ class FromRelease5(GoingBack):
     def change_recipes(self):
         """Whatever this release writes, its manifests now differ from those of 0.5."""
         program = self.top / "new/agentctl"
-        program.write_bytes(program.read_bytes().replace(b"DYNO, value: %s.1", b"DYNO, value: %s.2"))
+        code = program.read_bytes()
+        program.write_bytes(code.replace(b"DYNO, value: %s.1", b"DYNO, value: %s.2"))
 
     def test_across_a_new_recipe(self):
         self.change_recipes()

@@ -7,13 +7,10 @@ import shlex
 import shutil
 import signal
 import subprocess
-import sys
-import tempfile
-from pathlib import Path
 
-import flock
-from app_lab import AppTest, server
-from flock import ROOT, eventually, run
+import upgrade_lab
+from app_lab import server
+from flock import eventually, run
 
 WIKI = {"apps/wiki/wiki.yaml": """\
 apiVersion: covey.dev/v1
@@ -33,19 +30,7 @@ spec: {hosts: [wiki.local], service: {name: wiki}, allow: [10.77.0.0/24]}
 PROCFILE = {"Procfile": "web: touch ~/order; python3 serve\n"}
 
 
-class OlderCluster(AppTest):
-    bootstrapped = False  # the rig would add a field that 0.4 does not know
-
-    @classmethod
-    def setUpClass(cls):
-        cls.top = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="covey-releases-")))
-        others = shutil.ignore_patterns("test_*", "fuzz_*", "*sim*")
-        shutil.copytree(RELEASE / "bin", cls.top / "old", ignore=others)
-        shutil.copytree(flock.programs, cls.top / "new", ignore=others)
-        run("chmod", "-R", "go=rX", cls.top)
-        flock.programs = cls.top / "old"
-        super().setUpClass()
-
+class OlderCluster(upgrade_lab.UpgradeTest):
     @classmethod
     def prepare(cls):
         cls.bootstrap("--yes")
@@ -146,9 +131,4 @@ class OlderCluster(AppTest):
 
 
 if __name__ == "__main__":
-    built = subprocess.run([ROOT / "tests/released/build.sh", "27ad2f3c"], stdout=subprocess.PIPE,
-                           text=True, check=False)
-    if built.returncode != 0:
-        sys.exit(built.returncode)
-    RELEASE = Path(built.stdout.strip())
-    flock.main(timers=flock.LONG_LEASES)
+    upgrade_lab.main("0.4")

@@ -1,7 +1,6 @@
 /* agentctl config APP convert: splits an edited manifest into a generated one and settings. */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agent/desired/settings/settings.h"
 #include "tools/agentctl/apps/apps.h"
@@ -10,48 +9,24 @@
 #define INSTEAD                                                                                    \
     "Run agentctl import DIR --convert in a clone of the cluster's repository, and push that."
 
-/* Plans a push of the files that the app has in @head. */
-static int plan(const json_t *repository, const char *head, struct import *import,
-                struct import_changes *changes, struct err *err)
-{
-    const struct git_repo repo = {.path = member_string(repository, "path")};
-    char source[COMMIT_TEXT + IMPORT_PATH_SIZE];
-    const struct git_call find = {.args = {"rev-parse", "--verify", source}};
-
-    if (access(repo.path, R_OK | X_OK) != 0)
-        return err_set(err, ERR_DENIED,
-                       "cannot read the cluster's repository. Run this on a Pi with sudo, or as: "
-                       "ssh covey@PI config %s convert",
-                       import->name);
-    snprintf(source, sizeof source, "%.40s:apps/%s/src", head, import->name);
-    if (import_read_id(&repo, &find, "find its files", import->tree, err) != ERR_NONE)
-        return err_wrap(err, "only a pushed app can be converted, and %s seems to be none",
-                        import->name);
-    return import_plan(&repo, head, import, changes, err);
-}
-
 int apps_plan_conversion(const struct context *context, const json_t *before, const char *app,
                          json_t *files, struct err *err)
 {
+    const char *head = member_string(before, "commit");
     struct import import = {.name = app, .converts = true};
-    json_t *architectures = apps_read_platform(context, &import.platform), *repository = NULL;
     struct import_changes changes = {0};
     int rc = manifest_check_name(app, err);
 
     if (rc == ERR_NONE)
-        rc = client_request(context, "GET", "/v1/repository", NULL, &repository, NULL, err);
-    if (rc == ERR_NONE)
-        rc = plan(repository, member_string(before, "commit"), &import, &changes, err);
-    if (rc == ERR_NONE && changes.is_converted) {
-        json_t *converted = json_pack("{s:s, s:s}", changes.manifest_path, changes.manifest.data,
-                                      changes.settings_path, changes.settings.data);
+        rc = apps_plan_push(context, head, head, &import, &changes, err);
+    for (size_t i = 0; rc == ERR_NONE && changes.is_converted && i < changes.count; i++) {
+        const struct git_change *change = &changes.list[i];
 
-        if (json_object_update_new(files, converted) != 0)
+        if (change->content != NULL &&
+            json_object_set_new(files, change->path, json_string(change->content)) != 0)
             rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
     import_changes_free(&changes);
-    json_decref(architectures);
-    json_decref(repository);
     return rc;
 }
 

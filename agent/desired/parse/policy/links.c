@@ -11,8 +11,7 @@
 #include "agent/desired/yaml/formats.h"
 #include "proto/base/array.h"
 
-#define HEADER_0_4 "# Written by Covey (" /* of a pushed app's manifest in that release */
-#define TARGETS_PATH "/v1/targets"        /* tells Prometheus what to scrape */
+#define TARGETS_PATH "/v1/targets" /* tells Prometheus what to scrape */
 
 struct member {
     const char *app;
@@ -102,8 +101,10 @@ static enum author find_author(const struct build *build, const struct desired_w
         return AUTHOR_OWNER;
     if (generated_state(file->data, file->size) != GENERATED_NO)
         return AUTHOR_COVEY;
-    return memmem(file->data, file->size, HEADER_0_4, strlen(HEADER_0_4)) != NULL ? AUTHOR_COVEY_0_4
-                                                                                  : AUTHOR_OWNER;
+    return memmem(file->data, file->size, GENERATED_HEADER_0_4, strlen(GENERATED_HEADER_0_4)) !=
+                   NULL
+               ? AUTHOR_COVEY_0_4
+               : AUTHOR_OWNER;
 }
 
 static bool has_command_in_settings(struct build *build, const struct desired_workload *w)
