@@ -4,7 +4,7 @@
 
 # What --ci adds to the default run. The list does not depend on what has changed.
 CI_JOURNEYS=(k3s.objects lab.smartbiz package.{build.13,lintian.13,links} lab.previous_release lab.apps)
-CI_ON_DEBIAN_13=(lab.safe_app)
+CI_ON_DEBIAN_13=(lab.safe_app lab.once)
 # Both --ci and --all run these with agentd and agentctl under the sanitizers.
 SANITIZED_JOURNEYS=(lab.safe_app)
 
@@ -16,7 +16,7 @@ NOT_UNDER_QEMU=(unit.git unit.trial unit.cron)
 # These depend on Debian's HAProxy, PostgreSQL, Redis, RabbitMQ, restic, lego, Git or pip. --all also
 # runs them on Debian 13.
 ON_DEBIAN_13=(lab.{main_job,door,routes,access,lock,good_push,https,scheme,forward_auth,acme}
-    lab.{passwords,stateful,offsite,offsite_fire,push,remote,agent_build,safe_app}
+    lab.{passwords,stateful,offsite,offsite_fire,push,remote,agent_build,safe_app,once}
     lab.{links,links_queues,links_single} postgres.{hooks,switch_on,dumps,links} smartbiz.api unit.git)
 
 # Journeys use more processor time than the short tests, so they get three slots per core.
