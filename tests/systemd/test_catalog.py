@@ -2,15 +2,26 @@
 Pis install those packages themselves. Its arguments are those of test_install.py."""
 
 import json
+import subprocess
+import sys
 
 import yaml
-from test_install import HOME, ROOT, TwoPis, main, on_pc, type_in
+from test_install import HOME, PIS, ROOT, TwoPis, main, on_pc, type_in
 
 PROVISIONING = ROOT / "provisioning"
 ENTRIES = {path.stem: yaml.safe_load(path.read_text())
            for path in sorted(PROVISIONING.glob("catalog/*.yaml"))}
 # What an entry refuses to be added without.
-ARGUMENTS = {"alerts": "WEBHOOK_URL=http://127.0.0.1:9/", "media": "--node pi1"}
+ARGUMENTS = {"alerts": "WEBHOOK_URL=http://10.77.0.100:8000/", "media": "--node pi1"}
+# It runs on the PC, because the sender of alerts is ready only while it can deliver them.
+WEBHOOK = """import http.server
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(204)
+        self.end_headers()
+http.server.HTTPServer(("10.77.0.100", 8000), Handler).serve_forever()
+"""
 
 
 def collect(value, key):
@@ -45,12 +56,13 @@ class Catalog(TwoPis):
     def test_each_entry_becomes_ready(self):
         self.assertIn("rabbitmq", PACKAGED)
         print("Not from Debian:", *sorted(ENTRIES.keys() - PACKAGED))
+        webhook = self.enterContext(subprocess.Popen([PIS, "pc", sys.executable, "-c", WEBHOOK]))
+        self.addCleanup(webhook.kill)
         self.install()
         self.bootstrap()
         on_pc("ssh pi1 sudo mount --mkdir -t tmpfs usb /media/usb")  # the disk of media
         for name in PACKAGED:
-            with self.subTest(name):
-                type_in(HOME, f"ssh covey@pi1.local add {name} {ARGUMENTS.get(name, '')}")
+            type_in(HOME, f"ssh covey@pi1.local add {name} {ARGUMENTS.get(name, '')}")
         self.wait_for("healthy")
         listed = json.loads(on_pc("ssh covey@pi1.local add -o json").stdout)["items"]
         self.assertCountEqual([item["name"] for item in listed if item["state"] == "added"],
