@@ -15,7 +15,9 @@ PROGRAMS=({agent,tools,workloads}/all)
 # These folders have hundreds of programs, and no test of another folder runs one of them.
 SELF_CONTAINED='^tests/(unit|sim|fuzz)$'
 # CI starts from a new clone in another folder each time, and most files are as they were.
-CACHED_COMPILER="-DCMAKE_C_COMPILER_LAUNCHER=env;CCACHE_BASEDIR=$root;CCACHE_NOHASHDIR=1;ccache"
+# ccache also hashes the locale, so it gets the same one from this script and from any shell.
+CACHED_COMPILER="-DCMAKE_C_COMPILER_LAUNCHER=env;-u;LC_ALL;LANG=C.UTF-8"
+CACHED_COMPILER+=";CCACHE_BASEDIR=$root;CCACHE_NOHASHDIR=1;ccache"
 # shellcheck source-path=SCRIPTDIR source=stages.sh
 . "$root/tests/stages.sh"
 # shellcheck source-path=SCRIPTDIR source=../provisioning/lab.sh
