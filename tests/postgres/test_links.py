@@ -2,7 +2,7 @@
 
 import unittest
 
-from test_hooks import WithServers
+from test_hooks import WAIT_S, WithServers, eventually
 
 LOG_IN = 'PGPASSWORD=$2 psql -qAtXw -h 127.0.0.1 -p $PORT -U $1 -c "$3" 2>&1 || :'
 
@@ -39,6 +39,20 @@ class Links(WithServers):
         self.assertIn("app_wiki exists already", said)
         self.assertIn("has no database", self.server.attempt("delete wiki", script="db.sh")[1])
         self.server.hook("links", script="postgres.sh")  # a start or a failover goes on
+
+    def test_runs_that_overlap_all_succeed(self) -> None:
+        (self.links / "blog").write_text("secret")
+        self.addCleanup((self.links / "blog").unlink)
+        sleeps = "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+        waits = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+        holder = self.server.psql(f"ALTER ROLE app_my_shop LOGIN; SELECT pg_sleep({WAIT_S})")
+        eventually(lambda: self.server.sql(f"SELECT 1 {sleeps}") == "1", "the role's lock", WAIT_S)
+        runs = [self.server.begin(verb, "links.sh") for verb in ("apply", "reload")]
+        eventually(lambda: self.server.sql(waits) == "2", "two waiting runs", WAIT_S)
+        self.server.sql(f"SELECT pg_cancel_backend(pid) {sleeps}")
+        holder.communicate(timeout=WAIT_S)
+        self.assertEqual([run.communicate(timeout=WAIT_S)[0] for run in runs], ["", ""])
+        self.assertEqual(self.server.shell(LOG_IN, "app_blog", "secret", "SELECT 1"), "1\n")
 
     def test_a_dump_loads_with_an_extension_of_the_superuser(self) -> None:
         self.server.shell("psql -h /tmp -p $PORT app_my_shop -c 'CREATE EXTENSION pgstattuple'")

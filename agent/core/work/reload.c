@@ -61,7 +61,14 @@ static bool changes_files(const struct work *work, const struct process *process
 
 /* ---- checking files before a process gets them ---- */
 
-/* Starts the hook preReload once for each desired state. */
+/* Until the hook answers, ended_at is its timeout: a process that has just died gives no answer. */
+static bool is_hook_running(const struct work *work, const struct file_check *check)
+{
+    return check->state == CHECK_RUNS && mono_before(work->core->now, check->ended_at);
+}
+
+/* Starts the hook preReload once for each desired state. If it applies the files, it waits for
+ * the run of an earlier state, which could otherwise disturb it or undo its work. */
 static bool passes_check(struct work *work, struct process *process)
 {
     const struct desired_workload *w = process->instance->workload;
@@ -70,7 +77,13 @@ static bool passes_check(struct work *work, struct process *process)
     if (w->pre_reload.command == NULL || w->cron)
         return true;
     if (process->check.desired_number != number && process->machine.state != SUPERVISE_STARTING) {
-        process->check = (struct file_check){.desired_number = number, .state = CHECK_RUNS};
+        mono_t timeout = mono_add(work->core->now, (int64_t)w->pre_reload.timeout_s * 1000);
+
+        if (process->check.state == CHECK_RUNS && reload_has_files(w, DESIRED_CHANGE_HOOK) &&
+            !instance_reached(work, process->instance, process->check.ended_at))
+            return false;
+        process->check =
+            (struct file_check){.desired_number = number, .state = CHECK_RUNS, .ended_at = timeout};
         environment_try(work, process, (uint32_t)number);
     }
     return process->check.desired_number == number && process->check.state == CHECK_PASSED;
@@ -95,7 +108,7 @@ void reload_checked(struct work *work, struct process *process,
     check->state = event->success ? CHECK_PASSED : CHECK_REFUSED;
     check->ended_at = work->core->now;
     work->dirty = true;
-    if (event->success)
+    if (event->success || check->desired_number != work->core->desired_number)
         return;
     snprintf(text, sizeof text, "preReload of %.40s failed: %.170s", process->instance->name,
              event->reason);
@@ -109,8 +122,10 @@ bool reload_examine_check(const struct work *work, const struct process *process
                           struct evidence *item)
 {
     const struct file_check *check = &process->check;
+    bool awaits_run = is_hook_running(work, check) && reload_awaits_hook(work, process);
+    bool is_relevant = check->desired_number == work->core->desired_number || awaits_run;
 
-    if (check->desired_number != work->core->desired_number || check->state == CHECK_PASSED ||
+    if (!is_relevant || check->state == CHECK_PASSED ||
         process->commit_number == work->core->desired_number)
         return false;
     if (check->state == CHECK_RUNS) {

@@ -25,6 +25,11 @@
 #define LIVE(path, delay)                                                                          \
     PROBED("two") "  livenessProbe: {httpGet: {path: " path "}, initialDelaySeconds: " delay "}\n"
 #define CHECKED "  lifecycle: {preReload: {exec: {command: [check]}}}\n"
+#define APPLIED(content)                                                                           \
+    WORKLOAD_HEAD("web")                                                                           \
+    "  command: [web]\n  ports: [{name: http}]\n"                                                  \
+    "  files: [{path: conf, content: " content ", onChange: Hook}]\n"                              \
+    "  lifecycle: {preReload: {exec: {command: [apply]}, timeoutSeconds: 30}}\n"
 #define FAR "---\n" WORKLOAD_HEAD("far") "  command: [far]\n  nodeSelector: {zone: attic}\n"
 #define REQUESTS(memory) "  resources: {requests: {memory: " memory "}}\n"
 #define SIGN_IN(replicas)                                                                          \
@@ -358,6 +363,34 @@ static void files_are_delivered_when_their_check_has_passed(void **state)
     assert_true(says("All good"));
 }
 
+static void a_hook_waits_for_the_answer_or_timeout_of_its_last_run(void **state)
+{
+    uint32_t running;
+
+    (void)state;
+    push(COMPARING, APPLIED("a"));
+    serve(60, 5, 0, 0);
+    seen.deliveries = 0;
+    push(COMPARING, APPLIED("b"));
+    running = seen.ticket;
+    push(COMPARING, APPLIED("c"));
+    serve(29, 5, 0, 0);
+    assert_int_equal(seen.ticket, running);
+    assert_true(says("has not passed its health check yet"));
+    serve(2, 5, 0, 0);
+    assert_int_not_equal(seen.ticket, running);
+
+    running = seen.ticket;
+    push(COMPARING, APPLIED("d"));
+    assert_int_equal(seen.ticket, running);
+    answer_check(running, "outdated");
+    serve(2, 5, 0, 0);
+    assert_false(has_failed(""));
+    assert_int_equal(seen.deliveries, 0);
+    answer_check(seen.ticket, NULL);
+    assert_int_equal(seen.deliveries, 1);
+}
+
 static void refused_files_fail_the_commit(void **state)
 {
     (void)state;
@@ -543,6 +576,7 @@ int main(void)
         TEST(a_trial_waits_for_requests_only_while_they_come),
         TEST(without_the_setting_only_the_status_tells),
         TEST(files_are_delivered_when_their_check_has_passed),
+        TEST(a_hook_waits_for_the_answer_or_timeout_of_its_last_run),
         TEST(refused_files_fail_the_commit),
         TEST(refused_files_are_reported_without_a_trial),
         TEST(a_loopback_listener_fails_although_its_probe_finds_nothing),

@@ -37,6 +37,8 @@ apply() {
     links=$(list_links)
     {
         sh "$CONFIG_DIR/postgres.sh" session
+        # The run after a start can meet the hook's, and the statement of a killed run goes on.
+        echo "SET lock_timeout = 0; SELECT pg_advisory_lock(hashtext('covey_apps'));"
         if [ -z "$links" ]; then
             printf '%s\n' "SELECT to_regrole('covey_apps') IS NULL AS is_unused \gset" '\if :is_unused' '\quit' '\endif'
         fi
