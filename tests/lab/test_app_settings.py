@@ -57,6 +57,16 @@ class Settings(AppTest):
                       self.push("shop", {"Procfile": WEB}))
         self.expect("shop", "/MODE", "v2 newer")
 
+    def test_carriage_returns_in_the_file_and_in_a_value(self) -> None:
+        path = "apps/mac/settings.yaml"
+        self.push("mac", {"Procfile": WEB, **server("v1")})
+        self.flock.apply({path: ("# mine\n" + self.read(path)).replace("\n", "\r")})
+        said = self.config("mac", "set", "A=1", "B=2\r").stderr
+        self.expect("mac", "/A", "v1 1")
+        self.assertRegex(self.read(path), r'(?s)# mine\n.*name: B, value: "2\\')
+        self.assertIn("B ends with a carriage return", said)
+        self.assertNotIn("A ends", said)
+
 
 if __name__ == "__main__":
     flock.main()

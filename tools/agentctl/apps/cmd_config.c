@@ -155,6 +155,12 @@ static int change_setting(const struct context *context, struct settings *s, con
     if (value != NULL && strcmp(name, "HOME") == 0 && strstr(value, "${self:home}") == NULL)
         fprintf(stderr, VERDICT_PREFIX "warning: Covey keeps and copies only what the app writes "
                                        "below ${self:home}, and this HOME is elsewhere\n");
+    if (value != NULL && text_ends_with(value, "\r"))
+        fprintf(stderr,
+                VERDICT_PREFIX "warning: the value of %s ends with a carriage return (CR), which "
+                               "counts as part of it. If it comes from a file with Windows line "
+                               "ends, save that with LF and set the value again\n",
+                name);
     apps_name_secret(s->app, name, secret, path);
     if (strcmp(verb, "seal") == 0) {
         rc = secret_seal_input(context, secret, SECRET_KEY, &document, err);

@@ -7,6 +7,7 @@
 #include "agent/desired/parse/sources.h"
 #include "agent/desired/versions.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/unicode.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/os_import.h"
 #include "tools/agentctl/lib/app_revisions.h"
@@ -107,9 +108,13 @@ int apps_prepare_settings(const json_t *before, const char *app, const char *gen
     int rc;
 
     settings_path(app, path);
-    if (json_object_get(json_object_get(before, "binaryFiles"), path) != NULL)
+    /* A file that the agent has converted to UTF-8 and LF is in both lists. */
+    if (json_object_get(json_object_get(before, "binaryFiles"), path) != NULL &&
+        json_object_get(json_object_get(before, "files"), path) == NULL)
         return err_set(err, ERR_INVALID, "Covey edits only UTF-8: save %s as that, and push it",
                        path);
+    if (file->size > 0 && newline_is_cr(file->data, file->size)) /* as read from a clone */
+        text_truncate(file, newline_convert(file->data, file->size, NEWLINE_ANY_CR));
     rc = tree_parse(&arena, path, file->size > 0 ? file->data : "", file->size, &documents, err);
     if (rc == ERR_NONE && settings_find(documents) == NULL)
         settings_file_write(file, app, generated, NULL);
