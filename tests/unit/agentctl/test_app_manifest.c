@@ -68,6 +68,12 @@ static const struct sample samples[] = {
     {{"Procfile", "web: \xff"}, .has = "Procfile:1: expected"},
     {{"config.ru", "", "package.json", NODE("20")}, .has = "no recipe for Ruby"},
     {{"README", ""}, .has = "Go: go.mod"},
+    {{"Procfile", "web: a\nweb: b"}, .has = "Procfile:2: this line replaces an earlier web"},
+    {{"Procfile", "release: a\nweb: b\nRelease: c"}, .has = "an earlier release line"},
+    {{"Procfile", "bot: a\nbot: b"}, .has = "an earlier bot line"},
+    {{"Procfile", "web: a\n#\xc2\xa0\nbot: b\nrelease: c"}, .has = "bot", .lacks = "this line"},
+    {{"Procfile", "web:\xc2\xa0python3"}, .has = "Procfile:1: this line has a no-break space"},
+    {{"Procfile", "\xc2\xa0web: a"}, .has = "no-break space"},
 };
 
 static void assert_valid(const char *manifest)

@@ -171,6 +171,30 @@ static bool is_other_type(const char *type)
     return text_list_has(others, type) || strncmp(type, "cron", 4) == 0;
 }
 
+static bool has_type(const struct app *app, const char *type)
+{
+    if (strcmp(type, "web") == 0)
+        return app->web.size > 0;
+    if (strcmp(type, "release") == 0)
+        return app->plan->release.size > 0;
+    return json_object_get(app->plan->workers, type) != NULL;
+}
+
+static void warn_of_mistakes(struct app *app, const char *line, int number, const char *type)
+{
+    if (has_type(app, type))
+        text_put(&app->plan->notes,
+                 "warning: Procfile:%d: this line replaces an earlier %s line, which does not run. "
+                 "Remove one, or %s\n",
+                 number, type,
+                 strcmp(type, "release") == 0 ? "join them with &&" : "give it another type");
+    if (memmem(line, strcspn(line, "\n"), NO_BREAK_SPACE, strlen(NO_BREAK_SPACE)) != NULL)
+        text_put(&app->plan->notes,
+                 "warning: Procfile:%d: this line has a no-break space (U+00A0), which counts as "
+                 "part of a word. Type its spaces again\n",
+                 number);
+}
+
 static int add_process(struct app *app, const char *line, int number, struct err *err)
 {
     struct recipe_plan *plan = app->plan;
@@ -184,6 +208,7 @@ static int add_process(struct app *app, const char *line, int number, struct err
 
     for (size_t i = 0; i < length && i < TYPE_MAX; i++)
         type[i] = (char)(line[i] == '_' ? '-' : tolower((unsigned char)line[i]));
+    warn_of_mistakes(app, line, number, type);
     if (length == 0 || length > TYPE_MAX || size == 0 || text == NULL) {
         rc = err_set(err, ERR_INVALID,
                      "Procfile:%d: expected \"TYPE: COMMAND\" in UTF-8, such as \"web: ./server\"",
