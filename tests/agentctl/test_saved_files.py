@@ -181,7 +181,7 @@ class Seal(unittest.TestCase):
             "export=1\nv=$export": "1", "v=1\nv=2": "2", "v=a=b": "a=b", "v=it's": "it's",
             'v=" a # b " # why': " a # b ", "v='$2y$10$abc'": "$2y$10$abc", "v=5$": "5$",
             r"v='a\nb\'c'": r"a\nb'c", r'v="a\nb\"\\\$x\q\0101"': 'a\nb"\\$x\\qA',
-            "a=1\nv=2\rw=3": "2",
+            "a=1\nv=2\rw=3": "2", "a=1\nv='='": "=", "v==": "=", "v=ab\nempty=": "ab",
             r"v=C:\new": r"C:\new", 'v="one\n# two\n"\nw=3': "one\n# two\n",
             'w=1\nv="$w ${w}x ${w:-d} ${u:-d} ${u-}"': "1 1x 1 d ", "w=\nv=${w-a}${w:-b}": "b",
         }.items():
@@ -189,7 +189,8 @@ class Seal(unittest.TestCase):
 
     def test_a_doubtful_value_gets_a_warning_that_does_not_show_it(self):
         for text, value in {"v=pa$word": "pa$word", 'v="${word}"': "${word}", "v=word$$": "word$",
-                            "v= # word": "# word"}.items():
+                            "v= # word": "# word", "v=ab\nXword=": "ab",
+                            "v=ab\nQQ==": "ab"}.items():
             sealed, errors = self.env_file("# first\n" + text)
             self.assertEqual(sealed, value.encode())
             self.assertIn("warning: -:2: the value of v", errors)
@@ -202,6 +203,8 @@ class Seal(unittest.TestCase):
             "v='it's word'": ":1: the value of v continues",
             "\nword": ":2: expected",
             "# word\n": "sets no variable",
+            "v=abc\nword==": ":1: the value of v seems to continue",
+            "v=base64:abc \n  word== \nw=1": ":1: the value of v seems to continue",
             "a word=1": ":1: expected",
             doubling: ":15: the value of a has more",
         }.items():

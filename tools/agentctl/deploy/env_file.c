@@ -7,7 +7,10 @@
 
 #define BLANKS " \t\v\f\r"
 #define DIGITS "0123456789"
-#define VARIABLE_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_" DIGITS
+#define UPPER "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define LOWER "abcdefghijklmnopqrstuvwxyz"
+#define VARIABLE_CHARS UPPER LOWER "_" DIGITS
+#define BASE64_CHARS VARIABLE_CHARS "+/-" /* of both alphabets */
 #define KEY_MAX 64
 
 struct reader {
@@ -153,6 +156,37 @@ static void read_unquoted(struct reader *r, struct text *raw)
     r->at += line;
 }
 
+/* The last line of wrapped base64 reads as a key, because of its padding. Keys are not encrypted,
+ * so that would publish a part of the secret. @raw is the unquoted value that has just been read.
+ */
+static int check_wrapping(const struct reader *r, const struct text *raw)
+{
+    const char *next = r->at + (*r->at == '\n');
+    size_t len, padding, tail = 0;
+    bool ends_line, has_lower, has_upper;
+
+    while (tail < raw->size && strchr(BASE64_CHARS, raw->data[raw->size - tail - 1]) != NULL)
+        tail++;
+    next += strspn(next, BLANKS);
+    len = strspn(next, BASE64_CHARS);
+    padding = strspn(next + len, "=");
+    ends_line = strspn(next + len + padding, BLANKS) == strcspn(next + len + padding, "\n");
+    if (tail == 0 || len == 0 || !ends_line)
+        return ERR_NONE;
+    has_lower = strspn(next, UPPER DIGITS "_+/-") < len;
+    has_upper = strspn(next, LOWER DIGITS "_+/-") < len;
+    if (padding == 2 && has_lower)
+        return err_set(r->err, ERR_INVALID,
+                       "%s:%d: the value of %s seems to continue on the next line. Join the two "
+                       "lines. If that line sets a variable to =, put its value in quotes",
+                       r->name, r->line, r->key);
+    /* SEPARATOR== and apiKey= may well be variables. */
+    if (padding == 2 || (padding == 1 && has_lower && has_upper && (tail + len + 1) % 4 == 0))
+        warn(r, "may continue on the next line, which is read as a key and is not encrypted. If "
+                "so, join the two lines and seal them again");
+    return ERR_NONE;
+}
+
 /* Removes the quotes, and the backslash before a quote inside them. */
 static int read_quoted(struct reader *r, struct text *raw)
 {
@@ -197,10 +231,12 @@ static int read_value(struct reader *r)
     first = *r->at;
     text_append(&raw, "", 0);
     text_append(&value, "", 0);
-    if (first == '\'' || first == '"')
+    if (first == '\'' || first == '"') {
         rc = read_quoted(r, first == '\'' ? &value : &raw);
-    else
+    } else {
         read_unquoted(r, &raw);
+        rc = check_wrapping(r, &raw);
+    }
     if (raw.failed)
         value.failed = true;
     else if (rc == ERR_NONE)
