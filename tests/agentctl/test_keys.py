@@ -55,6 +55,17 @@ class Keys(unittest.TestCase):
                 self.stored.unlink()
                 self.assertEqual(self.for_card(data), key)
 
+    def test_a_missing_permission_names_sudo(self):
+        self.ctl("ssh-key", "add", "ed25519.pub")
+        self.make_key("ecdsa")
+        for mode, *words in (0o500, "add", "ecdsa.pub"), (0o500, "remove", "bob@pc"), (0, "list"):
+            self.stored.parent.chmod(mode)
+            done = subprocess.run(
+                [*WITH_OWN_USERS, "setpriv", "--bounding-set=-all", "--inh-caps=-all", PROGRAM,
+                 "--socket", self.home / "none", "ssh-key", *words],
+                cwd=self.home, capture_output=True, text=True, check=False)
+            self.assertIn("with sudo", done.stderr)
+
     def test_each_key_of_a_list_is_added(self):
         data = f"# ours\n{self.key}\r\ufeff{self.make_key('ecdsa')}\r".encode()
         self.assertEqual(self.ctl("ssh-key", "add", "-", data=data), "2 added\n")

@@ -76,6 +76,23 @@ static void test_decisions(void **state)
             fail_msg("\"%s\" with the key \"%s\"", cases[i].command, cases[i].forced);
 }
 
+static void test_a_refused_option_can_be_left_out(void **state)
+{
+    char command[] = "data restore shop --yes", *words[WORDS_MAX];
+    const struct access_key key = {0};
+    struct command_line line;
+    const char *workload;
+    struct err err;
+
+    (void)state;
+    assert_true(command_line_parse(&line, apps_split_words(command, words, WORDS_MAX), words));
+    assert_int_equal(
+        access_check(&(struct access_request){&key, false, words[0], &line}, &workload, &err),
+        ERR_DENIED);
+    assert_non_null(strstr(err.text, "Leave it out"));
+    command_line_free(&line);
+}
+
 static void test_every_row_needs_its_grant(void **state)
 {
     static const char *const like_git[] = {"config", "releases", "rollback", NULL};
@@ -117,9 +134,9 @@ static void test_forced_commands(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_decisions),
-                                       cmocka_unit_test(test_every_row_needs_its_grant),
-                                       cmocka_unit_test(test_forced_commands)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_decisions), cmocka_unit_test(test_a_refused_option_can_be_left_out),
+        cmocka_unit_test(test_every_row_needs_its_grant), cmocka_unit_test(test_forced_commands)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,13 @@
 /* agentctl ssh-key: manages the authorized_keys of the user covey, whose shell is agentctl shell.
  */
 #include <errno.h>
+#include <libgen.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "tools/agentctl/admin/ssh_keys.h"
 #include "tools/agentctl/shell/access.h"
@@ -39,12 +41,33 @@ static int find_file(char path[PATH_SIZE], bool make, struct err *err)
     return ERR_NONE;
 }
 
+/* Names sudo if this user lacks the permission @mode (see access(2)) for @path. */
+static int check_permission(const char *path, int mode, struct err *err)
+{
+    if (access(path, mode) == 0 || errno != EACCES)
+        return ERR_NONE;
+    return err_set(err, ERR_IO, "you may not %s %s. Run the command with sudo",
+                   mode == W_OK ? "change" : "read", path);
+}
+
+static int write_authorized_keys(const char *path, const char *text, struct err *err)
+{
+    char copy[PATH_SIZE];
+    int rc;
+
+    snprintf(copy, sizeof copy, "%s", path);
+    rc = check_permission(dirname(copy), W_OK, err);
+    return rc == ERR_NONE ? secret_file_write(path, text, err) : rc;
+}
+
 /* Reads authorized_keys; a missing file gives "". */
 static int read_authorized_keys(const char *path, char **text, struct err *err)
 {
     size_t len;
-    int rc = secret_file_read(path, FILE_MAX, text, &len, err);
+    int rc = check_permission(path, R_OK, err);
 
+    if (rc == ERR_NONE)
+        rc = secret_file_read(path, FILE_MAX, text, &len, err);
     if (rc != ERR_NOTFOUND)
         return rc;
     *text = strdup("");
@@ -238,7 +261,7 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
     if (rc == ERR_NONE && out.failed)
         rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (rc == ERR_NONE && count > 0)
-        rc = secret_file_write(path, out.size > 0 ? out.data : "", &err);
+        rc = write_authorized_keys(path, out.size > 0 ? out.data : "", &err);
     if (rc == ERR_NONE && !context->quiet)
         printf("%u %s\n", count, adds ? "added" : "removed");
     free(known);

@@ -272,8 +272,8 @@ static int check_options(const struct command_line *line, const struct access_ro
 
         if (!lists_word(parsed->global ? GLOBAL_OPTIONS : row->options, parsed->option->name))
             return err_set(err, ERR_DENIED,
-                           "the user covey cannot use %s with %s. Log in to a Pi as yourself, and "
-                           "run agentctl there",
+                           "the user covey cannot use %s with %s. Leave it out. If you need it, "
+                           "log in to a Pi as yourself, and run agentctl there",
                            parsed->option->name, row->name);
     }
     return ERR_NONE;
