@@ -28,6 +28,7 @@ class FromRelease4(GoingBack):
             self.upgrade(pi)
         self.take_back_a_failed_conversion()
         self.roll_back_before_and_after_a_conversion()
+        self.go_back_to_a_commit_that_was_never_deployed()
 
     def take_back_a_failed_conversion(self):
         before = self.manifest("shop")
@@ -50,6 +51,17 @@ class FromRelease4(GoingBack):
         self.assertIn("backup:", self.manifest("blog"))
         self.push("blog", version(3))
         self.runs("blog", 3, "a", "1223")
+
+    def go_back_to_a_commit_that_was_never_deployed(self):
+        self.commit("blog", version(4))
+        self.push("blog", version(5))
+        self.push("blog", None, "-f", "HEAD~1:refs/heads/main")
+        self.runs("blog", 4, "a", "12235")
+        self.push("blog", None)
+        self.config("blog", "set", "A=b")
+        self.runs("blog", 5, "b", "122355")
+        self.shell("rollback", "blog")
+        self.runs("blog", 4, "b", "122355")
 
 
 class FromRelease5(GoingBack):

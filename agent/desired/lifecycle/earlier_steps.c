@@ -60,7 +60,8 @@ static uint64_t hash_settings(const struct desired *desired, const struct desire
 static void format_prefix(const struct desired *desired, const struct desired_workload *w,
                           enum earlier_kind kind, char prefix[PREFIX_SIZE])
 {
-    static const char *const names[EARLIER_KINDS] = {"same-settings", "same-code", "newer-code"};
+    static const char *const names[EARLIER_KINDS] = {"same-settings", "same-code", "newer-code",
+                                                     "descendant"};
     uint64_t inputs = hash_settings(desired, w, kind != EARLIER_SAME_SETTINGS);
 
     inputs = hash64_mix(inputs, hash64_string(w->name));

@@ -5,8 +5,9 @@
  * earlier versions in a file of that commit. The file claims nothing about their outcome: the nodes
  * know that. The step is needless if
  *
- * 1. it has succeeded for the same code and settings, under another manifest; or
- * 2. it has succeeded for the same code, and that of newer code has on the same database.
+ * 1. it has succeeded for the same code and settings, under another manifest;
+ * 2. it has succeeded for the same code, and that of newer code has on the same database; or
+ * 3. it has succeeded on the same database for a descendant in the app's own history.
  *
  * A line is "KIND INPUTS VERSION", with both numbers in hexadecimal. It counts while the workload
  * has these inputs, so a later commit need not remove it. Other lines are ignored. The hashes are
@@ -23,6 +24,7 @@ enum earlier_kind {
     EARLIER_SAME_SETTINGS, /* and the same code */
     EARLIER_SAME_CODE,
     EARLIER_NEWER_CODE,
+    EARLIER_DESCENDANT,
     EARLIER_KINDS
 };
 

@@ -166,7 +166,8 @@ static int add_earlier_steps(const struct git_repo *repo, const struct git_relea
                              const struct desired *next, struct restored *restored, struct err *err)
 {
     struct git_steps steps;
-    int rc = git_find_steps(repo, releases->head, releases->app, restored->code, &steps, err);
+    int rc =
+        git_find_steps(repo, releases->head, releases->app, restored->code, false, &steps, err);
 
     if (rc == ERR_NONE)
         rc = git_describe_steps(repo, &steps, releases->app, next, &restored->steps, err);

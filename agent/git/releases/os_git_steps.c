@@ -7,13 +7,15 @@
 #include "agent/git/os_git_run.h"
 
 #define WHAT "find the app's earlier release steps"
-#define OUTPUT_MAX ((size_t)GIT_RELEASES_MAX * COMMIT_TEXT)
+#define OUTPUT_MAX ((size_t)1 << 20)
 
 /* The commits that changed the app since it was created, the newest first. */
 struct history {
     struct change {
         char commit[COMMIT_TEXT];
         uint64_t code, steps; /* identify its source folder and its file of steps; 0: it has none */
+        bool is_ancestor;     /* of the code before it */
+        size_t age;           /* of its code; only the order of ages has a meaning */
     } items[GIT_RELEASES_MAX];
     size_t count;
 };
@@ -24,7 +26,10 @@ static int list_changes(const struct git_repo *repo, const char *head, const cha
 {
     char folder[DESIRED_PATH_MAX], path[DESIRED_PATH_MAX], limit[32];
     const struct git_call call = {
-        .args = {"rev-list", limit, "--date-order", "--full-history", head, "--", folder},
+        .args = {"log", limit, "--date-order", "--full-history", "--no-show-signature",
+                 "--no-follow",
+                 ("--format=%H%n%(trailers:key=" GIT_PRECEDES_TRAILER ",unfold,separator=%x20)"),
+                 head, "--", folder},
         .output_max = OUTPUT_MAX};
     struct child_result commits;
     int rc;
@@ -36,10 +41,13 @@ static int list_changes(const struct git_repo *repo, const char *head, const cha
     if (rc != ERR_NONE)
         return rc;
     for (const char *line = commits.output; *line != '\0' && history->count < GIT_RELEASES_MAX;) {
-        char *commit = history->items[history->count++].commit;
+        struct change *change = &history->items[history->count++];
+        char trailer[2];
 
-        line = git_take_line(line, commit, COMMIT_TEXT);
-        text_put(names, "%s:%s/src\n%s:%s\n", commit, folder, commit, path);
+        line = git_take_line(line, change->commit, COMMIT_TEXT);
+        line = git_take_line(line, trailer, sizeof trailer);
+        change->is_ancestor = trailer[0] != '\0';
+        text_put(names, "%s:%s/src\n%s:%s\n", change->commit, folder, change->commit, path);
     }
     child_result_free(&commits);
     return ERR_NONE;
@@ -64,14 +72,16 @@ static int read_history(const struct git_repo *repo, const char *head, const cha
     return rc;
 }
 
-/* The number of changes since the app first had @code, that one included; 0: it never had it. */
-static size_t find_age(const struct history *history, uint64_t code)
+/* The age of the code of @change, which follows the changes from the index @before on. New code
+ * is younger than all of them, by enough to leave room for its ancestors. */
+static size_t find_age(const struct history *history, size_t before, const struct change *change)
 {
-    size_t age = history->count;
-
-    while (age > 0 && history->items[age - 1].code != code)
-        age--;
-    return age;
+    for (size_t i = before; i < history->count; i++)
+        if (history->items[i].code == change->code)
+            return history->items[i].age;
+    if (change->is_ancestor && before < history->count)
+        return history->items[before].age + 1;
+    return before * (GIT_RELEASES_MAX + 1);
 }
 
 /* When Covey changes an app but not its code, it writes the file of steps. An owner does not. */
@@ -86,34 +96,40 @@ static void add_commit(struct git_steps *steps, const struct change *change, enu
     steps->commits[steps->count++].kind = kind;
 }
 
-static void choose_commits(const struct history *history, uint64_t code, struct git_steps *steps)
+static void choose_commits(const struct history *history, const struct change *next,
+                           struct git_steps *steps)
 {
-    size_t age = find_age(history, code), same = 0, newer = 0;
+    size_t age = find_age(history, 0, next), same = 0, newer = 0;
     bool has_same_settings = true;
 
-    for (size_t i = 0; i < age; i++) {
+    for (size_t i = 0; i < history->count; i++) {
         const struct change *change = &history->items[i];
+        bool is_descendant = next->is_ancestor && change->code == history->items[0].code;
 
         if (i > 0 && is_setting(change - 1, change))
             has_same_settings = false;
-        if (change->code == code && same++ < EARLIER_STEPS_MAX)
+        if (change->code == next->code && same++ < EARLIER_STEPS_MAX)
             add_commit(steps, change,
                        has_same_settings ? EARLIER_SAME_SETTINGS : EARLIER_SAME_CODE);
-        if (find_age(history, change->code) < age && newer++ < EARLIER_STEPS_MAX)
-            add_commit(steps, change, EARLIER_NEWER_CODE);
+        if (change->age < age && newer++ < EARLIER_STEPS_MAX)
+            add_commit(steps, change, is_descendant ? EARLIER_DESCENDANT : EARLIER_NEWER_CODE);
     }
 }
 
 int git_find_steps(const struct git_repo *repo, const char *head, const char *app, const char *tree,
-                   struct git_steps *steps, struct err *err)
+                   bool is_ancestor, struct git_steps *steps, struct err *err)
 {
+    const struct change next = {.code = hash64_string(tree), .is_ancestor = is_ancestor};
     struct history history = {0};
     int rc = read_history(repo, head, app, &history, err);
 
     steps->count = 0;
-    if (rc == ERR_NONE)
-        choose_commits(&history, hash64_string(tree), steps);
-    return rc;
+    if (rc != ERR_NONE)
+        return rc;
+    for (size_t i = history.count; i-- > 0;)
+        history.items[i].age = find_age(&history, i + 1, &history.items[i]);
+    choose_commits(&history, &next, steps);
+    return ERR_NONE;
 }
 
 int git_describe_steps(const struct git_repo *repo, const struct git_steps *steps, const char *app,

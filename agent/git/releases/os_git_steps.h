@@ -6,6 +6,10 @@
 #include "agent/desired/lifecycle/earlier_steps.h"
 #include "agent/git/os_git.h"
 
+/* The pushed commit is an ancestor of this one, whose files it replaces. The cluster has no app's
+ * history, and otherwise takes code to be as old as its first deployment. */
+#define GIT_PRECEDES_TRAILER "Source-Precedes"
+
 struct git_steps {
     struct {
         char id[COMMIT_TEXT];
@@ -14,9 +18,10 @@ struct git_steps {
     size_t count; /* 0: the code is new */
 };
 
-/* Chooses the commits that matter if @app gets the source folder @tree on top of @head. */
+/* Chooses the commits that matter if @app gets the source folder @tree on top of @head.
+ * @is_ancestor: the commit will have the trailer above. */
 int git_find_steps(const struct git_repo *repo, const char *head, const char *app, const char *tree,
-                   struct git_steps *steps, struct err *err);
+                   bool is_ancestor, struct git_steps *steps, struct err *err);
 
 /* Appends the content of the app's file for the coming commit @next, if that needs one. */
 int git_describe_steps(const struct git_repo *repo, const struct git_steps *steps, const char *app,

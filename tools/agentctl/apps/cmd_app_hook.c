@@ -8,6 +8,7 @@
 
 #include "agent/git/os_git_merge.h"
 #include "agent/git/releases/os_git_releases.h"
+#include "agent/git/releases/os_git_steps.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -92,25 +93,29 @@ static int add_cluster_objects(const struct git_repo *cluster, const char *own, 
     return rc;
 }
 
-/* Git cannot refuse a push that loses what came by another Pi or by the cluster's repository. */
-static void warn_of_replaced(const struct git_repo *cluster, const char *head,
-                             const struct import *import, const char *source)
+/* Compares the pushed commit with the one whose files it replaces, and sets import->precedes. Sets
+ * @lost to the cluster's commit of those files, or to "" if they are in the pushed history. */
+static void compare_with_replaced(const struct git_repo *cluster, const char *head,
+                                  struct import *import, char lost[COMMIT_TEXT])
 {
+    char source[IMPORT_PATH_SIZE], replaced[COMMIT_TEXT];
     const struct git_call call = {
         .args = {"log", "-1", ("--format=%h %(trailers:key=" IMPORT_TRAILER ",valueonly)"), head,
                  "--", source}};
     struct child_result last;
-    char commit[COMMIT_TEXT] = "";
-    bool continues = false;
+    bool continues = false, goes_back = false;
 
-    if (import_run_git(cluster, &call, "", &last, NULL) == ERR_NONE && last.output_size > 0) {
-        if (sscanf(last.output, "%*s %40s", commit) == 1)
-            (void)git_is_ancestor(cluster, commit, import->commit, &continues, NULL);
-        if (!continues)
-            fprintf(stderr,
-                    VERDICT_PREFIX "note: this replaces the files of the cluster's commit %.*s, "
-                                   "which are not in the pushed history\n",
-                    (int)strcspn(last.output, " "), last.output);
+    snprintf(source, sizeof source, "apps/%s/src", import->name);
+    lost[0] = import->precedes[0] = '\0';
+    if (import_run_git(cluster, &call, "", &last, NULL) == ERR_NONE && last.output_size > 0 &&
+        sscanf(last.output, "%40s %40s", lost, replaced) == 2) {
+        (void)git_is_ancestor(cluster, replaced, import->commit, &continues, NULL);
+        if (continues)
+            lost[0] = '\0';
+        else
+            (void)git_is_ancestor(cluster, import->commit, replaced, &goes_back, NULL);
+        if (goes_back)
+            memcpy(import->precedes, replaced, COMMIT_TEXT);
     }
     child_result_free(&last);
 }
@@ -160,14 +165,17 @@ static void name_dropped(const struct context *context, const char *app,
 
 /* Sets @commit to what is to be pushed, or to @head if the app runs with these files already. */
 static int make_commit(const struct context *context, const struct git_repo *cluster,
-                       const char *head, const struct import *import, char commit[COMMIT_TEXT],
+                       const char *head, struct import *import, char commit[COMMIT_TEXT],
                        bool *is_first, struct err *err)
 {
     struct import_changes changes;
-    char text[sizeof changes.message + LINE_SIZE];
-    int rc = import_plan(cluster, head, import, &changes, err);
-    const struct git_addition addition = {changes.list, changes.count, changes.message};
+    struct git_addition addition = {.changes = changes.list, .subject = changes.message};
+    char text[sizeof changes.message + LINE_SIZE], lost[COMMIT_TEXT];
+    int rc;
 
+    compare_with_replaced(cluster, head, import, lost);
+    rc = import_plan(cluster, head, import, &changes, err);
+    addition.count = changes.count;
     *is_first = changes.is_first;
     memcpy(commit, head, COMMIT_TEXT);
     if (rc == ERR_NONE && changes.is_first && getenv(LIMITED_KEY_VARIABLE) != NULL)
@@ -176,8 +184,15 @@ static int make_commit(const struct context *context, const struct git_repo *clu
         name_dropped(context, import->name, &changes);
     if (changes.is_unchanged)
         text_join(changes.message, sizeof changes.message, "\n", "Retry: %s", import->name);
-    if (rc == ERR_NONE && !changes.is_first && !changes.is_unchanged)
-        warn_of_replaced(cluster, head, import, changes.source);
+    if (import->precedes[0] != '\0')
+        text_join(changes.message, sizeof changes.message, "\n", GIT_PRECEDES_TRAILER ": %s",
+                  import->precedes);
+    /* Git cannot refuse a push that loses what came by another Pi or by flock.git. */
+    if (rc == ERR_NONE && !changes.is_first && !changes.is_unchanged && lost[0] != '\0')
+        fprintf(stderr,
+                VERDICT_PREFIX "note: this replaces the files of the cluster's commit %s, which "
+                               "are not in the pushed history\n",
+                lost);
     if (rc == ERR_NONE &&
         !(changes.is_unchanged && is_running(context, cluster, head, import->name))) {
         rc = git_add_text(cluster, &addition, head, os_clock_wall_ms() / 1000, text, sizeof text,
@@ -229,7 +244,7 @@ static void print_conflicts(const struct context *context, const char *app, int6
 
 /* Errors: ERR_DEGRADED (the cluster's hook has said why), and others with a message. */
 static int deploy(const struct context *context, const struct git_repo *cluster,
-                  const struct import *import, struct text *leftovers, struct err *err)
+                  struct import *import, struct text *leftovers, struct err *err)
 {
     char head[COMMIT_TEXT], before[COMMIT_TEXT] = "", commit[COMMIT_TEXT];
     char refspec[COMMIT_TEXT + GIT_BRANCH_MAX + 16];

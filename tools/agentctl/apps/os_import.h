@@ -14,8 +14,9 @@
 
 struct import {
     const char *name;
-    char commit[COMMIT_TEXT]; /* of the app */
-    char tree[COMMIT_TEXT];   /* its files, which the cluster's repository must be able to read */
+    char commit[COMMIT_TEXT];   /* of the app */
+    char tree[COMMIT_TEXT];     /* its files, which the cluster's repository must be able to read */
+    char precedes[COMMIT_TEXT]; /* the commit that it replaces, if that descends from it; or "" */
     struct git_commit info;
     struct recipe_platform platform;
     bool converts;    /* an edited manifest becomes a generated one and settings */
@@ -29,7 +30,7 @@ struct import_changes {
     bool is_unchanged;   /* the cluster has these files already */
     bool is_converted;   /* its manifest had no checksum, and gets one */
     bool awaits_upgrade; /* it gets the manifest of release 0.4 */
-    char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 3 * COMMIT_TEXT];
+    char message[GIT_SUBJECT_MAX + 2 * IMPORT_PATH_SIZE + 5 * COMMIT_TEXT];
     char source[IMPORT_PATH_SIZE], manifest_path[DESIRED_PATH_MAX], settings_path[DESIRED_PATH_MAX];
     char steps_path[DESIRED_PATH_MAX];
     struct text manifest, settings, steps;

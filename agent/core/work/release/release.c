@@ -102,6 +102,8 @@ static bool has_earlier_step(const struct work *work, const struct desired_workl
 /* Whether the data of @w has been migrated for it, and then for newer code. */
 static bool has_gone_back(const struct work *work, const struct desired_workload *w)
 {
+    if (has_earlier_step(work, w, EARLIER_DESCENDANT))
+        return true;
     return has_earlier_step(work, w, EARLIER_SAME_CODE) &&
            has_earlier_step(work, w, EARLIER_NEWER_CODE);
 }
