@@ -110,7 +110,7 @@ static void test_messages(void **state)
                         "`agentctl token create` on a node of the cluster");
     assert_int_equal(token_parse("covey1-AQAB", &back, &err), ERR_INVALID);
     assert_string_equal(err.text, "the join token is damaged (11 characters): copy it whole, from "
-                                  "covey1- to its last character");
+                                  "covey1- to its last character, on one line");
     snprintf(text, sizeof text, "%.20s %s", golden, golden + 20);
     assert_int_equal(token_parse(text, &back, &err), ERR_INVALID);
     assert_string_equal(err.text, "the join token contains a space: copy it as one word");
