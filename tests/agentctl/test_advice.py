@@ -72,6 +72,14 @@ class Advice(unittest.TestCase):
     def test_a_changed_workload_is_named(self):
         self.assertEqual(self.named(), ["db.0", "new.0"])
 
+    def test_an_app_that_has_passed_meanwhile_is_not_named(self):
+        record = {"app": "db"}
+        documents["/v1/status"]["apps"][0].update(name="db", app="db")
+        documents["/v1/status"]["revisions"] = [record]
+        self.assertEqual(self.named(), ["new.0"])
+        record["candidate"] = {"state": "failed"}
+        self.assertEqual(self.named(), ["db.0", "new.0"])
+
     def test_a_workload_that_only_restarted_is_not_named(self):
         documents[f"/v1/files?rev={FAILED}"] = files(db="one", new="false")
         self.assertEqual(self.named(), ["new.0"])

@@ -61,6 +61,21 @@ static bool may_differ(const struct versions *versions, const char *workload)
     return failed != NULL && (good == NULL || good->digest != failed->digest);
 }
 
+static bool has_failed(const json_t *record)
+{
+    return member_is(json_object_get(record, "candidate"), "state", "failed");
+}
+
+/* Whether a restart of @workload was for a change of its own app, beside the one that failed. */
+static bool is_of_other_change(const json_t *status, const char *workload)
+{
+    const json_t *item = member_find(json_object_get(status, "apps"), "name", workload);
+    const json_t *record = app_revisions_find(status, member_string(item, "app"));
+
+    return record != NULL && !has_failed(record) &&
+           !has_failed(app_revisions_find(status, "cluster.yaml"));
+}
+
 /* Whether the node @name has run one other commit all the time, as one that waits for a canary. */
 static bool has_stayed(const json_t *status, const char *name, const json_t *failure)
 {
@@ -164,6 +179,7 @@ void failed_data_print(const struct context *context, const json_t *failure, con
             continue;
         if (strcmp(folder->name, failed) == 0 ||
             (applied != 0 && has_restarted(status, folder, applied) &&
+             !is_of_other_change(status, folder->workload) &&
              may_differ(&versions, folder->workload) && !has_stayed(status, folder->node, failure)))
             print_folder(stderr, folder, prefix);
     }
@@ -179,7 +195,7 @@ static bool is_down_after_failure(const json_t *status, const json_t *workload)
     const json_t *app = app_revisions_find(status, member_string(workload, "app"));
 
     return member_integer(workload, "ready") < member_integer(workload, "desired") &&
-           member_is(json_object_get(app, "candidate"), "state", "failed");
+           has_failed(app);
 }
 
 void failed_data_print_down(const struct context *context, const json_t *status)
