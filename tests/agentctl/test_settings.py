@@ -101,6 +101,11 @@ class Settings(unittest.TestCase):
             self.assertIn(kept, settings)
         self.assertNotIn("bash", settings)
 
+    def test_a_conversion_replaces_stop_first(self) -> None:
+        self.push(WEB, *OLD)
+        self.edit(self.manifest, "StartFirst", "StopFirst")
+        self.assertRegex(self.push(WEB, "--convert"), r"\+ .*order: Recreate")
+
     def test_lines_that_were_copied_on_advice_are_no_settings(self) -> None:
         self.push(WEB, *OLD)
         self.edit(self.manifest, "  data: auto", "  replicas: 2\n  data: scratch")

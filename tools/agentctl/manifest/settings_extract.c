@@ -176,7 +176,20 @@ static const struct tree_node *extract_common_env(struct extraction *x)
     return common;
 }
 
+/* Release 0.4 advised StopFirst for an app whose versions cannot overlap. The order of the document
+ * @generated does that too, and only with it may the app write beside its code. */
+static bool has_needless_order(const struct tree_node *patch, const struct tree_node *generated)
+{
+    const struct tree_node *own = tree_get(patch, "updateStrategy");
+    const struct tree_node *given = tree_get(tree_get(generated, "spec"), "updateStrategy");
+
+    return strcmp(tree_text(own, "order"), "StopFirst") == 0 && own->count == 1 &&
+           strcmp(tree_text(given, "order"), "Recreate") == 0 &&
+           strcmp(tree_text(patch, "data"), "scratch") != 0 && tree_get(patch, "replicas") == NULL;
+}
+
 static const struct tree_node *extract_entry(struct patcher *patcher, struct values document,
+                                             const struct tree_node *generated,
                                              const struct tree_node *common_env)
 {
     struct patch_parent entry = {.node.kind = TREE_MAP};
@@ -190,6 +203,8 @@ static const struct tree_node *extract_entry(struct patcher *patcher, struct val
          field = field->next) {
         const struct values env = {.edited = field, .advised = common_env};
 
+        if (strcmp(field->key, "updateStrategy") == 0 && has_needless_order(spec, generated))
+            continue;
         patch_append(patcher, &entry, field->key,
                      strcmp(field->key, "env") == 0 ? extract_list(patcher, env, "name") : field);
     }
@@ -204,8 +219,9 @@ static const struct tree_node *extract_spec(struct extraction *x)
     for (const struct tree_document *document = x->generated; document; document = document->next) {
         bool is_route = strcmp(settings_section(document->root), "routes") == 0;
 
-        patch_append(&x->patcher, is_route ? &routes : &workloads, settings_name_of(document->root),
-                     extract_entry(&x->patcher, get_document(x, document->root), env));
+        patch_append(
+            &x->patcher, is_route ? &routes : &workloads, settings_name_of(document->root),
+            extract_entry(&x->patcher, get_document(x, document->root), document->root, env));
     }
     patch_append(&x->patcher, &spec, "env", env);
     patch_append(&x->patcher, &spec, "workloads", &workloads.node);
