@@ -8,6 +8,7 @@
 
 #include "agent/daemon/api/inside.h"
 #include "agent/desired/parse/sources.h"
+#include "agent/git/releases/os_git_steps.h"
 #include "agent/sys/os_clock.h"
 #include "proto/keys/hmac.h"
 #include "agent/sys/os_file.h"
@@ -186,8 +187,8 @@ static json_t *run_addition(struct api *api, void *value, struct store *store, s
     if (rc == ERR_NOTFOUND) /* the branch has no commit yet */
         rc = ERR_NONE;
     if (rc == ERR_NONE && text != NULL &&
-        git_add_text(repo, &addition, head, os_clock_wall_ms() / 1000, text, COMMIT_BYTES_MAX,
-                     err) == ERR_NONE)
+        git_add_text_with_steps(repo, &addition, true, head, os_clock_wall_ms() / 1000, text,
+                                COMMIT_BYTES_MAX, err) == ERR_NONE)
         document = json_pack("{s:s, s:s, s:s, s:b}", "apiVersion", API_VERSION, "kind", "Addition",
                              "text", text, "mustBeSigned", (int)git_is_strict(repo));
     free(text);

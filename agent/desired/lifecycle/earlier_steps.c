@@ -35,24 +35,36 @@ static uint64_t hash_variable(const struct desired *desired, const struct desire
     return hash;
 }
 
-/* Covey cannot know of a database that is not linked, so it goes by the usual names. */
-static bool may_name_database(const char *variable)
+static bool contains_any(const char *text, const char *const *words)
 {
-    return strstr(variable, "DATABASE") != NULL || strstr(variable, "SQL") != NULL ||
-           strstr(variable, "POSTGRES") != NULL || strstr(variable, "DB_") != NULL ||
-           text_ends_with(variable, "DB") || text_starts_with(variable, "PG");
+    for (; *words != NULL; words++)
+        if (strstr(text, *words) != NULL)
+            return true;
+    return false;
 }
 
-/* These are sums, because a conversion changes the order of the variables. */
+/* A database need not be linked, so this goes by the usual names. A number, such as the size of a
+ * pool, chooses one only as a port. */
+static bool may_name_database(const char *name, const char *value)
+{
+    static const char *const names[] = {"DATABASE", "SQL", "POSTGRES", "DB_", NULL};
+    static const char *const servers[] = {"postgres", "mysql", "sqlite", "mongodb", NULL};
+    bool is_number = value[strspn(value, "0123456789")] == '\0';
+
+    if (is_number && !text_ends_with(name, "PORT"))
+        return false;
+    return contains_any(name, names) || text_ends_with(name, "DB") ||
+           text_starts_with(name, "PG") || contains_any(value, servers);
+}
+
+/* This is a sum, because a conversion changes the order of the variables. */
 static uint64_t hash_settings(const struct desired *desired, const struct desired_workload *w,
                               bool only_database)
 {
     uint64_t sum = 0;
 
-    for (size_t i = 0; i < text_list_count(w->release.needs); i++)
-        sum += hash64_string(w->release.needs[i]);
     for (size_t i = 0; i < w->env.count; i++)
-        if (!only_database || may_name_database(w->env.pairs[i].name))
+        if (!only_database || may_name_database(w->env.pairs[i].name, w->env.pairs[i].value))
             sum += hash_variable(desired, w, w->env.pairs[i].name, w->env.pairs[i].value);
     return sum;
 }

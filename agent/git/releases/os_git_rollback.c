@@ -9,15 +9,13 @@
 #include "agent/git/os_git_run.h"
 #include "agent/git/releases/os_git_steps.h"
 
-#define CHANGES_MAX (GIT_APP_FOLDERS_MAX + 2) /* with the manifest and the earlier steps */
+#define CHANGES_MAX (GIT_APP_FOLDERS_MAX + 1)
 #define NAME_TEXT (COMMIT_TEXT + DESIRED_PATH_MAX)
 
 struct restored { /* the paths that get their earlier content */
     struct git_change changes[CHANGES_MAX];
     char ids[CHANGES_MAX][COMMIT_TEXT];
-    char source[DESIRED_PATH_MAX], manifest[DESIRED_PATH_MAX], steps_path[DESIRED_PATH_MAX];
-    const char *code; /* the id of .source, if that goes back without the settings; or NULL */
-    struct text steps;
+    char source[DESIRED_PATH_MAX], manifest[DESIRED_PATH_MAX];
     size_t count;
 };
 
@@ -81,7 +79,6 @@ static int restore_code(const struct git_repo *repo, const struct git_releases *
 
     snprintf(restored->source, sizeof restored->source, "apps/%s/src", releases->app);
     generated_path(releases->app, restored->manifest);
-    restored->code = restored->ids[restored->count];
     rc = restore(repo, to, source, restored, err);
     if (rc != ERR_NONE)
         return rc;
@@ -137,18 +134,17 @@ static int check_effects(const struct desired *before, const struct desired *nex
     return ERR_NONE;
 }
 
-/* Parses the commit @text into *@next, which the caller frees also after an error. */
 static int check_text(const struct git_repo *repo, const struct git_releases *releases,
-                      const char *text, struct desired **next, struct err *err)
+                      const char *text, struct err *err)
 {
-    struct desired *before = NULL;
+    struct desired *before = NULL, *next = NULL;
     char commit[COMMIT_TEXT];
     int rc = git_write_commit(repo, text, strlen(text), commit, err);
 
     if (rc == ERR_NONE)
         rc = git_parse_commit(repo, releases->head, &before, err);
     if (rc == ERR_NONE)
-        rc = git_parse_commit(repo, commit, next, err);
+        rc = git_parse_commit(repo, commit, &next, err);
     if (rc == ERR_INVALID && !releases->has_objects)
         err_wrap(err,
                  "%s cannot come back yet. If it had a database, first link that again, with add "
@@ -157,24 +153,9 @@ static int check_text(const struct git_repo *repo, const struct git_releases *re
     else if (rc == ERR_INVALID)
         err_wrap(err, "that release does not fit the present settings");
     if (rc == ERR_NONE)
-        rc = check_effects(before, *next, releases->app, err);
+        rc = check_effects(before, next, releases->app, err);
     desired_free(before);
-    return rc;
-}
-
-static int add_earlier_steps(const struct git_repo *repo, const struct git_releases *releases,
-                             const struct desired *next, struct restored *restored, struct err *err)
-{
-    struct git_steps steps;
-    int rc =
-        git_find_steps(repo, releases->head, releases->app, restored->code, false, &steps, err);
-
-    if (rc == ERR_NONE)
-        rc = git_describe_steps(repo, &steps, releases->app, next, &restored->steps, err);
-    earlier_steps_path(releases->app, restored->steps_path);
-    if (rc == ERR_NONE && restored->steps.size > 0)
-        restored->changes[restored->count++] =
-            (struct git_change){.path = restored->steps_path, .content = restored->steps.data};
+    desired_free(next);
     return rc;
 }
 
@@ -199,7 +180,6 @@ int git_rollback_text(const struct git_repo *repo, const struct git_releases *re
     char message[2 * NODE_NAME_MAX + COMMIT_TEXT + 64];
     struct restored restored = {0};
     struct git_addition addition = {.changes = restored.changes, .subject = message};
-    struct desired *next = NULL;
     int rc;
 
     if (to->code == 0)
@@ -213,16 +193,7 @@ int git_rollback_text(const struct git_repo *repo, const struct git_releases *re
     rc = list_restored(repo, releases, rollback, &restored, err);
     addition.count = restored.count;
     if (rc == ERR_NONE)
-        rc = git_add_text(repo, &addition, releases->head, rollback->now, text, size, err);
-    if (rc == ERR_NONE)
-        rc = check_text(repo, releases, text, &next, err);
-    if (rc == ERR_NONE && restored.code != NULL)
-        rc = add_earlier_steps(repo, releases, next, &restored, err);
-    if (rc == ERR_NONE && restored.count > addition.count) {
-        addition.count = restored.count;
-        rc = git_add_text(repo, &addition, releases->head, rollback->now, text, size, err);
-    }
-    text_free(&restored.steps);
-    desired_free(next);
-    return rc;
+        rc = git_add_text_with_steps(repo, &addition, false, releases->head, rollback->now, text,
+                                     size, err);
+    return rc == ERR_NONE ? check_text(repo, releases, text, err) : rc;
 }

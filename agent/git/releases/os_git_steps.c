@@ -1,8 +1,10 @@
 #include "agent/git/releases/os_git_steps.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "agent/desired/parse/sources.h"
 #include "agent/git/releases/os_git_releases.h"
 #include "agent/git/os_git_run.h"
 
@@ -84,7 +86,8 @@ static size_t find_age(const struct history *history, size_t before, const struc
     return before * (GIT_RELEASES_MAX + 1);
 }
 
-/* When Covey changes an app but not its code, it writes the file of steps. An owner does not. */
+/* A new manifest for the same code comes with the file of steps. So may a setting of an app that
+ * has gone back, which then makes a step run only if it changes the database. */
 static bool is_setting(const struct change *change, const struct change *previous)
 {
     return change->code == previous->code && change->steps == previous->steps;
@@ -152,4 +155,98 @@ int git_describe_steps(const struct git_repo *repo, const struct git_steps *step
         desired_free(earlier);
     }
     return file->failed ? err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM)) : ERR_NONE;
+}
+
+/* ---- commits that the agent makes ---- */
+
+/* False: @addition changes anything but the folder of one @app, or brings its file of steps. */
+static bool find_app(const struct git_addition *addition, char app[NODE_NAME_MAX + 1])
+{
+    char other[NODE_NAME_MAX + 1], own[DESIRED_PATH_MAX];
+
+    if (addition->count == 0 || !desired_app_of_path(addition->changes[0].path, app))
+        return false;
+    earlier_steps_path(app, own);
+    for (size_t i = 0; i < addition->count; i++) {
+        const char *path = addition->changes[i].path;
+
+        if (!desired_app_of_path(path, other) || strcmp(other, app) != 0 || strcmp(path, own) == 0)
+            return false;
+    }
+    return true;
+}
+
+/* Leaves only what counts after a new setting. */
+static void drop_same_settings(struct git_steps *steps)
+{
+    bool has_newer = false;
+
+    for (size_t i = 0; i < steps->count; i++) {
+        has_newer |= steps->commits[i].kind == EARLIER_NEWER_CODE;
+        if (steps->commits[i].kind == EARLIER_SAME_SETTINGS)
+            steps->commits[i].kind = EARLIER_SAME_CODE;
+    }
+    if (!has_newer)
+        steps->count = 0;
+}
+
+/* Appends the @file that @app needs in the commit @text. Others report it if that is invalid. */
+static int describe_commit(const struct git_repo *repo, const char *head, const char *app,
+                           const char *text, bool is_setting, struct text *file, struct err *err)
+{
+    char commit[COMMIT_TEXT], tree[COMMIT_TEXT], source[DESIRED_PATH_MAX];
+    char name[COMMIT_TEXT + DESIRED_PATH_MAX];
+    const struct git_call find_push = {.args = {SOURCES_FIND_PUSH, head, "--", source}};
+    const struct git_call find_tree = {.args = {"rev-parse", "--verify", name}};
+    struct git_steps steps = {0};
+    struct desired *next = NULL;
+    bool is_pushed = false;
+    int rc;
+
+    snprintf(source, sizeof source, "apps/%s/src", app);
+    rc = git_finds_any(repo, &find_push, &is_pushed, err);
+    if (rc == ERR_NONE && is_pushed)
+        rc = git_write_commit(repo, text, strlen(text), commit, err);
+    if (rc != ERR_NONE || !is_pushed)
+        return rc;
+    snprintf(name, sizeof name, "%s:%s", commit, source);
+    rc = git_do_for_id(repo, &find_tree, tree, ERR_INVALID, err, WHAT); /* or it was removed */
+    if (rc == ERR_NONE)
+        rc = git_find_steps(repo, head, app, tree, false, &steps, err);
+    if (is_setting)
+        drop_same_settings(&steps);
+    if (rc == ERR_NONE && steps.count > 0)
+        rc = git_parse_commit(repo, commit, &next, err);
+    if (rc == ERR_NONE)
+        rc = git_describe_steps(repo, &steps, app, next, file, err);
+    desired_free(next);
+    return rc == ERR_INVALID ? ERR_NONE : rc;
+}
+
+int git_add_text_with_steps(const struct git_repo *repo, const struct git_addition *addition,
+                            bool is_setting, const char *head, int64_t now, char *text, size_t size,
+                            struct err *err)
+{
+    char app[NODE_NAME_MAX + 1], path[DESIRED_PATH_MAX];
+    struct git_change *changes;
+    struct text file = {0};
+    int rc = git_add_text(repo, addition, head, now, text, size, err);
+
+    if (rc != ERR_NONE || head[0] == '\0' || !find_app(addition, app))
+        return rc;
+    changes = calloc(addition->count + 1, sizeof *changes);
+    if (changes == NULL)
+        return err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM));
+    rc = describe_commit(repo, head, app, text, is_setting, &file, err);
+    if (rc == ERR_NONE && file.size > 0) {
+        const struct git_addition whole = {changes, addition->count + 1, addition->subject};
+
+        earlier_steps_path(app, path);
+        memcpy(changes, addition->changes, addition->count * sizeof *changes);
+        changes[addition->count] = (struct git_change){.path = path, .content = file.data};
+        rc = git_add_text(repo, &whole, head, now, text, size, err);
+    }
+    text_free(&file);
+    free(changes);
+    return rc;
 }
