@@ -196,7 +196,9 @@ static void add_field(const struct protections *plan, struct attempt *attempt, s
         json_object_get(json_object_get(plan->before, "binaryFiles"), field->path) == NULL;
 
     if (!is_utf8)
-        err_set(err, ERR_INVALID, "Covey edits only UTF-8: save %s as that, and push it",
+        err_set(err, ERR_INVALID,
+                "this command edits only UTF-8 whose lines end in LF or CRLF: save %s as that, and "
+                "push it",
                 field->path);
     if (file->failed)
         err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
