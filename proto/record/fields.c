@@ -201,7 +201,8 @@ int fields_encode(struct fields fields, fields_rule *rule, const void *value, ui
 
 /* ---- decoding ---- */
 
-static void unpack_group(struct unpack *u, struct fields fields, uint8_t *value, bool bare);
+static void unpack_group(struct unpack *u, struct fields fields, uint8_t *value, bool bare,
+                         bool extensible);
 
 static void unpack_packed(struct unpack *u, const struct field *list, struct fields element,
                           uint8_t *value)
@@ -225,7 +226,7 @@ static void unpack_packed(struct unpack *u, const struct field *list, struct fie
 }
 
 static void unpack_field(struct unpack *u, const struct field *f, const struct field *end,
-                         uint8_t *value)
+                         uint8_t *value, bool extensible)
 {
     struct fields element = element_of(f, end);
     void *at = value + f->offset;
@@ -254,28 +255,42 @@ static void unpack_field(struct unpack *u, const struct field *f, const struct f
     case FIELD_LIST:
         value[f->count_offset] = (uint8_t)unpack_array(u, (size_t)f->max);
         for (size_t i = 0; i < value[f->count_offset]; i++)
-            unpack_group(u, element, value + i * f->size, is_single(element));
+            unpack_group(u, element, value + i * f->size, is_single(element), extensible);
         break;
     default:
         unpack_packed(u, f, element, value);
     }
 }
 
-static void unpack_group(struct unpack *u, struct fields fields, uint8_t *value, bool bare)
+static bool may_be_zero(const struct field *f)
 {
-    size_t count = bare ? 1 : unpack_array(u, UINT16_MAX);
+    return f->kind == FIELD_TEXT ? text_has_form(f, "") : f->min <= 0;
+}
+
+static void unpack_group(struct unpack *u, struct fields fields, uint8_t *value, bool bare,
+                         bool extensible)
+{
+    size_t count = bare ? 1 : unpack_array(u, UINT16_MAX), known = 0;
     const struct field *f = fields.first;
 
-    for (size_t i = 0; i < count && f < fields.end; i++, f = next_field(f, fields.end))
-        unpack_field(u, f, fields.end, value);
-    if (count != count_sent(fields, value)) /* so a value has only one form */
-        unpack_fail(u, WIRE_BODY_FIELDS);
+    for (; known < count && f < fields.end; known++, f = next_field(f, fields.end))
+        unpack_field(u, f, fields.end, value, extensible);
+    if (!extensible) {
+        if (count != count_sent(fields, value)) /* so a value has only one form */
+            unpack_fail(u, WIRE_BODY_FIELDS);
+        return;
+    }
+    unpack_skip(u, count - known);
+    for (; f < fields.end; f = next_field(f, fields.end))
+        if (!may_be_zero(f))
+            unpack_fail(u, WIRE_BODY_FIELDS);
 }
 
 void fields_unpack(struct unpack *u, struct fields fields, void *value, size_t size)
 {
+    assert(!fields.first->bare || !fields.first->extensible);
     memset(value, 0, size);
-    unpack_group(u, fields, value, fields.first->bare);
+    unpack_group(u, fields, value, fields.first->bare, fields.first->extensible);
 }
 
 int fields_decode(struct fields fields, fields_rule *rule, const uint8_t *data, size_t len,

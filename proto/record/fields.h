@@ -1,6 +1,11 @@
 /* One encoder and one decoder for the values of records. The table TYPE_fields below a struct lists
  * its members in the order in which they are sent, as one msgpack array. Both directions check the
- * same table, so the encoder refuses what the decoder would. Errors are as in value_codec.h. */
+ * same table, so the encoder refuses what the decoder would. Errors are as in value_codec.h.
+ *
+ * A value is strict unless the first row of its table has .extensible, as that of every new record
+ * should. A later release can then add rows at the end of the table, and at the end of a
+ * FIELD_LIST's element that has several fields. The decoder skips the fields that it does not know,
+ * and leaves missing ones zero. A field that must not be zero cannot be missing. */
 #ifndef COVEY_RECORD_FIELDS_H
 #define COVEY_RECORD_FIELDS_H
 
@@ -40,6 +45,7 @@ struct field {
     uint8_t form;          /* enum text_form */
     bool optional;         /* a number, bool or text at the end: not sent while zero or empty */
     bool bare;             /* the only field of its value: sent without the array around it */
+    bool extensible;       /* in the first row: the value can gain fields; not with .bare */
 };
 
 #define FIELD_MEMBER(type, member) (((struct type *)0)->member)

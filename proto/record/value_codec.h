@@ -1,8 +1,9 @@
 /* The values of records to and from bytes: msgpack arrays, one form per value, as in wire/codec.h.
  * The table below each struct lists its fields.
  *
- * Strict: a value with a field more or fewer is not taken. Extension is by new keys, which older
- * agents keep and pass on without reading them.
+ * The records of releases up to 0.5 are strict: a value with a field more or fewer is not taken. A
+ * new fact about one needs a new key, which older agents keep and pass on without reading it. Later
+ * records are extensible (fields.h).
  *
  * Encoding returns ERR_LIMIT if the value is longer than @cap, ERR_INVALID if decoding would refuse
  * it, with @len 0. In texts for people (subject, reason, version) what is no UTF-8 or a control

@@ -393,6 +393,38 @@ void unpack_addr(struct unpack *u, struct addr *a)
     a->port = (uint16_t)get_uint(at + len - 2, 2);
 }
 
+/* Passes over one value, or over the header of an array, whose length it returns. */
+static size_t skip_item(struct unpack *u)
+{
+    uint8_t first = *u->at;
+    size_t len;
+
+    if ((first & 0xf0) == 0x90 || first == 0xdc)
+        return read_array(u);
+    if ((first & 0xe0) == 0xa0 || first == 0xd9 || first == 0xda)
+        unpack_str(u, 0, UINT16_MAX, &len);
+    else if (first == 0xc4 || first == 0xc5)
+        unpack_bin(u, 0, UINT16_MAX, &len);
+    else if (first == 0xc2 || first == 0xc3)
+        unpack_bool(u);
+    else if (first == 0xcf)
+        unpack_uint(u, 0, UINT64_MAX);
+    else
+        unpack_int(u, INT64_MIN, INT64_MAX);
+    return 0;
+}
+
+/* It counts instead of recursing, so the sender cannot choose the depth of the stack. */
+void unpack_skip(struct unpack *u, size_t count)
+{
+    while (count > 0 && u->reason == WIRE_OK) {
+        if (count > (size_t)(u->end - u->at)) /* a value has at least one byte */
+            unpack_fail(u, WIRE_BODY_TRUNCATED);
+        else
+            count = count - 1 + skip_item(u);
+    }
+}
+
 enum wire_reason unpack_end(struct unpack *u)
 {
     if (u->reason == WIRE_OK && u->at != u->end)

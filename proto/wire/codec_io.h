@@ -73,6 +73,9 @@ void unpack_text(struct unpack *u, char *out, size_t size);
 
 void unpack_addr(struct unpack *u, struct addr *a);
 
+/* Passes over @count values of any kind that the functions above read, also nested arrays. */
+void unpack_skip(struct unpack *u, size_t count);
+
 /* To be called last: nothing may follow. Returns the verdict on the whole. */
 enum wire_reason unpack_end(struct unpack *u);
 

@@ -72,16 +72,39 @@ static void check(int encoded, const uint8_t *out, size_t len, const uint8_t *da
     }
 #define TRY(NAME) TRY_AS(NAME, NAME)
 
+static bool decode(const struct value_codec *codec, const uint8_t *data, size_t size)
+{
+    return fields_decode(codec->fields, codec->rule, data, size, &value, codec->size) == ERR_NONE;
+}
+
 static void try_codec(const struct value_codec *codec, const uint8_t *data, size_t size)
 {
-    uint8_t out[OUT_MAX];
+    uint8_t own_form[OUT_MAX], out[OUT_MAX];
     size_t len = 0;
+    int rc;
 
-    if (fields_decode(codec->fields, codec->rule, data, size, &value, codec->size) == ERR_NONE) {
-        int rc = fields_encode(codec->fields, codec->rule, &value, out, sizeof out, &len);
-
-        check(rc, out, len, data, size);
+    if (!decode(codec, data, size))
+        return;
+    /* Another release may send more fields or fewer. What this one makes of them has one form. */
+    if (codec->fields.first->extensible) {
+        rc = fields_encode(codec->fields, codec->rule, &value, own_form, sizeof own_form, &size);
+        if (rc != ERR_NONE || !decode(codec, own_form, size))
+            abort();
+        data = own_form;
     }
+    rc = fields_encode(codec->fields, codec->rule, &value, out, sizeof out, &len);
+    check(rc, out, len, data, size);
+}
+
+/* The table of "instance" has most kinds of fields, and a list. */
+static void try_extensible(const uint8_t *data, size_t size)
+{
+    struct field rows[sizeof value_instance_fields / sizeof *value_instance_fields];
+    const struct value_codec codec = {FIELDS(rows), NULL, sizeof(struct value_instance)};
+
+    memcpy(rows, value_instance_fields, sizeof rows);
+    rows[0].extensible = true;
+    try_codec(&codec, data, size);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -193,6 +216,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 40:
         TRY(certificates)
+        break;
+    case 41:
+        try_extensible(data, size);
         break;
     case 50:
         try_codec(&value_revision_codec, data, size);
