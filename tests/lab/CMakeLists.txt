@@ -75,6 +75,8 @@ covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
 set_tests_properties(lab.revisions_upgrade lab.older_cluster lab.going_back
                      PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70 lab.older_cluster=150)
+covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800)
+set_tests_properties(lab.whole_commands PROPERTIES TIMEOUT 3600)
 
 # covey_short_form(SUBJECT CASE...): these cases of a journey are also the test lab.SUBJECT.short, so
 # that the default run tries the wiring of that subject.
@@ -96,6 +98,7 @@ covey_short_form(languages Languages.test_a_static_site)
 covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)
 covey_short_form(report Report)
+covey_short_form(whole_commands Table config_set.refused config_set.disconnected)
 covey_short_form(isolation Isolation.test_1_a_process_a_release_step_and_a_command_see_only_their_app)
 covey_short_form(lock Lock.test_3_networks_and_how_often)
 covey_short_form(data_verify Verify.test_1_the_first_copy_is_verified_and_damage_is_reported

@@ -1,0 +1,161 @@
+"""A command that changes something happens wholly or not at all. Each row of whole_commits.py and
+whole_operations.py goes through each case below. To choose rows, or one case of a row:
+
+    test_whole_commands.py BIN db_import config_set.power_cut Table
+
+"commits" and "operations" stand for all rows of a module."""
+
+import os
+import re
+import sys
+import unittest
+from collections.abc import Callable
+
+import flock
+import whole_commits
+import whole_operations
+from flock import eventually, run
+from whole_lab import LONG_S, Lab, Point, Row
+
+MODULES = {"commits": whole_commits, "operations": whole_operations}
+ROWS = [row for module in MODULES.values() for row in module.ROWS]
+EXCLUDED = {**whole_commits.EXCLUDED, **whole_operations.EXCLUDED}
+# They change nothing in the cluster. Some write a file of the user's.
+READ_ONLY = """status, apps, logs, releases, data list, data export, db list, db export, describe,
+    events, top, alerts test, members, net, routes, names, wait, validate, diff, builds, history, get,
+    explain, secret seal, secret rotate, secret keys, file list, file get, offsite list, token list,
+    node list, backup, ssh-key list, keys status, kubeconfig, doctor, bugreport, version,
+    completion bash, completion zsh, completion fish"""
+CASES = ("refused", "unanswered", "typed_again", "two_at_once", "disconnected", "power_cut")
+
+
+class Table(unittest.TestCase):
+    def list_commands(self) -> set[str]:
+        """With their subcommands, which are the lower-case words that begin a choice of the usage."""
+        def ask(*words: str) -> str:
+            return run(flock.programs / "agentctl", *words,
+                       env={**os.environ, "COVEY_SOCKET": os.devnull}).stdout
+
+        found = set()
+        for name in set(ask("__complete", "").split()) - {"help"}:
+            usage = ask("help", name).partition("\n\n")[0].removeprefix(f"usage: agentctl {name}")
+            verbs = re.findall(r"(?:^|[\[|])\s*([a-z][a-z-]*)", re.sub(r"\[-.*?\]", "", usage))
+            found |= {f"{name} {verb}" for verb in verbs} or {name}
+        return found
+
+    def test_each_command_is_read_only_or_a_row_or_excluded(self) -> None:
+        rows = {row.name.partition(",")[0] for row in ROWS}
+        self.assertCountEqual([*rows, *re.split(r",\s+", READ_ONLY), *EXCLUDED], self.list_commands())
+        self.assertTrue(all(EXCLUDED.values()), "an exclusion needs a reason")
+
+
+class Whole(Lab):
+    def expect_state(self, row: Row, states: list[object], said: str = "") -> object:
+        """Returns the one of @states in which the cluster has come to rest."""
+        seen = [None]
+
+        def is_expected() -> bool:
+            self.rest()
+            seen[0] = row.observe(self)
+            return seen[0] in states
+
+        eventually(is_expected, lambda: f"{row.name}: {seen[0]!r} is none of {states}\n{said}",
+                   2 * flock.WAIT_S)
+        return seen[0]
+
+    def begin(self, row: Row) -> None:
+        row.prepare(self)
+        self.expect_state(row, [row.before])
+        self.head_before = self.head()
+
+    def type_again(self, row: Row, state: object) -> None:
+        """It may be refused only if its work is done."""
+        status, said = self.finish(self.start(row))
+        if state != row.after:
+            self.assertEqual(status, 0, said)
+        is_second = state == row.after and status == 0
+        self.expect_state(row, [row.after, *(row.twice if is_second else ())], said)
+
+    def interrupt(self, row: Row, point: Point, how: Callable) -> None:
+        self.begin(row)
+        point.hold(self)
+        with self.open_relay(row, point) as relay:
+            command = self.start(row, relay=relay)
+            eventually(lambda: relay.check() or command.poll() is not None,
+                       f"{row.name} does not reach {point.name}", LONG_S)
+            if not relay.check():
+                self.fail(f"{row.name} has ended before {point.name}: {self.finish(command)}")
+            how(row, command)
+            relay.released.set()
+            command.wait(LONG_S)
+        point.release(self)
+
+    # ---- the cases ----
+
+    def check_refused(self, row: Row) -> None:
+        self.begin(row)
+        status, said = self.finish(self.start(row, row.refused))
+        self.assertGreater(status, 0, said)
+        self.expect_state(row, [row.before], said)
+        self.assertEqual(self.head(), self.head_before, said)
+
+    def check_unanswered(self, row: Row) -> None:
+        self.begin(row)
+        with self.open_relay(row, falls_silent=True) as relay:
+            status, said = self.finish(self.start(row, f"{row.command} --timeout 2", relay))
+        state = self.expect_state(row, [row.before, row.after], said)
+        self.assertGreater(status, 0, f"{said}\nIt has left {state!r}")
+        self.assertNotEqual(status, 2, said)
+
+    def check_typed_again(self, row: Row) -> None:
+        self.begin(row)
+        self.type_again(row, row.before)
+        self.type_again(row, row.after)
+
+    def check_two_at_once(self, row: Row) -> None:
+        rows = [row, row.rival or row]
+        for each in rows if row.rival else [row]:
+            self.begin(each)
+        commands = [self.start(each) for each in rows]
+        results = [self.finish(command) for command in commands]
+        succeeded = [status == 0 for status, _ in results]
+        self.assertTrue(any(succeeded), results)
+        if row.rival is None:
+            self.expect_state(row, [row.after, *(row.twice if all(succeeded) else ())], str(results))
+            return
+        for each, has_succeeded in zip(rows, succeeded, strict=True):
+            self.expect_state(each, [each.after if has_succeeded else each.before], str(results))
+
+    def check_disconnected(self, row: Row) -> None:
+        outcomes = {True: [row.after], False: [row.before], None: [row.before, row.after]}
+        for point in row.points:
+            self.interrupt(row, point, self.hang_up)
+            self.type_again(row, self.expect_state(row, outcomes[point.takes_effect], point.name))
+
+    def check_power_cut(self, row: Row) -> None:
+        for point in row.points:
+            self.interrupt(row, point, self.cut_power)
+            states = [row.before] if point.takes_effect is False else [row.before, row.after]
+            self.type_again(row, self.expect_state(row, states, point.name))
+
+
+def add_tests() -> dict[str, list[str]]:
+    """Returns the tests that each word of the command line stands for."""
+    choices: dict[str, list[str]] = {}
+    for group, module in MODULES.items():
+        for row in module.ROWS:
+            name = re.sub(r"\W+", "_", row.name)
+            for case in (case for case in CASES if case not in row.without):
+                check = getattr(Whole, f"check_{case}")
+                setattr(Whole, f"test_{name}_{case}", lambda self, c=check, r=row: c(self, r))
+                for word in (group, name, f"{name}.{case}"):
+                    choices.setdefault(word, []).append(f"Whole.test_{name}_{case}")
+    return choices
+
+
+if __name__ == "__main__":
+    CHOICES = add_tests()
+    sys.argv[2:] = [test for word in sys.argv[2:] or ["Table", *MODULES]
+                    for test in CHOICES.get(word, [word])]
+    flock.LIMIT_S = 3500  # a little below its TIMEOUT in CMakeLists.txt
+    flock.main()

@@ -1,0 +1,177 @@
+"""The rig of test_whole_commands.py: what a row is, and how a command is stopped at a point."""
+
+import contextlib
+import http.client
+import json
+import os
+import shlex
+import signal
+import socket
+import socketserver
+import subprocess
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any
+
+import flock
+from flock import eventually
+from link_lab import LinkTest
+
+LONG_S = 180  # for a command, or for a start after a power cut
+
+
+@dataclass(frozen=True)
+class Point:
+    """Where a command is interrupted. @is_reached is polled, and asked after each answer of the
+    agent; once it holds, the command gets no further answer until it has been interrupted."""
+
+    name: str
+    is_reached: Callable[["Lab"], object]
+    takes_effect: bool | None = None  # after a lost connection; None: it may or may not
+    input: str | None = None  # instead of the row's, and without an end of file
+    release: Callable[["Lab"], object] = lambda lab: None  # ends what has held the command there
+    hold: Callable[["Lab"], object] = lambda lab: None
+
+
+ASKED = Point("its first request", lambda lab: lab.relay.posts)
+ACCEPTED = Point("its first request", ASKED.is_reached, takes_effect=True)
+COMMITTED = Point("its first commit", lambda lab: lab.head() != lab.head_before, takes_effect=True)
+
+
+@dataclass(frozen=True)
+class Row:
+    """@prepare runs before each case, and leads from any state to the one in which @observe returns
+    @before. The whole effect is @after, and anything else is half of it. In the command lines,
+    {NAME} stands for lab.noted[NAME]."""
+
+    name: str  # the command with its subcommand; a variant follows after a comma
+    command: str
+    refused: str
+    prepare: Callable[["Lab"], object]
+    observe: Callable[["Lab"], object]
+    before: object = False
+    after: object = True
+    twice: tuple[object, ...] = ()  # what else is right once it has taken effect twice
+    input: str = ""
+    points: tuple[Point, ...] = (ACCEPTED,)
+    rival: "Row | None" = None  # runs at the same time; by default the command itself does
+    as_covey: bool = True  # False: the owner's own login, with a terminal
+    pi: str = "pi1"  # where it is typed, and where the power is cut
+    without: dict[str, str] = field(default_factory=dict)  # cases that do not apply, and why
+
+
+class Exchange(socketserver.StreamRequestHandler):
+    def handle(self) -> None:
+        relay, line = self.server, self.rfile.readline()
+        headers = http.client.parse_headers(self.rfile)
+        body = self.rfile.read(int(headers.get("Content-Length", 0)))
+        is_post = line.startswith(b"POST ")
+        if relay.falls_silent and (is_post or relay.reached.is_set()):
+            relay.reached.set()
+            relay.released.wait()
+            return
+        head = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as agent:
+            agent.connect(str(relay.pi.run / "agent.sock"))
+            agent.sendall(line + head.encode() + b"\r\n" + body)
+            with agent.makefile("rb") as stream:
+                answer = stream.read()
+            if is_post:
+                relay.posts.append(json.loads(body) if body.startswith(b"{") else {})
+            if relay.check():
+                relay.released.wait()
+            self.wfile.write(answer)
+
+
+class Relay(socketserver.ThreadingUnixStreamServer):
+    """Stands between a command and its agent. With @falls_silent, it passes nothing on from the
+    first request that would change something."""
+
+    def __init__(self, lab: "Lab", pi: flock.Pi, point: Point | None, falls_silent: bool) -> None:
+        self.lab, self.pi, self.point, self.falls_silent = lab, pi, point, falls_silent
+        self.posts: list[dict] = []  # the bodies of those that the agent has answered
+        self.reached, self.released = threading.Event(), threading.Event()
+        self.path = lab.flock.run_folder / "relay.sock"
+        super().__init__(str(self.path), Exchange)
+        self.path.chmod(0o666)
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def check(self) -> bool:
+        if not self.reached.is_set() and self.point and self.point.is_reached(self.lab):
+            self.reached.set()
+        return self.reached.is_set()
+
+    def __exit__(self, *_: object) -> None:
+        self.released.set()
+        self.shutdown()
+        self.server_close()
+        self.path.unlink()
+
+
+class Lab(LinkTest):
+    noted: dict[str, Any] = {}
+    made: set[Callable] = set()
+
+    def need(self, fixture: Callable[["Lab"], object]) -> None:
+        """Calls @fixture unless an earlier row has."""
+        if fixture not in self.made:
+            fixture(self)
+            self.made.add(fixture)
+            self.rest()
+
+    def head(self) -> str:
+        return self.in_cluster("rev-parse", "main")
+
+    def must(self, line: str, **options: object) -> str:
+        """What "agentctl LINE" prints on pi1."""
+        return self.flock.must(self.pi1, *shlex.split(line), **{"input": "", **options}).stdout
+
+    def rest(self) -> None:
+        """Until the Pis see each other, and have no pending work."""
+        def rests(pi: flock.Pi) -> bool:
+            alive = {member["name"] for member in pi.items("members") if member["state"] == "alive"}
+            return alive >= set(self.flock.names) and all(
+                code == "verification" for code, _ in pi.pending())
+
+        eventually(lambda: all(map(rests, self.flock.pis)),
+                   lambda: [(pi.headline(), pi.pending()) for pi in self.flock.pis], LONG_S)
+
+    def open_relay(self, row: Row, point: Point | None = None, falls_silent: bool = False) -> Relay:
+        self.relay = Relay(self, getattr(self, row.pi), point, falls_silent)
+        return self.relay
+
+    def start(self, row: Row, line: str = "", relay: Relay | None = None) -> subprocess.Popen:
+        """Starts it as sshd does, in the network of its Pi, so that a power cut ends it."""
+        pi, pipe = getattr(self, row.pi), subprocess.PIPE
+        line = (line or row.command).format(**self.noted)
+        words = ["shell", "--", line] if row.as_covey else shlex.split(line)
+        command = subprocess.Popen(
+            pi.inside(flock.programs / "agentctl", "--socket",
+                      relay.path if relay else pi.run / "agent.sock", *words),
+            stdin=pipe, stdout=pipe, stderr=pipe, text=True, cwd=pi.state, start_new_session=True)
+        self.enterContext(command)
+        self.addCleanup(command.kill)
+        unfinished = relay.point.input if relay and relay.point else None
+        with contextlib.suppress(BrokenPipeError):
+            os.write(command.stdin.fileno(), (unfinished or row.input).encode())
+        if unfinished is None:
+            command.stdin.close()
+            command.stdin = None
+        return command
+
+    def finish(self, command: subprocess.Popen) -> tuple[int, str]:
+        said = "".join(command.communicate(timeout=LONG_S))
+        return command.returncode, said
+
+    def hang_up(self, row: Row, command: subprocess.Popen) -> None:
+        """sshd closes the pipes of a lost connection. Only a terminal also sends a signal."""
+        for stream in filter(None, (command.stdin, command.stdout, command.stderr)):
+            stream.close()
+        if not row.as_covey:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(command.pid, signal.SIGHUP)
+
+    def cut_power(self, row: Row, _command: subprocess.Popen) -> None:
+        self.flock.power_off(getattr(self, row.pi))
+        self.flock.power_on(getattr(self, row.pi))
