@@ -9,94 +9,6 @@
 #define PUSH_ONLY "push-only "
 #define RIGHTS_TEXT_MAX 128
 
-#define GLOBAL_OPTIONS "-o --json -q --no-color --timeout --help"
-
-/* Whatever is not listed is refused. List no option that names a file or another machine. */
-/* clang-format off */
-static const struct access_row rows[] = {
-    {"status", .right = RIGHT_VIEW,
-     .usage = "", .summary = "show whether all is well"},
-    {"apps", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
-     .usage = "[APP]", .summary = "list the apps with their URLs"},
-    {"logs", .right = RIGHT_LOGS, .scope = SCOPE_WORKLOAD, .follows = true,
-     .options = "--follow --previous --tail --since --node --level --raw",
-     .usage = "APP [-f]", .summary = "print an app's output"},
-    {"restart", .right = RIGHT_RESTART, .scope = SCOPE_WORKLOAD,
-     .usage = "APP", .summary = "restart an app"},
-    {"run", .command = "one-off", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD,
-     .usage = "APP COMMAND...", .summary = "run a command with an app's settings and data"},
-    {"config", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
-     .options = "--dry-run --no-wait",
-     .usage = "APP [set|unset|seal ...]", .summary = "show or change variables and secrets"},
-    {"add", .right = RIGHT_ADMIN,
-     .options = "--for --as --scheme --node --seal --update --pair --new-password --dry-run "
-                "--no-wait",
-     .usage = "[NAME...]", .summary = "install a database, monitoring or another server"},
-    {"releases", .right = RIGHT_VIEW, .scope = SCOPE_APP, .is_like_git = true,
-     .usage = "APP", .summary = "list an app's releases"},
-    {"rollback", .right = RIGHT_CONFIG, .scope = SCOPE_APP, .is_like_git = true,
-     .implied = "--app", .options = "--app --again",
-     .usage = "APP [RELEASE]", .summary = "go back to an earlier release"},
-    {"domain", .right = RIGHT_ADMIN, .options = "--email --no-wait",
-     .usage = "APP [add|remove|set HOST]", .summary = "show or change an app's host names"},
-    {"password", .right = RIGHT_ADMIN, .options = "--stdin --no-wait",
-     .usage = "APP [set USER|remove]", .summary = "put an app behind a password"},
-    {"destroy", .right = RIGHT_ADMIN, .options = "--yes --no-wait",
-     .usage = "APP", .summary = "remove an app, and keep its data"},
-    {"protect", .right = RIGHT_ADMIN, .options = "--yes --dry-run --patch --no-wait",
-     .usage = "[--yes]", .summary = "add the protections that an older cluster lacks"},
-
-    {"data", .verb = "", .right = RIGHT_VIEW},
-    {"data", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
-     .usage = "[APP]", .summary = "list the data and its backups"},
-    {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD,
-     .usage = "APP", .summary = "make a backup now"},
-    /* Its COPY may be that of another app. */
-    {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force",
-     .usage = "APP [COPY]", .summary = "restore a backup"},
-    {"data", .verb = "verify", .right = RIGHT_DATA},
-    {"data", .verb = "move", .right = RIGHT_DATA},
-    {"data", .verb = "new", .right = RIGHT_DATA, .options = "--node --force"},
-    {"data", .verb = "cancel", .right = RIGHT_DATA},
-    {"data", .verb = "switchover", .right = RIGHT_DATA},
-    {"data", .verb = "promote", .right = RIGHT_ADMIN, .options = "--node --force --accept-loss"},
-    {"data", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes",
-     .usage = "APP", .summary = "delete the data of a removed app"},
-
-    {"db", .verb = "", .right = RIGHT_VIEW},
-    {"db", .verb = "list", .right = RIGHT_VIEW,
-     .usage = "", .summary = "list the apps' databases"},
-    /* A client such as psql can start programs as the server's user, who has all apps' data. */
-    {"db", .verb = "open", .right = RIGHT_ADMIN, .options = "--in",
-     .usage = "APP", .summary = "run statements in an app's database"},
-    {"db", .verb = "import", .right = RIGHT_ADMIN, .options = "--in --yes",
-     .usage = "APP", .summary = "replace it by a dump"},
-    {"db", .verb = "export", .right = RIGHT_DATA, .options = "--in",
-     .usage = "APP", .summary = "print a dump of it"},
-    {"db", .verb = "restore", .right = RIGHT_DATA, .options = "--in --yes",
-     .usage = "APP [COPY]", .summary = "restore it from a backup"},
-    {"db", .verb = "undo", .right = RIGHT_DATA, .options = "--in"},
-    {"db", .verb = "unlink", .right = RIGHT_ADMIN, .options = "--in"},
-    {"db", .verb = "delete", .right = RIGHT_ADMIN, .options = "--in --yes"},
-
-    {"describe", .right = RIGHT_VIEW,
-     .usage = "NAME", .summary = "show the details of an app or a Pi"},
-    {"events", .right = RIGHT_VIEW, .options = "-f -n --node", .follows = true,
-     .usage = "[-f]", .summary = "list what has happened"},
-    {"builds", .right = RIGHT_LOGS, .options = "--node",
-     .usage = "[APP]", .summary = "list the builds, or print the log of one"},
-    {"cron", .verb = "run", .right = RIGHT_RUN, .scope = SCOPE_WORKLOAD, .options = "--wait"},
-    {"cron", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD},
-    {"top", .right = RIGHT_VIEW},
-    {"members", .right = RIGHT_VIEW},
-    {"routes", .right = RIGHT_VIEW, .options = "--open"},
-    {"alerts", .right = RIGHT_VIEW},
-    {"history", .right = RIGHT_VIEW, .options = "-n"},
-    {"wait", .right = RIGHT_VIEW, .follows = true},
-    {"version", .right = RIGHT_VIEW},
-};
-/* clang-format on */
-
 /* In the order of the bits of enum access_right. */
 static const char *const right_names[] = {"view", "logs", "restart", "config",
                                           "run",  "data", "admin"};
@@ -192,34 +104,6 @@ int access_parse_forced(const char *line, struct access_key *key, struct err *er
     return ERR_NONE;
 }
 
-/* ---- the table ---- */
-
-const struct access_row *access_row_at(size_t index)
-{
-    return index < sizeof rows / sizeof rows[0] ? &rows[index] : NULL;
-}
-
-const struct access_row *access_first_row(const char *name)
-{
-    for (size_t i = 0; access_row_at(i) != NULL; i++)
-        if (strcmp(rows[i].name, name) == 0 || text_equals(rows[i].command, name))
-            return &rows[i];
-    return NULL;
-}
-
-/* @first is the first argument, or NULL. */
-static const struct access_row *find_row(const char *name, const char *first)
-{
-    for (size_t i = 0; access_row_at(i) != NULL; i++) {
-        const char *verb = rows[i].verb;
-        bool has_verb = verb == NULL || text_equals(first, verb[0] != '\0' ? verb : NULL);
-
-        if (strcmp(rows[i].name, name) == 0 && has_verb)
-            return &rows[i];
-    }
-    return NULL;
-}
-
 /* ---- the decision ---- */
 
 bool access_allows(const struct access_key *key, bool needs_signatures,
@@ -252,25 +136,13 @@ static int refuse_command(const struct access_key *key, const struct access_row 
                    name_right(row->right));
 }
 
-static bool lists_word(const char *list, const char *word)
-{
-    while (list != NULL && *list != '\0') {
-        size_t len = strcspn(list, " ");
-
-        if (is_word(list, len, word))
-            return true;
-        list += len + strspn(list + len, " ");
-    }
-    return false;
-}
-
 static int check_options(const struct command_line *line, const struct access_row *row,
                          struct err *err)
 {
     for (size_t i = 0; i < line->option_count; i++) {
         const struct parsed_option *parsed = &line->options[i];
 
-        if (!lists_word(parsed->global ? GLOBAL_OPTIONS : row->options, parsed->option->name))
+        if (!access_has_option(parsed->global ? NULL : row, parsed->option->name))
             return err_set(err, ERR_DENIED,
                            "the user covey cannot use %s with %s. Leave it out. If you need it, "
                            "log in to a Pi as yourself, and run agentctl there",
@@ -310,7 +182,7 @@ static int check_scope(const struct access_request *request, const struct access
 int access_check(const struct access_request *request, const char **workload, struct err *err)
 {
     const char *first = request->line->argv[0];
-    const struct access_row *row = find_row(request->name, first);
+    const struct access_row *row = access_find_row(request->name, first);
 
     *workload = NULL;
     if (row == NULL)

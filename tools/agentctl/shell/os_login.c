@@ -67,8 +67,8 @@ static int refuse_unknown(const char *name)
     if (command_named(name) != NULL)
         return fail_with(ERR_DENIED,
                          "the user covey cannot run %s. Log in to a Pi as yourself, and run "
-                         "agentctl %s there",
-                         name, name);
+                         "%sagentctl %s there",
+                         name, access_find_login(name) == LOGIN_ROOT ? "sudo " : "", name);
     for (size_t i = 0; i < ROWS_MAX && access_row_at(i) != NULL; i++)
         names[i] = access_row_at(i)->name;
     closest = report_suggest(name, names);
