@@ -171,6 +171,8 @@ void sync_root_seen(struct records *r, struct author *peer, uint64_t root)
     if (root == r->root) {
         peer->agreed = r->agreed = true;
         peer->backoff_ms = 0;
+        /* That is as good as an exchange, so the first pushes after a quiet time cause none. */
+        r->sync_due = mono_add(r->now, BUSY_PACES * records_pace_ms(r));
         return;
     }
     if (wait < BACKOFF_MIN_MS || peer->synced_root != hash64_mix(root, r->root))
@@ -244,6 +246,13 @@ static void syncs_tick(struct records *r)
     }
 }
 
+/* Whether the next paced push brings all own records that @peer, which has @version, lacks. If it
+ * got them sooner, it would spread them as records that the others have missed. */
+static bool awaits_push(const struct records *r, const struct author *peer, uint64_t version)
+{
+    return records_pace_ms(r) > 0 && peer->up && version >= r->pushed;
+}
+
 /* The peer's digest: it gets what it lacks, and our digest when it has something for us. */
 void sync_digest(struct records *r, struct author *peer, const struct msg_digest *d)
 {
@@ -270,9 +279,12 @@ void sync_digest(struct records *r, struct author *peer, const struct msg_digest
             behind = behind || theirs->version > 0;
             i++;
         } else {
+            bool is_on_its_way =
+                a == r->self && (acknowledges || awaits_push(r, peer, theirs->version));
+
             if (a == r->self)
                 peer->acked = theirs->version;
-            if (a->version > theirs->version && !(acknowledges && a == r->self))
+            if (a->version > theirs->version && !is_on_its_way)
                 sync_job(r, peer->id, a->id, theirs->version);
             behind = behind || theirs->version > a->version;
             at++;
