@@ -20,7 +20,7 @@ decoders() {
 for name in $(decoders); do
     case $name in
     envelope_open | envelope_parse) user=channel_open ;; # behind it
-    value_claims_decode) user=$name ;;
+    value_claims_decode | value_progress_decode) user=$name ;;
     value_*_decode) user='value_##NAME##_decode' ;;
     *) user=$name ;;
     esac
@@ -30,7 +30,7 @@ for name in $(decoders); do
     }
 done
 # Each kind of value that has a decoder is one of the target's.
-for name in $(decoders | sed -n 's/^value_\(.*\)_decode$/\1/p' | grep -vx claims); do
+for name in $(decoders | sed -n 's/^value_\(.*\)_decode$/\1/p' | grep -vx -e claims -e progress); do
     grep -qE "TRY(_AS)?\\($name[,)]" tests/fuzz/fuzz_value_codec.c || {
         echo "value_${name}_decode: not in fuzz_value_codec.c"
         missing=1

@@ -197,8 +197,9 @@ unsigned cluster_app_applied(const struct cluster *c, size_t app); /* the lowest
 unsigned cluster_app_runs_on(const struct cluster *cluster, size_t node, size_t app); /* revision */
 /* Whether @revision is the last good one of @app for every running agent. */
 bool cluster_app_is_good(const struct cluster *c, size_t app, unsigned revision);
-/* Restarts the agent of @node by the rules of release 0.3, or of this release. */
-void cluster_set_release(struct cluster *cluster, size_t node, bool is_older);
+enum cluster_release { RELEASE_THIS, RELEASE_0_3 = '3', RELEASE_0_5 = '5' };
+/* Restarts the agent of @node by the rules of @release. */
+void cluster_set_release(struct cluster *cluster, size_t node, enum cluster_release release);
 size_t cluster_folder_of(size_t app);
 bool cluster_app_builds(const struct cluster_app *app);
 

@@ -66,11 +66,12 @@ static bool is_older(const struct machine *m)
     return m->heads[m->index].version[2] == '3';
 }
 
-void cluster_set_release(struct cluster *c, size_t node, bool older)
+void cluster_set_release(struct cluster *c, size_t node, enum cluster_release release)
 {
     if (is_older(&c->machines[node])) /* it has only its marks */
         revisions_free(&c->machines[node].revisions);
-    c->machines[node].heads[node].version[2] = older ? '3' : COVEY_VERSION[2];
+    c->machines[node].heads[node].version[2] =
+        release == RELEASE_THIS ? COVEY_VERSION[2] : (char)release;
     cluster_kill(c, node, 500);
 }
 

@@ -177,7 +177,7 @@ void play_apps(struct scenario_run *scenario)
         r.spec.apps[i].revision = ++r.revision;
     r.older = pick(&r, 4) == 0 ? pick(&r, cluster_count(c)) : SIZE_MAX;
     if (r.older != SIZE_MAX)
-        cluster_set_release(c, r.older, true);
+        cluster_set_release(c, r.older, RELEASE_0_3);
     cluster_run(c, 3000);
     cluster_push(c, 0, &r.spec);
     settle(&r);
@@ -193,7 +193,7 @@ void play_apps(struct scenario_run *scenario)
         } else if (action == 2) {
             size_t node = pick_running(&r);
 
-            cluster_set_release(c, node, false); /* a restart, or an upgrade */
+            cluster_set_release(c, node, RELEASE_THIS); /* a restart, or an upgrade */
             r.older = node == r.older ? SIZE_MAX : r.older;
             settle(&r);
         } else {

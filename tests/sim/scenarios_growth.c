@@ -12,8 +12,8 @@
  * which pushes are paced. They are a little above what docs/figures-other.md reports. */
 #define PACED_NODES 17
 #define JOIN_BUDGET 6000
-#define PUSH_BUDGET 2000
-#define UPDATE_BUDGET 4650
+#define PUSH_BUDGET 1050
+#define UPDATE_BUDGET 3900
 
 struct step {
     struct scenario_run *run;

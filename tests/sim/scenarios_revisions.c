@@ -21,7 +21,7 @@
 #define A 0 /* each is the only workload of its app */
 #define C 2
 
-enum trouble { CALM, PARTITION, POWER_CUT, RESTART, SUSPENSION, TROUBLES };
+enum trouble { CALM, PARTITION, POWER_CUT, RESTART, SUSPENSION, OTHER_RELEASE, TROUBLES };
 
 static const char *const names[CLUSTER_FOLDERS] = {"a", "b", "c"};
 
@@ -158,6 +158,8 @@ static void set_trouble(struct story *s, enum trouble trouble, size_t victim, bo
         cluster_start(c, node);
     } else if (trouble == RESTART && on) {
         cluster_kill(c, node, 20 + (int64_t)pick(s, 3000));
+    } else if (trouble == OTHER_RELEASE && on) { /* all nodes change the form of their records */
+        cluster_set_release(c, node, pick(s, 3) == 0 ? RELEASE_0_5 : RELEASE_THIS);
     } else if (trouble == SUSPENSION) {
         cluster_suspend(c, node, victim % CLUSTER_FOLDERS, on);
     }

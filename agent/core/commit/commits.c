@@ -477,11 +477,11 @@ void commits_settle(struct commits *commits)
     if (commits->suspend_dirty)
         outbox_add(commits->outbox, EFFECT_SUSPENDED)->suspensions = &commits->suspensions;
     commits->suspend_dirty = false;
-    exchange_publish(commits);
+    publish_to_store(commits);
     request_states(commits);
     fetch_request(commits);
     store(commits);
-    report_commit(commits, false);
+    publish_to_peers(commits, report_commit(commits));
     if (commits->running != NULL)
         report_failed_apps(commits);
     marks_update(commits);
@@ -500,7 +500,7 @@ mono_t commits_deadline(const struct commits *commits)
     mono_t now = commits->core->now;
     mono_t next = mono_min(commits->suspend_at, fetch_deadline(commits));
 
-    next = mono_min(next, exchange_deadline(commits));
+    next = mono_min(next, publish_deadline(commits));
     if (!mono_reached(now, commits->states.retry_at))
         next = mono_min(next, commits->states.retry_at);
     for (const struct group *group = commits->groups; group != NULL; group = group->next) {
@@ -539,7 +539,8 @@ void commits_create(struct commits *commits, const struct core *core, struct out
     if (core->config.first_since_boot && commits->marks.good[0][0] != '\0')
         commits->listen_until = mono_add(core->now, COMMITS_LISTEN_MS);
     failure_publish(commits);
-    report_commit(commits, true);
+    (void)report_commit(commits);
+    publish_to_peers(commits, true);
     commits_suspend_create(commits);
     migration_create(commits);
     tell_known_head(commits, false);

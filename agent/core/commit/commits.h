@@ -55,9 +55,12 @@ struct commits {
     bool lacks_records;     /* a part of such news is here, so no trial ends either */
     uint64_t lag;           /* a hash of what the peers run and this node does not */
 
+    uint64_t merged; /* identifies what exchange_merge took in last */
     struct {
-        uint64_t merged, published, stored; /* identify what was last so */
-    } exchange;
+        uint64_t number, examined; /* .revisions.number, as the records and .stored have it */
+        uint64_t stored;           /* a hash of what the store has */
+        bool is_for_older;         /* the records are those that 0.5 reads */
+    } published;
     struct {
         char has[COMMIT_TEXT]; /* as applied */
         int64_t applied;       /* Unix seconds; 0: not known */
@@ -199,7 +202,13 @@ void marks_note_ready(struct commits *commits, const char *commit);
 void marks_note_unready(struct commits *commits, const char *commit);
 void marks_update(struct commits *commits);
 
-void report_commit(struct commits *commits, bool always);
+void publish_to_store(struct commits *commits);
+void publish_to_peers(struct commits *commits, bool has_new_commit); /* in .own */
+/* Storing a group takes only a moment, so a large cluster's node publishes when that has ended, or
+ * at this time. MONO_NEVER: it publishes at once. */
+mono_t publish_deadline(const struct commits *commits);
+
+bool report_commit(struct commits *commits); /* true: .own has changed */
 void report_failed_apps(struct commits *commits);
 /* After a rollback from @old to @now: says in the commit record and an event what else it undid. */
 void commits_report_rollback(struct commits *commits, const struct desired *old,

@@ -1,34 +1,30 @@
 #include "agent/core/commit/exchange.h"
 
-#include <assert.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/core/commit/failure.h"
 #include "agent/core/commit/older.h"
 
-#define SUMMARY_KEY "revisions"
-#define APP_KEY "revision/"
-
 /* ---- reading ---- */
 
 struct value_revisions exchange_read_summary(const struct commits *commits, const struct peer *peer)
 {
-    struct value_revisions summary = {0};
-
-    if (!older_is_peer(commits, peer))
-        (void)flock_read(commits->flock, peer->id, SUMMARY_KEY, &value_revisions_codec, &summary);
-    return summary;
+    return older_is_peer(commits, peer) ? (struct value_revisions){0} : peer->revisions;
 }
 
 struct app exchange_read_app(const struct commits *commits, const struct peer *peer,
                              const char *name)
 {
+    const struct open_app *open = open_app_find(peer->open_apps, peer->open_count, name);
     struct app app = {0};
-    char key[RECORD_KEY_MAX] = APP_KEY;
+    char key[RECORD_KEY_MAX] = VALUE_REVISION_KEY;
 
+    if (!peer_applies_commits(peer))
+        return app;
     strncat(key, name, NODE_NAME_MAX);
-    if (peer_applies_commits(peer))
+    if (open != NULL)
+        app.value = open_app_expand(open);
+    else
         (void)flock_read(commits->flock, peer->id, key, &value_revision_codec, &app.value);
     return app;
 }
@@ -57,35 +53,39 @@ static uint64_t hash_without_progress(const struct record_view *record)
     return hash64(bytes, len);
 }
 
-static uint64_t digest_records(const struct commits *commits, node_id author,
-                               uint64_t (*hash)(const struct record_view *record))
+uint64_t exchange_digest(const struct commits *commits, node_id author)
 {
-    struct records_walk walk = records_walk(commits->flock->records, author, APP_KEY);
+    struct records_walk walk = records_walk(commits->flock->records, author, VALUE_REVISION_KEY);
     uint64_t digest = 0;
 
     while (records_next(&walk))
-        digest += hash64_mix(hash64_string(walk.record.key), hash(&walk.record));
+        digest += hash64_mix(hash64_string(walk.record.key), hash_without_progress(&walk.record));
     return digest;
 }
 
 /* ---- merging ---- */
 
+static void add_unknown_app(struct commits *commits, const struct peer *peer, const char *name)
+{
+    struct app theirs = exchange_read_app(commits, peer, name), *app;
+
+    if (theirs.value.count == 0 || revisions_find(&commits->revisions, name) != NULL)
+        return;
+    app = revisions_add(&commits->revisions, name);
+    theirs.value.candidates[0].state = CANDIDATE_WAITING;
+    if (app != NULL)
+        app_push(&commits->revisions, app, theirs.value.candidates[0]);
+}
+
 /* A new node may not have seen an app whose removal has failed long ago. */
 static void add_unknown_apps(struct commits *commits, const struct peer *peer)
 {
-    struct records_walk walk = records_walk(commits->flock->records, peer->id, APP_KEY);
+    struct records_walk walk = records_walk(commits->flock->records, peer->id, VALUE_REVISION_KEY);
 
-    while (records_next(&walk)) {
-        const char *name = walk.record.key + strlen(APP_KEY);
-        struct app theirs = exchange_read_app(commits, peer, name), *app;
-
-        if (theirs.value.count == 0 || revisions_find(&commits->revisions, name) != NULL)
-            continue;
-        app = revisions_add(&commits->revisions, name);
-        theirs.value.candidates[0].state = CANDIDATE_WAITING;
-        if (app != NULL)
-            app_push(&commits->revisions, app, theirs.value.candidates[0]);
-    }
+    for (size_t i = 0; i < peer->open_count; i++)
+        add_unknown_app(commits, peer, peer->open_apps[i].name);
+    while (records_next(&walk))
+        add_unknown_app(commits, peer, walk.record.key + strlen(VALUE_REVISION_KEY));
 }
 
 static void merge_app(struct commits *commits, const struct peer *peer,
@@ -120,18 +120,10 @@ static void merge_peer(struct commits *commits, const struct peer *peer,
 /* Changes whenever another merge may have a result. */
 static uint64_t hash_news(const struct commits *commits)
 {
-    uint64_t hash = commits->revisions.number;
-    struct record_view record;
+    uint64_t hash = hash64_mix(commits->revisions.number, commits->flock->progress_number);
 
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
-
-        if (!peer->self &&
-            records_get(commits->flock->records, peer->id, SUMMARY_KEY, &record) == ERR_NONE)
-            hash = hash64_mix(hash + older_is_peer(commits, peer) +
-                                  digest_records(commits, peer->id, hash_bytes),
-                              hash_bytes(&record));
-    }
+    for (size_t i = 0; i < commits->flock->peer_count; i++)
+        hash = hash64_mix(hash, older_is_peer(commits, &commits->flock->peers[i]));
     return hash;
 }
 
@@ -140,9 +132,9 @@ bool exchange_merge(struct commits *commits)
     uint64_t news = hash_news(commits);
     bool is_complete = true;
 
-    if (news == commits->exchange.merged)
+    if (news == commits->merged)
         return true;
-    commits->exchange.merged = news;
+    commits->merged = news;
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
         struct value_revisions summary = exchange_read_summary(commits, peer);
@@ -150,10 +142,10 @@ bool exchange_merge(struct commits *commits)
         if (!peer_applies_commits(peer) || summary.head[0] == '\0')
             continue;
         /* A missing record means "good" only if it is meant to be missing. */
-        if (digest_records(commits, peer->id, hash_without_progress) == summary.digest) {
+        if (exchange_digest(commits, peer->id) == summary.digest) {
             merge_peer(commits, peer, &summary);
         } else {
-            commits->exchange.merged = 0;
+            commits->merged = 0;
             is_complete = is_complete && !flock_present(peer);
         }
     }
@@ -161,6 +153,23 @@ bool exchange_merge(struct commits *commits)
 }
 
 /* ---- questions about peers ---- */
+
+/* How far @peer is with @own, this node's candidate of @app. */
+static struct peer_progress find_progress(const struct commits *commits, const struct peer *peer,
+                                          const struct app *app, const struct candidate *own)
+{
+    const struct app theirs = exchange_read_app(commits, peer, app->name);
+    const struct candidate *running = app_running(&theirs), *same = app_find(&theirs, own->commit);
+    struct peer_progress progress = {0};
+
+    if (same == NULL)
+        same = app_find_revision(&theirs, own->revision);
+    if (same != NULL)
+        progress.state = same->state;
+    if (running != NULL && strcmp(running->revision, own->revision) != 0)
+        progress.tries_other = running->state == CANDIDATE_TRYING;
+    return progress;
+}
 
 struct peer_progress exchange_progress(const struct commits *commits, const struct peer *peer,
                                        const struct group *group)
@@ -171,43 +180,47 @@ struct peer_progress exchange_progress(const struct commits *commits, const stru
     if (older_is_peer(commits, peer))
         return older_progress(commits, peer, group);
     for (const struct app *app = all->apps; app < all->apps + all->count; app++) {
-        const struct candidate *own = group_candidate(group, app), *c;
-        struct app theirs;
+        const struct candidate *own = group_candidate(group, app);
+        struct peer_progress one;
 
         if (own == NULL)
             continue;
-        theirs = exchange_read_app(commits, peer, app->name);
-        c = app_running(&theirs);
-        if (c != NULL && strcmp(c->revision, own->revision) != 0)
-            progress.tries_other = progress.tries_other || c->state == CANDIDATE_TRYING;
-        c = app_find(&theirs, own->commit);
-        if (c == NULL)
-            c = app_find_revision(&theirs, own->revision);
-        /* Some of the group's records may be older than others, so the least progress counts. */
-        if (c != NULL && (progress.state == CANDIDATE_NONE || c->state < progress.state))
-            progress.state = c->state;
-        if (c == NULL && !own->proven && !exchange_read_summary(commits, peer).is_partial)
-            return (struct peer_progress){.tries_other = progress.tries_other};
+        one = find_progress(commits, peer, app, own);
+        progress.tries_other = progress.tries_other || one.tries_other;
+        if (one.state == CANDIDATE_NONE) {
+            if (!own->proven && !peer->revisions.is_partial)
+                return (struct peer_progress){.tries_other = progress.tries_other};
+        } else if (progress.state == CANDIDATE_NONE || one.state < progress.state) {
+            /* Some records may be older than others, so the least progress counts. */
+            progress.state = one.state;
+        }
     }
     if (progress.state == CANDIDATE_NONE && group->proven &&
-        exchange_read_summary(commits, peer).head_place >= group->place)
+        peer->revisions.head_place >= group->place)
         progress.state = CANDIDATE_READY;
     return progress;
 }
 
-struct peer_progress exchange_cached_progress(const struct commits *commits,
-                                              const struct peer *peer, struct progress_cache *cache)
+struct peer_progress exchange_app_progress(const struct commits *commits, const struct peer *peer,
+                                           const struct group *group, const char *name)
 {
-    size_t i = (size_t)(peer - commits->flock->peers);
+    const struct app *app = revisions_find(&commits->revisions, name);
+    const struct candidate *own;
+    struct peer_progress progress;
 
-    assert(i < commits->flock->peer_count);
-    if (i >= FLOCK_NODES_MAX) /* the list has this node too */
-        return exchange_progress(commits, peer, cache->group);
-    if (!cache->is_known[i]) {
-        cache->of_peer[i] = exchange_progress(commits, peer, cache->group);
-        cache->is_known[i] = true;
-    }
-    return cache->of_peer[i];
+    if (older_is_peer(commits, peer))
+        return older_progress(commits, peer, group);
+    /* A peer that leaves apps out publishes the first one of each group. */
+    if (group_candidate(group, app) == NULL || peer->revisions.is_partial)
+        app = group_first_app(commits, group);
+    own = group_candidate(group, app);
+    if (own == NULL)
+        return (struct peer_progress){0};
+    progress = find_progress(commits, peer, app, own);
+    if (progress.state == CANDIDATE_NONE && own->proven &&
+        peer->revisions.head_place >= group->place)
+        progress.state = CANDIDATE_READY;
+    return progress;
 }
 
 bool exchange_is_trying(const struct commits *commits, const struct peer *peer, const char *app)
@@ -269,104 +282,4 @@ bool exchange_is_behind(const struct commits *commits, const struct peer *peer,
             return true;
     }
     return exchange_read_summary(commits, peer).passed_place < place;
-}
-
-/* ---- publishing and storing ---- */
-
-/* Leaves out the progress through the gates and the trial, which begin anew after a restart. */
-static uint64_t hash_durable(const struct revisions *all)
-{
-    uint64_t hash =
-        hash64_mix(hash64_string(all->summary.head), hash64_string(all->summary.passed));
-
-    for (const struct app *app = all->apps; app < all->apps + all->count; app++) {
-        hash = hash64_mix(hash, hash64_string(app->value.good));
-        for (size_t i = 0; i < app->value.count; i++) {
-            const struct candidate *c = &app->value.candidates[i];
-
-            hash = hash64_mix(hash64_mix(hash, hash64_string(c->commit)), c->group);
-            hash = hash64_mix(hash, candidate_runs(c->state));
-            if (!candidate_is_open(c->state))
-                hash = hash64_mix(hash64_mix(hash, c->state), c->untried);
-        }
-    }
-    return hash;
-}
-
-static bool has_open_candidate(const struct app *app)
-{
-    const struct candidate *running = app_running(app);
-
-    return app_at_gate(app) != NULL || (running != NULL && candidate_is_on_trial(running->state));
-}
-
-/* Returns the room that is left of @room. */
-static size_t publish_apps(struct commits *commits, bool open, size_t room)
-{
-    struct revisions *all = &commits->revisions;
-
-    for (const struct app *app = all->apps; app < all->apps + all->count; app++) {
-        char key[RECORD_KEY_MAX] = APP_KEY;
-
-        if (has_open_candidate(app) != open)
-            continue;
-        memcpy(key + strlen(APP_KEY), app->name, sizeof app->name);
-        if (app->value.count > 0 && room > 0 &&
-            flock_publish_value(commits->flock, key, &value_revision_codec, &app->value)) {
-            room--;
-            continue;
-        }
-        flock_unpublish(commits->flock, key);
-    }
-    return room;
-}
-
-static size_t count_unsettled(const struct revisions *all)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < all->count; i++)
-        count += all->apps[i].value.count > 0;
-    return count;
-}
-
-mono_t exchange_deadline(const struct commits *commits)
-{
-    int64_t pace_ms = records_pace_ms(commits->flock->records);
-    mono_t at = MONO_NEVER;
-
-    for (const struct group *group = commits->groups; group != NULL; group = group->next)
-        if (group->state == CANDIDATE_STORING)
-            at = mono_min(at, mono_add(group->since, pace_ms));
-    return mono_reached(commits->core->now, at) ? MONO_NEVER : at;
-}
-
-static void publish_records(struct commits *commits)
-{
-    struct revisions *all = &commits->revisions;
-    struct value_revisions *summary = &all->summary;
-
-    commits->exchange.published = all->number;
-    /* The trials need the records more than the failures do. */
-    (void)publish_apps(commits, false, publish_apps(commits, true, VALUE_UNSETTLED_MAX));
-    /* A record that could not be published must not be taken for "good". */
-    summary->is_partial = count_unsettled(all) > records_count(commits->flock->records,
-                                                               commits->core->config.self, APP_KEY);
-    summary->digest = digest_records(commits, commits->core->config.self, hash_without_progress);
-    flock_publish_value(commits->flock, SUMMARY_KEY, &value_revisions_codec, summary);
-}
-
-void exchange_publish(struct commits *commits)
-{
-    struct revisions *all = &commits->revisions;
-    uint64_t durable;
-
-    if (commits->exchange.published == all->number || all->summary.head[0] == '\0')
-        return;
-    if (mono_is_never(exchange_deadline(commits)))
-        publish_records(commits);
-    durable = hash_durable(all);
-    if (durable != commits->exchange.stored)
-        outbox_add(commits->outbox, EFFECT_REVISIONS)->revisions = all;
-    commits->exchange.stored = durable;
 }

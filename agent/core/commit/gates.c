@@ -300,7 +300,7 @@ bool canary_delays(const struct commits *commits, const struct peer *peer,
     const struct group *group = commits_find_group(commits, w);
 
     return group != NULL && peer_applies_commits(peer) &&
-           exchange_progress(commits, peer, group).state == CANDIDATE_AWAITING_CANARY;
+           exchange_app_progress(commits, peer, group, w->app).state == CANDIDATE_AWAITING_CANARY;
 }
 
 /* Tracks the canary that @group waits for, and reports changes. @peer: that node, or NULL. */

@@ -39,6 +39,16 @@ bool group_has(const struct commits *commits, const struct group *group, const c
     return group_candidate(group, revisions_find(&commits->revisions, app)) != NULL;
 }
 
+const struct app *group_first_app(const struct commits *commits, const struct group *group)
+{
+    const struct revisions *all = &commits->revisions;
+
+    for (const struct app *app = all->apps; app < all->apps + all->count; app++)
+        if (group_candidate(group, app) != NULL)
+            return app;
+    return NULL;
+}
+
 struct group *groups_find(const struct commits *commits, const struct candidate *c)
 {
     struct group *group = commits->groups;

@@ -58,6 +58,8 @@ struct group *groups_find(const struct commits *commits, const struct candidate 
 /* The candidate of @app in @group, or NULL. @app may be NULL. */
 struct candidate *group_candidate(const struct group *group, const struct app *app);
 bool group_has(const struct commits *commits, const struct group *group, const char *app);
+/* The first by name, or NULL. */
+const struct app *group_first_app(const struct commits *commits, const struct group *group);
 void group_set_state(struct commits *commits, struct group *group, uint8_t state);
 bool group_is_later(const struct group *a, const struct group *b); /* any is later than NULL */
 

@@ -41,6 +41,20 @@ bool older_is_member(const struct commits *commits)
     return has_member_before(commits, SCHEMA_0_5);
 }
 
+/* A witness counts too, because its status shows the commits of the others. */
+bool older_lacks_progress(const struct commits *commits)
+{
+    for (size_t i = 0; i < commits->flock->peer_count; i++) {
+        const char *version = commits->flock->peers[i].head.version;
+        /* A member that was just admitted names its version with its first record. */
+        bool is_other = version[0] != '\0' && strcmp(version, COVEY_VERSION) != 0;
+
+        if (is_other && versions_schema(version) < SCHEMA_0_6)
+            return true;
+    }
+    return false;
+}
+
 bool older_has_proven(const struct peer *peer)
 {
     const struct value_commit *c = &peer->commit;

@@ -9,6 +9,8 @@
 bool older_is_peer(const struct commits *commits, const struct peer *peer);
 bool older_is_member(const struct commits *commits); /* any */
 bool older_has_proven(const struct peer *peer);      /* the commit that it runs */
+/* Whether a member is before 0.6, and so cannot read the record "progress". */
+bool older_lacks_progress(const struct commits *commits);
 
 void older_merge(struct commits *commits);
 struct peer_progress older_progress(const struct commits *commits, const struct peer *peer,

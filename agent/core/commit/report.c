@@ -155,7 +155,7 @@ static bool says_the_same(const struct value_commit *a, const struct value_commi
            strcmp(a->reason, b->reason) == 0;
 }
 
-void report_commit(struct commits *commits, bool always)
+bool report_commit(struct commits *commits)
 {
     struct value_commit *own = &commits->own, *shown = &flock_self(commits->flock)->commit;
     const struct group *next = commits_next(commits);
@@ -169,11 +169,11 @@ void report_commit(struct commits *commits, bool always)
     if (next != NULL)
         memcpy(own->next, next->commit, sizeof own->next);
     write_reason(commits, next, own);
-    if (!always && says_the_same(own, shown))
-        return;
+    if (says_the_same(own, shown))
+        return false;
     *shown = *own;
     publish_holdup(commits, next);
-    flock_publish_value(commits->flock, "commit", &value_commit_codec, own);
+    return true;
 }
 
 /* The record "commit" reports the latest failure until a later commit runs. Troubles do the rest.

@@ -9,6 +9,7 @@
 #include "proto/member/member.h"
 #include "proto/record/record.h"
 #include "proto/record/value_codec.h"
+#include "proto/record/value_progress.h"
 
 #define FLOCK_PATHS_MS 5000    /* interval between checks of the network paths */
 #define FLOCK_SETTLED_MS 30000 /* a member that returns gets its replicas back after this long */
@@ -32,6 +33,9 @@ struct peer {
     struct value_head head;
     struct value_facts facts;
     struct value_commit commit;
+    struct value_revisions revisions; /* all zero for self, as are the next two */
+    struct open_app *open_apps;       /* those of its record "progress"; malloc */
+    size_t open_count;
     struct value_keys keys;
     bool self;
     bool quarantined; /* two machines use its identity, so it gets no work */
@@ -65,18 +69,19 @@ struct flock {
     mono_t paths_told;
     mono_t paths_next;
     mono_t load_published;
-    mono_t stale_until;    /* after a pause of this process, present members may long be gone */
-    mono_t moved_until;    /* a member's address is new until then */
-    mono_t settles_at;     /* when the next hold-down or settling time ends */
-    unsigned router_asks;  /* left, while the router has never answered (absence.c) */
-    mono_t asks_at;        /* when absence.c next asks a machine by ARP */
-    bool members_changed;  /* members, labels or facts changed: recompute placement */
-    bool services_changed; /* "lb…" records changed */
-    bool data_changed;     /* records about data folders changed */
-    bool claims_changed;   /* "claims/…" records among them */
-    bool k3s_reported;     /* some peer has published the record "k3s" */
-    bool records_changed;  /* workload records or the present members changed */
-    uint64_t published;    /* counts this node's changes to its workload records */
+    mono_t stale_until;       /* after a pause of this process, present members may long be gone */
+    mono_t moved_until;       /* a member's address is new until then */
+    mono_t settles_at;        /* when the next hold-down or settling time ends */
+    unsigned router_asks;     /* left, while the router has never answered (absence.c) */
+    mono_t asks_at;           /* when absence.c next asks a machine by ARP */
+    bool members_changed;     /* members, labels or facts changed: recompute placement */
+    bool services_changed;    /* "lb…" records changed */
+    bool data_changed;        /* records about data folders changed */
+    bool claims_changed;      /* "claims/…" records among them */
+    bool k3s_reported;        /* some peer has published the record "k3s" */
+    bool records_changed;     /* workload records or the present members changed */
+    uint64_t published;       /* counts this node's changes to its workload records */
+    uint64_t progress_number; /* counts the peers' changes to their records about commits */
     struct flock_news *news;
     size_t news_next, news_count, news_capacity;
 };
@@ -159,6 +164,8 @@ struct peer *flock_add(struct flock *flock, node_id id); /* NULL: no memory */
 void flock_set_head(struct flock *flock, struct peer *peer, const struct value_head *head);
 void flock_forget(struct flock *flock, node_id id);
 void flock_queue_news(struct flock *flock, node_id author, const char *key); /* for flock_next */
+bool flock_is_progress_key(const char *key);
+void flock_read_progress(struct flock *flock, node_id author); /* after such a record has changed */
 void flock_paths_tick(struct flock *flock);
 void absence_state_changed(struct flock *flock, struct peer *peer, bool was_present);
 void absence_note_loss(struct flock *flock, struct peer *peer); /* its replicas go elsewhere */

@@ -295,6 +295,8 @@ void flock_free(struct flock *flock)
 {
     membership_destroy(flock->members);
     records_destroy(flock->records);
+    for (size_t i = 0; i < flock->peer_count; i++)
+        free(flock->peers[i].open_apps);
     free(flock->peers);
     free(flock->news);
 }

@@ -110,7 +110,6 @@ static void handle_record(struct flock *flock, const struct record_view *record)
     struct peer *peer = flock_add(flock, record->author);
     struct value_head head;
     struct value_node machine;
-    struct value_commit commit;
     struct value_keys keys;
 
     if (peer == NULL)
@@ -133,10 +132,8 @@ static void handle_record(struct flock *flock, const struct record_view *record)
         if (keys.holder != peer->keys.holder || peer->keys.epoch == 0)
             flock_queue_news(flock, peer->id, record->key);
         peer->keys = keys;
-    } else if (strcmp(record->key, "commit") == 0) {
-        if (value_commit_decode(record->value, record->value_len, &commit) != ERR_NONE)
-            return;
-        peer->commit = commit;
+    } else if (flock_is_progress_key(record->key)) {
+        flock_read_progress(flock, peer->id);
         flock_queue_news(flock, peer->id, record->key);
     } else if (is_for_placement(record->key)) {
         flock->members_changed = true;
@@ -180,6 +177,7 @@ static void reread_records(struct flock *flock, node_id author)
         if (records_get(flock->records, author, keys[i], &view) == ERR_NONE)
             handle_record(flock, &view);
     free(keys);
+    flock_read_progress(flock, author);
     flock->data_changed = true;
     flock->services_changed = true;
     flock->records_changed = true;
@@ -191,6 +189,7 @@ void flock_forget(struct flock *flock, node_id id)
 
     if (peer == NULL || peer->self)
         return;
+    free(peer->open_apps);
     memmove(peer, peer + 1, (size_t)(&flock->peers[flock->peer_count] - (peer + 1)) * sizeof *peer);
     flock->peer_count--;
     flock->members_changed = true;
@@ -214,6 +213,8 @@ static void apply_change(struct flock *flock, const struct change *change)
         reread_records(flock, change->author);
         break;
     case RECORDS_DELETED:
+        if (flock_is_progress_key(change->key))
+            flock_read_progress(flock, change->author);
         flock->data_changed = flock->data_changed || is_for_data(change->key);
         flock->members_changed = flock->members_changed || is_for_placement(change->key);
         flock->services_changed = flock->services_changed || is_for_services(change->key);

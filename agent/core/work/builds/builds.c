@@ -267,8 +267,8 @@ static void update_gate(struct work *work, struct group *group)
 {
     struct unbuilt_progress progress = find_progress(work, gates_plan(group), group);
 
-    progress.runs_elsewhere = progress.item.workload != NULL &&
-                              trial_runs_on_peer(work, progress.item.workload->name, group);
+    progress.runs_elsewhere =
+        progress.item.workload != NULL && trial_runs_on_peer(work, progress.item.workload, group);
     if (progress.state == PREREQUISITE_MET)
         releases_find_progress(work, group, &progress);
     unbuilt_update(work->commits, group, &progress, is_overdue(work, group, &progress));

@@ -129,7 +129,7 @@ static bool runs_the_same(const struct work *work, const struct peer *peer,
     const struct group *group = commits_find_group(work->commits, w);
 
     return group == NULL || peer->self ||
-           candidate_runs(exchange_progress(work->commits, peer, group).state);
+           candidate_runs(exchange_app_progress(work->commits, peer, group, w->app).state);
 }
 
 /* @waiting: the group at a gate whose plan has @w; NULL: @w runs. */
@@ -149,9 +149,10 @@ static struct survey survey_peers(const struct work *work, const struct group *w
             survey.runs = peer;
         if (value.role == VALUE_RELEASE_OFFERS)
             survey.offers = peer;
-        runs_it = waiting != NULL
-                      ? candidate_runs(exchange_progress(work->commits, peer, waiting).state)
-                      : peer->commit.commit[0] != '\0' && runs_the_same(work, peer, w);
+        runs_it =
+            waiting != NULL
+                ? candidate_runs(exchange_app_progress(work->commits, peer, waiting, w->app).state)
+                : peer->commit.commit[0] != '\0' && runs_the_same(work, peer, w);
         /* Version 0 is that of a peer whose record is still on its way. */
         if (value.version != result_release_version(w) &&
             ((runs_it && value.version == 0) ||

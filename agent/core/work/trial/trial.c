@@ -27,9 +27,9 @@ struct survey {
     bool outdated; /* a process serves while its next version is not ready */
 };
 
-/* @cache names the group, and may be NULL. */
-static struct survey survey_group(const struct work *work, const char *workload,
-                                  struct progress_cache *cache)
+/* @group may be NULL. Otherwise @app is the app of @workload. */
+static struct survey survey_group(const struct work *work, const char *workload, const char *app,
+                                  const struct group *group)
 {
     struct survey survey = {0};
     char prefix[RECORD_KEY_MAX];
@@ -48,8 +48,8 @@ static struct survey survey_group(const struct work *work, const char *workload,
                       (peer->self ? own != NULL && placement_is_here(own->placement)
                                   : !placement_is_elsewhere(work, workload, replica, peer));
 
-        if (cache != NULL && !peer->self)
-            progress = exchange_cached_progress(work->commits, peer, cache);
+        if (group != NULL && !peer->self)
+            progress = exchange_app_progress(work->commits, peer, group, app);
         survey.placed |= placed;
         survey.tried |= placed && (peer->self || candidate_runs(progress.state));
         survey.passed |= placed && peer_has_tried(progress);
@@ -62,14 +62,13 @@ static struct survey survey_group(const struct work *work, const char *workload,
 
 static struct survey survey_workload(const struct work *work, const char *name)
 {
-    return survey_group(work, name, NULL);
+    return survey_group(work, name, NULL, NULL);
 }
 
-bool trial_runs_on_peer(const struct work *work, const char *name, const struct group *group)
+bool trial_runs_on_peer(const struct work *work, const struct desired_workload *w,
+                        const struct group *group)
 {
-    struct progress_cache cache = {.group = group};
-
-    return survey_group(work, name, &cache).served;
+    return survey_group(work, w->name, w->app, group).served;
 }
 
 /* The group at a gate here with which a peer already serves a newer version of @w, or NULL. */
@@ -80,7 +79,7 @@ static const struct group *find_ahead(const struct work *work, const struct desi
         bool is_late = plan != NULL && group->state != CANDIDATE_AWAITING_CANARY;
 
         if (is_late && w->pair == NULL && group_has(work->commits, group, w->app) &&
-            commits_differs(plan, w) && trial_runs_on_peer(work, w->name, group))
+            commits_differs(plan, w) && trial_runs_on_peer(work, w, group))
             return group;
     }
     return NULL;
@@ -314,7 +313,7 @@ static mono_t find_turn_time(const struct work *work, const struct group *group)
 /* Whether a peer may still find that the commit fails. It has a deadline of its own, which can be
  * later than this node's: it may have restarted, or got the commit late. A peer that tries another
  * revision counts too, because it has not finished with this one. */
-static bool is_peer_trying(const struct work *work, struct progress_cache *cache)
+static bool is_peer_trying(const struct work *work, const struct group *group)
 {
     bool trying = false;
 
@@ -324,10 +323,10 @@ static bool is_peer_trying(const struct work *work, struct progress_cache *cache
 
         if (!peer_applies_commits(peer) || !flock_present(peer))
             continue;
-        progress = exchange_cached_progress(work->commits, peer, cache);
+        progress = exchange_progress(work->commits, peer, group);
         trying = trying || progress.state == CANDIDATE_TRYING || progress.tries_other;
     }
-    return trying && has_strict_workload(work, cache->group);
+    return trying && has_strict_workload(work, group);
 }
 
 /* Whether the first attempt of its preStart hook runs, which has a timeout of its own. */
@@ -352,7 +351,7 @@ static bool is_blocked(const struct work *work, const struct instance *instance)
 
 /* Finds the peers with the same commit that wait for a turn or for packages, and those whose health
  * timeout is running. */
-static void view_peer_timeouts(const struct work *work, struct progress_cache *cache,
+static void view_peer_timeouts(const struct work *work, const struct group *group,
                                struct rollout_view *seen)
 {
     for (size_t i = 0; i < work->flock->peer_count; i++) {
@@ -360,7 +359,7 @@ static void view_peer_timeouts(const struct work *work, struct progress_cache *c
         uint8_t state = CANDIDATE_NONE;
 
         if (peer_applies_commits(peer) && flock_present(peer))
-            state = exchange_cached_progress(work->commits, peer, cache).state;
+            state = exchange_progress(work->commits, peer, group).state;
         if (!candidate_runs(state))
             continue;
         if (turn_awaited(work, peer) || prerequisites_peer_installs(work, peer))
@@ -476,11 +475,11 @@ static bool has_held_replica(const struct work *work, const struct desired_workl
     return false;
 }
 
-static struct evidence examine_workload(const struct work *work, struct progress_cache *cache,
+static struct evidence examine_workload(const struct work *work, const struct group *group,
                                         const struct desired_workload *w)
 {
-    struct survey survey = survey_group(work, w->name, cache);
-    bool is_awaited = is_strict(work, cache->group, w) && !commits_is_untried(work->commits, w);
+    struct survey survey = survey_group(work, w->name, w->app, group);
+    bool is_awaited = is_strict(work, group, w) && !commits_is_untried(work->commits, w);
     struct evidence item = {.why = survey.passed ? WHY_ELSEWHERE : WHY_UNREADY, .workload = w};
 
     if (is_awaited && has_held_replica(work, w)) {
@@ -497,7 +496,6 @@ static void view_workloads(const struct work *work, struct commit_view *view)
     const struct desired *desired = work->core->desired;
     const struct group *group = view->group;
     struct rollout_view *seen = &view->rollout;
-    struct progress_cache cache = {.group = group};
     struct evidence item;
     bool ready = true;
 
@@ -525,15 +523,15 @@ static void view_workloads(const struct work *work, struct commit_view *view)
 
         if (w->replicas == 0 || commits_find_trial(work->commits, w) != group)
             continue;
-        item = examine_workload(work, &cache, w);
+        item = examine_workload(work, group, w);
         commits_add_evidence(work->commits, view, &item);
     }
     if (ready)
         seen->stable_at = mono_max(find_failover_time(work, group), find_known_time(work, group));
     seen->waits = turns_restart_timeout(work, group);
-    seen->peers_trying = is_peer_trying(work, &cache);
+    seen->peers_trying = is_peer_trying(work, group);
     seen->peers_wait = seen->peers_trying;
-    view_peer_timeouts(work, &cache, seen);
+    view_peer_timeouts(work, group, seen);
 }
 
 /* Whether an untried workload of @group runs here at last. */

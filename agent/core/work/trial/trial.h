@@ -13,8 +13,9 @@
 void trial_exited(const struct work *work, const struct process *process,
                   const struct supervise_exit *exit);
 
-/* Whether a present peer runs @group, and has a ready replica of the workload @name. */
-bool trial_runs_on_peer(const struct work *work, const char *name, const struct group *group);
+/* Whether a present peer runs @group, and has a ready replica of @w. */
+bool trial_runs_on_peer(const struct work *work, const struct desired_workload *w,
+                        const struct group *group);
 
 /* Whether a present peer serves a newer version of @w, for which this node is not ready yet. */
 bool trial_is_outdated(const struct work *work, const struct desired_workload *w);
