@@ -16,6 +16,7 @@
 #include "agent/core/machine/supervise.h"
 #include "agent/core/machine/suspend.h"
 #include "agent/desired/desired.h"
+#include "proto/base/advice.h"
 #include "proto/base/err.h"
 #include "proto/base/id.h"
 #include "proto/base/mono.h"
@@ -23,10 +24,10 @@
 #include "proto/lease/voters.h"
 #include "proto/record/proxied.h"
 #include "proto/record/value.h"
+#include "proto/record/value_certificates.h"
 #include "proto/record/value_copy_before.h"
 #include "proto/record/value_k3s.h"
 #include "proto/record/value_release.h"
-#include "proto/record/value_certificates.h"
 #include "proto/wire/msg.h"
 
 #define NODE_PEERS_MAX FLOCK_NODES_MAX
@@ -349,7 +350,20 @@ struct node_event_probe {
 struct node_event_trouble {
     const char *subject; /* "disk", "remote", "app/web.0"; each has one problem at a time */
     const char *what;    /* the message, unchanged while the problem lasts; NULL: resolved */
+    const char *advice, *command; /* the words and the command of a struct advice; or NULL */
+    enum problem_code code;
 };
+
+/* Borrows from @problem, which has at most one command. If there is none, the trouble has ended. */
+static inline struct node_event_trouble trouble_of(const char *subject,
+                                                   const struct problem *problem)
+{
+    return (struct node_event_trouble){.subject = subject,
+                                       .what = problem->what[0] != '\0' ? problem->what : NULL,
+                                       .advice = problem->next.words,
+                                       .command = problem->next.commands[0],
+                                       .code = problem->code};
+}
 
 struct node_event_object {
     char name[RECORD_KEY_MAX]; /* "KIND/NAMESPACE/NAME" */

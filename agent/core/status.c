@@ -306,7 +306,7 @@ int status_make(const struct work *work, mono_t now, int64_t wall, struct status
         status->foreign = desired->foreign;
         status->foreign_count = desired->foreign_count;
         status_fill_k3s(work, status);
-        (void)sealed_describe_problem(work, status->secret_problem, sizeof status->secret_problem);
+        (void)sealed_describe_problem(work, &status->secret_problem);
     }
     if (desired != NULL && (status_fill_data(work, status) != ERR_NONE ||
                             status_fill_pairs(work, status) != ERR_NONE)) {

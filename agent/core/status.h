@@ -1,5 +1,8 @@
 /* A snapshot of what this node knows of the whole flock, for the command line, the page and tests.
- * Made from the node's machine (node_status) and rendered to JSON by agent/web/status_json.h. */
+ * Made from the node's machine (node_status) and rendered to JSON by agent/web/status_json.h.
+ *
+ * Its texts are only printed. One that has a code or a command was written from the struct problem
+ * beside it, which may otherwise be all zero. */
 #ifndef COVEY_CORE_STATUS_H
 #define COVEY_CORE_STATUS_H
 
@@ -9,11 +12,12 @@
 #include <string.h>
 
 #include "agent/desired/desired.h"
+#include "proto/base/advice.h"
 #include "proto/base/id.h"
-#include "proto/record/value_k3s.h"
 #include "proto/record/value.h"
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
+#include "proto/record/value_k3s.h"
 #include "proto/record/value_pair.h"
 #include "proto/record/value_revision.h"
 #include "proto/record/value_trial.h"
@@ -93,6 +97,7 @@ struct status_vip {
     char unreached[VALUE_REASON_MAX]; /* why it does not lead to what it is for; "": it does */
     uint8_t vote_count;               /* of this node's campaign or lease */
     struct status_vote votes[MSG_VOTERS_MAX];
+    struct problem reason_details, unreached_details;
 };
 
 /* Such an address leads to the Service's pods, and to nothing of the flock's. */
@@ -201,6 +206,7 @@ struct status_trouble {
     char subject[RECORD_KEY_MAX]; /* "disk", "remote", "app/web.0" */
     const char *node_name;
     struct value_trouble value;
+    struct problem details;
 };
 
 enum status_data_problem {
@@ -223,6 +229,7 @@ struct status_data {
     bool kept; /* the claim decides where the instance runs */
     enum status_data_problem problem;
     char text[STATUS_DATA_TEXT_MAX]; /* the problem and what to do; "": none */
+    struct problem details;
 };
 
 struct status_pair {
@@ -236,6 +243,7 @@ struct status_pair {
     bool automatic;                 /* it fails over by itself */
     int copied_percent;             /* of a copy in progress; -1: keepsUp reports none */
     char text[STATUS_HEADLINE_MAX]; /* the problem and what to do; "": none */
+    struct problem details;
 };
 
 struct status {
@@ -280,7 +288,7 @@ struct status {
     struct status_held held;
     int64_t
         rollback_at; /* Unix seconds: when a commit that stays unready is rolled back; 0: never */
-    char secret_problem[STATUS_HEADLINE_MAX]; /* a node cannot open a secret; "": all can */
+    struct problem secret_problem; /* a node cannot open a secret */
 };
 
 /* What is left changed about @subject, where it is on @node; NULL: nothing. */

@@ -68,47 +68,50 @@ static void describe_kept(const struct data *data, const struct status *status,
     const struct peer *unused = find_unused(data, claim);
     const struct peer *holder = flock_find(data->flock, claim->node);
     enum data_flag flag = holder != NULL ? data_flag_of(data, holder, claim) : DATA_FLAG_NONE;
-    size_t used = (size_t)snprintf(out->text, sizeof out->text, "%s ", claim->instance);
+    struct problem wait;
 
     if (find_running(status, claim->instance, NODE_NONE) == NULL &&
-        data_describe_wait(data, claim, out->text + used, sizeof out->text - used)) {
+        data_find_wait(data, claim, &wait)) {
+        problem_set(&out->details, "%s %s", claim->instance, wait.what);
+        out->details.next = wait.next;
         out->problem = holder != NULL && flock_present(holder) && flag == DATA_FLAG_HELD
                            ? STATUS_DATA_HELD
                            : STATUS_DATA_WAITS;
     } else if (claim->state == DATA_KEPT &&
                (flag == DATA_FLAG_MISSING || flag == DATA_FLAG_EMPTIED)) {
         out->problem = STATUS_DATA_GONE;
-        snprintf(out->text, sizeof out->text,
-                 "%s still runs, but its data folder on %s %s, so it will not be started again. "
-                 "See agentctl data",
-                 claim->instance, claim->node_name,
-                 flag == DATA_FLAG_MISSING ? "is missing" : "was emptied");
+        problem_set(&out->details,
+                    "%s still runs, but its data folder on %s %s, so it will not be started again",
+                    claim->instance, claim->node_name,
+                    flag == DATA_FLAG_MISSING ? "is missing" : "was emptied");
+        advice_set(&out->details.next, "See {}");
+        advice_add_command(&out->details.next, "agentctl data");
     } else if (unused != NULL) {
         out->problem = STATUS_DATA_UNUSED;
-        snprintf(out->text, sizeof out->text,
-                 "%s uses its folder on %s, and %s has another one. Both are kept: agentctl data "
-                 "lists them for you to choose",
-                 claim->instance, claim->node_name, unused->head.name);
+        problem_set(&out->details, "%s uses its folder on %s, and %s has another one",
+                    claim->instance, claim->node_name, unused->head.name);
+        advice_set(&out->details.next, "Both are kept: {} lists them for you to choose");
+        advice_add_command(&out->details.next, "agentctl data");
     } else if (holder != NULL && !is_selected(holder, w)) {
         out->problem = STATUS_DATA_MISPLACED;
-        snprintf(out->text, sizeof out->text,
-                 "%s stays with its data on %s, which its manifest excludes. To move both: "
-                 "agentctl data move %s NODE",
-                 claim->instance, claim->node_name, claim->instance);
+        problem_set(&out->details, "%s stays with its data on %s, which its manifest excludes",
+                    claim->instance, claim->node_name);
+        advice_set(&out->details.next, "To move both: {}");
+        advice_add_command(&out->details.next, "agentctl data move %s NODE", claim->instance);
     } else if (w->backup.schedule != NULL && has_only_local_copies(data, claim)) {
         out->problem = STATUS_DATA_SAME_CARD;
-        snprintf(out->text, sizeof out->text,
-                 "The copies of %s are only on %s, the same SD card as the data. Keep one "
-                 "elsewhere: sudo agentctl data export %s --to data.tar.gz",
-                 claim->instance, claim->node_name, claim->instance);
+        problem_set(&out->details, "The copies of %s are only on %s, the same SD card as the data",
+                    claim->instance, claim->node_name);
+        advice_set(&out->details.next, "Keep one elsewhere: {}");
+        advice_add_command(&out->details.next, "sudo agentctl data export %s --to data.tar.gz",
+                           claim->instance);
     } else if (lacks_backup(data, w)) {
         out->problem = STATUS_DATA_NO_BACKUP;
-        snprintf(out->text, sizeof out->text,
-                 "%s has no backup, so its data would be lost with the SD card of %s. To add one, "
-                 "run: agentctl protect",
-                 claim->instance, claim->node_name);
-    } else {
-        out->text[0] = '\0';
+        problem_set(&out->details,
+                    "%s has no backup, so its data would be lost with the SD card of %s",
+                    claim->instance, claim->node_name);
+        advice_set(&out->details.next, "To add one, run: {}");
+        advice_add_command(&out->details.next, "agentctl protect");
     }
 }
 
@@ -125,20 +128,21 @@ static void describe_unset(const struct data *data, const struct status *status,
 
     if (running != NULL) {
         out->problem = STATUS_DATA_LEFT_BEHIND;
-        data_describe_left_behind(data, claim, running->node_name, out->text, sizeof out->text);
+        data_describe_left_behind(data, claim, running->node_name, &out->details);
     } else if (unused != NULL) {
         struct data_claim other = *claim;
 
         other.node = unused->id;
         memcpy(other.node_name, unused->head.name, sizeof other.node_name);
         out->problem = STATUS_DATA_LEFT_BEHIND;
-        data_describe_left_behind(data, &other, claim->node_name, out->text, sizeof out->text);
+        data_describe_left_behind(data, &other, claim->node_name, &out->details);
     } else if (claim->state == DATA_NOTED) {
         out->problem = STATUS_DATA_UNSET;
-        snprintf(out->text, sizeof out->text,
-                 "%s has files on %s and no data setting, so it may be started without them. Add "
-                 "\"data: keep\" or \"data: scratch\" to its spec in %.100s",
-                 w->name, claim->node_name, w->file);
+        problem_set(&out->details,
+                    "%s has files on %s and no data setting, so it may be started without them",
+                    w->name, claim->node_name);
+        advice_set(&out->details.next,
+                   "Add \"data: keep\" or \"data: scratch\" to its spec in %.100s", w->file);
     }
 }
 
@@ -176,16 +180,17 @@ int status_fill_data(const struct work *work, struct status *status)
         out->kept = data_binds(data, claim, w);
         if (w == NULL) {
             out->problem = STATUS_DATA_ORPHAN;
-            snprintf(out->text, sizeof out->text,
-                     "%s has a data folder on %s, and its workload was removed. The folder stays "
-                     "until agentctl data remove",
-                     claim->instance, claim->node_name);
+            problem_set(&out->details, "%s has a data folder on %s, and its workload was removed",
+                        claim->instance, claim->node_name);
+            advice_set(&out->details.next, "The folder stays until {}");
+            advice_add_command(&out->details.next, "agentctl data remove %s", claim->instance);
         } else if (replica < w->replicas && out->kept) {
             describe_kept(data, status, w, out);
             update_app(status, w, out);
         } else if (replica < w->replicas && w->data == DESIRED_DATA_UNSET) {
             describe_unset(data, status, w, out);
         }
+        problem_write(&out->details, out->text, sizeof out->text);
     }
     return ERR_NONE;
 }

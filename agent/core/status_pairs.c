@@ -5,6 +5,7 @@
 
 #include "agent/core/status_parts.h"
 #include "agent/core/work/pairs.h"
+#include "proto/base/text.h"
 
 struct side {
     const struct peer *peer; /* NULL: there is none */
@@ -50,7 +51,7 @@ static void describe_waiting(const struct side *own, const struct peer *other, b
 {
     const char *name = own->peer->head.name;
     bool is_off = other != NULL && !flock_present(other);
-    int used;
+    struct problem *problem = &out->details;
 
     if (is_off && is_cut_off) {
         snprintf(out->text, sizeof out->text,
@@ -60,34 +61,36 @@ static void describe_waiting(const struct side *own, const struct peer *other, b
         return;
     }
     if (!own->value.filled)
-        used = snprintf(out->text, sizeof out->text, "%s waits: %s has no complete copy yet. ",
-                        out->name, name);
+        problem_set(problem, "%s waits: %s has no complete copy yet", out->name, name);
     else
-        used = snprintf(out->text, sizeof out->text,
-                        "%s waits: the copy on %s may lack what %s has accepted alone. ", out->name,
-                        name, other != NULL ? other->head.name : "the other node");
-    /* The list has the folders that were set aside, which may be newer than any backup. */
+        problem_set(problem, "%s waits: the copy on %s may lack what %s has accepted alone",
+                    out->name, name, other != NULL ? other->head.name : "the other node");
     if (is_off)
-        used += snprintf(out->text + used, sizeof out->text - (size_t)used,
-                         "Start %s, or check its network. Only if it is off for good, ",
-                         other->head.name);
-    snprintf(out->text + used, sizeof out->text - (size_t)used, "%s: agentctl data %s %s%s",
-             is_off ? "run" : "Run", own->value.filled ? "promote" : "list", out->name,
-             own->value.filled ? " --accept-loss" : "");
+        text_join(problem->what, sizeof problem->what, ". ", "Start %s, or check its network",
+                  other->head.name);
+    advice_set(&problem->next, "%s: {}", is_off ? "Only if it is off for good, run" : "Run");
+    /* The list has the folders that were set aside, which may be newer than any backup. */
+    if (own->value.filled)
+        advice_add_command(&problem->next, "agentctl data promote %s --accept-loss", out->name);
+    else
+        advice_add_command(&problem->next, "agentctl data list %s", out->name);
+    problem_write(problem, out->text, sizeof out->text);
 }
 
 static void describe_alone(const struct side *other, struct status_pair *out)
 {
-    bool is_off = other->peer != NULL && !flock_present(other->peer);
-    int used =
-        snprintf(out->text, sizeof out->text, "%s%s%s runs alone on %s, which has its only copy",
-                 is_off ? other->peer->head.name : "", is_off ? " is not responding, and " : "",
-                 out->name, out->primary);
+    int used = snprintf(out->text, sizeof out->text, "%s runs alone on %s, which has its only copy",
+                        out->name, out->primary);
     char *rest = out->text + used;
     size_t size = sizeof out->text - (size_t)used;
 
-    if (is_off)
+    if (other->peer != NULL && !flock_present(other->peer)) {
+        /* The absent Pi is a finding of its own, so the details leave it out. */
+        problem_set(&out->details, "%s", out->text);
+        snprintf(out->text, sizeof out->text, "%s is not responding, and %s",
+                 other->peer->head.name, out->details.what);
         return;
+    }
     if (other->peer == NULL)
         snprintf(rest, size,
                  ": no other node can be its standby. Check labels, secrets and drained nodes");
@@ -105,11 +108,15 @@ static void describe_pair(const struct status *status, const struct side *own,
 
     switch (out->state) {
     case PAIR_PAIRED:
-        if (!out->automatic)
-            snprintf(out->text, sizeof out->text,
-                     "%s does not fail over by itself: two Pis need a router that works as "
-                     "tie-breaker, or a witness. Run agentctl doctor",
-                     out->name);
+        if (out->automatic)
+            break;
+        problem_set(&out->details,
+                    "%s does not fail over by itself: two Pis need a router that works as "
+                    "tie-breaker, or a witness",
+                    out->name);
+        advice_set(&out->details.next, "Run {}");
+        advice_add_command(&out->details.next, "agentctl doctor");
+        problem_write(&out->details, out->text, sizeof out->text);
         break;
     case PAIR_ALONE:
         describe_alone(other, out);
@@ -122,10 +129,11 @@ static void describe_pair(const struct status *status, const struct side *own,
         describe_waiting(own, other->peer, is_any_defended(status), out);
         break;
     case PAIR_SPLIT:
-        snprintf(out->text, sizeof out->text,
-                 "%s is stopped: two of its copies have run alone. Choose one; the other is set "
-                 "aside: agentctl data promote %s --accept-loss --node NODE",
-                 out->name, out->name);
+        problem_set(&out->details, "%s is stopped: two of its copies have run alone", out->name);
+        advice_set(&out->details.next, "Choose one; the other is set aside: {}");
+        advice_add_command(&out->details.next, "agentctl data promote %s --accept-loss --node NODE",
+                           out->name);
+        problem_write(&out->details, out->text, sizeof out->text);
         break;
     default:
         snprintf(out->text, sizeof out->text, "%s %s on %s%s%s", out->name,

@@ -85,10 +85,13 @@ static void check_paths(const struct status *status, const struct status_app *ap
             return;
         cut_off = instance;
     }
-    if (cut_off != NULL)
-        snprintf(vip->unreached, sizeof vip->unreached,
-                 "its holder %.30s cannot reach %.40s on %.30s. See agentctl net", vip->owner_name,
-                 cut_off->name, cut_off->node_name);
+    if (cut_off == NULL)
+        return;
+    problem_set(&vip->unreached_details, "its holder %.30s cannot reach %.40s on %.30s",
+                vip->owner_name, cut_off->name, cut_off->node_name);
+    advice_set(&vip->unreached_details.next, "See {}");
+    advice_add_command(&vip->unreached_details.next, "agentctl net");
+    problem_write(&vip->unreached_details, vip->unreached, sizeof vip->unreached);
 }
 
 static void check_vip(const struct desired *desired, const struct status *status,

@@ -4,6 +4,9 @@
 #include <string.h>
 
 #include "agent/core/status_parts.h"
+#include "agent/desired/versions.h"
+#include "proto/base/earlier.h"
+#include "proto/record/value_finding.h"
 
 #define DRIFT_KEY "drift/"
 #define TROUBLE_KEY "trouble/"
@@ -20,7 +23,19 @@ static void add_drift(struct status *status, const struct peer *peer,
     status->drift_count++;
 }
 
-static void add_trouble(struct status *status, const struct peer *peer,
+static void read_finding(const struct flock *flock, const struct peer *peer,
+                         struct status_trouble *trouble)
+{
+    char key[RECORD_KEY_MAX];
+
+    snprintf(key, sizeof key, VALUE_FINDING_KEY "%.100s", trouble->subject);
+    if (flock_read(flock, peer->id, key, &value_finding_codec, &trouble->details))
+        return;
+    if (!peer->self && flock_schema(flock, peer) < SCHEMA_0_6)
+        earlier_read_trouble(trouble->subject, trouble->value.what, &trouble->details);
+}
+
+static void add_trouble(const struct flock *flock, struct status *status, const struct peer *peer,
                         const struct record_view *view)
 {
     struct status_trouble *out = &status->troubles[status->trouble_count];
@@ -29,6 +44,7 @@ static void add_trouble(struct status *status, const struct peer *peer,
         return;
     snprintf(out->subject, sizeof out->subject, "%s", view->key + strlen(TROUBLE_KEY));
     out->node_name = peer->head.name;
+    read_finding(flock, peer, out);
     status->trouble_count++;
 }
 
@@ -70,7 +86,7 @@ int status_fill_reports(const struct work *work, struct status *status)
         while (records_next(&drifts))
             add_drift(status, peer, &drifts.record);
         while (records_next(&troubles))
-            add_trouble(status, peer, &troubles.record);
+            add_trouble(work->flock, status, peer, &troubles.record);
     }
     qsort(status->drifts, status->drift_count, sizeof *status->drifts, compare_drifts);
     qsort(status->troubles, status->trouble_count, sizeof *status->troubles, compare_troubles);

@@ -100,7 +100,7 @@ static void describe_unheld(const struct work *work, const char *key, struct sta
 {
     const struct held_vip *vip = vip_of_lease(work->addresses, hash64_string(key));
     struct lease_view view;
-    const char *why;
+    struct problem *why = &out->reason_details;
 
     if (vip != NULL && leases_get(work->addresses->leases, work->core->now, vip->lease, &view) &&
         view.defended) {
@@ -111,21 +111,27 @@ static void describe_unheld(const struct work *work, const char *key, struct sta
                  "it; check the WiFi for client isolation");
         return;
     }
-    if (out->is_pair && is_pair_served_elsewhere(work, out->name))
-        why = "its primary serves on another address, and does not fail over, until the nodes run "
-              "the same commit";
-    else if (out->is_pair)
-        why = "its pair has no primary. agentctl status says what the pair waits for";
-    else if (is_all_drained(work->flock))
-        why = "every node that responds is drained or is a witness. Run agentctl undrain NODE";
-    else if (vip != NULL && vip->unfenced)
-        why = "this node cannot set it up. agentctl events has the error";
-    else if (voting_waits(work->addresses, out->reason))
-        return;
-    else
-        why = "no node has its lease yet. If this lasts more than 20 s, run agentctl doctor on "
-              "each node";
-    snprintf(out->reason, sizeof out->reason, "held by nobody: %s", why);
+    if (out->is_pair && is_pair_served_elsewhere(work, out->name)) {
+        problem_set(why, "held by nobody: its primary serves on another address, and does not fail "
+                         "over, until the nodes run the same commit");
+    } else if (out->is_pair) {
+        problem_set(why, "held by nobody: its pair has no primary");
+        advice_set(&why->next, "{} says what the pair waits for");
+        advice_add_command(&why->next, "agentctl status");
+    } else if (is_all_drained(work->flock)) {
+        problem_set(why, "held by nobody: every node that responds is drained or is a witness");
+        advice_set(&why->next, "Run {}");
+        advice_add_command(&why->next, "agentctl undrain NODE");
+    } else if (vip != NULL && vip->unfenced) {
+        problem_set(why, "held by nobody: this node cannot set it up");
+        advice_set(&why->next, "{} has the error");
+        advice_add_command(&why->next, "agentctl events");
+    } else if (!voting_waits(work->addresses, why)) {
+        problem_set(why, "held by nobody: no node has its lease yet");
+        advice_set(&why->next, "If this lasts more than 20 s, run {} on each node");
+        advice_add_command(&why->next, "agentctl doctor");
+    }
+    problem_write(why, out->reason, sizeof out->reason);
 }
 
 static void fill_lease(const struct work *work, mono_t now, const char *key, struct status_vip *out)
@@ -209,6 +215,14 @@ static void describe_requested_address(const struct work *work, const struct ser
                  other[0] != '\0' ? "the IP of " : "taken", other);
 }
 
+static void describe_no_pod(struct status_vip *vip)
+{
+    problem_set(&vip->unreached_details, "the Service has no ready pod");
+    advice_set(&vip->unreached_details.next, "; {} shows them");
+    advice_add_command(&vip->unreached_details.next, "agentctl apps");
+    problem_write(&vip->unreached_details, vip->unreached, sizeof vip->unreached);
+}
+
 void status_fill_vips(const struct work *work, mono_t now, struct status *status)
 {
     const struct desired *desired = work->core->desired;
@@ -230,7 +244,6 @@ void status_fill_vips(const struct work *work, mono_t now, struct status *status
         if (out->address.family == 0)
             describe_requested_address(work, service, status, out);
         else if (service->value.pod_count == 0)
-            snprintf(out->unreached, sizeof out->unreached,
-                     "the Service has no ready pod; agentctl apps shows them");
+            describe_no_pod(out);
     }
 }

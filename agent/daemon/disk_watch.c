@@ -24,22 +24,26 @@ static void report_disk(struct disk_watch *watch)
 {
     const char *dir = watch->self->config->state_dir;
     bool wrong = watch->failure != NULL || watch->full;
-    char what[VALUE_REASON_MAX];
+    struct problem problem = {0};
 
     if (watch->self->node == NULL || watch->self->stopping || (!wrong && !watch->reported))
         return;
-    if (watch->failure != NULL)
-        snprintf(what, sizeof what,
-                 "the disk of %.40s %s: its SD card may be failing. See dmesg, and copy its data "
-                 "off now",
-                 dir, watch->failure);
-    else
-        snprintf(what, sizeof what,
-                 "the disk of %.40s is full: commits, events and log lines are lost until you free "
-                 "some space",
-                 dir);
+    if (watch->failure != NULL) {
+        problem_set(
+            &problem,
+            "the disk of %.40s %s: its SD card may be failing. See dmesg, and copy its data "
+            "off now",
+            dir, watch->failure);
+    } else if (watch->full) {
+        problem_set(
+            &problem,
+            "the disk of %.40s is full: commits, events and log lines are lost until you free "
+            "some space",
+            dir);
+        problem.code = PROBLEM_DISK_FULL;
+    }
     watch->reported = wrong;
-    queue_trouble(watch->queue, "disk", wrong ? what : NULL);
+    queue_problem(watch->queue, "disk", &problem);
 }
 
 static void run_probe(void *value, struct store *store)

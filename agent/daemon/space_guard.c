@@ -58,12 +58,13 @@ static bool has_room(const struct space *space, uint64_t available)
 
 /* ---- stopping and resuming ---- */
 
-static void report_filler(struct space_guard *guard, const char *name, const char *what)
+static void report_filler(struct space_guard *guard, const char *name,
+                          const struct problem *problem)
 {
     char subject[FILLER_SUBJECT_MAX];
 
     filler_format_subject(name, subject);
-    queue_trouble(guard->queue, subject, what);
+    queue_problem(guard->queue, subject, problem);
 }
 
 /* The size of a database changes the report at each stop, which space_peers needs. @bytes is 0 if
@@ -71,21 +72,23 @@ static void report_filler(struct space_guard *guard, const char *name, const cha
 static void report_stop(struct space_guard *guard, const char *name, uint64_t bytes)
 {
     const char *app = filler_find_app(name);
-    char what[VALUE_REASON_MAX + FILLER_NAME_MAX * 2], size[32] = "";
+    struct problem problem;
+    char size[32] = "";
 
     if (bytes > 0)
         snprintf(size, sizeof size, ", at %" PRIu64 " MiB", bytes >> 20);
-    if (app != NULL)
-        snprintf(what, sizeof what,
-                 "%s is stopped because its database was filling the disk%s. Delete rows, then "
-                 "restart it: ssh covey@%.20s.local db open %s",
-                 app, size, guard->self->name, app);
-    else
-        snprintf(what, sizeof what,
-                 "%s " FILLER_REASON ". Its data is kept. To find large files: ssh "
-                 "covey@%.20s.local run %s du -aht 10M ../",
-                 name, guard->self->name, name);
-    report_filler(guard, name, what);
+    if (app != NULL) {
+        problem_set(&problem, "%s is stopped because its database was filling the disk%s", app,
+                    size);
+        advice_set(&problem.next, "Delete rows, then restart it: {}");
+        advice_add_command(&problem.next, "ssh covey@%s.local db open %s", guard->self->name, app);
+    } else {
+        problem_set(&problem, "%s " FILLER_REASON ". Its data is kept", name);
+        advice_set(&problem.next, "To find large files: {}");
+        advice_add_command(&problem.next, "ssh covey@%s.local run %s du -aht 10M ../",
+                           guard->self->name, name);
+    }
+    report_filler(guard, name, &problem);
 }
 
 /* It changes with each workload that a stop of @name includes. 0: there is none. */
@@ -159,7 +162,7 @@ static void resume_fillers(struct space_guard *guard, const struct desired *desi
         }
         *at = stopped->next;
         guard->has_unsaved_stops = true;
-        report_filler(guard, stopped->name, NULL);
+        report_filler(guard, stopped->name, &(struct problem){0});
         free(stopped);
     }
 }

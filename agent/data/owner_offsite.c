@@ -19,16 +19,18 @@
 
 enum offsite_trouble { TROUBLE_BACKUP, TROUBLE_SETUP, TROUBLE_DAMAGE };
 
+static const struct problem no_problem;
+
 static void publish_trouble(struct offsite_runner *runner, enum offsite_trouble trouble,
-                            const char *what)
+                            const struct problem *problem)
 {
     static const char *const subjects[] = {"offsite/backup", "offsite/setup", "offsite/damage"};
     unsigned bit = 1U << trouble;
 
-    if (what[0] == '\0' && (runner->troubles & bit) == 0)
+    if (problem->what[0] == '\0' && (runner->troubles & bit) == 0)
         return;
-    runner->troubles = what[0] != '\0' ? runner->troubles | bit : runner->troubles & ~bit;
-    queue_trouble(runner->queue, subjects[trouble], what);
+    runner->troubles = problem->what[0] != '\0' ? runner->troubles | bit : runner->troubles & ~bit;
+    queue_problem(runner->queue, subjects[trouble], problem);
 }
 
 /* ---- who makes the backups ---- */
@@ -42,19 +44,23 @@ static bool is_sealed_to(const struct desired_secret *secret, const char *node)
 }
 
 /* A backup has only this node's keys, so it could not open a secret that leaves this node out. */
-static void check_secrets(const struct desired *desired, const char *node, char *what, size_t size)
+static void check_secrets(const struct desired *desired, const char *node, struct problem *flaw)
 {
-    for (size_t i = 0; i < desired->secret_count; i++)
-        if (!is_sealed_to(&desired->secrets[i], node))
-            snprintf(what, size,
-                     "off-site backups cannot open the secret %.28s: agentctl secret rotate "
-                     "%.45s --all --keep-values",
-                     desired->secrets[i].name, desired->secrets[i].file);
+    for (size_t i = 0; i < desired->secret_count; i++) {
+        const struct desired_secret *secret = &desired->secrets[i];
+
+        if (is_sealed_to(secret, node))
+            continue;
+        problem_set(flaw, "off-site backups cannot open the secret %.28s", secret->name);
+        advice_set(&flaw->next, ": {}");
+        advice_add_command(&flaw->next, "agentctl secret rotate %s --all --keep-values",
+                           secret->file);
+    }
 }
 
-/* Returns whether this node makes the backups, and describes a flaw of the setup in @what. */
-static bool check_setup(const struct self *self, const struct desired *desired, char *what,
-                        size_t size)
+/* Returns whether this node makes the backups, and describes a @flaw of the setup. */
+static bool check_setup(const struct self *self, const struct desired *desired,
+                        struct problem *flaw)
 {
     struct status *status = self_status(self);
     bool is_here = false, is_anywhere = status == NULL;
@@ -69,14 +75,16 @@ static bool check_setup(const struct self *self, const struct desired *desired, 
         is_here = is_here || node->self;
     }
     status_free(status);
-    if (is_here)
-        check_secrets(desired, self->name, what, size);
-    else if (!is_anywhere)
-        snprintf(what, size,
-                 "no off-site backup is made, because no member%s%.40s holds the cluster key: see "
-                 "agentctl node list",
-                 desired->offsite->node != NULL ? " named " : "",
-                 desired->offsite->node != NULL ? desired->offsite->node : "");
+    if (is_here) {
+        check_secrets(desired, self->name, flaw);
+    } else if (!is_anywhere) {
+        problem_set(flaw,
+                    "no off-site backup is made, because no member%s%.40s holds the cluster key",
+                    desired->offsite->node != NULL ? " named " : "",
+                    desired->offsite->node != NULL ? desired->offsite->node : "");
+        advice_set(&flaw->next, ": see {}");
+        advice_add_command(&flaw->next, "agentctl node list");
+    }
     return is_here;
 }
 
@@ -98,6 +106,7 @@ static void read_results(struct offsite_runner *runner, const struct desired_off
 static void set_problem(struct offsite_runner *runner, const char *problem)
 {
     char *text = runner->problem;
+    struct problem failure;
 
     shorten_format(text, sizeof runner->problem, "%s%s",
                    problem[0] != '\0' ? "off-site backup: " : "", problem);
@@ -105,7 +114,8 @@ static void set_problem(struct offsite_runner *runner, const char *problem)
     if (text[0] == '\0')
         return;
     runner->schedule.proven = 0;
-    publish_trouble(runner, TROUBLE_BACKUP, text);
+    problem_set(&failure, "%s", text);
+    publish_trouble(runner, TROUBLE_BACKUP, &failure);
 }
 
 static void cancel_job(struct offsite_runner *runner)
@@ -157,7 +167,7 @@ void offsite_runner_report(struct offsite_runner *runner, const char *problem)
         return;
     runner->schedule.backup.failures = runner->schedule.backup.delays =
         0; /* a user's backup ends the retries too */
-    publish_trouble(runner, TROUBLE_BACKUP, "");
+    publish_trouble(runner, TROUBLE_BACKUP, &no_problem);
     journal_note(runner->journal, EFFECT_INFO, "offsite", "the off-site backup is complete");
 }
 
@@ -200,26 +210,31 @@ static void start_job(void *context, struct queued_job *job)
     (void)uv_jobs_run(runner->jobs, job, &spec);
 }
 
+static void report_repository(struct offsite_runner *runner, bool is_overdue)
+{
+    static const struct problem mending = {
+        .what = "the off-site repository is damaged",
+        .next = {"The next backup repairs it, or now: {}", {"sudo agentctl offsite repair"}}};
+    static const struct problem overdue = {.what = "the off-site backup is overdue",
+                                           .next = {": see {}", {"sudo agentctl offsite"}}};
+    static const struct problem lacking = {
+        .what = "some off-site snapshots lack files that no Pi has, so none is thinned out",
+        .next = {"To delete those: {}", {"sudo agentctl offsite forget damaged"}}};
+    enum offsite_damage damage = os_offsite_read_damage(runner->self->config->state_dir);
+    const struct problem *lateness = is_overdue ? &overdue : &no_problem;
+
+    if (runner->problem[0] == '\0')
+        publish_trouble(runner, TROUBLE_BACKUP, damage == OFFSITE_MENDING ? &mending : lateness);
+    publish_trouble(runner, TROUBLE_DAMAGE, damage == OFFSITE_LACKING ? &lacking : &no_problem);
+}
+
 static void follow_schedule(struct offsite_runner *runner)
 {
     struct offsite_schedule *schedule = &runner->schedule;
     int64_t wall = os_clock_wall_ms() / 1000;
-    enum offsite_damage damage = os_offsite_read_damage(runner->self->config->state_dir);
     bool is_due;
 
-    if (runner->problem[0] == '\0')
-        publish_trouble(runner, TROUBLE_BACKUP,
-                        damage == OFFSITE_MENDING
-                            ? "the off-site repository is damaged. The next backup repairs it, or "
-                              "now: sudo agentctl offsite repair"
-                        : wall > backup_overdue_at(&schedule->plan, schedule->last)
-                            ? "the off-site backup is overdue: see sudo agentctl offsite"
-                            : "");
-    publish_trouble(runner, TROUBLE_DAMAGE,
-                    damage == OFFSITE_LACKING
-                        ? "some off-site snapshots lack files that no Pi has, so none is thinned "
-                          "out. To delete those: sudo agentctl offsite forget damaged"
-                        : "");
+    report_repository(runner, wall > backup_overdue_at(&schedule->plan, schedule->last));
     is_due = offsite_schedule_step(schedule, os_clock_now(), wall) &&
              access(OFFSITE_RESTIC, X_OK) == 0; /* else it is being installed */
     runner->jobs->owners[JOB_OFFSITE] = (struct job_owner){start_job, NULL, runner};
@@ -230,22 +245,21 @@ void offsite_runner_check(struct offsite_runner *runner)
 {
     const struct self *self = runner->self;
     const struct desired *desired = self->node != NULL ? node_desired(self->node) : NULL;
-    char flaw[VALUE_REASON_MAX] = "";
+    struct problem flaw = {0};
 
     if (desired == NULL || self->stopping)
         return;
-    if (desired->offsite != NULL && !self->replaced &&
-        check_setup(self, desired, flaw, sizeof flaw)) {
+    if (desired->offsite != NULL && !self->replaced && check_setup(self, desired, &flaw)) {
         follow_settings(runner, desired);
         follow_schedule(runner);
     } else {
         cancel_job(runner);
         runner->schedule.settings = 0;
         runner->problem[0] = '\0';
-        publish_trouble(runner, TROUBLE_BACKUP, "");
-        publish_trouble(runner, TROUBLE_DAMAGE, "");
+        publish_trouble(runner, TROUBLE_BACKUP, &no_problem);
+        publish_trouble(runner, TROUBLE_DAMAGE, &no_problem);
     }
-    publish_trouble(runner, TROUBLE_SETUP, flaw);
+    publish_trouble(runner, TROUBLE_SETUP, &flaw);
 }
 
 /* ---- the settings, for agentctl ---- */

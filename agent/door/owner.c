@@ -49,13 +49,15 @@ static void on_drained(void *context, const struct addr *vips, size_t count)
 static void report_certificates(struct door *door)
 {
     char what[VALUE_REASON_MAX];
+    struct problem problem;
 
-    if (!door->serves || !door_certificates_problem(&door->certificates, time(NULL), what))
-        what[0] = '\0';
+    if (!door->serves || !door_certificates_problem(&door->certificates, time(NULL), &problem))
+        problem = (struct problem){0};
+    problem_write(&problem, what, sizeof what);
     if (strcmp(what, door->certificate) == 0)
         return;
     memcpy(door->certificate, what, sizeof what);
-    queue_trouble(door->queue, "certificate", what);
+    queue_problem(door->queue, "certificate", &problem);
 }
 
 /* Computes the mean rate since the last reading. After a HAProxy restart, uses HAProxy's rate. */

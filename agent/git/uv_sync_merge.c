@@ -41,8 +41,9 @@ enum outcome uv_sync_merge(struct uv_sync *sync, const char *head)
 /* Posts the trouble of @app, or its end. */
 static void report_app(const struct uv_sync *sync, const char *app)
 {
-    char subject[RECORD_KEY_MAX], what[2 * VALUE_REASON_MAX], set_aside[COMMIT_TEXT] = "";
-    struct node_event event = {.type = NODE_TROUBLE, .trouble.subject = subject};
+    char subject[RECORD_KEY_MAX], set_aside[COMMIT_TEXT] = "";
+    struct node_event event = {.type = NODE_TROUBLE};
+    struct problem problem = {0};
 
     snprintf(subject, sizeof subject, "conflict/%.63s", app);
     for (size_t i = 0; i < sync->conflicts.count; i++) {
@@ -51,12 +52,13 @@ static void report_app(const struct uv_sync *sync, const char *app)
         if (strcmp(conflict->app, app) != 0)
             continue;
         text_join(set_aside, sizeof set_aside, " and ", "%.10s", conflict->set_aside);
-        snprintf(what, sizeof what,
-                 "%.63s was pushed to different Pis: %.10s was taken, and %s set aside. Its next "
-                 "push settles that; see agentctl releases %.63s",
-                 app, conflict->taken, set_aside, app);
-        event.trouble.what = what;
+        problem_set(&problem,
+                    "%.63s was pushed to different Pis: %.10s was taken, and %s set aside", app,
+                    conflict->taken, set_aside);
+        advice_set(&problem.next, "Its next push settles that; see {}");
+        advice_add_command(&problem.next, "agentctl releases %s", app);
     }
+    event.trouble = trouble_of(subject, &problem);
     sync->config.post.event(sync->config.post.context, &event);
 }
 

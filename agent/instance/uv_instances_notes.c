@@ -379,7 +379,8 @@ void instance_notes_begin(struct uv_instances *instances)
 
 static void report_lack(struct uv_instances *instances, const char *subject, const char *what)
 {
-    const struct node_event event = {.type = NODE_TROUBLE, .trouble = {subject, what}};
+    const struct node_event event = {.type = NODE_TROUBLE,
+                                     .trouble = {.subject = subject, .what = what}};
 
     if (what[0] != '\0')
         instances->post.event(instances->post.context, &event);

@@ -9,7 +9,7 @@
 #include "agent/core/revision/changes.h"
 #include "agent/sys/os_clock.h"
 
-#define TEXTS_MAX 3
+#define TEXTS_MAX 4
 #define TEXT(member)                                                                               \
     offsetof(struct node_event, member) /* never 0, which is the offset of the type */
 
@@ -27,7 +27,8 @@ static const size_t texts[NODE_LEAVE + 1][TEXTS_MAX] = {
     [NODE_PROBE] = {TEXT(probe.instance), TEXT(probe.reason)},
     [NODE_PORT] = {TEXT(port.instance)},
     [NODE_DRIFT] = {TEXT(drift.instance)},
-    [NODE_TROUBLE] = {TEXT(trouble.subject), TEXT(trouble.what)},
+    [NODE_TROUBLE] = {TEXT(trouble.subject), TEXT(trouble.what), TEXT(trouble.advice),
+                      TEXT(trouble.command)},
     [NODE_HOSTS] = {TEXT(hosts.list)},
     [NODE_SUSPEND] = {TEXT(suspend.app), TEXT(suspend.reason)},
     [NODE_RESTART] = {TEXT(restart)},
@@ -132,7 +133,15 @@ void queue_submit(struct queue *queue, const struct node_event *event)
 void queue_trouble(struct queue *queue, const char *subject, const char *what)
 {
     const struct node_event event = {
-        .type = NODE_TROUBLE, .trouble = {subject, what != NULL && what[0] != '\0' ? what : NULL}};
+        .type = NODE_TROUBLE,
+        .trouble = {.subject = subject, .what = what != NULL && what[0] != '\0' ? what : NULL}};
+
+    queue_submit(queue, &event);
+}
+
+void queue_problem(struct queue *queue, const char *subject, const struct problem *problem)
+{
+    const struct node_event event = {.type = NODE_TROUBLE, .trouble = trouble_of(subject, problem)};
 
     queue_submit(queue, &event);
 }

@@ -31,6 +31,9 @@ void queue_submit(struct queue *queue, const struct node_event *event);
 /* Submits NODE_TROUBLE. If @what is NULL or "", the problem of @subject has ended. */
 void queue_trouble(struct queue *queue, const char *subject, const char *what);
 
+/* The same with a code or advice. */
+void queue_problem(struct queue *queue, const char *subject, const struct problem *problem);
+
 void queue_close(struct queue *queue); /* discards queued and future events */
 
 #endif

@@ -19,18 +19,18 @@ void trust_update_drain(struct trust *trust)
 
 void trust_set_replaced(struct trust *trust, const char *signer)
 {
-    char what[VALUE_REASON_MAX];
+    struct problem problem = {0};
 
     if (trust->self->replaced == (signer != NULL) && !trust->may_be_replaced)
         return;
     trust->may_be_replaced = false;
     trust->self->replaced = signer != NULL;
-    if (signer != NULL)
-        snprintf(what, sizeof what,
-                 "%.20s says that this card was replaced, so it runs nothing. Before you "
-                 "switch it off, save what you need: sudo agentctl data export NAME",
-                 signer);
-    queue_trouble(trust->queue, "replaced", signer != NULL ? what : NULL);
+    if (signer != NULL) {
+        problem_set(&problem, "%.20s says that this card was replaced, so it runs nothing", signer);
+        advice_set(&problem.next, "Before you switch it off, save what you need: {}");
+        advice_add_command(&problem.next, "sudo agentctl data export NAME --to FILE");
+    }
+    queue_problem(trust->queue, "replaced", &problem);
     /* A drain leaves the workloads with data, whose copies may have been restored elsewhere. */
     queue_submit(trust->queue,
                  &(struct node_event){.type = NODE_REPLACED, .replaced = signer != NULL});
@@ -62,13 +62,16 @@ static bool hears_a_member(const struct status *status)
  * tell their notice from a forged one, so it only tells its owner where to check. */
 static void report_unverified(struct trust *trust, const struct os_udp_datagram *datagram)
 {
+    static const struct problem problem = {
+        .what = "an unknown Pi says that this node was replaced, so this card or its backup may "
+                "be outdated",
+        .next = {"To check, run on the other Pi: {}", {"agentctl node list"}}};
+
     if (trust->may_be_replaced ||
         !notice_is_about(trust->self->identity.public_key, datagram->data, datagram->len))
         return;
     trust->may_be_replaced = true;
-    queue_trouble(trust->queue, "replaced",
-                  "an unknown Pi says that this node was replaced, so this card or its backup may "
-                  "be outdated. To check, run on the other Pi: agentctl node list");
+    queue_problem(trust->queue, "replaced", &problem);
 }
 
 void trust_handle_member_notice(struct trust *trust, const struct os_udp_datagram *datagram)

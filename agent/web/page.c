@@ -72,21 +72,17 @@ static const char *find_login_node(const struct status *status)
     return name != NULL ? name : status->self_name;
 }
 
-void page_advice(struct html *html, const struct status *status, const char *advice)
+static void put_advice_part(void *html, const char *part, bool is_command)
 {
-    char text[ADVICE_MAX], part[ADVICE_MAX];
-    const char *rest = text, *command;
-    size_t length;
-
-    advice_for_ssh(advice, find_login_node(status), text);
-    while ((command = advice_find_command(rest, &length)) != NULL) {
-        snprintf(part, sizeof part, "%.*s", (int)(command - rest), rest);
-        html_put(html, "%s", part);
-        snprintf(part, sizeof part, "%.*s", (int)length, command);
+    if (is_command)
         html_put(html, "<code class=\"command\">%s</code>", part);
-        rest = command + length;
-    }
-    html_put(html, "%s", rest);
+    else
+        html_put(html, "%s", part);
+}
+
+void page_advice(struct html *html, const struct status *status, const struct advice *advice)
+{
+    advice_write_parts(advice, find_login_node(status), put_advice_part, html);
 }
 
 /* ---- the frame ---- */
@@ -205,14 +201,25 @@ static void put_foot(struct html *html, const struct page *page)
                    "href=\"/v1/status\">/v1/status</a>.</p></footer></body></html>\n");
 }
 
-static void put_summary_line(struct html *html, const struct page *page, const char *label,
-                             const char *text)
+static void put_summary_line(struct html *html, const char *label, const char *text)
 {
-    if (text[0] == '\0')
-        return;
-    html_put(html, "<p class=\"summary\"><b>%s</b> <span>", label);
-    page_advice(html, page->status, text);
-    html_raw(html, "</span></p>");
+    if (text[0] != '\0')
+        html_put(html, "<p class=\"summary\"><b>%s</b> <span>%s</span></p>", label, text);
+}
+
+static void put_next_steps(struct html *html, const struct page *page,
+                           const struct summary *summary)
+{
+    size_t count = 0;
+
+    for (const struct advice *step = summary->next; step < summary->next + SUMMARY_STEPS; step++) {
+        if (!advice_is_given(step) || advice_is_clause(step))
+            continue;
+        html_raw(html, count++ == 0 ? "<p class=\"summary\"><b>Next:</b> <span>" : " ");
+        page_advice(html, page->status, step);
+    }
+    if (count > 0)
+        html_raw(html, "</span></p>");
 }
 
 static void put_headline(struct html *html, const struct page *page, const struct page_look *look,
@@ -223,10 +230,10 @@ static void put_headline(struct html *html, const struct page *page, const struc
         "<section class=\"headline %s\" id=\"headline\" role=\"status\" aria-live=\"polite\">"
         "<span class=\"seal\"><svg class=\"i\" aria-hidden=\"true\"><use href=\"#i-%s\"/></svg>"
         "</span><div><p class=\"health\">%s</p><h1>%s</h1>",
-        look->tone, look->symbol, look->word, summary->cause);
-    put_summary_line(html, page, "Affected:", summary->affected);
-    put_summary_line(html, page, "Next:", summary->next);
-    put_summary_line(html, page, "Also:", summary->also);
+        look->tone, look->symbol, look->word, summary->cause + summary->state_length);
+    put_summary_line(html, "Affected:", summary->affected);
+    put_next_steps(html, page, summary);
+    put_summary_line(html, "Also:", summary->also);
     html_raw(html, "</div></section>\n");
 }
 
@@ -249,15 +256,6 @@ static void put_outside(struct html *html, const struct page *page)
     put_foot(html, page);
 }
 
-/* The page shows @word before the cause, so the cause need not begin with it. */
-static void drop_first_word(char *cause, const char *word)
-{
-    size_t length = strlen(word);
-
-    if (text_starts_with(cause, word) && cause[length] == ' ')
-        memmove(cause, cause + length + 1, strlen(cause + length));
-}
-
 /* The page hides a program's output, so a sentence that ends with it ends before the colon. */
 static void drop_final_quote(char *sentence)
 {
@@ -276,10 +274,9 @@ static void put_inside(struct html *html, const struct page *page, const struct 
     char title[NODE_NAME_MAX + sizeof status->headline];
     char now[24];
 
-    summary_make(status, &summary);
+    summary_make(status, find_login_node(status), &summary);
     look = &looks[summary.state];
-    drop_first_word(summary.cause, look->word);
-    snprintf(title, sizeof title, "%.60s: %s", look->word, summary.cause);
+    snprintf(title, sizeof title, "%.60s: %s", look->word, summary.cause + summary.state_length);
     snprintf(now, sizeof now, "%" PRId64, status->now);
     put_head(html, title);
     put_top(html, page, view->path);

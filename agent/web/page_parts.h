@@ -21,7 +21,7 @@ struct page_look page_look_node(enum status_member_state state);
 struct page_look page_look_instance(const struct status_instance *instance);
 const struct status_node *page_find_node(const struct status *status, node_id id); /* or NULL */
 /* Writes @advice with its commands as code, in the form that works on the reader's computer. */
-void page_advice(struct html *html, const struct status *status, const char *advice);
+void page_advice(struct html *html, const struct status *status, const struct advice *advice);
 
 /* page_overview.c */
 void page_overview(struct html *html, const struct page *page);

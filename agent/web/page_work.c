@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/core/health/outage.h"
+#include "proto/base/earlier.h"
 #include "proto/base/encoding.h"
 
 struct page_look page_look_instance(const struct status_instance *i)
@@ -347,9 +348,9 @@ static void put_troubles(struct html *html, const struct status *status)
     html_raw(html, "</ul></section>\n");
 }
 
-/* The first of them, @number 0, opens their section. */
-static void put_alert(struct html *html, const struct page *page, size_t number,
-                      const char *severity, const char *summary, const char *next, int64_t since)
+/* The first of them, @number 0, opens their section. The next step follows, and end_alert. */
+static void begin_alert(struct html *html, const struct page *page, size_t number,
+                        const char *severity, const char *summary, int64_t since)
 {
     const char *tone = strcmp(severity, "critical") == 0 ? "bad" : "warn";
     bool info = strcmp(severity, "info") == 0;
@@ -362,7 +363,10 @@ static void put_alert(struct html *html, const struct page *page, size_t number,
     html_put(html, " <b>%s</b> ", summary);
     html_time(html, page->status->now, since, "");
     html_raw(html, "<p class=\"reason\">");
-    page_advice(html, page->status, next);
+}
+
+static void end_alert(struct html *html)
+{
     html_raw(html, "</p></li>\n");
 }
 
@@ -377,20 +381,32 @@ static bool agents_tell(const struct alerts *alerts, const char *summary)
 void page_alerts(struct html *html, const struct page *page)
 {
     size_t own = 0, all;
+    struct advice next;
 
     for (size_t i = 0; page->alerts != NULL && i < page->alerts->count; i++) {
         const struct alert *a = &page->alerts->list[i];
-        if (a->fires)
-            put_alert(html, page, own++, a->condition->critical ? "critical" : "warning",
-                      a->summary, a->next, a->since);
+        if (!a->fires)
+            continue;
+        begin_alert(html, page, own++, a->condition->critical ? "critical" : "warning", a->summary,
+                    a->since);
+        next_step_make(a->condition, &a->names, &next);
+        page_advice(html, page->status, &next);
+        end_alert(html);
     }
     all = own;
     for (size_t i = 0; i < json_array_size(page->firing); i++) {
         const json_t *a = json_array_get(page->firing, i);
         const char *summary = page_json_text(a, "summary");
-        if (!agents_tell(page->alerts, summary))
-            put_alert(html, page, all++, page_json_text(a, "severity"), summary,
-                      page_json_text(a, "next"), json_integer_value(json_object_get(a, "since")));
+
+        if (agents_tell(page->alerts, summary))
+            continue;
+        begin_alert(html, page, all++, page_json_text(a, "severity"), summary,
+                    json_integer_value(json_object_get(a, "since")));
+        if (earlier_read_advice(page_json_text(a, "next"), &next))
+            page_advice(html, page->status, &next);
+        else
+            html_put(html, "%s", page_json_text(a, "next"));
+        end_alert(html);
     }
     if (all > 0)
         html_raw(html, "</ul></section>\n");

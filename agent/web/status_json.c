@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/core/health/summary.h"
 #include "agent/core/machine/pair.h"
 #include "proto/base/rfc3339.h"
 
@@ -368,20 +367,6 @@ static json_t *foreign(const struct status *status)
     return items;
 }
 
-static json_t *troubles(const struct status *status)
-{
-    json_t *items = json_array();
-
-    for (size_t i = 0; items != NULL && i < status->trouble_count; i++) {
-        const struct status_trouble *t = &status->troubles[i];
-        json_array_append_new(items,
-                              json_pack("{s:o, s:o, s:o, s:o}", "node", text(t->node_name),
-                                        "subject", text(t->subject), "what", text(t->value.what),
-                                        "since", status_json_time(t->value.since)));
-    }
-    return items;
-}
-
 static json_t *drifts(const struct status *status)
 {
     json_t *items = json_array();
@@ -457,16 +442,6 @@ static json_t *failure(const struct value_failure *f, const struct value_culprit
                      c->commit[0] != '\0' ? culprit(c) : NULL);
 }
 
-static json_t *summary(const struct status *status)
-{
-    struct summary s;
-
-    summary_make(status, &s);
-    return json_pack("{s:s, s:o, s:o, s:o, s:o}", "state", summary_state_name(s.state), "cause",
-                     text(s.cause), "affected", text(s.affected), "next", text(s.next), "also",
-                     text(s.also));
-}
-
 json_t *status_json(const struct status *status)
 {
     char id[NODE_ID_TEXT];
@@ -482,13 +457,13 @@ json_t *status_json(const struct status *status)
         status_json_nodes(status), "vips", status_json_vips(status), "apps",
         status_json_apps(status), "drift", drifts(status), "waitingForK3s", foreign(status));
     if (document != NULL && !status->is_brief)
-        json_object_set_new(document, "summary", summary(status));
+        json_object_set_new(document, "summary", status_json_summary(status));
     if (document != NULL && status->failure != NULL)
         json_object_set_new(document, "failure", failure(status->failure, &status->culprit));
     if (document != NULL && status->revision_count > 0)
         json_object_set_new(document, "revisions", status_json_revisions(status));
     if (document != NULL && status->trouble_count > 0)
-        json_object_set_new(document, "troubles", troubles(status));
+        json_object_set_new(document, "troubles", status_json_troubles(status));
     if (document != NULL && status->data_count > 0)
         json_object_set_new(document, "data", data_folders(status));
     if (document != NULL && status->pair_count > 0)

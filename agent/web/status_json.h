@@ -17,10 +17,15 @@ json_t *status_json_vips(const struct status *status);
 void status_json_add_app(const struct status *status, const struct status_app *app, json_t *item);
 json_t *status_json_revisions(const struct status *status);
 json_t *status_json_pairs(const struct status *status);
+json_t *status_json_summary(const struct status *status);
+json_t *status_json_troubles(const struct status *status);
 json_t *status_json_paths(const struct status *status);
 /* Whether @pod ("owner": "Deployment/web") belongs to that object of k3s. */
 bool status_json_owns(const char *kind, const char *space, const char *name, const json_t *pod);
 json_t *status_json_apps(const struct status *status);
+
+/* Adds the commands of @advice, if it has any, to the member "commands" of @item. */
+void status_json_add_commands(const struct advice *advice, json_t *item);
 
 /* {"apiVersion", "kind", "items"}; steals @items (NULL is passed through). */
 json_t *status_json_list(const char *kind, json_t *items);

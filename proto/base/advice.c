@@ -1,101 +1,125 @@
 #include "proto/base/advice.h"
 
+#include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
-#include "proto/base/quote.h"
+#include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
 #define PROGRAM "agentctl "
 
-const char *const advice_ssh_commands[] = {
-    "add",      "alerts",   "apps",     "builds",  "config", "cron",    "data",
-    "db",       "describe", "events",   "history", "logs",   "members", "protect",
-    "releases", "restart",  "rollback", "routes",  "status", "top",     NULL};
-
-/* As strstr, outside of quotes. A program's output gives no advice, and the second half of a split
- * quote would not be hidden. */
-static const char *find_unquoted(const char *text, const char *phrase)
+void advice_set(struct advice *advice, const char *format, ...)
 {
-    const char *at = strstr(text, phrase);
+    va_list args;
 
-    while (at != NULL && quote_is_open(text, (size_t)(at - text)))
-        at = strstr(at + 1, phrase);
-    return at;
+    *advice = (struct advice){0};
+    va_start(args, format);
+    shorten_vformat(advice->words, sizeof advice->words, format, args);
+    va_end(args);
 }
 
-/* The earliest occurrence in @text of one of @phrases, or the end of @text. */
-static const char *find_first(const char *text, const char *const *phrases)
+void advice_add_command(struct advice *advice, const char *format, ...)
 {
-    const char *first = text + strlen(text);
+    size_t count = 0;
+    va_list args;
 
-    for (; *phrases != NULL; phrases++) {
-        const char *at = find_unquoted(text, *phrases);
-
-        if (at != NULL && at < first)
-            first = at;
-    }
-    return first;
+    while (count < ADVICE_COMMANDS && advice->commands[count][0] != '\0')
+        count++;
+    assert(count < ADVICE_COMMANDS);
+    va_start(args, format);
+    shorten_vformat(advice->commands[count], ADVICE_PART_MAX, format, args);
+    va_end(args);
 }
 
-const char *advice_find_command(const char *text, size_t *length)
+bool advice_is_given(const struct advice *advice)
 {
-    static const char *const starts[] = {"sudo agentctl ", PROGRAM, "ssh covey@", NULL};
-    static const char *const ends[] = {". ", ", ", "; ", ")", " to ", " on ", QUOTE_BEGIN, NULL};
-    const char *start = find_first(text, starts), *end = find_first(start, ends);
-
-    if (*start == '\0')
-        return NULL;
-    if (*end == '\0' && end[-1] == '.')
-        end--;
-    *length = (size_t)(end - start);
-    return start;
+    return advice->words[0] != '\0';
 }
 
-const char *advice_find_sentence(const char *text)
+bool advice_is_clause(const struct advice *advice)
 {
-    size_t length;
-    const char *command = advice_find_command(text, &length), *stop;
-
-    if (command == NULL)
-        return NULL;
-    while ((stop = find_unquoted(text, ". ")) != NULL && stop < command)
-        text = stop + strlen(". ");
-    return text;
+    return advice->words[0] == ':' || advice->words[0] == ';';
 }
 
-static bool is_offered(const char *arguments)
+enum access_login advice_find_login(const char *command)
 {
-    size_t length = strcspn(arguments, " .,;)");
-
-    /* These use files of the Pi. */
-    if (text_starts_with(arguments, "data export") || text_starts_with(arguments, "data import"))
-        return false;
-    for (const char *const *name = advice_ssh_commands; *name != NULL; name++)
-        if (strlen(*name) == length && strncmp(*name, arguments, length) == 0)
-            return true;
-    return false;
+    if (text_starts_with(command, PROGRAM))
+        return access_find_login(command + strlen(PROGRAM));
+    if (text_starts_with(command, "sudo "))
+        return LOGIN_ROOT;
+    return text_starts_with(command, "ssh covey@") ? LOGIN_COVEY : LOGIN_OWN;
 }
 
-void advice_for_ssh(const char *text, const char *node, char out[ADVICE_MAX])
+void advice_write_parts(const struct advice *advice, const char *ssh_node, advice_writer *writer,
+                        void *context)
 {
-    bool needs_login = false;
-    const char *command;
-    size_t length;
+    const char *rest = advice->words, *slot;
+    bool needs_own_login = false;
+    char part[ADVICE_MAX];
 
-    out[0] = '\0';
-    while ((command = advice_find_command(text, &length)) != NULL) {
-        if (text_starts_with(command, PROGRAM) && is_offered(command + strlen(PROGRAM))) {
-            text_join(out, ADVICE_MAX, "", "%.*sssh covey@%s.local ", (int)(command - text), text,
-                      node);
-            text = command + strlen(PROGRAM);
-        } else if (!text_starts_with(command, "ssh ")) {
-            needs_login = true;
+    for (size_t i = 0; i < ADVICE_COMMANDS && (slot = strstr(rest, ADVICE_SLOT)) != NULL; i++) {
+        const char *command = advice->commands[i];
+
+        snprintf(part, sizeof part, "%.*s", (int)(slot - rest), rest);
+        writer(context, part, false);
+        if (ssh_node != NULL && advice_find_login(command) != LOGIN_COVEY) {
+            needs_own_login = true;
+        } else if (ssh_node != NULL && text_starts_with(command, PROGRAM)) {
+            snprintf(part, sizeof part, "ssh covey@%s.local %s", ssh_node,
+                     command + strlen(PROGRAM));
+            command = part;
         }
-        text_join(out, ADVICE_MAX, "", "%.*s", (int)(command + length - text), text);
-        text = command + length;
+        writer(context, command, true);
+        rest = slot + strlen(ADVICE_SLOT);
     }
-    text_join(out, ADVICE_MAX, "", "%s", text);
-    if (needs_login)
-        text_join(out, ADVICE_MAX, text_ends_with(out, ".") ? " " : ". ",
-                  "For that, log in to the Pi with your own user.");
+    writer(context, rest, false);
+    if (!needs_own_login)
+        return;
+    writer(context, text_ends_with(rest, ".") ? " " : ". ", false);
+    writer(context, "For that, log in to the Pi with your own user.", false);
+}
+
+static void join_part(void *text, const char *part, bool is_command)
+{
+    (void)is_command;
+    text_join(text, ADVICE_MAX, "", "%s", part);
+}
+
+void advice_append(const struct advice *advice, const char *ssh_node, const char *separator,
+                   char *text, size_t size)
+{
+    char written[ADVICE_MAX] = "";
+
+    if (!advice_is_given(advice))
+        return;
+    advice_write_parts(advice, ssh_node, join_part, written);
+    text_join(text, size, advice_is_clause(advice) ? "" : separator, "%s", written);
+}
+
+void problem_set(struct problem *problem, const char *format, ...)
+{
+    va_list args;
+
+    *problem = (struct problem){0};
+    va_start(args, format);
+    shorten_vformat(problem->what, sizeof problem->what, format, args);
+    va_end(args);
+}
+
+void problem_write(const struct problem *problem, char *text, size_t size)
+{
+    char whole[ADVICE_MAX];
+
+    memcpy(whole, problem->what, sizeof problem->what);
+    advice_append(&problem->next, NULL, ". ", whole, sizeof whole);
+    utf8_shorten(text, size, whole);
+}
+
+const char *problem_code_name(uint8_t code)
+{
+    static const char *const names[] = {
+        [PROBLEM_DISK_FULL] = "DiskFull", [PROBLEM_CERTIFICATE_EXPIRES] = "CertificateExpires"};
+
+    return code < sizeof names / sizeof names[0] ? names[code] : NULL;
 }

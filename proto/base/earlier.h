@@ -1,11 +1,13 @@
-/* The sentences that releases up to 0.3 publish or store in place of a code. These functions are
- * the only ones that decide about a commit by a sentence. Each is for a peer, an agent or a store
+/* The sentences that releases up to 0.5 publish or store in place of a code. These functions are
+ * the only ones that decide by a sentence of Covey. Each is for a peer, an agent or a store
  * that gives no code. This release keeps the wording, because those releases read it too. */
 #ifndef COVEY_BASE_EARLIER_H
 #define COVEY_BASE_EARLIER_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "proto/base/advice.h"
 
 #define EARLIER_NEXT_VERSION "its next version: "
 #define EARLIER_READY_AT "ready at "
@@ -26,5 +28,12 @@ bool earlier_has_failed_to_start(const char *cause);
 /* The reason of an applied commit in the store, as the Unix time at which it became ready; 0: it
  * is none. With a column for that time, those releases could not open the store. */
 int64_t earlier_read_ready_time(const char *reason);
+
+/* The text of the record "trouble/SUBJECT", in place of the record "finding/SUBJECT". */
+void earlier_read_trouble(const char *subject, const char *what, struct problem *problem);
+
+/* The next step of a Prometheus rule, which a release has written into the owner's repository.
+ * False: @text does not fit an advice. */
+bool earlier_read_advice(const char *text, struct advice *advice);
 
 #endif

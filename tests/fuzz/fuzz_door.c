@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct addr vip = {.family = 4, .ip = {10, 77, 0, 210}};
     struct text commands = {0};
     struct door_certificates certificates = {0};
-    char problem[VALUE_REASON_MAX];
+    struct problem problem;
     struct door_stats stats;
     char *text = calloc(1, size + 1);
     char *table;
@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 abort();
     door_stats_free(&stats);
     door_certificates_read(&certificates, "shop", table != NULL ? table : "a.lan ", text);
-    (void)door_certificates_problem(&certificates, 0, problem);
+    (void)door_certificates_problem(&certificates, 0, &problem);
     door_sessions_end(text, &vip, 1, &commands);
     (void)door_open_requests(text, false, &(struct desired){0}, 0);
     text_free(&commands);

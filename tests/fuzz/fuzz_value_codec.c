@@ -2,15 +2,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/earlier.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_codec.h"
 #include "proto/record/value_copy_before.h"
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
-#include "proto/record/value_revision.h"
-#include "proto/record/value_standing.h"
+#include "proto/record/value_finding.h"
 #include "proto/record/value_pair.h"
 #include "proto/record/value_release.h"
+#include "proto/record/value_revision.h"
+#include "proto/record/value_standing.h"
 #include "proto/record/value_trial.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -35,6 +37,7 @@ static union {
     struct value_pool pool;
     struct value_drift drift;
     struct value_trouble trouble;
+    struct problem finding;
     struct value_door door;
     struct value_load load;
     struct value_k3s k3s;
@@ -105,6 +108,16 @@ static void try_extensible(const uint8_t *data, size_t size)
     memcpy(rows, value_instance_fields, sizeof rows);
     rows[0].extensible = true;
     try_codec(&codec, data, size);
+}
+
+/* A peer chooses the slots and the commands, and an older one the sentence. */
+static void write_finding(struct problem *finding)
+{
+    char text[ADVICE_MAX] = "";
+
+    advice_append(&finding->next, "pi1", "", text, sizeof text);
+    problem_write(finding, text, VALUE_REASON_MAX);
+    earlier_read_trouble("disk", text, finding);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -216,6 +229,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 40:
         TRY(certificates)
+        break;
+    case 42:
+        try_codec(&value_finding_codec, data, size);
+        if (decode(&value_finding_codec, data, size))
+            write_finding(&value.finding);
         break;
     case 41:
         try_extensible(data, size);

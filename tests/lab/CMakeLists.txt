@@ -72,9 +72,10 @@ set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
 # It builds the previous release first, and runs the whole example.
 set_tests_properties(lab.previous_release lab.app_upgrade PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
-set_tests_properties(lab.revisions_upgrade lab.older_cluster lab.going_back
+set_tests_properties(lab.revisions_upgrade lab.older_cluster lab.going_back lab.findings
                      PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70 lab.older_cluster=150)
+covey_schedule(SLOTS 1 TESTS lab.findings=90)
 covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800)
 set_tests_properties(lab.whole_commands PROPERTIES TIMEOUT 3600)
 

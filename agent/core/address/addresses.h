@@ -265,7 +265,7 @@ void voting_seen(struct addresses *addresses);
 void voting_members_changed(struct addresses *addresses); /* a member's state may have changed */
 /* True if no majority can vote: voters do not respond, were revoked, or have lost the voter set.
  * @text then says why a VIP has no holder, and what to do. */
-bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX]);
+bool voting_waits(const struct addresses *addresses, struct problem *why);
 /* Whether this node answers the lease requests of @candidate (rule 21). */
 bool voting_answers(const struct addresses *addresses, node_id candidate);
 /* The absent voter without which @node cannot hold @vip (rule 20), or NULL. */

@@ -2,7 +2,6 @@
  * of another network, as the pool is after a new router has brought its own subnet. Such an address
  * is still held, because workloads on its holder can use it. */
 #include "agent/core/address/addresses.h"
-#include "proto/base/shorten.h"
 
 static void format_number(uint32_t number, char text[ADDR_TEXT])
 {
@@ -46,7 +45,7 @@ static void suggest_pool(const struct desired *desired, const struct node_subnet
 }
 
 static void describe_outside(const struct addresses *addresses, const struct held_vip *vip,
-                             char text[VALUE_REASON_MAX])
+                             struct problem *problem)
 {
     const struct desired *desired = addresses->core->desired;
     const struct node_subnet *subnet = &addresses->subnets.list[0];
@@ -68,40 +67,39 @@ static void describe_outside(const struct addresses *addresses, const struct hel
     addr_format_ip(&desired->pool_last, last);
     suggest_pool(desired, subnet, from, to);
     if (!network_excludes(addresses, &desired->pool_first) &&
-        !network_excludes(addresses, &desired->pool_last))
-        shorten_format(text, VALUE_REASON_MAX,
-                       "%s asks for an address outside the Pis' network %s/%u. Change its manifest",
-                       vip->name, network, (unsigned)subnet->prefix);
-    else if (elsewhere != NULL)
-        shorten_format(text, VALUE_REASON_MAX,
-                       "the pool %s-%s is outside its network %s/%u, and so is %s. Connect all Pis "
-                       "to the same network",
-                       first, last, network, (unsigned)subnet->prefix, elsewhere->head.name);
-    else
-        shorten_format(text, VALUE_REASON_MAX,
-                       "the pool %s-%s is outside the Pis' network %s/%u. %s: agentctl pool %s-%s",
-                       first, last, network, (unsigned)subnet->prefix,
-                       all_present ? "Run" : "When all Pis are in it", from, to);
+        !network_excludes(addresses, &desired->pool_last)) {
+        problem_set(problem,
+                    "%s asks for an address outside the Pis' network %s/%u. Change its manifest",
+                    vip->name, network, (unsigned)subnet->prefix);
+    } else if (elsewhere != NULL) {
+        problem_set(problem,
+                    "the pool %s-%s is outside its network %s/%u, and so is %s. Connect all Pis "
+                    "to the same network",
+                    first, last, network, (unsigned)subnet->prefix, elsewhere->head.name);
+    } else {
+        problem_set(problem, "the pool %s-%s is outside the Pis' network %s/%u", first, last,
+                    network, (unsigned)subnet->prefix);
+        advice_set(&problem->next, "%s: {}", all_present ? "Run" : "When all Pis are in it");
+        advice_add_command(&problem->next, "agentctl pool %s-%s", from, to);
+    }
 }
 
 void network_report(struct addresses *addresses)
 {
-    struct node_event_trouble trouble = {.subject = "network"};
-    char text[VALUE_REASON_MAX];
+    struct problem problem = {0};
 
     if (addresses->core->desired == NULL)
         return;
-    for (size_t i = 0; i < addresses->vip_count && trouble.what == NULL; i++) {
+    for (size_t i = 0; i < addresses->vip_count && problem.what[0] == '\0'; i++) {
         if (!addresses->vips[i].desired)
             continue;
-        if (addresses->lacks_address) {
-            trouble.what = "it has no IPv4 address. Check its WiFi or cable, and the router";
-        } else if (network_excludes(addresses, &addresses->vips[i].address)) {
-            describe_outside(addresses, &addresses->vips[i], text);
-            trouble.what = text;
-        }
+        if (addresses->lacks_address)
+            problem_set(&problem,
+                        "it has no IPv4 address. Check its WiFi or cable, and the router");
+        else if (network_excludes(addresses, &addresses->vips[i].address))
+            describe_outside(addresses, &addresses->vips[i], &problem);
     }
-    flock_trouble(addresses->flock, &trouble);
+    flock_problem(addresses->flock, "network", &problem);
 }
 
 /* A host whose only address is a /32 has no subnet either, and has never had one. */

@@ -213,21 +213,18 @@ static void stand_in(struct addresses *addresses)
 {
     node_id former = find_unanswered_voter(addresses);
     const struct peer *late = flock_find(addresses->flock, find_late_voter(addresses));
-    struct node_event_trouble trouble = {.subject = "voters"};
-    char text[VALUE_REASON_MAX + 3 * NODE_NAME_MAX];
+    struct problem problem = {0};
 
     if (!node_id_equal(former, addresses->stands_in_for))
         lease_run(addresses, &(struct leases_event){.type = LEASES_STAND_IN, .from = former});
     addresses->stands_in_for = former;
     if (!node_id_none(former) && late != NULL && !flock_present(late)) {
-        snprintf(
-            text, sizeof text,
-            "%s can hold no virtual IP until it is upgraded or %s is back. Only if that node is "
-            "off for good: agentctl node revoke %s",
-            flock_name(addresses->flock, former), late->head.name, late->head.name);
-        trouble.what = text;
+        problem_set(&problem, "%s can hold no virtual IP until it is upgraded or %s is back",
+                    flock_name(addresses->flock, former), late->head.name);
+        advice_set(&problem.next, "Only if that node is off for good: {}");
+        advice_add_command(&problem.next, "agentctl node revoke %s", late->head.name);
     }
-    flock_trouble(addresses->flock, &trouble);
+    flock_problem(addresses->flock, "voters", &problem);
 }
 
 const struct peer *voting_find_missing(const struct addresses *addresses,
@@ -385,7 +382,7 @@ static struct turnout count_turnout(const struct addresses *addresses)
     return turnout;
 }
 
-bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX])
+bool voting_waits(const struct addresses *addresses, struct problem *why)
 {
     struct turnout turnout = count_turnout(addresses);
     const struct peer *awaited =
@@ -394,33 +391,34 @@ bool voting_waits(const struct addresses *addresses, char text[VALUE_REASON_MAX]
     if (turnout.voting >= voter_set_majority(&addresses->adopted) &&
         (turnout.absent_voter == NULL || node_id_none(find_late_voter(addresses))))
         return false;
-    if (turnout.unread != NULL && !turnout.has_key_holder) /* it may have the key */
-        snprintf(text, VALUE_REASON_MAX, "held by nobody until %.30s has sent its records",
-                 turnout.unread->head.name);
-    else if (awaited != NULL &&
-             turnout.has_key_holder) /* it may be cut off, and hold the address */
-        snprintf(text, VALUE_REASON_MAX,
-                 "held by nobody that this node reaches. If %.12s runs, read its status. Only if "
-                 "it is gone for good: agentctl node revoke %.30s",
-                 awaited->head.name, awaited->head.name);
-    else if (awaited != NULL)
-        snprintf(
-            text, VALUE_REASON_MAX,
-            "held by nobody that this node reaches. Check the network to %.25s. Only if its card "
-            "died: agentctl node replace %.25s",
-            awaited->head.name, awaited->head.name);
-    else if (turnout.is_set_missing && turnout.with_set != NULL)
-        snprintf(text, VALUE_REASON_MAX,
-                 "held by nobody until %.30s has sent the list of voters. If this lasts, upgrade "
-                 "Covey on that node",
-                 turnout.with_set->head.name);
-    else if (!turnout.has_key_holder)
-        snprintf(text, VALUE_REASON_MAX,
-                 "held by nobody: too few voters are left, and no node has the cluster key to "
-                 "choose new ones. Run agentctl restore BACKUP");
-    else
-        snprintf(text, VALUE_REASON_MAX,
-                 "held by nobody until the voters are chosen, which takes up to 20 s");
+    if (turnout.unread != NULL && !turnout.has_key_holder) { /* it may have the key */
+        problem_set(why, "held by nobody until %.30s has sent its records",
+                    turnout.unread->head.name);
+    } else if (awaited != NULL && turnout.has_key_holder) {
+        /* It may be cut off, and hold the address. */
+        problem_set(why, "held by nobody that this node reaches. If %.12s runs, read its status",
+                    awaited->head.name);
+        advice_set(&why->next, "Only if it is gone for good: {}");
+        advice_add_command(&why->next, "agentctl node revoke %s", awaited->head.name);
+    } else if (awaited != NULL) {
+        problem_set(why, "held by nobody that this node reaches. Check the network to %.25s",
+                    awaited->head.name);
+        advice_set(&why->next, "Only if its card died: {}");
+        advice_add_command(&why->next, "sudo agentctl node replace %s", awaited->head.name);
+    } else if (turnout.is_set_missing && turnout.with_set != NULL) {
+        problem_set(
+            why,
+            "held by nobody until %.30s has sent the list of voters. If this lasts, upgrade "
+            "Covey on that node",
+            turnout.with_set->head.name);
+    } else if (!turnout.has_key_holder) {
+        problem_set(why, "held by nobody: too few voters are left, and no node has the cluster key "
+                         "to choose new ones");
+        advice_set(&why->next, "Run {}");
+        advice_add_command(&why->next, "agentctl restore BACKUP");
+    } else {
+        problem_set(why, "held by nobody until the voters are chosen, which takes up to 20 s");
+    }
     return true;
 }
 

@@ -103,11 +103,13 @@ const struct peer *data_find_copy(const struct data *data, uint64_t folder, int6
 
 /* ---- describe.c: messages ---- */
 /* Why the instance of @claim cannot start and what to do: "waits for pi2, …". False: it can. */
+bool data_find_wait(const struct data *data, const struct data_claim *claim, struct problem *why);
+/* The same as a text. */
 bool data_describe_wait(const struct data *data, const struct data_claim *claim, char *text,
                         size_t size);
 /* Says that the instance of @claim, which does not bind it, runs on @node without those files. */
 void data_describe_left_behind(const struct data *data, const struct data_claim *claim,
-                               const char *node, char *text, size_t size);
+                               const char *node, struct problem *why);
 
 static inline bool data_is_managed(const struct desired_workload *w)
 {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/core/data/data.h"
+#include "proto/base/text.h"
 
 #define MINUTE_S INT64_C(60)
 #define HOUR_S (60 * MINUTE_S)
@@ -55,130 +56,138 @@ static const struct peer *find_absent_member(const struct data *data,
     return NULL;
 }
 
-/* Appends the newest copy and the command to @text. @remedy is "" or a condition that ends in a
- * comma. */
-static void append_way_out(const struct data *data, const struct data_claim *claim,
-                           const char *remedy, char *text, size_t size)
+/* Adds the newest copy and the command to @why. @condition is "", or ends in a comma. */
+static void add_way_out(const struct data *data, const struct data_claim *claim,
+                        const char *condition, struct problem *why)
 {
-    size_t used = strlen(text);
     int64_t time;
     const struct peer *peer = data_find_copy(data, claim->folder, &time);
     const struct peer *absent = find_absent_member(data, claim);
+    bool has_condition = condition[0] != '\0';
     char age[32];
 
-    if (peer == NULL && absent != NULL) {
-        snprintf(text + used, size - used,
-                 "; %s may have a copy, but is not responding. Switch it on, and see agentctl data",
-                 absent->head.name);
-        return;
+    if (peer != NULL) {
+        format_age(data->core->wall - time, age, sizeof age);
+        text_join(why->what, sizeof why->what, "; ", "the newest copy is %s old, on %s", age,
+                  peer->head.name);
+        advice_set(&why->next, "%s%s: {}", condition, has_condition ? " run" : "Run");
+        advice_add_command(&why->next, "agentctl data restore %s", find_name(data, claim));
+    } else if (absent != NULL) {
+        text_join(why->what, sizeof why->what, "; ", "%s may have a copy, but is not responding",
+                  absent->head.name);
+        advice_set(&why->next, "Switch it on, and see {}");
+        advice_add_command(&why->next, "agentctl data");
+    } else if (may_have_other_folder(data, claim)) {
+        text_join(why->what, sizeof why->what, "; ", "no copy is known");
+        advice_set(&why->next, "To look for an older folder, run: {}");
+        advice_add_command(&why->next, "agentctl data");
+    } else if (data->core->desired != NULL && data->core->desired->offsite != NULL) {
+        advice_set(&why->next, "%s%s: {}", condition,
+                   has_condition ? " replace it and run" : "Run");
+        advice_add_command(&why->next, "sudo agentctl offsite restore");
+    } else {
+        text_join(why->what, sizeof why->what, "; ", "no copy is known");
+        advice_set(&why->next, "%s%s empty: {}", condition, has_condition ? " begin" : "To begin");
+        advice_add_command(&why->next, "agentctl data new %s", find_name(data, claim));
     }
-    if (peer == NULL && may_have_other_folder(data, claim)) {
-        snprintf(text + used, size - used,
-                 "; no copy is known. To look for an older folder, run: agentctl data");
-        return;
-    }
-    if (peer == NULL && data->core->desired != NULL && data->core->desired->offsite != NULL) {
-        snprintf(text + used, size - used, ". %s%s: sudo agentctl offsite restore", remedy,
-                 remedy[0] != '\0' ? " replace it and run" : "Run");
-        return;
-    }
-    if (peer == NULL) {
-        snprintf(text + used, size - used, "; no copy is known. %s%s empty: agentctl data new %s",
-                 remedy, remedy[0] != '\0' ? " begin" : "To begin", find_name(data, claim));
-        return;
-    }
-    format_age(data->core->wall - time, age, sizeof age);
-    snprintf(text + used, size - used,
-             "; the newest copy is %s old, on %s. %s%s: agentctl data restore %s", age,
-             peer->head.name, remedy, remedy[0] != '\0' ? " run" : "Run", find_name(data, claim));
 }
 
-static void describe_rename(const struct data *data, const struct data_claim *claim, char *text,
-                            size_t size)
+static void describe_rename(const struct data *data, const struct data_claim *claim,
+                            struct problem *why)
 {
     const struct data_claim *source = data_find_source(data, claim);
     const char *name = find_name(data, claim);
     char id[DATA_FOLDER_TEXT];
 
     data_folder_format(claim->folder, id);
-    snprintf(text, size,
-             "may be %s renamed. Use that data: agentctl data restore %s %s, or begin empty: "
-             "agentctl data new %s",
-             source != NULL ? source->instance : "a workload", name, id, name);
+    problem_set(why, "may be %s renamed", source != NULL ? source->instance : "a workload");
+    advice_set(&why->next, "Use that data: {}, or begin empty: {}");
+    advice_add_command(&why->next, "agentctl data restore %s %s", name, id);
+    advice_add_command(&why->next, "agentctl data new %s", name);
 }
 
-static bool describe_proposal(const struct data *data, const struct data_claim *claim, char *text,
-                              size_t size)
+static bool describe_proposal(const struct data *data, const struct data_claim *claim,
+                              struct problem *why)
 {
     const struct peer *peer = data_find_lagging(data);
 
-    if (peer == NULL || claim->state == DATA_NOTED)
-        snprintf(text, size, "waits for %s to take its data folder", claim->node_name);
-    else if (flock_present(peer))
-        snprintf(text, size, "waits for %s to store where its data is", peer->head.name);
-    else
-        snprintf(text, size,
-                 "waits for %s, which may have data of it. If %s is off for good, begin empty: "
-                 "agentctl data new %s",
-                 peer->head.name, peer->head.name, find_name(data, claim));
+    if (peer == NULL || claim->state == DATA_NOTED) {
+        problem_set(why, "waits for %s to take its data folder", claim->node_name);
+    } else if (flock_present(peer)) {
+        problem_set(why, "waits for %s to store where its data is", peer->head.name);
+    } else {
+        problem_set(why, "waits for %s, which may have data of it", peer->head.name);
+        advice_set(&why->next, "If %s is off for good, begin empty: {}", peer->head.name);
+        advice_add_command(&why->next, "agentctl data new %s", find_name(data, claim));
+    }
+    return true;
+}
+
+bool data_find_wait(const struct data *data, const struct data_claim *claim, struct problem *why)
+{
+    const struct peer *peer = flock_find(data->flock, claim->node);
+    const char *node = claim->node_name;
+    char condition[PHRASE_MAX] = "";
+
+    if (claim->state == DATA_RENAMED) {
+        describe_rename(data, claim, why);
+        return true;
+    }
+    if (peer == NULL) {
+        problem_set(why, "waits for its data, which was on the previous SD card of %s", node);
+    } else if (!flock_present(peer) && data->holds_all) {
+        problem_set(why, "has its data on %s, and does not run on a card that was replaced", node);
+        return true;
+    } else if (!flock_present(peer)) {
+        problem_set(why, "waits for %s, which has its data", node);
+        snprintf(condition, sizeof condition, "If %s is off for good,", node);
+    } else {
+        switch (data_flag_of(data, peer, claim)) {
+        case DATA_FLAG_MISSING:
+            problem_set(why, "waits for its data folder, which is missing on %s", node);
+            break;
+        case DATA_FLAG_EMPTIED:
+            problem_set(why, "waits for its data: its folder on %s was emptied", node);
+            break;
+        case DATA_FLAG_HELD:
+            if (peer->self && data->holds_all) {
+                problem_set(why, "is stopped, because this card was replaced");
+                advice_set(&why->next, "To save its data: {}");
+                advice_add_command(&why->next, "sudo agentctl data export %s --to FILE",
+                                   find_name(data, claim));
+            } else {
+                problem_set(why, "is stopped on %s while its data is copied", node);
+            }
+            return true;
+        default:
+            return claim->state != DATA_KEPT && describe_proposal(data, claim, why);
+        }
+    }
+    add_way_out(data, claim, condition, why);
     return true;
 }
 
 bool data_describe_wait(const struct data *data, const struct data_claim *claim, char *text,
                         size_t size)
 {
-    const struct peer *peer = flock_find(data->flock, claim->node);
-    const char *node = claim->node_name;
-    char remedy[PHRASE_MAX] = "";
+    struct problem why;
 
-    if (claim->state == DATA_RENAMED) {
-        describe_rename(data, claim, text, size);
-        return true;
-    }
-    if (peer == NULL) {
-        snprintf(text, size, "waits for its data, which was on the previous SD card of %s", node);
-    } else if (!flock_present(peer) && data->holds_all) {
-        snprintf(text, size, "has its data on %s, and does not run on a card that was replaced",
-                 node);
-        return true;
-    } else if (!flock_present(peer)) {
-        snprintf(text, size, "waits for %s, which has its data", node);
-        snprintf(remedy, sizeof remedy, "If %s is off for good,", node);
-    } else {
-        switch (data_flag_of(data, peer, claim)) {
-        case DATA_FLAG_MISSING:
-            snprintf(text, size, "waits for its data folder, which is missing on %s", node);
-            break;
-        case DATA_FLAG_EMPTIED:
-            snprintf(text, size, "waits for its data: its folder on %s was emptied", node);
-            break;
-        case DATA_FLAG_HELD:
-            if (peer->self && data->holds_all)
-                snprintf(text, size,
-                         "is stopped, because this card was replaced. To save its data: sudo "
-                         "agentctl data export %s --to FILE",
-                         find_name(data, claim));
-            else
-                snprintf(text, size, "is stopped on %s while its data is copied", node);
-            return true;
-        default:
-            return claim->state != DATA_KEPT && describe_proposal(data, claim, text, size);
-        }
-    }
-    append_way_out(data, claim, remedy, text, size);
+    if (!data_find_wait(data, claim, &why))
+        return false;
+    problem_write(&why, text, size);
     return true;
 }
 
 void data_describe_left_behind(const struct data *data, const struct data_claim *claim,
-                               const char *node, char *text, size_t size)
+                               const char *node, struct problem *why)
 {
     const struct data_claim *source =
         claim->state == DATA_RENAMED ? data_find_source(data, claim) : NULL;
     bool is_gone = flock_find(data->flock, claim->node) == NULL;
 
-    snprintf(text, size,
-             "%s was started on %s without the files that %s left on %s%s. See agentctl data, and "
-             "add \"data: keep\" or \"data: scratch\" to its spec",
-             claim->instance, node, source != NULL ? source->instance : "it",
-             is_gone ? "the previous SD card of " : "", claim->node_name);
+    problem_set(why, "%s was started on %s without the files that %s left on %s%s", claim->instance,
+                node, source != NULL ? source->instance : "it",
+                is_gone ? "the previous SD card of " : "", claim->node_name);
+    advice_set(&why->next, "See {}, and add \"data: keep\" or \"data: scratch\" to its spec");
+    advice_add_command(&why->next, "agentctl data");
 }

@@ -154,6 +154,7 @@ void flock_load(struct flock *flock, const struct value_load *load);
 void flock_load_of(const struct flock *flock, const struct peer *peer, struct value_load *load);
 /* Reports a problem of this node once, in an event and in the record "trouble/SUBJECT". */
 void flock_trouble(struct flock *flock, const struct node_event_trouble *event);
+void flock_problem(struct flock *flock, const char *subject, const struct problem *problem);
 bool flock_troubled(const struct flock *flock, const struct peer *peer, const char *subject);
 
 /* members.c and records.c call each other: membership decides with whom records are synced, and a

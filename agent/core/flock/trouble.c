@@ -1,17 +1,41 @@
-/* This node's problems. Each has a record "trouble/SUBJECT" for as long as it lasts. */
+/* This node's problems. Each has a record "trouble/SUBJECT" for as long as it lasts, which
+ * every release shows. Its code and its advice are in a second record (value_finding.h). */
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/core/flock/flock.h"
 #include "proto/base/shorten.h"
+#include "proto/record/value_finding.h"
+
+static void publish_finding(struct flock *flock, const char *subject, const struct problem *problem)
+{
+    char key[RECORD_KEY_MAX];
+
+    snprintf(key, sizeof key, VALUE_FINDING_KEY "%.100s", subject);
+    if (problem->code != PROBLEM_GENERAL || advice_is_given(&problem->next))
+        flock_publish_value(flock, key, &value_finding_codec, problem);
+    else if (flock_has_record(flock, flock->core->config.self, key))
+        flock_unpublish(flock, key);
+}
+
+static void read_problem(const struct node_event_trouble *event, struct problem *problem)
+{
+    problem_set(problem, "%s", event->what);
+    problem->code = (uint8_t)event->code;
+    if (event->advice != NULL)
+        advice_set(&problem->next, "%s", event->advice);
+    if (event->command != NULL)
+        advice_add_command(&problem->next, "%s", event->command);
+}
 
 void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
 {
     struct value_trouble before = {0};
     struct value_trouble now = {.since = flock->core->wall > 0 ? flock->core->wall : 0};
     uint8_t bytes[RECORD_VALUE_MAX];
-    char key[RECORD_KEY_MAX];
+    char key[RECORD_KEY_MAX], sentence[ADVICE_MAX];
     struct record_view view = {0};
+    struct problem problem;
     size_t len;
 
     snprintf(key, sizeof key, "trouble/%.100s", event->subject);
@@ -23,16 +47,29 @@ void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
             return;
         outbox_event(flock->outbox, EFFECT_INFO, event->subject, "resolved: %s", before.what);
         flock_unpublish(flock, key);
+        publish_finding(flock, event->subject, &(struct problem){0});
         return;
     }
-    utf8_shorten(now.what, sizeof now.what, event->what);
+    read_problem(event, &problem);
+    utf8_shorten(sentence, sizeof sentence, event->what);
+    advice_append(&problem.next, NULL, ". ", sentence, sizeof sentence);
+    utf8_shorten(now.what, sizeof now.what, sentence);
     if (before.what[0] != '\0') /* the same problem, perhaps with a new message */
         now.since = before.since;
     if (value_trouble_encode(&now, bytes, sizeof bytes, &len) != ERR_NONE ||
         (len == view.value_len && memcmp(bytes, view.value, len) == 0))
         return;
-    outbox_event(flock->outbox, EFFECT_WARNING, event->subject, "%s", event->what);
+    outbox_event(flock->outbox, EFFECT_WARNING, event->subject, "%s", sentence);
+    /* In this order, no peer sees the trouble without its code. */
+    publish_finding(flock, event->subject, &problem);
     flock_publish(flock, key, bytes, len);
+}
+
+void flock_problem(struct flock *flock, const char *subject, const struct problem *problem)
+{
+    const struct node_event_trouble trouble = trouble_of(subject, problem);
+
+    flock_trouble(flock, &trouble);
 }
 
 bool flock_troubled(const struct flock *flock, const struct peer *peer, const char *subject)

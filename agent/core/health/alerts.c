@@ -37,8 +37,6 @@ static void record_finding(void *context, const struct finding *finding)
     struct alert *alert = find_alert(alerts, finding);
 
     if (alert == NULL) {
-        char next[sizeof alert->next];
-
         if (alerts->count == ALERTS_MAX)
             return;
         alert = &alerts->list[alerts->count++];
@@ -46,8 +44,7 @@ static void record_finding(void *context, const struct finding *finding)
         alert->since =
             finding->since > 0 && finding->since < update->wall ? finding->since : update->wall;
         memcpy(alert->subject, finding->subject, sizeof alert->subject);
-        next_step_write(finding, next, sizeof next);
-        copy_utf8(alert->next, sizeof alert->next, next);
+        alert->names = next_step_find_names(finding);
     }
     alert->last = alerts->updated;
     copy_utf8(alert->summary, sizeof alert->summary,

@@ -4,6 +4,7 @@
 #define COVEY_CORE_HEALTH_ALERTS_H
 
 #include "agent/core/health/conditions.h"
+#include "agent/core/health/next_step.h"
 #include "proto/base/mono.h"
 
 #define ALERTS_MAX 256
@@ -15,7 +16,7 @@ struct alert {
     const struct condition *condition;
     char subject[RECORD_KEY_MAX];
     char summary[FINDING_SUMMARY_MAX];
-    char next[FINDING_SUMMARY_MAX];
+    struct step_names names;
     int64_t since;      /* Unix seconds */
     mono_t first, last; /* when the delay started, and when the condition was last true */
     bool fires;

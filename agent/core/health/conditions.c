@@ -39,11 +39,24 @@ bool describe_finding(struct finding *out, const char *subject, const char *form
     return true;
 }
 
+bool describe_problem(struct finding *out, const char *subject, const char *lead, const char *text,
+                      const struct problem *details)
+{
+    if (details->what[0] != '\0')
+        shorten_format(out->statement, sizeof out->statement, "%s%s", lead, details->what);
+    drop_cut_characters(out->statement);
+    if (advice_is_given(&details->next))
+        out->remedy = &details->next;
+    return describe_finding(out, subject, "%s%s", lead, text);
+}
+
 static bool check_secrets(const struct status *status, size_t i, struct finding *out)
 {
+    char text[STATUS_HEADLINE_MAX];
+
     (void)i;
-    return status->secret_problem[0] != '\0' &&
-           describe_finding(out, "", "%s", status->secret_problem);
+    problem_write(&status->secret_problem, text, sizeof text);
+    return text[0] != '\0' && describe_problem(out, "", "", text, &status->secret_problem);
 }
 
 /* ---- nodes ---- */
@@ -74,12 +87,13 @@ static bool check_node_dead(const struct status *status, size_t i, struct findin
         snprintf(out->cause, sizeof out->cause,
                  "%s is not responding, but it is on the network: its agentd may have stopped",
                  n->name);
-        snprintf(out->next, sizeof out->next,
-                 "Log in to %s with your own user, and run systemctl status agentd. If you cannot "
-                 "log in, switch it off and on.",
-                 n->name);
+        advice_set(
+            &out->next,
+            "Log in to %s with your own user, and run systemctl status agentd. If you cannot "
+            "log in, switch it off and on.",
+            n->name);
     } else {
-        snprintf(out->next, sizeof out->next, "Check the power and the WiFi of %s.", n->name);
+        advice_set(&out->next, "Check the power and the WiFi of %s.", n->name);
     }
     return describe_finding(out, n->name, "%s is not responding", n->name);
 }
@@ -107,35 +121,44 @@ static bool leave_healthy(const struct status *status, size_t i, struct finding 
 
 static bool check_vip_unowned(const struct status *status, size_t i, struct finding *out)
 {
+    static const struct advice move_pool = {
+        "Give that Pi another address, or move the pool with {}", {"agentctl pool FIRST-LAST"}};
     const struct status_vip *v = &status->vips[i];
     bool has_reason = v->foreign || v->own || v->waits || v->address.family == 0;
+    char lead[FINDING_SUMMARY_MAX];
 
     if (v->owner.v != 0)
         return false;
     out->health = STATUS_FAILED;
     snprintf(out->summary, sizeof out->summary, "No node holds the virtual IP %s", v->name);
-    return describe_finding(
-        out, v->name, "The virtual IP %s is %s%s", v->name,
-        has_reason ? v->reason : "held by nobody",
-        v->own ? ". Give that Pi another address, or move the pool with agentctl pool" : "");
+    snprintf(lead, sizeof lead, "The virtual IP %s is ", v->name);
+    describe_problem(out, v->name, lead, has_reason ? v->reason : "held by nobody",
+                     &v->reason_details);
+    if (v->own) {
+        memcpy(out->statement, out->headline, sizeof out->statement);
+        out->remedy = &move_pool;
+        advice_append(out->remedy, NULL, ". ", out->headline, sizeof out->headline);
+    }
+    return true;
 }
 
 static bool check_vip_backend(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_vip *v = &status->vips[i];
+    char lead[FINDING_SUMMARY_MAX];
 
-    return v->owner.v != 0 && v->unreached[0] != '\0' &&
-           describe_finding(out, v->name, "The virtual IP %.60s has no backend: %s", v->name,
-                            v->unreached);
+    if (v->owner.v == 0 || v->unreached[0] == '\0')
+        return false;
+    snprintf(lead, sizeof lead, "The virtual IP %.60s has no backend: ", v->name);
+    return describe_problem(out, v->name, lead, v->unreached, &v->unreached_details);
 }
 
 /* ---- certificates, k3s and drift on a node ---- */
 
-/* Clients still accept a certificate that only expires soon, so the cluster is healthy. The record,
- * whose format is released, says so only in its text; unit.door_certificates fixes those words. */
+/* Clients still accept a certificate that only expires soon, so the cluster is healthy. */
 static bool check_certificate(const struct status *status, size_t i, struct finding *out)
 {
-    if (strstr(status->troubles[i].value.what, " expires on ") != NULL)
+    if (status->troubles[i].details.code == PROBLEM_CERTIFICATE_EXPIRES)
         out->health = STATUS_OK;
     return true;
 }
@@ -162,9 +185,8 @@ static bool check_k3s_node(const struct status *status, size_t i, struct finding
         if (strcmp(status->troubles[k].subject, "k3s") == 0 &&
             strcmp(status->troubles[k].node_name, name) == 0)
             return false;
-    shorten_format(out->next, sizeof out->next,
-                   "Run kubectl get nodes, and read the k3s log on %s.", name);
-    return alive && describe_finding(out, name, "%s", t->value.what);
+    advice_set(&out->next, "Run kubectl get nodes, and read the k3s log on %s.", name);
+    return alive && describe_problem(out, name, "", t->value.what, &t->details);
 }
 
 static bool check_node_drift(const struct status *status, size_t i, struct finding *out)
@@ -173,8 +195,7 @@ static bool check_node_drift(const struct status *status, size_t i, struct findi
     const char *slash = strchr(d->subject, '/');
 
     out->since = d->value.since;
-    shorten_format(out->next, sizeof out->next,
-                   "Undo the change on %s, or commit it to the repository.", d->node_name);
+    advice_set(&out->next, "Undo the change on %s, or commit it to the repository.", d->node_name);
     return describe_finding(out, d->node_name, "%.80s %.90s on %.40s; left as it is (drift: warn)",
                             slash != NULL ? slash + 1 : d->subject, d->value.what, d->node_name);
 }
@@ -183,145 +204,179 @@ static bool check_node_drift(const struct status *status, size_t i, struct findi
 
 /* clang-format off */
 static const struct condition conditions[] = {
-    {"SecretUnreadable", "", "Run agentctl status to get the command that seals it again.",
+    {"SecretUnreadable", "",
+     {"Run {} to get the command that seals it again.", {"agentctl status"}},
      CONDITION_SECRETS, check_secrets, .delay_s = 300, .has_remedy = true},
 
-    {"PairWaits", "workload", "Run agentctl status to see what it waits for and how to fix it.",
+    {"PairWaits", "workload",
+     {"Run {} to see what it waits for and how to fix it.", {"agentctl status"}},
      CONDITION_PAIR, check_pair_stopped, .delay_s = 60, .critical = true, .has_remedy = true,
      .may_be_deploying = true},
-    {"PairRunsAlone", "workload", "Run agentctl status to see why it has no current standby.",
+    {"PairRunsAlone", "workload",
+     {"Run {} to see why it has no current standby.", {"agentctl status"}},
      CONDITION_PAIR, check_pair_alone, .delay_s = 300, .has_remedy = true,
      .may_be_deploying = true},
-    {"PairNoFailover", "workload", "Add a witness, or run agentctl doctor to check the router.",
+    {"PairNoFailover", "workload",
+     {"Add a witness, or run {} to check the router.", {"agentctl doctor"}},
      CONDITION_PAIR, check_pair_manual, .delay_s = 600, .is_note = true},
 
     {"CardCloned", "node",
-     "An SD card was cloned. Stop one of the two, rename its state directory and join it again.",
+     {"An SD card was cloned. Stop one of the two, rename its state directory and join it again.",
+      {0}},
      CONDITION_NODE, check_node_cloned, .delay_s = 60, .critical = true, .has_remedy = true},
     {ALERT_NODE_DEAD, "node",
-     "Check its power and WiFi. Run agentctl members on another Pi to see since when.",
+     {"Check its power and WiFi. Run {} on another Pi to see since when.", {"agentctl members"}},
      CONDITION_NODE, check_node_dead, .delay_s = 60, .critical = true, .explains = true},
-    {"PiNotHeard", "node", "Packets arrive in one direction only. Check both Pis' firewalls.",
+    {"PiNotHeard", "node",
+     {"Packets arrive in one direction only. Check both Pis' firewalls.", {0}},
      CONDITION_NODE, check_node_deaf, .delay_s = 300},
-    {"CommitNotApplied", "node", "Run agentctl history to see the result of each commit.",
+    {"CommitNotApplied", "node", {"Run {} to see the result of each commit.", {"agentctl history"}},
      CONDITION_NODE, check_commit_refused, .delay_s = 60},
-    {"CommitUnhealthy", "commit", "Run agentctl apps to see why. Push a fix or a revert.",
+    {"CommitUnhealthy", "commit", {"Run {} to see why. Push a fix or a revert.", {"agentctl apps"}},
      CONDITION_NODE, check_commit_unhealthy, .delay_s = 600, .follow_up = true},
-    {"CommitHeld", "node", "Run agentctl status to see which commit each node runs.",
+    {"CommitHeld", "node", {"Run {} to see which commit each node runs.", {"agentctl status"}},
      CONDITION_NODE, check_commit_held, .delay_s = COMMIT_HELD_S, .follow_up = true,
      .may_be_deploying = true},
 
-    {"AddressHeldByNobody", "vip", "Run agentctl vip to see why.",
+    {"AddressHeldByNobody", "vip", {"Run {} to see why.", {"agentctl vip"}},
      CONDITION_VIP, check_vip_unowned, .delay_s = 60, .critical = true, .may_be_deploying = true},
-    {"AddressLeadsNowhere", "vip", "Run agentctl routes to see each port's backends.",
+    {"AddressLeadsNowhere", "vip", {"Run {} to see each port's backends.", {"agentctl routes"}},
      CONDITION_VIP, check_vip_backend, .delay_s = 300, .follow_up = true},
 
-    {"WorkloadWaitsForData", "instance", "Run agentctl data to list its folders and copies.",
+    {"WorkloadWaitsForData", "instance",
+     {"Run {} to list its folders and copies.", {"agentctl data"}},
      CONDITION_DATA, check_data, .data = STATUS_DATA_WAITS, .delay_s = 120, .critical = true,
      .has_remedy = true, .may_be_deploying = true},
     {"DataFolderGone", "instance",
-     "Put the files back, or run agentctl data restore. If they do not matter, use data: scratch.",
+     {"Put the files back, or run {}. If they do not matter, use data: scratch.",
+      {"agentctl data restore {name}"}},
      CONDITION_DATA, check_data, .data = STATUS_DATA_GONE, .delay_s = 300, .is_note = true,
      .has_remedy = true},
-    {"DataLeftBehind", "instance", "Run agentctl data to list its folders. Nothing was deleted.",
+    {"DataLeftBehind", "instance",
+     {"Run {} to list its folders. Nothing was deleted.", {"agentctl data"}},
      CONDITION_DATA, check_data, .data = STATUS_DATA_LEFT_BEHIND, .delay_s = 0, .is_note = true,
      .has_remedy = true},
     {"DataFolderUnused", "instance",
-     "Run agentctl data to list both. Pick one with data restore, or delete one with data remove.",
+     {"Run {} to list both. Pick one with data restore, or delete one with data remove.",
+      {"agentctl data"}},
      CONDITION_DATA, check_data, .data = STATUS_DATA_UNUSED, .delay_s = 600, .is_note = true,
      .has_remedy = true},
-    {"BackupOnSameCard", "instance", "The next backup goes to another Pi, if the cluster has one.",
+    {"BackupOnSameCard", "instance",
+     {"The next backup goes to another Pi, if the cluster has one.", {0}},
      CONDITION_DATA, check_data, .data = STATUS_DATA_SAME_CARD, .delay_s = 600, .is_note = true,
      .has_remedy = true},
 
-    {"K3sObjectDrifted", "workload", "Undo the change in k3s, or commit it to the repository.",
+    {"K3sObjectDrifted", "workload",
+     {"Undo the change in k3s, or commit it to the repository.", {0}},
      CONDITION_APP, check_object_drift, .delay_s = 1800},
-    {"WorkloadNotReady", "workload", "Run agentctl apps to see why.",
+    {"WorkloadNotReady", "workload", {"Run {} to see why.", {"agentctl apps"}},
      CONDITION_APP, check_replicas, .delay_s = 300, .follow_up = true, .may_be_deploying = true},
     {"SuspendedWorkloadNotReady", "workload",
-     "Run agentctl apps to see why. Its app gets no new commits until you run agentctl resume.",
+     {"Run {} to see why. Its app gets no new commits until you run {}.",
+      {"agentctl apps", "agentctl resume APP"}},
      CONDITION_APP, check_suspended_replicas, .delay_s = 1800, .follow_up = true},
-    {"SingletonNoFailover", "workload", "Run agentctl status to see why, or add a witness.",
+    {"SingletonNoFailover", "workload",
+     {"Run {} to see why, or add a witness.", {"agentctl status"}},
      CONDITION_APP, check_singleton, .delay_s = 600, .is_note = true},
-    {"RouteCannotServe", "route", "Push the workload that it needs, with at least one replica.",
+    {"RouteCannotServe", "route",
+     {"Push the workload that it needs, with at least one replica.", {0}},
      CONDITION_APP, check_route, .delay_s = 60},
-    {"DatabaseOff", "workload", "Push its database server with one replica.",
+    {"DatabaseOff", "workload", {"Push its database server with one replica.", {0}},
      CONDITION_APP, check_database_off, .delay_s = 60, .is_note = true, .explains = true},
-    {"K3sObjectFailing", "workload", "Run agentctl apps to see why. Push a fix or a revert.",
+    {"K3sObjectFailing", "workload",
+     {"Run {} to see why. Push a fix or a revert.", {"agentctl apps"}},
      CONDITION_APP, check_object_failing, .delay_s = 300, .intermittent = true, .follow_up = true},
-    {"BackupOverdue", "workload", "Run agentctl data backup WORKLOAD to see why.",
+    {"BackupOverdue", "workload", {"Run {} to see why.", {"agentctl data backup {name}"}},
      CONDITION_APP, check_backup_overdue, .delay_s = 0, .is_note = true, .follow_up = true},
-    {"CronOverdue", "workload", "Run agentctl cron to see its last runs.",
+    {"CronOverdue", "workload", {"Run {} to see its last runs.", {"agentctl cron"}},
      CONDITION_APP, check_backup_age, .delay_s = 0, .follow_up = true},
-    {"WorkloadCrashes", "instance", "Run agentctl logs -p INSTANCE to see why.",
+    {"WorkloadCrashes", "instance", {"Run {} to see why.", {"agentctl logs -p {name}"}},
      CONDITION_INSTANCE, check_crash_loop, .delay_s = 120, .intermittent = true},
-    {"PiDrifted", "node", "Undo the change on that Pi, or commit it to the repository.",
+    {"PiDrifted", "node", {"Undo the change on {node}, or commit it to the repository.", {0}},
      CONDITION_DRIFT, check_node_drift, .delay_s = 1800},
 
-    {"PoolOutsideNetwork", "node", "Run agentctl status to get the command that moves the pool.",
+    {"PoolOutsideNetwork", "node",
+     {"Run {} to get the command that moves the pool.", {"agentctl status"}},
      CONDITION_TROUBLE, .trouble = "network", .delay_s = 60, .critical = true, .is_cause = true,
      .has_remedy = true},
-    {"RouterNotTieBreaker", "node", "Switch both Pis on, and connect them to the same router.",
+    {"RouterNotTieBreaker", "node",
+     {"Switch both Pis on, and connect them to the same router.", {0}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "router", .delay_s = 600, .is_note = true},
-    {"TieBreakerSilent", "node", "Check the router and that Pi's default route, or add a witness.",
+    {"TieBreakerSilent", "node",
+     {"Check the router and {node}'s default route, or add a witness.", {0}},
      CONDITION_TROUBLE, check_tie_breaker, .trouble = "tie-breaker", .delay_s = 300, .is_note = true},
-    {"IsolationNotEnforced", "node", "Run sudo agentctl doctor on that Pi.",
+    {"IsolationNotEnforced", "node", {"Run {} on {node}.", {"sudo agentctl doctor"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "unenforced/", .delay_s = 300, .is_note = true},
-    {"DiskFull", "node", "Run sudo agentctl doctor on that Pi to check the disk.",
+    {"DiskFull", "node", {"Run {} on {node} to check the disk.", {"sudo agentctl doctor"}},
      CONDITION_TROUBLE, check_disk, .trouble = "disk", .delay_s = 60, .critical = true,
      .explains = true},
-    {"AppFillsDisk", "node", "Run agentctl one-off APP du -ah ../ or agentctl db list to see what is large.",
+    {"AppFillsDisk", "node",
+     {"Run {} or {} to see what is large.",
+      {"agentctl one-off {name} du -ah ../", "agentctl db list"}},
      CONDITION_TROUBLE, .trouble = "filler/", .delay_s = 0, .is_cause = true},
-    {"DiskNearlyFull", "node", "Run agentctl data to see the folders' sizes, and make room.",
+    {"DiskNearlyFull", "node",
+     {"Run {} to see the folders' sizes, and make room.", {"agentctl data"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "space", .delay_s = 60, .is_note = true},
-    {"CardReplaced", "node", "Switch that Pi off only if agentctl node list on another Pi calls it revoked.",
+    {"CardReplaced", "node",
+     {"Switch {node} off only if {} on another Pi calls it revoked.", {"agentctl node list"}},
      CONDITION_TROUBLE, .trouble = "replaced", .delay_s = 0, .is_cause = true, .has_remedy = true},
-    {"CardWearsOut", "node", "See dmesg on that Pi, and copy its card to a new one.",
+    {"CardWearsOut", "node", {"See dmesg on {node}, and copy its card to a new one.", {0}},
      CONDITION_TROUBLE, .trouble = "card", .delay_s = 0},
-    {"Undervoltage", "node", "Use the official power supply and a short cable, then reboot that Pi.",
+    {"Undervoltage", "node",
+     {"Use the official power supply and a short cable, then reboot {node}.", {0}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "power", .delay_s = 0, .is_note = true},
-    {"K3sBackupOverdue", "node", "Run agentctl data, then agentctl data backup NAME to see why.",
+    {"K3sBackupOverdue", "node",
+     {"Run {}, then {} to see why.", {"agentctl data", "agentctl data backup NAME"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "backup/k3s-overdue", .delay_s = 0,
      .is_note = true},
-    {"BackupHistoryShort", "node", "Run agentctl data list NAME to see the copies that are left.",
+    {"BackupHistoryShort", "node",
+     {"Run {} to see the copies that are left.", {"agentctl data list {name}"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "backup/history/", .delay_s = 0, .is_note = true},
-    {"BackupFailed", "node", "It is retried. Run agentctl data to see the newest copy's age.",
+    {"BackupFailed", "node",
+     {"It is retried. Run {} to see the newest copy's age.", {"agentctl data"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "backup/", .delay_s = 900, .is_note = true},
-    {"BackupNotVerified", "node", "Fix the cause, then run agentctl data verify NAME.",
+    {"BackupNotVerified", "node", {"Fix the cause, then run {}.", {"agentctl data verify {name}"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "verify/", .delay_s = 0, .is_note = true},
-    {"OffsiteSnapshotsDamaged", "node", "Run sudo agentctl offsite forget damaged on that Pi.",
+    {"OffsiteSnapshotsDamaged", "node",
+     {"Run {} on {node}.", {"sudo agentctl offsite forget damaged"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "offsite/damage", .delay_s = 0, .is_note = true},
-    {"OffsiteBackupFailed", "node", "It is retried. Run sudo agentctl offsite backup on that Pi.",
+    {"OffsiteBackupFailed", "node",
+     {"It is retried. Run {} on {node}.", {"sudo agentctl offsite backup"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "offsite/", .delay_s = 300, .is_note = true},
-    {"RemoteSilent", "node", "Workloads keep running. Check the remote's URL and the network.",
+    {"RemoteSilent", "node",
+     {"Workloads keep running. Check the remote's URL and the network.", {0}},
      CONDITION_TROUBLE, .trouble = "remote", .delay_s = 300},
-    {"CertificateInvalid", "node", "Seal a new certificate for the Route and push it.",
+    {"CertificateInvalid", "node", {"Seal a new certificate for the Route and push it.", {0}},
      CONDITION_TROUBLE, check_certificate, .trouble = "certificate", .delay_s = 300, .is_note = true},
-    {"CertificateMissing", "node", "Run agentctl events to see why it is not issued.",
+    {"CertificateMissing", "node", {"Run {} to see why it is not issued.", {"agentctl events"}},
      CONDITION_TROUBLE, .trouble = "https", .delay_s = 300},
-    {"CertificateNotRenewed", "node", "It is retried. Run agentctl events to see why it fails.",
+    {"CertificateNotRenewed", "node",
+     {"It is retried. Run {} to see why it fails.", {"agentctl events"}},
      CONDITION_TROUBLE, check_renewal, .trouble = "renewal", .delay_s = 300, .is_note = true},
-    {"K3sNodeNotReady", "node", "Run kubectl get nodes, and read the k3s log on that Pi.",
+    {"K3sNodeNotReady", "node", {"Run kubectl get nodes, and read the k3s log on {node}.", {0}},
      CONDITION_TROUBLE, check_k3s_node, .trouble = "k3s-node/", .delay_s = 300},
-    {"PackagesNotInstalled", "node", "It is retried. /var/lib/covey/packages/apt.log has the details.",
+    {"PackagesNotInstalled", "node",
+     {"It is retried. /var/lib/covey/packages/apt.log has the details.", {0}},
      CONDITION_TROUBLE, .trouble = "packages", .delay_s = 900},
-    {"AppHeldBack", "app", "Push a fix for the app, or an empty commit to try it again.",
+    {"AppHeldBack", "app", {"Push a fix for the app, or an empty commit to try it again.", {0}},
      CONDITION_TROUBLE, check_app_held, .trouble = "held/", .delay_s = 60, .is_note = true},
-    {"WorkloadFails", "node", "Run agentctl logs to see why. Push a fix or a revert.",
+    {"WorkloadFails", "node", {"Run {} to see why. Push a fix or a revert.", {"agentctl apps"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "failing/", .delay_s = 60, .is_note = true},
-    {"AppPushedTwice", "app", "Run agentctl releases APP to see both versions. Push the right one.",
+    {"AppPushedTwice", "app",
+     {"Run {} to see both versions. Push the right one.", {"agentctl releases {name}"}},
      CONDITION_TROUBLE, check_app_held, .trouble = "conflict/", .delay_s = 60, .is_note = true},
     /* This row matches every subject, so it must be the last of its scope. */
-    {"PiHasTrouble", "node", "Run agentctl doctor on that Pi.",
+    {"PiHasTrouble", "node", {"Run {} on {node}.", {"agentctl doctor"}},
      CONDITION_TROUBLE, check_other_trouble, .trouble = "", .delay_s = 300},
 
-    {"CommitNotEverywhere", "", "Run agentctl status to see which commit each node runs.",
+    {"CommitNotEverywhere", "", {"Run {} to see which commit each node runs.", {"agentctl status"}},
      CONDITION_CLUSTER, check_commits_differ, .delay_s = 600, .follow_up = true,
      .may_be_deploying = true},
-    {"SecretOnOneCard", "", "Run agentctl status to see what to add to the secret's file.",
+    {"SecretOnOneCard", "",
+     {"Run {} to see what to add to the secret's file.", {"agentctl status"}},
      CONDITION_CLUSTER, check_secret_on_one_card, .delay_s = 600, .is_note = true,
      .has_remedy = true},
-    {"DataHasNoBackup", "", "To add backups, run: agentctl protect",
+    {"DataHasNoBackup", "", {"To add backups, run: {}", {"agentctl protect"}},
      CONDITION_CLUSTER, check_no_backup, .delay_s = 1800, .is_note = true},
 };
 /* clang-format on */
@@ -338,7 +393,7 @@ static bool match_trouble(const char *pattern, const struct status_trouble *t, s
 {
     size_t len = strlen(pattern);
     bool is_prefix = len == 0 || pattern[len - 1] == '/';
-    char subject[RECORD_KEY_MAX];
+    char subject[RECORD_KEY_MAX], lead[FINDING_SUMMARY_MAX];
 
     if (strncmp(t->subject, pattern, is_prefix ? len : len + 1) != 0)
         return false;
@@ -346,7 +401,8 @@ static bool match_trouble(const char *pattern, const struct status_trouble *t, s
              is_prefix ? t->subject : "");
     out->since = t->value.since;
     out->trouble = t;
-    return describe_finding(out, subject, "%s: %s", t->node_name, t->value.what);
+    snprintf(lead, sizeof lead, "%s: ", t->node_name);
+    return describe_problem(out, subject, lead, t->value.what, &t->details);
 }
 
 void conditions_check(const struct status *status,

@@ -30,7 +30,7 @@ enum condition_scope {
     CONDITION_SCOPES,
 };
 
-/* A condition that is true now, for one subject. */
+/* A condition that is true now, for one subject. Its code is the name of the condition. */
 struct finding {
     const struct condition *condition;
     enum status_health health;    /* STATUS_DEGRADED unless changed; STATUS_OK: only an alert */
@@ -41,7 +41,9 @@ struct finding {
     /* For summary.h. Where a text is "", it follows from .headline and the condition. */
     char cause[STATUS_HEADLINE_MAX];
     char effect[FINDING_SUMMARY_MAX]; /* a sentence about what else is lost than running apps */
-    char next[FINDING_SUMMARY_MAX];
+    struct advice next;
+    char statement[STATUS_HEADLINE_MAX];  /* .headline without .remedy, and without a dead Pi */
+    const struct advice *remedy;          /* with which .headline ends, or NULL */
     const struct status_trouble *trouble; /* that it is about, or NULL */
     bool is_failed_push;
     bool is_deploying; /* a deployment in progress explains it */
@@ -50,7 +52,9 @@ struct finding {
 struct condition {
     const char *name;  /* of its alert: "PiAway" */
     const char *label; /* the alert's label for the subject: "node", "vip"; "": it has none */
-    const char *next;  /* what the operator should do */
+    struct {
+        const char *words, *commands[ADVICE_COMMANDS];
+    } next; /* what the operator should do: a struct advice with the placeholders of next_step.h */
     enum condition_scope scope;
     /* Whether the condition is true for item @i of its scope. Writes to @out only if it is. */
     bool (*check)(const struct status *status, size_t i, struct finding *out);

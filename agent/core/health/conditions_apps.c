@@ -52,8 +52,8 @@ static void describe_cause(const struct status *status, const struct status_app 
         reason = crashed->reason;
     shorten_format(out->cause, sizeof out->cause, "%s %s%s%s", cause->name, verb,
                    reason[0] != '\0' ? ": " : "", reason);
-    snprintf(out->next, sizeof out->next, "To read its last output, run: agentctl logs -p %s",
-             cause->name);
+    advice_set(&out->next, "To read its last output, run: {}");
+    advice_add_command(&out->next, "agentctl logs -p %s", cause->name);
 }
 
 static bool describe_unready(const struct status *status, const struct status_app *a,
@@ -99,7 +99,8 @@ bool check_singleton(const struct status *status, size_t i, struct finding *out)
     if (a->no_failover == NULL)
         return false;
     out->health = STATUS_OK;
-    snprintf(out->next, sizeof out->next, "To check the router, run: sudo agentctl doctor");
+    advice_set(&out->next, "To check the router, run: {}");
+    advice_add_command(&out->next, "sudo agentctl doctor");
     return describe_finding(out, a->name, "%s stops if a Pi fails: %s", a->name, a->no_failover);
 }
 
@@ -114,9 +115,8 @@ bool check_database_off(const struct status *status, size_t i, struct finding *o
         return false;
     if (a->ready >= a->desired)
         out->health = STATUS_OK;
-    shorten_format(out->next, sizeof out->next,
-                   "Change \"replicas: 0\" of %s to 1 in apps/%s, and push that.", server->name,
-                   server->app);
+    advice_set(&out->next, "Change \"replicas: 0\" of %s to 1 in apps/%s, and push that.",
+               server->name, server->app);
     return describe_finding(out, a->name, "%s is switched off, but %s uses it", server->name,
                             a->name);
 }

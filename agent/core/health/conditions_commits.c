@@ -28,8 +28,8 @@ static void explain_failed_push(const struct status *status, const char *commit,
         shorten_format(out->cause, sizeof out->cause, "Commit %.10s was %s: %s", commit,
                        cause_was_applied(status) ? "rolled back" : "not applied",
                        cause_of_rollback(status));
-        snprintf(out->next, sizeof out->next,
-                 "Push a fix or a revert. To see each commit's result, run: agentctl history");
+        advice_set(&out->next, "Push a fix or a revert. To see each commit's result, run: {}");
+        advice_add_command(&out->next, "agentctl history");
         return;
     }
     if (culprit->stage == VALUE_CULPRIT_BUILD)
@@ -37,10 +37,13 @@ static void explain_failed_push(const struct status *status, const char *commit,
     else
         shorten_format(out->cause, sizeof out->cause, "Release %.10s failed: %s", commit,
                        cause_of_rollback(status));
-    shorten_format(out->next, sizeof out->next,
-                   "Push a fix, or correct the setting if you have changed one. To read the "
-                   "output, run: agentctl %s %s",
-                   culprit->stage == VALUE_CULPRIT_BUILD ? "builds" : "logs", culprit->workload);
+    advice_set(&out->next,
+               "Push a fix, or correct the setting if you have changed one. To read the "
+               "output, run: {}");
+    if (culprit->stage == VALUE_CULPRIT_BUILD)
+        advice_add_command(&out->next, "agentctl builds %s", culprit->workload);
+    else
+        advice_add_command(&out->next, "agentctl logs %s", culprit->workload);
 }
 
 bool check_commit_refused(const struct status *status, size_t i, struct finding *out)
@@ -99,7 +102,8 @@ bool check_commit_held(const struct status *status, size_t i, struct finding *ou
     if (!status_is_present(n) ||
         (n->commit.health != VALUE_HEALTH_HELD && n->commit.next[0] == '\0'))
         return false;
-    snprintf(out->next, sizeof out->next, "To see why it waits, run: agentctl events");
+    advice_set(&out->next, "To see why it waits, run: {}");
+    advice_add_command(&out->next, "agentctl events");
     return describe_finding(out, n->name, "%s: commit %s", n->name, n->commit.reason);
 }
 
@@ -109,7 +113,8 @@ bool check_commits_differ(const struct status *status, size_t i, struct finding 
     if (status->agreed && !status->loading)
         return false;
     snprintf(out->summary, sizeof out->summary, "The Pis do not run the same commit");
-    snprintf(out->next, sizeof out->next, "Wait. If it stays so, run: agentctl events");
+    advice_set(&out->next, "Wait. If it stays so, run: {}");
+    advice_add_command(&out->next, "agentctl events");
     if (status->loading)
         return describe_finding(out, "", "%s has not loaded its commit yet", status->self_name);
     describe_finding(out, "", "The nodes do not apply the same commit yet");
@@ -128,5 +133,5 @@ bool check_app_held(const struct status *status, size_t i, struct finding *out)
             return false;
     out->health = STATUS_OK;
     out->is_failed_push = true;
-    return describe_finding(out, strchr(t->subject, '/') + 1, "%s", t->value.what);
+    return describe_problem(out, strchr(t->subject, '/') + 1, "", t->value.what, &t->details);
 }

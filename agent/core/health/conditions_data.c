@@ -4,17 +4,13 @@
 #include "agent/core/health/conditions_inside.h"
 #include "proto/base/shorten.h"
 
-/* The text names its command in the middle of a sentence, so only its first sentence is taken. */
 static void explain_unused_folder(const struct status_data *d, struct finding *out)
 {
-    const char *end = strstr(d->text, ". ");
-
-    if (end != NULL)
-        shorten_format(out->cause, sizeof out->cause, "%.*s", (int)(end - d->text), d->text);
-    shorten_format(out->next, sizeof out->next,
-                   "Both are kept until you restore the unused one or delete it. To list them, "
-                   "run: agentctl data list %s",
-                   d->claim->instance);
+    shorten_format(out->cause, sizeof out->cause, "%s", d->details.what);
+    advice_set(
+        &out->next,
+        "Both are kept until you restore the unused one or delete it. To list them, run: {}");
+    advice_add_command(&out->next, "agentctl data list %s", d->claim->instance);
 }
 
 /* Only a workload that waits for its data changes the health and the exit status. */
@@ -27,7 +23,7 @@ bool check_data(const struct status *status, size_t i, struct finding *out)
     if (d->problem == STATUS_DATA_UNUSED)
         explain_unused_folder(d, out);
     out->health = d->problem == STATUS_DATA_WAITS ? STATUS_FAILED : STATUS_OK;
-    return describe_finding(out, d->claim->instance, "%s", d->text);
+    return describe_problem(out, d->claim->instance, "", d->text, &d->details);
 }
 
 /* One finding for all folders, in the last scope, so that it hides no more urgent note. */
@@ -70,7 +66,8 @@ bool check_backup_overdue(const struct status *status, size_t i, struct finding 
     out->health = STATUS_OK;
     out->since = a->backup_overdue;
     snprintf(out->summary, sizeof out->summary, "The backup of %s is overdue", a->name);
-    snprintf(out->next, sizeof out->next, "To see why, run: agentctl data backup %s", a->name);
+    advice_set(&out->next, "To see why, run: {}");
+    advice_add_command(&out->next, "agentctl data backup %s", a->name);
     if (a->backup_newest == 0)
         return describe_finding(out, a->name, "the backup of %s is overdue: none was found",
                                 a->name);

@@ -2,21 +2,20 @@
 #include <stdio.h>
 
 #include "agent/core/health/conditions_inside.h"
-#include "agent/core/health/outage.h"
 #include "proto/base/shorten.h"
 
 bool check_disk(const struct status *status, size_t i, struct finding *out)
 {
     const char *node = status->troubles[i].node_name;
 
-    if (!outage_is_full_disk(&status->troubles[i]))
+    if (status->troubles[i].details.code != PROBLEM_DISK_FULL)
         return true;
     shorten_format(out->cause, sizeof out->cause, "The disk of %s is full", node);
     shorten_format(out->effect, sizeof out->effect,
                    "Apps on %s cannot save data, and pushes that need a build wait.", node);
-    shorten_format(out->next, sizeof out->next,
-                   "Free some space on %s. To see the sizes of the apps' data, run: agentctl data",
-                   node);
+    advice_set(&out->next, "Free some space on %s. To see the sizes of the apps' data, run: {}",
+               node);
+    advice_add_command(&out->next, "agentctl data");
     return true;
 }
 
@@ -41,10 +40,9 @@ bool check_tie_breaker(const struct status *status, size_t i, struct finding *ou
                    has_dead_node(status) ? ", so nothing fails over. Check the router too" : "");
     shorten_format(out->effect, sizeof out->effect, "If a Pi fails now, %s cannot take over.",
                    count > 1 ? "the other one" : node);
-    shorten_format(out->next, sizeof out->next,
-                   "Check the router, or restart it. If that does not help, run sudo agentctl "
-                   "doctor on %s.",
-                   node);
+    advice_set(&out->next, "Check the router, or restart it. If that does not help, run {} on %s.",
+               node);
+    advice_add_command(&out->next, "sudo agentctl doctor");
     return true;
 }
 
@@ -56,9 +54,8 @@ bool check_other_trouble(const struct status *status, size_t i, struct finding *
         return true;
     snprintf(out->effect, sizeof out->effect,
              "This is reported until no line has been lost for ten minutes.");
-    shorten_format(
-        out->next, sizeof out->next,
-        "If the disk of %s has room again, wait. To see its free space, run: agentctl top",
-        status->troubles[i].node_name);
+    advice_set(&out->next, "If the disk of %s has room again, wait. To see its free space, run: {}",
+               status->troubles[i].node_name);
+    advice_add_command(&out->next, "agentctl top");
     return true;
 }

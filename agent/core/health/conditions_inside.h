@@ -7,6 +7,10 @@
 __attribute__((format(printf, 3, 4))) bool
 describe_finding(struct finding *out, const char *subject, const char *format, ...);
 
+/* The same with the headline @lead and @text. @details, which are those of @text, are borrowed. */
+bool describe_problem(struct finding *out, const char *subject, const char *lead, const char *text,
+                      const struct problem *details);
+
 /* ---- conditions_pairs.c ---- */
 bool check_pair_stopped(const struct status *status, size_t i, struct finding *out);
 bool check_pair_alone(const struct status *status, size_t i, struct finding *out);

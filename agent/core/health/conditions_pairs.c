@@ -1,6 +1,5 @@
 /* The checks of pairs. */
 #include "agent/core/health/conditions_inside.h"
-#include "proto/base/shorten.h"
 
 bool check_pair_stopped(const struct status *status, size_t i, struct finding *out)
 {
@@ -9,7 +8,7 @@ bool check_pair_stopped(const struct status *status, size_t i, struct finding *o
     if (pair->text[0] == '\0' || (pair->serves && pair->state != PAIR_WAITING))
         return false;
     out->health = STATUS_FAILED;
-    return describe_finding(out, pair->name, "%s", pair->text);
+    return describe_problem(out, pair->name, "", pair->text, &pair->details);
 }
 
 bool check_pair_alone(const struct status *status, size_t i, struct finding *out)
@@ -19,13 +18,12 @@ bool check_pair_alone(const struct status *status, size_t i, struct finding *out
     if (!pair->serves || pair->state == PAIR_PAIRED || pair->state == PAIR_WAITING)
         return false;
     if (pair->state == PAIR_COPYING)
-        shorten_format(out->next, sizeof out->next,
-                       "Wait for the copy. If it makes no progress, run: agentctl logs %s",
-                       pair->name);
+        advice_set(&out->next, "Wait for the copy. If it makes no progress, run: {}");
     else if (pair->state == PAIR_ALONE)
-        shorten_format(out->next, sizeof out->next,
-                       "If it gets no standby soon, run: agentctl logs %s", pair->name);
-    return describe_finding(out, pair->name, "%s", pair->text);
+        advice_set(&out->next, "If it gets no standby soon, run: {}");
+    if (advice_is_given(&out->next))
+        advice_add_command(&out->next, "agentctl logs %s", pair->name);
+    return describe_problem(out, pair->name, "", pair->text, &pair->details);
 }
 
 bool check_pair_manual(const struct status *status, size_t i, struct finding *out)
@@ -35,5 +33,5 @@ bool check_pair_manual(const struct status *status, size_t i, struct finding *ou
     if (pair->state != PAIR_PAIRED || pair->automatic)
         return false;
     out->health = STATUS_OK;
-    return describe_finding(out, pair->name, "%s", pair->text);
+    return describe_problem(out, pair->name, "", pair->text, &pair->details);
 }

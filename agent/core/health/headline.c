@@ -65,8 +65,7 @@ static void append_note(void *context, const struct finding *finding)
     struct survey *survey = context;
     char *headline = survey->status->headline;
     size_t used = strlen(headline);
-    const char *after_node = finding->headline + strcspn(finding->headline, ": ");
-    const char *what = *after_node == ':' ? after_node : finding->headline;
+    const char *what = finding->trouble != NULL ? finding->trouble->value.what : finding->headline;
 
     if (finding->condition->is_note && strstr(headline, what) == NULL && survey->notes++ == 0)
         snprintf(headline + used, STATUS_HEADLINE_MAX - used, "; but %.400s", finding->headline);

@@ -2,61 +2,61 @@
 
 #include <string.h>
 
+#include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
-#define NODE_PLACEHOLDER "that Pi"
+#define NODE_PLACEHOLDER "{node}"
+#define NAME_PLACEHOLDER "{name}"
 
-/* The node that @finding is about, or NULL. One node may report a trouble of another. */
+/* The node that @finding is about. One node may report a trouble of another. */
 static const char *find_node(const struct finding *finding)
 {
     bool is_subject =
         strcmp(finding->condition->label, "node") == 0 && strchr(finding->subject, ' ') == NULL;
 
-    if (is_subject)
-        return finding->subject;
-    return finding->trouble != NULL ? finding->trouble->node_name : NULL;
+    return is_subject || finding->trouble == NULL ? finding->subject : finding->trouble->node_name;
 }
 
-/* The app, workload or instance that @finding is about, or NULL. */
+/* The app, workload or instance that @finding is about. */
 static const char *find_name(const struct finding *finding)
 {
     const char *slash;
 
     if (finding->trouble == NULL)
         return finding->subject;
-    /* The subject of a trouble ends in a name only if its condition matches a prefix. */
-    if (strcmp(finding->trouble->subject, finding->condition->trouble) == 0)
-        return NULL;
     slash = strrchr(finding->trouble->subject, '/');
-    return slash != NULL ? slash + 1 : NULL;
+    return slash != NULL ? slash + 1 : finding->trouble->subject;
 }
 
-/* The length of the placeholder for a name with which @text begins, or 0. */
-static size_t match_name(const char *text)
+struct step_names next_step_find_names(const struct finding *finding)
 {
-    static const char *const placeholders[] = {"APP", "INSTANCE", "NAME", "WORKLOAD"};
+    struct step_names names;
 
-    for (size_t i = 0; i < sizeof placeholders / sizeof placeholders[0]; i++)
-        if (text_starts_with(text, placeholders[i]))
-            return strlen(placeholders[i]);
-    return 0;
+    utf8_shorten(names.node, sizeof names.node, find_node(finding));
+    utf8_shorten(names.name, sizeof names.name, find_name(finding));
+    return names;
 }
 
-void next_step_write(const struct finding *finding, char *text, size_t size)
+static void fill_in(const struct step_names *names, const char *rest, char text[ADVICE_PART_MAX])
 {
-    const char *node = find_node(finding), *name = find_name(finding);
-    const char *rest = finding->condition->next;
-
-    text[0] = '\0';
-    while (*rest != '\0') {
-        if (node != NULL && text_starts_with(rest, NODE_PLACEHOLDER)) {
-            text_join(text, size, "", "%s", node);
+    while (rest != NULL && *rest != '\0') {
+        if (text_starts_with(rest, NODE_PLACEHOLDER)) {
+            text_join(text, ADVICE_PART_MAX, "", "%s", names->node);
             rest += strlen(NODE_PLACEHOLDER);
-        } else if (name != NULL && match_name(rest) > 0) {
-            text_join(text, size, "", "%s", name);
-            rest += match_name(rest);
+        } else if (text_starts_with(rest, NAME_PLACEHOLDER)) {
+            text_join(text, ADVICE_PART_MAX, "", "%s", names->name);
+            rest += strlen(NAME_PLACEHOLDER);
         } else {
-            text_join(text, size, "", "%c", *rest++);
+            text_join(text, ADVICE_PART_MAX, "", "%c", *rest++);
         }
     }
+}
+
+void next_step_make(const struct condition *condition, const struct step_names *names,
+                    struct advice *advice)
+{
+    *advice = (struct advice){0};
+    fill_in(names, condition->next.words, advice->words);
+    for (size_t i = 0; i < ADVICE_COMMANDS; i++)
+        fill_in(names, condition->next.commands[i], advice->commands[i]);
 }

@@ -84,13 +84,6 @@ bool outage_lacks_address(const struct status *status, const char *name)
            !has_address(status, name, true);
 }
 
-/* The record, whose format is released, tells a full disk from a failing one only in its text. */
-bool outage_is_full_disk(const struct status_trouble *trouble)
-{
-    return strcmp(trouble->subject, "disk") == 0 &&
-           strstr(trouble->value.what, " is full:") != NULL;
-}
-
 static bool has_data_on(const struct status *status, const struct status_app *workload,
                         const char *node)
 {
@@ -105,7 +98,8 @@ static bool lacks_room(const struct status *status, const struct status_app *wor
     for (size_t i = 0; workload->desired > 0 && i < status->trouble_count; i++) {
         const struct status_trouble *trouble = &status->troubles[i];
 
-        if (outage_is_full_disk(trouble) && has_data_on(status, workload, trouble->node_name))
+        if (trouble->details.code == PROBLEM_DISK_FULL &&
+            has_data_on(status, workload, trouble->node_name))
             return true;
     }
     return false;

@@ -30,8 +30,6 @@ bool outage_is_down(const struct status *status, const struct status_app *worklo
 const struct status_app *outage_missing_database(const struct status *status,
                                                  const struct status_app *workload);
 
-bool outage_is_full_disk(const struct status_trouble *trouble);
-
 /* The Routes of the workload @name have virtual IPs, and no node holds any of them. */
 bool outage_lacks_address(const struct status *status, const char *name);
 

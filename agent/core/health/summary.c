@@ -9,6 +9,8 @@
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
+#define DEPLOYING "Deploying "
+
 /* ---- the affected apps ---- */
 
 /* The worst comes first. */
@@ -142,15 +144,18 @@ static void add_other_waiting(const struct status *status, const struct finding 
     add_sentence(&names, "waits for its data too", "wait for their data too", out);
 }
 
-/* Adds @effect of a dead Pi, without the words in which it names that Pi again. */
+static bool has_remedy_clause(const struct finding *finding)
+{
+    return finding->remedy != NULL && advice_is_clause(finding->remedy);
+}
+
+/* Adds @effect of a dead Pi, without naming that Pi again. */
 static void add_effect(const struct finding *effect, struct summary *out)
 {
-    static const char repetition[] = " is not responding, and ";
-    const char *text = effect->headline, *after_node = text + strcspn(text, " ");
+    bool is_whole = effect->statement[0] == '\0' || has_remedy_clause(effect);
 
-    if (text_starts_with(after_node, repetition))
-        text = after_node + strlen(repetition);
-    text_join(out->affected, sizeof out->affected, " ", "%s.", text);
+    text_join(out->affected, sizeof out->affected, " ", "%s.",
+              is_whole ? effect->headline : effect->statement);
 }
 
 /* An earlier failed push is no effect of another cause. @effect, which may be NULL, follows the
@@ -271,50 +276,53 @@ static void find_others(void *context, const struct finding *finding)
         *best = *finding;
 }
 
-static const char *state_problem(const struct finding *finding)
+static void add_other(const struct finding *finding, const char *ssh_node, struct summary *out)
 {
-    return finding->cause[0] != '\0' ? finding->cause : finding->headline;
+    if (finding->condition == NULL)
+        return;
+    if (finding->cause[0] != '\0') {
+        text_join(out->also, sizeof out->also, "; ", "%s", finding->cause);
+    } else if (finding->remedy != NULL) {
+        text_join(out->also, sizeof out->also, "; ", "%s", finding->statement);
+        advice_append(finding->remedy, ssh_node, ". ", out->also, sizeof out->also);
+    } else {
+        text_join(out->also, sizeof out->also, "; ", "%s", finding->headline);
+    }
 }
 
-/* Ends the headline of @finding before its sentence with a command. Returns the rest, or NULL. */
-static const char *split_remedy(struct finding *finding)
+static void describe_cause(const struct finding *cause, struct summary *out)
 {
-    const char *remedy = advice_find_sentence(finding->headline);
+    const char *text = cause->headline;
 
-    if (remedy == NULL || remedy == finding->headline)
-        return NULL;
-    finding->headline[(size_t)(remedy - finding->headline) - strlen(". ")] = '\0';
-    return remedy;
-}
+    if (advice_is_given(&cause->next)) {
+        out->next[0] = cause->next;
+    } else if (cause->remedy != NULL) {
+        out->next[0] = *cause->remedy;
+        text = has_remedy_clause(cause) ? cause->headline : cause->statement;
+    } else if (!cause->condition->has_remedy) {
+        const struct step_names names = next_step_find_names(cause);
 
-static void describe_cause(struct finding *cause, struct summary *out)
-{
-    const char *next = cause->next[0] != '\0' ? cause->next : split_remedy(cause);
-    bool is_said = cause->condition->has_remedy || advice_find_sentence(cause->headline) != NULL;
-
-    snprintf(out->cause, sizeof out->cause, "%s", state_problem(cause));
+        next_step_make(cause->condition, &names, &out->next[0]);
+    }
+    out->code = cause->condition->name;
+    memcpy(out->subject, cause->subject, sizeof out->subject);
+    snprintf(out->cause, sizeof out->cause, "%s", cause->cause[0] != '\0' ? cause->cause : text);
     if (cause->effect[0] != '\0')
         text_join(out->affected, sizeof out->affected, " ", "%s", cause->effect);
-    if (next != NULL)
-        snprintf(out->next, sizeof out->next, "%s", next);
-    else if (!is_said)
-        next_step_write(cause, out->next, sizeof out->next);
 }
 
-static void describe_problems(const struct status *status, struct survey *survey,
-                              struct summary *out)
+static void describe_problems(const struct status *status, const struct survey *survey,
+                              const char *ssh_node, struct summary *out)
 {
-    struct finding *effect = survey->effect.condition != NULL ? &survey->effect : NULL;
-    const char *remedy = effect != NULL ? split_remedy(effect) : NULL;
+    const struct finding *effect = survey->effect.condition != NULL ? &survey->effect : NULL;
 
     describe_affected(status, survey->cause.is_failed_push, effect, out);
     describe_cause(&survey->cause, out);
     if (rank(&survey->other) > rank(&survey->risk)) /* a mere note may follow from the risk */
-        snprintf(out->also, sizeof out->also, "%s", state_problem(&survey->other));
-    if (survey->risk.condition != NULL)
-        text_join(out->also, sizeof out->also, "; ", "%s", state_problem(&survey->risk));
-    if (remedy != NULL)
-        text_join(out->next, sizeof out->next, " ", "%s", remedy);
+        add_other(&survey->other, ssh_node, out);
+    add_other(&survey->risk, ssh_node, out);
+    if (effect != NULL && effect->remedy != NULL)
+        out->next[1] = *effect->remedy;
 }
 
 static void describe_deployment(const struct status_revision *revision, struct summary *out)
@@ -323,13 +331,14 @@ static void describe_deployment(const struct status_revision *revision, struct s
     const char *what = revision->is_app ? revision->app : "a change of the cluster";
 
     if (candidate->cause[0] != '\0') /* it begins with the commit */
-        shorten_format(out->cause, sizeof out->cause, "Deploying %s: commit %s", what,
+        shorten_format(out->cause, sizeof out->cause, DEPLOYING "%s: commit %s", what,
                        candidate->cause);
     else
         shorten_format(out->cause, sizeof out->cause,
-                       "Deploying %s: release %.10s is being started and checked", what,
+                       DEPLOYING "%s: release %.10s is being started and checked", what,
                        candidate->commit);
-    snprintf(out->next, sizeof out->next, "Wait. To follow it, run: agentctl events -f");
+    out->state_length = strlen(DEPLOYING);
+    out->next[0] = (struct advice){"Wait. To follow it, run: {}", {"agentctl events -f"}};
 }
 
 /* A Pi is suspect for some seconds before it counts as dead. One lost packet can cause that too, so
@@ -344,13 +353,13 @@ static void describe_without_finding(const struct status *status, struct summary
         out->state = SUMMARY_WARNING;
         shorten_format(out->cause, sizeof out->cause, "%s has just stopped answering", name);
         shorten_format(out->affected, sizeof out->affected, "Apps on %s may be down.", name);
-        snprintf(out->next, sizeof out->next, "Wait a few seconds, and run: agentctl status");
+        out->next[0] = (struct advice){"Wait a few seconds, and run: {}", {"agentctl status"}};
         return;
     }
     memcpy(out->cause, status->headline, sizeof out->cause);
 }
 
-void summary_make(const struct status *status, struct summary *out)
+void summary_make(const struct status *status, const char *ssh_node, struct summary *out)
 {
     static const enum summary_state states[] = {[STATUS_OK] = SUMMARY_WARNING,
                                                 [STATUS_DEGRADED] = SUMMARY_DEGRADED,
@@ -364,17 +373,25 @@ void summary_make(const struct status *status, struct summary *out)
         out->state = SUMMARY_DEPLOYING;
         describe_affected(status, false, NULL, out);
         describe_deployment(deploying, out);
-        snprintf(out->also, sizeof out->also, "%s", state_problem(&survey.cause));
+        add_other(&survey.cause, ssh_node, out);
     } else if (survey.cause.condition != NULL) {
         out->state = states[survey.health];
         conditions_check(status, find_others, &survey);
-        describe_problems(status, &survey, out);
+        describe_problems(status, &survey, ssh_node, out);
     } else {
         describe_without_finding(status, out);
         return;
     }
     if (status->health == STATUS_OK && status->notes[0] != '\0')
         text_join(out->also, sizeof out->also, "; ", "%s", status->notes);
+}
+
+void summary_write_next(const struct summary *summary, const char *ssh_node, char text[ADVICE_MAX])
+{
+    text[0] = '\0';
+    for (size_t i = 0; i < SUMMARY_STEPS; i++)
+        if (!advice_is_clause(&summary->next[i]))
+            advice_append(&summary->next[i], ssh_node, " ", text, ADVICE_MAX);
 }
 
 const char *summary_state_name(enum summary_state state)

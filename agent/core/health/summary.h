@@ -6,6 +6,7 @@
 #include "agent/core/status.h"
 
 #define SUMMARY_NAMES_SHOWN 5 /* apps that one sentence names; it counts the others */
+#define SUMMARY_STEPS 2       /* one for the cause, and one for the data that waits for it */
 
 enum summary_state {
     SUMMARY_OK,
@@ -17,14 +18,19 @@ enum summary_state {
 
 struct summary { /* a text is "" if there is nothing to say */
     enum summary_state state;
+    const char *code;             /* of the finding that is the cause, or NULL */
+    char subject[RECORD_KEY_MAX]; /* of that finding */
     char cause[STATUS_HEADLINE_MAX];
+    size_t state_length; /* of the name of .state and a space, if .cause begins with them */
     char affected[2 * STATUS_HEADLINE_MAX];
-    char next[STATUS_HEADLINE_MAX + 128];
-    char also[STATUS_HEADLINE_MAX]; /* the most important of the other problems */
+    struct advice next[SUMMARY_STEPS]; /* a clause is a part of .cause, and is not written again */
+    char also[STATUS_HEADLINE_MAX];    /* the most important of the other problems */
 };
 
-/* @status has been through headline_evaluate. */
-void summary_make(const struct status *status, struct summary *out);
+/* @status has been through headline_evaluate. @ssh_node is as for advice_write_parts. */
+void summary_make(const struct status *status, const char *ssh_node, struct summary *out);
+
+void summary_write_next(const struct summary *summary, const char *ssh_node, char text[ADVICE_MAX]);
 
 const char *summary_state_name(enum summary_state state); /* "deploying" */
 

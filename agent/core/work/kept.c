@@ -456,7 +456,10 @@ uint64_t kept_starting(struct work *work, const struct process *process)
     if (folder.id == 0) /* so that the new files are not taken for the noted ones */
         data_identify(data, instance->name, data_random_id(data));
     if (process->machine.starts == 1) {
-        data_describe_left_behind(data, claim, work->core->config.head.name, text, sizeof text);
+        struct problem problem;
+
+        data_describe_left_behind(data, claim, work->core->config.head.name, &problem);
+        problem_write(&problem, text, sizeof text);
         outbox_app_event(work->outbox, EFFECT_WARNING, instance->name, "%s", text);
     }
     return 0;

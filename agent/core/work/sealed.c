@@ -84,7 +84,7 @@ bool work_may_run(const struct work *work, const struct desired_workload *worklo
     return false;
 }
 
-bool sealed_describe_problem(const struct work *work, char *text, size_t size)
+bool sealed_describe_problem(const struct work *work, struct problem *problem)
 {
     const struct desired *desired = work->core->desired;
 
@@ -94,16 +94,19 @@ bool sealed_describe_problem(const struct work *work, char *text, size_t size)
             const struct peer *peer = &work->flock->peers[k];
             if (!sealed_unreadable(work, secret, peer->id))
                 continue;
-            if (secret->spec->scope == SECRET_SCOPE_CLUSTER)
-                snprintf(text, size,
-                         "%s cannot open the secret %s until a Pi that can has sent it the key. "
-                         "If no such Pi is left, seal the value in %s again",
-                         peer->head.name, secret->name, secret->file);
-            else
-                snprintf(text, size,
-                         "%s cannot open the secret %s, sealed before its SD card was replaced: "
-                         "agentctl secret rotate %s --keep-values, then commit and push",
-                         peer->head.name, secret->name, secret->file);
+            if (secret->spec->scope == SECRET_SCOPE_CLUSTER) {
+                problem_set(problem,
+                            "%s cannot open the secret %s until a Pi that can has sent it the key. "
+                            "If no such Pi is left, seal the value in %s again",
+                            peer->head.name, secret->name, secret->file);
+                return true;
+            }
+            problem_set(problem,
+                        "%s cannot open the secret %s, sealed before its SD card was replaced",
+                        peer->head.name, secret->name);
+            advice_set(&problem->next, ": {}, then commit and push");
+            advice_add_command(&problem->next, "agentctl secret rotate %s --keep-values",
+                               secret->file);
             return true;
         }
     return false;

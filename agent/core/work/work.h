@@ -317,7 +317,7 @@ void sealed_publish(struct work *work); /* this node's records */
 bool sealed_unreadable(const struct work *work, const struct desired_secret *secret, node_id node);
 /* Describes the first such secret and the fix, so that it is known before a failover. False:
  * none. */
-bool sealed_describe_problem(const struct work *work, char *text, size_t size);
+bool sealed_describe_problem(const struct work *work, struct problem *problem);
 /* Sets shut_out on those @nodes that cannot decrypt a secret of @workload. */
 void sealed_exclude_nodes(const struct work *work, const struct desired_workload *workload,
                           struct place_node *nodes, size_t count);

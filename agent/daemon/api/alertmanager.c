@@ -58,7 +58,7 @@ static void fetch_alerts(void *value, struct store *store)
     a->alerts = json_is_array(all) ? json_array()
                                    : json_pack("[{s:s, s:s+, s:s}]", "severity", "info", "summary",
                                                "Alertmanager's alerts are missing here: ", err.text,
-                                               "next", "agentctl alerts also queries it.");
+                                               "next", "To query it again, run: agentctl alerts");
     for (size_t i = 0; i < json_array_size(all); i++)
         add_alert(a->alerts, json_array_get(all, i));
     json_decref(all);

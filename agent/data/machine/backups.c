@@ -52,10 +52,10 @@ static void report_trouble(const struct backup_task *b, const char *reason)
     snprintf(subject, sizeof subject, "backup/%s", b->source);
     shorten_format(what, sizeof what, "the backup of %s failed: %s", b->instance,
                    reason != NULL ? reason : "");
-    b->machine->io->submit(
-        b->machine->context,
-        &(struct node_event){.type = NODE_TROUBLE,
-                             .trouble = {subject, reason != NULL ? what : NULL}});
+    b->machine->io->submit(b->machine->context,
+                           &(struct node_event){.type = NODE_TROUBLE,
+                                                .trouble = {.subject = subject,
+                                                            .what = reason != NULL ? what : NULL}});
 }
 
 /* The id of the kept folder of @instance, wherever it is; 0: it has none. */

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/base/advice.h"
 #include "proto/base/id.h"
 #include "proto/record/value.h"
 
@@ -28,6 +29,6 @@ void door_certificates_read(struct door_certificates *all, const char *route, co
 
 /* Describes the most urgent problem at @now (Unix seconds). False: there is none. */
 bool door_certificates_problem(const struct door_certificates *all, int64_t now,
-                               char text[VALUE_REASON_MAX]);
+                               struct problem *problem);
 
 #endif

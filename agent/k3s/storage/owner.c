@@ -149,7 +149,8 @@ static bool has_data(void)
 
 static void report_overdue(struct k3s_jobs *jobs, bool is_wanted)
 {
-    static const char what[] = "the backup of k3s' data is overdue: see agentctl data";
+    static const struct problem overdue = {.what = "the backup of k3s' data is overdue",
+                                           .next = {": see {}", {"agentctl data"}}};
     int64_t last = is_wanted ? os_storage_backup_time(jobs->self->config->state_dir) : 0;
     bool is_overdue = false;
 
@@ -161,7 +162,7 @@ static void report_overdue(struct k3s_jobs *jobs, bool is_wanted)
     if (is_overdue == jobs->is_overdue)
         return;
     jobs->is_overdue = is_overdue;
-    queue_trouble(jobs->queue, "backup/k3s-overdue", is_overdue ? what : NULL);
+    queue_problem(jobs->queue, "backup/k3s-overdue", is_overdue ? &overdue : &(struct problem){0});
 }
 
 /* To the scheduler, the other nodes are one holder, whose copy is the last successful job. That

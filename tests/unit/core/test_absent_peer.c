@@ -124,12 +124,12 @@ static void a_commit_that_was_never_good_is_awaited_too(void **state)
 static void no_restore_is_advised_before_the_peer_is_heard(void **state)
 {
     struct node *node = *state;
-    char text[VALUE_REASON_MAX];
+    struct problem why;
 
     node->addresses.adopted = (struct voter_set){.number = 1, .count = 2, .voters = {pi1, pi2}};
     flock_find(&node->flock, pi2)->state = MEMBER_ALIVE;
-    assert_true(voting_waits(&node->addresses, text));
-    assert_string_equal(text, "held by nobody until pi2 has sent its records");
+    assert_true(voting_waits(&node->addresses, &why));
+    assert_string_equal(why.what, "held by nobody until pi2 has sent its records");
 }
 
 int main(void)

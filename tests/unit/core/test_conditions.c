@@ -65,12 +65,15 @@ static const struct example examples[] = {
     {"AddressHeldByNobody", STATUS_FAILED, .vip.name = "front"},
     {"AddressLeadsNowhere", STATUS_DEGRADED,
      .vip = {.name = "front", .owner = {1}, .unreached = "no ready pod"}},
-    {"WorkloadWaitsForData", STATUS_FAILED, .data = {&claim, true, STATUS_DATA_WAITS, "waits"}},
-    {"DataFolderGone", STATUS_OK, .data = {&claim, true, STATUS_DATA_GONE, "is missing"}},
-    {"DataLeftBehind", STATUS_OK, .data = {&claim, false, STATUS_DATA_LEFT_BEHIND, "has moved"}},
-    {"DataFolderUnused", STATUS_OK, .data = {&claim, true, STATUS_DATA_UNUSED, "has two"}},
-    {"DataHasNoBackup", STATUS_OK, .data = {&claim, true, STATUS_DATA_NO_BACKUP, "none"}},
-    {"BackupOnSameCard", STATUS_OK, .data = {&claim, true, STATUS_DATA_SAME_CARD, "one card"}},
+    {"WorkloadWaitsForData", STATUS_FAILED,
+     .data = {&claim, true, STATUS_DATA_WAITS, .text = "waits"}},
+    {"DataFolderGone", STATUS_OK, .data = {&claim, true, STATUS_DATA_GONE, .text = "is missing"}},
+    {"DataLeftBehind", STATUS_OK,
+     .data = {&claim, false, STATUS_DATA_LEFT_BEHIND, .text = "has moved"}},
+    {"DataFolderUnused", STATUS_OK, .data = {&claim, true, STATUS_DATA_UNUSED, .text = "has two"}},
+    {"DataHasNoBackup", STATUS_OK, .data = {&claim, true, STATUS_DATA_NO_BACKUP, .text = "none"}},
+    {"BackupOnSameCard", STATUS_OK,
+     .data = {&claim, true, STATUS_DATA_SAME_CARD, .text = "one card"}},
     {"K3sObjectDrifted", STATUS_DEGRADED,
      .app = {.kind = "Deployment", .object = &ready, .pending = "was changed"}},
     {"K3sObjectFailing", STATUS_DEGRADED,
@@ -111,7 +114,8 @@ static const struct example examples[] = {
     {"CertificateInvalid", STATUS_DEGRADED,
      .trouble = {"certificate", "pi2", .value.what = "has expired"}},
     {"CertificateInvalid", STATUS_OK,
-     .trouble = {"certificate", "pi2", .value.what = "that of shop expires on 2027-01-04"}},
+     .trouble = {"certificate", "pi2", .value.what = "ends soon",
+                 .details.code = PROBLEM_CERTIFICATE_EXPIRES}},
     {"OffsiteBackupFailed", STATUS_OK,
      .trouble = {"offsite/backup", "pi2", .value.what = "off-site backup: no disk is mounted"}},
     {"CertificateMissing", STATUS_DEGRADED, .trouble = {"https", "pi2", .value.what = "has none"}},
@@ -127,14 +131,15 @@ static const struct example examples[] = {
 static void check_summary(const struct status *status, const struct condition *condition)
 {
     struct summary summary;
+    char next[ADVICE_MAX];
 
-    summary_make(status, &summary);
+    summary_make(status, NULL, &summary);
+    summary_write_next(&summary, NULL, next);
     assert_int_equal(summary.state == SUMMARY_OK, strstr(status->headline, "All good") != NULL);
     if (summary.state == SUMMARY_OK || condition->has_remedy)
         return;
-    if (summary.next[0] == '\0' || strstr(summary.next, "agentctl status") != NULL ||
-        strstr(summary.next, "that Pi") != NULL || strstr(summary.next, "APP") != NULL)
-        fail_msg("%s has the next step \"%s\"", condition->name, summary.next);
+    if (next[0] == '\0' || strstr(next, "agentctl status") != NULL || strchr(next, '{') != NULL)
+        fail_msg("%s has the next step \"%s\"", condition->name, next);
 }
 
 /* Lets the problem last for an hour and returns the one alert that it must fire. */
@@ -167,7 +172,7 @@ static const struct alert *run_example(struct example e)
     if (e.app.database != NULL)
         status.desired = linked_app(apps[0].name, e.app.database, NULL);
     if (e.secret_problem != NULL)
-        snprintf(status.secret_problem, sizeof status.secret_problem, "%s", e.secret_problem);
+        problem_set(&status.secret_problem, "%s", e.secret_problem);
     headline_evaluate(&status);
     alerts.count = 0;
     for (int64_t ms = 0; ms < HOUR_MS; ms += ALERTS_INTERVAL_MS)
@@ -223,8 +228,15 @@ static void the_next_step_of_an_alert_has_real_names(void **state)
     };
 
     (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-        assert_string_equal(run_example(cases[i].example)->next, cases[i].next);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct alert *alert = run_example(cases[i].example);
+        char next[ADVICE_MAX] = "";
+        struct advice advice;
+
+        next_step_make(alert->condition, &alert->names, &advice);
+        advice_append(&advice, NULL, "", next, sizeof next);
+        assert_string_equal(next, cases[i].next);
+    }
 }
 
 static void a_summary_ends_at_a_whole_character(void **state)

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <string.h>
 
 #include "agent/door/plan/certificates.h"
 
@@ -16,11 +17,15 @@
 
 static void expect_problem(const struct door_certificates *all, int64_t now, const char *expected)
 {
-    char text[VALUE_REASON_MAX];
+    struct problem problem;
 
-    assert_int_equal(door_certificates_problem(all, now, text), expected != NULL);
-    if (expected != NULL)
-        assert_string_equal(text, expected);
+    assert_int_equal(door_certificates_problem(all, now, &problem), expected != NULL);
+    if (expected == NULL)
+        return;
+    assert_string_equal(problem.what, expected);
+    /* Release 0.5 decides by these words. */
+    assert_int_equal(problem.code == PROBLEM_CERTIFICATE_EXPIRES,
+                     strstr(expected, " expires on ") != NULL);
 }
 
 static void the_earliest_expiry_is_reported_two_weeks_ahead(void **state)
@@ -55,14 +60,14 @@ static void every_host_must_be_in_the_certificate(void **state)
                  {"c.lan ", false},
                  {"a.la ", false},
                  {"*.lan ", false}};
-    char text[VALUE_REASON_MAX];
+    struct problem problem;
 
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct door_certificates all = {0};
         door_certificates_read(&all, "r", cases[i].hosts,
                                SHOWN("Nov 24", "DNS:A.lan, DNS:*.b.lan"));
-        assert_int_equal(door_certificates_problem(&all, JANUARY_4, text), !cases[i].covered);
+        assert_int_equal(door_certificates_problem(&all, JANUARY_4, &problem), !cases[i].covered);
     }
 }
 

@@ -57,11 +57,14 @@ static void assert_contains(const char *text, const char *part)
 static void expect(enum summary_state state, const char *cause, const char *affected,
                    const char *next)
 {
+    char written[ADVICE_MAX];
+
     headline_evaluate(&w.status);
-    summary_make(&w.status, &w.summary);
+    summary_make(&w.status, NULL, &w.summary);
+    summary_write_next(&w.summary, NULL, written);
     assert_contains(w.summary.cause, cause);
     assert_contains(w.summary.affected, affected);
-    assert_contains(w.summary.next, next);
+    assert_contains(written, next);
     assert_int_equal(w.summary.state, state);
 }
 
@@ -72,6 +75,24 @@ static void add_trouble(const char *subject, const char *what)
     trouble->node_name = "pi1";
     snprintf(trouble->subject, sizeof trouble->subject, "%s", subject);
     snprintf(trouble->value.what, sizeof trouble->value.what, "%s", what);
+}
+
+/* Only its code says that it is full. */
+static void fill_disk(void)
+{
+    add_trouble("disk", "no room");
+    w.troubles[w.status.trouble_count - 1].details.code = PROBLEM_DISK_FULL;
+}
+
+static struct status_data make_waiting(const struct data_claim *claim)
+{
+    struct status_data data = {.claim = claim, .kept = true, .problem = STATUS_DATA_WAITS};
+
+    problem_set(&data.details, "%s waits", claim->instance);
+    advice_set(&data.details.next, "Or run: {}");
+    advice_add_command(&data.details.next, "agentctl data restore %s", claim->instance);
+    problem_write(&data.details, data.text, sizeof data.text);
+    return data;
 }
 
 static void push(void)
@@ -96,8 +117,7 @@ static void a_dead_pi_comes_before_its_data(void **state)
     expect(SUMMARY_DEGRADED, "pi1 is not responding", "No app is down.", "Check the power");
     w.app.ready = 0;
     w.status.data_count = 1;
-    w.data = (struct status_data){&claim, true, STATUS_DATA_WAITS,
-                                  "notes.0 waits. Or run: agentctl data restore notes"};
+    w.data = make_waiting(&claim);
     expect(SUMMARY_FAILED, "pi1 is not responding", "notes is down. notes.0 waits.",
            "WiFi of pi1. Or run: agentctl data restore notes");
     assert_contains(w.status.headline, "pi1 is not responding. notes.0 waits");
@@ -118,7 +138,7 @@ static void a_pi_without_its_agent_is_not_called_off(void **state)
 static void a_full_disk_comes_before_a_crash(void **state)
 {
     (void)state;
-    add_trouble("disk", "the disk of /var is full: lines are lost");
+    fill_disk();
     add_trouble("space", "its disk is nearly full");
     expect(SUMMARY_DEGRADED, "The disk of pi1 is full", "cannot save data", "space on pi1");
     assert_string_equal(w.summary.also, "");
@@ -130,7 +150,7 @@ static void a_full_disk_comes_before_a_crash(void **state)
 static void a_full_disk_names_the_apps_with_data_on_it(void **state)
 {
     (void)state;
-    add_trouble("disk", "the disk of /var is full: lines are lost");
+    fill_disk();
     w.instance.kept = true;
     w.instance.node_name = "pi2";
     expect(SUMMARY_DEGRADED, "The disk of pi1 is full", "No app is down.", "space on pi1");
@@ -142,7 +162,7 @@ static void a_full_disk_names_the_apps_with_data_on_it(void **state)
 static void a_failing_disk_is_not_called_full(void **state)
 {
     (void)state;
-    add_trouble("disk", "the disk of /var is read-only");
+    add_trouble("disk", "the disk of /it is full: is read-only");
     expect(SUMMARY_DEGRADED, "read-only", "", "sudo agentctl doctor on pi1");
 }
 
@@ -150,6 +170,9 @@ static void the_command_of_a_trouble_is_the_next_step(void **state)
 {
     (void)state;
     add_trouble("filler/notes", "notes is stopped. To make room: ssh covey@pi1.local run notes ls");
+    w.troubles[0].details =
+        (struct problem){.what = "notes is stopped",
+                         .next = {"To make room: {}", {"ssh covey@pi1.local run notes ls"}}};
     expect(SUMMARY_FAILED, "", "", "To make room: ssh");
     assert_string_equal(w.summary.cause, "pi1: notes is stopped");
 }
@@ -186,9 +209,7 @@ static void waiting_data_and_a_second_problem_are_both_named(void **state)
 {
     static const struct data_claim claims[] = {{.instance = "notes.0", .state = DATA_KEPT},
                                                {.instance = "todo.0", .state = DATA_KEPT}};
-    struct status_data data[] = {
-        {&claims[0], true, STATUS_DATA_WAITS, "notes.0 waits. Run: agentctl data restore notes"},
-        {&claims[1], true, STATUS_DATA_WAITS, "todo.0 waits. Run: agentctl data restore todo"}};
+    struct status_data data[] = {make_waiting(&claims[0]), make_waiting(&claims[1])};
 
     (void)state;
     w.nodes[1].state = STATUS_DEAD;
@@ -199,7 +220,7 @@ static void waiting_data_and_a_second_problem_are_both_named(void **state)
     expect(SUMMARY_FAILED, "pi2 is not responding", "notes.0 waits. todo.0 waits for its data too.",
            "data restore notes");
     assert_string_equal(w.summary.also, "pi1: its SD card reports errors");
-    add_trouble("disk", "the disk of /var is full: lines are lost");
+    fill_disk();
     expect(SUMMARY_FAILED, "pi2 is not responding", "notes.0 waits.", "data restore notes");
     assert_string_equal(w.summary.also, "The disk of pi1 is full");
 }
@@ -352,7 +373,8 @@ static void a_dead_pi_is_named_once_and_its_data_follows_its_app(void **state)
     struct status_pair pair = {.name = "db",
                                .state = PAIR_ALONE,
                                .serves = true,
-                               .text = "pi1 is not responding, and db runs alone on pi2"};
+                               .text = "pi1 is not responding, and db runs alone on pi2",
+                               .details.what = "db runs alone on pi2"};
     struct status_app apps[] = {w.app, {.name = "db", .app = "db", .desired = 2, .ready = 1}};
     struct status_revision revisions[] = {w.revision, {.app = "db", .is_app = true}};
 
@@ -366,7 +388,7 @@ static void a_dead_pi_is_named_once_and_its_data_follows_its_app(void **state)
     expect(SUMMARY_DEGRADED, "pi1 is not responding", "replicas. db runs alone on pi2.", "power");
     apps[0].ready = 0;
     w.status.data_count = 1;
-    w.data = (struct status_data){&claim, true, STATUS_DATA_WAITS, "notes.0 waits"};
+    w.data = make_waiting(&claim);
     expect(SUMMARY_FAILED, "pi1 is not responding", "notes is down. notes.0 waits. db runs", "");
 }
 
@@ -397,7 +419,8 @@ static void a_second_folder_has_a_command_to_type(void **state)
     (void)state;
     w.status.data_count = 1;
     w.data = (struct status_data){&claim, true, STATUS_DATA_UNUSED,
-                                  "pi2 has another one. Both are kept: agentctl data lists them"};
+                                  "pi2 has another one. Both are kept: agentctl data lists them",
+                                  .details.what = "pi2 has another one"};
     expect(SUMMARY_WARNING, "", "No app is down.", "run: agentctl data list notes.0");
     assert_string_equal(w.summary.cause, "pi2 has another one");
 }

@@ -334,12 +334,13 @@ static void stream_carries_every_line(void **state)
 
 static void alerts_say_what_to_do(void **state)
 {
-    static const struct condition kind = {.name = "PiAway", .critical = true};
+    static const struct condition kind = {
+        .name = "PiAway", .next.words = "look at its power", .critical = true};
     static struct alerts alerts = {
         .list = {{.condition = &kind,
                   .subject = "pi2",
                   .summary = "pi2 has been away for 2 min",
-                  .next = "look at its power",
+
                   .fires = true},
                  {.condition = &kind, .subject = "pi3", .summary = "pi3 may soon be away"}},
         .count = 2};

@@ -109,6 +109,7 @@ static void look_at_network(json_t *items, const json_t *status)
     json_array_foreach(json_object_get(status, "troubles"), i, trouble)
     {
         const char *subject = member_string(trouble, "subject");
+        const json_t *fix = json_array_get(json_object_get(trouble, "commands"), 0);
         char text[DOCTOR_TEXT_MAX];
 
         snprintf(text, sizeof text, "%s: %s", member_string(trouble, "node"),
@@ -121,8 +122,7 @@ static void look_at_network(json_t *items, const json_t *status)
             continue;
         is_outside = true;
         add(items, "pool", DOCTOR_BAD, "Clients cannot reach the virtual IPs", text,
-            strstr(text, "agentctl pool") != NULL ? strstr(text, "agentctl pool")
-                                                  : "connect all Pis to the same network");
+            fix != NULL ? member_string(fix, "command") : "connect all Pis to the same network");
     }
     if (!is_outside)
         add(items, "pool", DOCTOR_OK, "", "no virtual IP is outside the Pis' network", "");

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/shell/os_login.h"
 
 #define SENDER "alert-sender" /* the example's apps/alerts */
 #define MANAGER "alertmanager"
@@ -71,7 +72,7 @@ static void print_alerts(const struct context *context, const json_t *document)
                    "%s", severity);
         table_cell(table, TABLE_PLAIN, "%s", member_string(labels, "alertname"));
         table_cell(table, TABLE_PLAIN, "%s. %s", member_string(texts, "summary"),
-                   member_string(texts, "next"));
+                   login_choose_next(alert, member_string(texts, "next")));
     }
     table_print(table);
 }

@@ -234,16 +234,16 @@ static void print_names(const char *before, const json_t *names, const char *aft
 
 static void print_protections(const json_t *document)
 {
-    static const char advice[] = "To see and add them, run: agentctl protect";
+    static const struct advice advice = {"To see and add them, run: {}", {"agentctl protect"}};
     const json_t *settings = json_object_get(document, "missingSettings");
     const json_t *apps = json_object_get(document, "unconvertedApps");
-    char over_ssh[ADVICE_MAX];
+    const char *self = member_string(json_object_get(document, "self"), "name");
+    char line[ADVICE_MAX] = "A new cluster has more protections.";
 
     if (json_array_size(settings) + json_array_size(apps) == 0)
         return;
-    advice_for_ssh(advice, member_string(json_object_get(document, "self"), "name"), over_ssh);
-    printf("\nA new cluster has more protections. %s\n",
-           getenv(LOGIN_VARIABLE) != NULL ? over_ssh : advice);
+    advice_append(&advice, getenv(LOGIN_VARIABLE) != NULL ? self : NULL, " ", line, sizeof line);
+    printf("\n%s\n", line);
     print_names("  cluster.yaml does not set ", settings, ".");
     print_names("  Release 0.4 wrote the manifest of ", apps,
                 ". Run that command before you change a field: an edited one no longer follows "
@@ -267,7 +267,6 @@ static void print_summary(const struct context *context, const json_t *document)
         summary != NULL ? member_string(summary, "cause") : member_string(document, "headline");
     const char *color = colors[state_color(member_string(document, "health"))];
     const char *next = member_string(summary, "next");
-    char next_over_ssh[ADVICE_MAX];
 
     if (member_is(summary, "state", "warning"))
         color = TERMINAL_YELLOW;
@@ -276,8 +275,7 @@ static void print_summary(const struct context *context, const json_t *document)
     else
         printf("%s\n", cause);
     print_summary_line("Affected:", member_string(summary, "affected"));
-    advice_for_ssh(next, member_string(json_object_get(document, "self"), "name"), next_over_ssh);
-    print_summary_line("Next:", getenv(LOGIN_VARIABLE) != NULL ? next_over_ssh : next);
+    print_summary_line("Next:", login_choose_next(summary, next));
     print_summary_line("Also:", member_string(summary, "also"));
 }
 

@@ -22,6 +22,13 @@ static const char *name_command(const struct access_row *row)
     return row->command != NULL ? row->command : row->name;
 }
 
+const char *login_choose_next(const json_t *finding, const char *next)
+{
+    const char *over_ssh = member_string(finding, "nextOverSsh");
+
+    return getenv(LOGIN_VARIABLE) != NULL && over_ssh[0] != '\0' ? over_ssh : next;
+}
+
 /* ---- help ---- */
 
 static void print_row(const struct access_row *row, struct text *others)

@@ -11,4 +11,8 @@
 int login_serve(const struct context *context, const struct access_key *key, int count,
                 char **words);
 
+/* The next step of @finding, a summary or an alert, for this command's reader. @next is its text
+ * for a reader on a Pi. */
+const char *login_choose_next(const json_t *finding, const char *next);
+
 #endif

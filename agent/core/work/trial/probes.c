@@ -75,26 +75,28 @@ static bool has_refusal_lasted(const struct visit *visit)
                                       (visit->refusal >= 500 ? PROBES_ERROR_MS : PROBES_REFUSED_MS);
 }
 
-static void describe_refusal(const struct process *process, char text[VALUE_REASON_MAX])
+static void describe_refusal(const struct process *process, struct problem *problem)
 {
     const struct desired_probe *probe = &process->judge->readiness;
     const char *name = process->judge->name;
     unsigned status = process->trial->visit.refusal;
 
-    if (status < 400)
-        shorten_format(text, VALUE_REASON_MAX,
-                       "%s redirects %s%s to itself. Make it trust the header X-Forwarded-Proto "
-                       "(Django: SECURE_PROXY_SSL_HEADER)",
-                       name, probe->origin, probe->path);
-    else if (status < 500)
-        shorten_format(text, VALUE_REASON_MAX,
-                       "%s answers %s%s with status %u. Allow that host (Django: ALLOWED_HOSTS), "
-                       "or give readinessProbe another path",
-                       name, probe->origin, probe->path, status);
-    else
-        shorten_format(text, VALUE_REASON_MAX,
-                       "%s answers %s%s with status %u; see agentctl logs %s", name, probe->origin,
-                       probe->path, status, name);
+    if (status < 400) {
+        problem_set(problem,
+                    "%s redirects %s%s to itself. Make it trust the header X-Forwarded-Proto "
+                    "(Django: SECURE_PROXY_SSL_HEADER)",
+                    name, probe->origin, probe->path);
+    } else if (status < 500) {
+        problem_set(problem,
+                    "%s answers %s%s with status %u. Allow that host (Django: ALLOWED_HOSTS), "
+                    "or give readinessProbe another path",
+                    name, probe->origin, probe->path, status);
+    } else {
+        problem_set(problem, "%s answers %s%s with status %u", name, probe->origin, probe->path,
+                    status);
+        advice_set(&problem->next, "; see {}");
+        advice_add_command(&problem->next, "agentctl logs %s", name);
+    }
 }
 
 bool probes_judge_result(struct work *work, struct process *process,
@@ -133,6 +135,7 @@ static bool examine_visit(const struct work *work, struct process *process, bool
     const struct desired_workload *w = process->instance->workload;
     const struct visit *visit = &process->trial->visit;
     bool is_unavailable = visit->refusal > 500; /* programs say so while they start */
+    struct problem refusal;
 
     if (!is_current(process) || identify_url(w) == 0)
         return false;
@@ -152,7 +155,8 @@ static bool examine_visit(const struct work *work, struct process *process, bool
     }
     item->why =
         may_fail && has_refusal_lasted(visit) && !is_unavailable ? WHY_REFUSED : WHY_STARTING;
-    describe_refusal(process, item->text);
+    describe_refusal(process, &refusal);
+    problem_write(&refusal, item->text, sizeof item->text);
     return true;
 }
 
@@ -240,7 +244,7 @@ void probes_examine(const struct work *work, struct instance *instance, bool dis
 }
 
 bool probes_describe_trouble(const struct work *work, const struct instance *instance,
-                             char what[VALUE_REASON_MAX])
+                             struct problem *problem)
 {
     const struct process *process = instance->process;
     const struct restart_tally *restarts;
@@ -248,20 +252,20 @@ bool probes_describe_trouble(const struct work *work, const struct instance *ins
     if (instance->workload == NULL)
         return false;
     if (has_answer(process) && has_refusal_lasted(&process->trial->visit)) {
-        describe_refusal(process, what);
+        describe_refusal(process, problem);
         return true;
     }
     restarts = find_restarts(instance);
     if (restarts == NULL || !supervise_alive(&process->machine))
         return false;
     if (!restarts->has_passed) {
-        describe_unproven(instance, what);
+        describe_unproven(instance, problem->what);
         return true;
     }
     if (restarts->count < PROBES_RESTARTS || !is_recent(work, restarts))
         return false;
-    shorten_format(what, VALUE_REASON_MAX,
-                   "the liveness probe keeps restarting %s; see agentctl logs -p %s",
-                   instance->name, instance->name);
+    problem_set(problem, "the liveness probe keeps restarting %s", instance->name);
+    advice_set(&problem->next, "; see {}");
+    advice_add_command(&problem->next, "agentctl logs -p %s", instance->name);
     return true;
 }

@@ -31,8 +31,8 @@ void probes_note_restart(const struct work *work, const struct process *process)
 void probes_examine(const struct work *work, struct instance *instance, bool disturbed,
                     struct evidence *item);
 
-/* Whether the status must name @instance although it may be ready; @what then says why. */
+/* Whether the status must name @instance although it may be ready; @problem then says why. */
 bool probes_describe_trouble(const struct work *work, const struct instance *instance,
-                             char what[VALUE_REASON_MAX]);
+                             struct problem *problem);
 
 #endif

@@ -55,13 +55,14 @@ static void count_period(struct traffic *t, const struct request_counts *counts,
 
 static void report_failing(struct work *work, const struct desired_workload *w)
 {
-    char what[VALUE_REASON_MAX];
+    struct problem problem = {0};
 
-    if (w != NULL)
-        snprintf(what, sizeof what,
-                 "most requests to %.63s fail with a server error; see agentctl routes", w->name);
-    flock_trouble(work->flock, &(struct node_event_trouble){.subject = TROUBLE,
-                                                            .what = w != NULL ? what : NULL});
+    if (w != NULL) {
+        problem_set(&problem, "most requests to %.63s fail with a server error", w->name);
+        advice_set(&problem.next, "; see {}");
+        advice_add_command(&problem.next, "agentctl routes");
+    }
+    flock_problem(work->flock, TROUBLE, &problem);
 }
 
 /* ---- the answers of the old version and of the next ---- */

@@ -158,35 +158,35 @@ static bool keeps_crashing(const struct work *work, const struct instance *insta
            mono_diff(work->core->now, instance->process->machine.started_at) < SERVING_RUN_MAX_MS;
 }
 
-/* Whether @instance is ready, and yet does not run as its manifest says; @what then says why. */
+/* Whether @instance is ready, and yet does not run as its manifest says; @problem then says why. */
 static bool describe_trouble(const struct work *work, const struct instance *instance,
-                             char what[VALUE_REASON_MAX])
+                             struct problem *problem)
 {
     struct evidence item;
 
     if (reload_examine_check(work, instance->process, &item) && item.why == WHY_REFUSED) {
-        memcpy(what, item.text, VALUE_REASON_MAX);
+        problem_set(problem, "%s", item.text);
         return true;
     }
-    if (probes_describe_trouble(work, instance, what))
+    if (probes_describe_trouble(work, instance, problem))
         return true;
     if (!keeps_crashing(work, instance))
         return false;
-    snprintf(what, VALUE_REASON_MAX, "%.45s keeps crashing; see agentctl logs -p %.45s",
-             instance->name, instance->name);
+    problem_set(problem, "%.45s keeps crashing", instance->name);
+    advice_set(&problem->next, "; see {}");
+    advice_add_command(&problem->next, "agentctl logs -p %s", instance->name);
     return true;
 }
 
 void serving_report_trouble(struct work *work)
 {
-    char what[VALUE_REASON_MAX];
+    struct problem problem = {0};
     bool found = false;
 
     for (size_t i = 0; !found && i < work->instance_count; i++)
-        found = describe_trouble(work, work->instances[i], what);
+        found = describe_trouble(work, work->instances[i], &problem);
     if (!found && !work->trials->reports_trouble)
         return;
     work->trials->reports_trouble = found;
-    flock_trouble(work->flock,
-                  &(struct node_event_trouble){.subject = TROUBLE, .what = found ? what : NULL});
+    flock_problem(work->flock, TROUBLE, &problem);
 }

@@ -1,0 +1,56 @@
+/* The summary and the troubles in the status, with their codes and commands. */
+#include "agent/core/health/summary.h"
+#include "agent/web/status_json.h"
+
+void status_json_add_commands(const struct advice *advice, json_t *item)
+{
+    for (size_t i = 0; i < ADVICE_COMMANDS && advice->commands[i][0] != '\0'; i++) {
+        const char *command = advice->commands[i];
+
+        if (json_object_get(item, "commands") == NULL)
+            json_object_set_new(item, "commands", json_array());
+        json_array_append_new(json_object_get(item, "commands"),
+                              json_pack("{s:o, s:s}", "command", status_json_text(command), "login",
+                                        access_login_name(advice_find_login(command))));
+    }
+}
+
+json_t *status_json_troubles(const struct status *status)
+{
+    json_t *items = json_array();
+
+    for (size_t i = 0; items != NULL && i < status->trouble_count; i++) {
+        const struct status_trouble *t = &status->troubles[i];
+        json_t *item = json_pack(
+            "{s:o, s:o, s:o, s:o, s:s*}", "node", status_json_text(t->node_name), "subject",
+            status_json_text(t->subject), "what", status_json_text(t->value.what), "since",
+            status_json_time(t->value.since), "code", problem_code_name(t->details.code));
+
+        status_json_add_commands(&t->details.next, item);
+        json_array_append_new(items, item);
+    }
+    return items;
+}
+
+json_t *status_json_summary(const struct status *status)
+{
+    char next[ADVICE_MAX];
+    struct summary s;
+    json_t *item;
+
+    summary_make(status, NULL, &s);
+    summary_write_next(&s, NULL, next);
+    item = json_pack("{s:s, s:o, s:o, s:o, s:o}", "state", summary_state_name(s.state), "cause",
+                     status_json_text(s.cause), "affected", status_json_text(s.affected), "next",
+                     status_json_text(next), "also", status_json_text(s.also));
+    if (s.code != NULL) {
+        json_object_set_new(item, "code", json_string(s.code));
+        json_object_set_new(item, "subject", status_json_text(s.subject));
+    }
+    for (size_t i = 0; i < SUMMARY_STEPS; i++)
+        status_json_add_commands(&s.next[i], item);
+    summary_write_next(&s, status->self_name, next);
+    if (next[0] != '\0')
+        json_object_set_new(item, "nextOverSsh", status_json_text(next));
+    return item;
+}
