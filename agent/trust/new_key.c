@@ -71,10 +71,10 @@ int trust_check_new_key(struct trust *trust, node_id lost, bool force, struct er
     if (rc == ERR_NONE && status->node_count > 2 && !force)
         rc =
             err_set(err, ERR_CONFLICT,
-                    "no responding node has the cluster key. If you have its backup, run agentctl "
-                    "restore FILE here. Otherwise add --force to create a new key. Each other node "
-                    "is then cut off from this one, and virtual IPs may stop, until you run "
-                    "agentctl join --new-key there");
+                    "no responding node has the cluster key. If you have its backup, run sudo "
+                    "agentctl restore FILE here. Otherwise add --force to create a new key. Each "
+                    "other node is then cut off from this one, and virtual IPs may stop, until you "
+                    "run agentctl join --new-key TOKEN there");
     status_free(status);
     return rc;
 }

@@ -26,6 +26,11 @@ add_test(NAME unit.agentctl_advice
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_advice.py $<TARGET_FILE:agentctl>)
 set_tests_properties(unit.agentctl_advice unit.agentctl_unsupported PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
 set_tests_properties(unit.agentctl_saved_files unit.agentctl_input unit.agentctl_options unit.agentctl_golden unit.agentctl_push unit.agentctl_hook unit.agentctl_completion unit.agentctl_backup PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_executable(test_parse_commands parse_commands.c)
+target_link_libraries(test_parse_commands PRIVATE covey_agentctl)
+add_test(NAME unit.agentctl_suggestions
+  COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_suggestions.py $<TARGET_FILE:test_parse_commands>)
+set_tests_properties(unit.agentctl_suggestions PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
 add_test(NAME unit.agentctl_settings
   COMMAND ${SYSTEM_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/test_settings.py $<TARGET_FILE:agentctl>)
 set_tests_properties(unit.agentctl_settings PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})

@@ -415,7 +415,7 @@ bool voting_waits(const struct addresses *addresses, struct problem *why)
         problem_set(why, "held by nobody: too few voters are left, and no node has the cluster key "
                          "to choose new ones");
         advice_set(&why->next, "Run {}");
-        advice_add_command(&why->next, "agentctl restore BACKUP");
+        advice_add_command(&why->next, "sudo agentctl restore BACKUP");
     } else {
         problem_set(why, "held by nobody until the voters are chosen, which takes up to 20 s");
     }

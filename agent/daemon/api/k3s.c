@@ -158,7 +158,7 @@ void api_get_applier(struct api *api, struct http_request *request)
     char k3s[4096];
 
     if (desired == NULL) {
-        uv_http_text(request, 404, "no commit was pushed yet: see agentctl push\n");
+        uv_http_text(request, 404, "no commit was pushed yet: see agentctl help push\n");
         return;
     }
     if (desired->sync.applier == DESIRED_APPLIER_FLUX && http_query(request, "any") == NULL) {

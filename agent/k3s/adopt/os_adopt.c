@@ -302,7 +302,7 @@ static int run_remove(struct adoption *adoption, const struct options *options, 
 
     if (!is_suspended(adoption) || !adopt_wait(adoption, 0))
         return err_set(err, ERR_CONFLICT,
-                       "Covey does not manage all of it yet: run agentctl k3s adopt");
+                       "Covey does not manage all of it yet: run sudo agentctl k3s adopt");
     if (flux)
         printf("Flux will be removed; what it has applied stays (Kustomizations: %zu, "
                "HelmReleases: %zu).\n",

@@ -28,11 +28,10 @@ static bool is_kind_suspended(struct kube *kube, const char *group, const char *
         if (json_is_true(object_at(item, "spec.suspend")))
             continue;
         suspended = false;
-        snprintf(
-            kube->trouble, sizeof kube->trouble,
-            "Flux still applies to k3s (%s %.30s), so Covey does not: agentctl k3s adopt takes "
-            "it over, or set sync.applier: flux",
-            name, object_name(item));
+        snprintf(kube->trouble, sizeof kube->trouble,
+                 "Flux still applies to k3s (%s %.30s), so Covey does not: sudo agentctl k3s adopt "
+                 "takes it over, or set sync.applier: flux",
+                 name, object_name(item));
     }
     json_decref(answer);
     return suspended;

@@ -231,7 +231,7 @@ const char *flux_view_find_problem(const struct flux_view *view)
     }
     if (!any)
         return "nothing applies to k3s: sync.applier is flux, but k3s has no Kustomization of "
-               "Flux. Run agentctl k3s hand-over, then flux bootstrap";
+               "Flux. Run sudo agentctl k3s hand-over, then flux bootstrap";
     if (stopped)
         return "nothing applies to k3s: sync.applier is flux, but Flux is stopped: sudo agentctl "
                "k3s hand-over starts it";

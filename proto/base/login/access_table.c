@@ -94,11 +94,18 @@ static const struct access_row rows[] = {
 };
 /* clang-format on */
 
-/* These refuse any user but root. All other commands need the owner's user. */
+/* These use files that only root may. All other commands need the owner's user. */
 static const struct {
-    const char *name, *verb; /* NULL: with any verb */
-} root_commands[] = {{"data", "export"}, {"data", "import"}, {"exec", NULL},         {"file", NULL},
-                     {"k3s", NULL},      {"offsite", NULL},  {"software", "install"}};
+    const char *name;
+    const char *arguments; /* a part of them; "": with any */
+    const char *unless;    /* an option with which it logs in to the Pis instead, or NULL */
+} root_commands[] = {
+    {"backup", "", NULL},       {"data", "data export ", NULL},
+    {"data", " --from", NULL},  {"exec", "", NULL},
+    {"file", "", NULL},         {"k3s", "", NULL},
+    {"offsite", "", NULL},      {"restore", "", NULL},
+    {"software", "", " --app"},
+};
 
 const struct access_row *access_row_at(size_t index)
 {
@@ -139,14 +146,13 @@ bool access_has_option(const struct access_row *row, const char *option)
     return false;
 }
 
-static bool needs_root(const char *name, const char *verb)
+static bool needs_root(const char *name, const char *arguments)
 {
-    for (size_t i = 0; i < sizeof root_commands / sizeof root_commands[0]; i++) {
-        bool has_verb = root_commands[i].verb == NULL || text_equals(root_commands[i].verb, verb);
-
-        if (strcmp(root_commands[i].name, name) == 0 && has_verb)
-            return true;
-    }
+    for (size_t i = 0; i < sizeof root_commands / sizeof root_commands[0]; i++)
+        if (strcmp(root_commands[i].name, name) == 0 &&
+            strstr(arguments, root_commands[i].arguments) != NULL)
+            return root_commands[i].unless == NULL ||
+                   strstr(arguments, root_commands[i].unless) == NULL;
     return false;
 }
 
@@ -159,7 +165,7 @@ enum access_login access_find_login(const char *arguments)
     snprintf(words, sizeof words, "%s", arguments);
     name = strsep(&rest, " ");
     word = strsep(&rest, " ");
-    if (needs_root(name, word))
+    if (needs_root(name, arguments))
         return LOGIN_ROOT;
     row = access_first_row(name);
     /* agentctl run is not the login's run, whose options are those of the program that it starts.

@@ -200,7 +200,7 @@ const struct command run_command = {
     .arguments = "NAME [OPTIONS] -- COMMAND...",
     .summary = "run a program without writing YAML",
     .help = "Prints the manifest of a workload, and offers to commit it to the cluster's\n"
-            "repository. To run a command once in an existing app, see agentctl one-off.\n",
+            "repository. To run a command once in an existing app, use agentctl one-off.\n",
     .examples = "  agentctl run hello --port 8080 -- python3 -m http.server 8080\n",
     .options = run_options,
     .run = cmd_run,

@@ -196,8 +196,8 @@ static int check_same_node(const struct addition *a, const char *app, const char
     }
     return err_set(err, ERR_CONFLICT,
                    "%s has been added already, and --node does not move it. Set its nodeSelector "
-                   "in apps/%s/settings.yaml, and see agentctl data move",
-                   app, app);
+                   "in apps/%s/settings.yaml, and run agentctl data move %s NODE",
+                   app, app, app);
 }
 
 /* Adds @field to the spec of cluster.yaml. A value that the owner has written stays. */

@@ -94,8 +94,8 @@ static int find_server(const struct context *context, char node[NODE_NAME_MAX + 
     json_decref(status);
     if (rc == ERR_NONE && count == 0)
         rc = err_set(err, ERR_NOTFOUND,
-                     "no member is the server of a K3s document. If its SD card failed: agentctl "
-                     "node replace");
+                     "no member is the server of a K3s document. If its SD card failed: sudo "
+                     "agentctl node replace NODE");
     else if (rc == ERR_NONE && count > 1)
         rc = err_set(err, ERR_CONFLICT,
                      "k3s has several servers, which use etcd. Only the SQLite datastore of a "

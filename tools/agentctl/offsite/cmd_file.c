@@ -54,7 +54,7 @@ static int read_path(struct search *search, const char *path, struct err *err)
     if (len >= sizeof search->path || !copy_path_valid(search->path))
         return err_set(err, ERR_USAGE,
                        "expected a path inside the data folder, such as photos/cat.jpg, of less "
-                       "than %d bytes. For the whole folder: agentctl data export",
+                       "than %d bytes. For the whole folder: sudo agentctl data export NAME",
                        COPY_ONLY_MAX);
     return ERR_NONE;
 }
@@ -381,8 +381,9 @@ static int get_version(const struct search *search, const char *id, struct err *
     int lock, rc;
 
     if (version == NULL)
-        return err_set(err, ERR_NOTFOUND, "%s has no version %s: see agentctl file list",
-                       search->path, id != NULL ? id : "that is undamaged and not set aside");
+        return err_set(err, ERR_NOTFOUND,
+                       "%s has no version %s: see sudo agentctl file list NAME PATH", search->path,
+                       id != NULL ? id : "that is undamaged and not set aside");
     rc = choose_target(search, target, err);
     if (rc == ERR_NONE)
         rc = os_copies_lock(search->offsite.state_dir, "fetched", NULL, NULL, folder, &lock, err);

@@ -1,0 +1,156 @@
+"""Every command in Covey's messages parses, and the login that it names may run it.
+
+    test_suggestions.py PARSE_COMMANDS
+
+The commands are those in the strings of the C sources, and in the example's alert rules. agentctl's
+parser checks the name and the options, the command's usage line its arguments, and the ssh login's
+own decision the login. A command that is only mentioned may lack arguments and sudo.
+"""
+
+import json
+import re
+import shlex
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+import c_strings
+
+RULES = "provisioning/example/apps/monitoring/files/alerts.yml"
+# They write shell scripts and the manual page.
+NO_MESSAGES = ("tools/agentctl/complete.c", "tools/agentctl/remote.c")
+ANY = "ANY"  # what a format fills in
+FORMAT = re.compile(r"(%[-\d.*]*(?:s|[zl]*[du])|\{name\}|\{\{.*?\}\}|\$\(.*?\)|\.\.\.)+")
+COMMAND = re.compile(
+    r"(?<![\w/-])(sudo agentctl|agentctl|ssh covey@[\w.-]*\w) "
+    r"(?=([\w-].*?)(?:(?<![ .])[.,;:](?:[\s\\]|$)|[()\n<>`|#\[]|  |$))"
+)
+INSTRUCTION = re.compile(r"(^|\n +|^ +|: |\b([Rr]un|[Ss]ee|then) )\Z")
+# A command ends before one of these, or before a verb such as "shows". Add what a message needs.
+PROSE = re.compile(
+    r"afterwards|again|and|at|first|for|gave|here|if|in|instead|of|on|or|request|say|then|there|to"
+    r"|until|when|with|[a-z]+s"
+)
+
+
+def expand(tokens):
+    """The lists of words that a usage line allows, up to its next closing bracket."""
+    done, forms = [], [[]]
+    for token in tokens:
+        if token == "]":
+            break
+        if token == "|":
+            done, forms = done + forms, [[]]
+        else:
+            ends = [[], *expand(tokens)] if token == "[" else [[token]]
+            forms = [form + end for form in forms for end in ends]
+    return done + forms
+
+
+def fits(form, arguments, is_whole):
+    if not arguments or not form:
+        return not arguments and not (form and is_whole)
+    is_keyword = form[0].islower() or form[0] == "-"
+    if is_keyword and arguments[0] not in (ANY, *form[0].split("|")):
+        return False
+    return form[0].endswith("...") or fits(form[1:], arguments[1:], is_whole)
+
+
+def read_forms(usage):
+    options = r"\[OPTION[S.]+\]|(?<![\w-])--?[a-z][\w|-]*( [A-Z]+(\|\w+)?| ever)?|-- |(?<=\])\.+"
+    return expand(iter(re.findall(r"[][]|[^][\s]+", re.sub(options, "", usage or ""))))
+
+
+class Suggestions(unittest.TestCase):
+    def setUp(self):
+        self.parser = self.enterContext(
+            subprocess.Popen([sys.argv[1]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        )
+
+    def parse(self, words):
+        print(*words, sep="\t", file=self.parser.stdin, flush=True)
+        return json.loads(self.parser.stdout.readline())
+
+    def cut_prose(self, words):
+        command = self.parse(words[:1])
+        if command is None:
+            return [] if words[0] in ("inspects", "talks", "there", "to", "in") else words
+        keywords = re.findall(r"[a-z]+", command["usage"] or "")
+        for i, word in enumerate(words[1:], 1):
+            if PROSE.fullmatch(word) and word not in keywords:
+                return words[:i]
+        return words
+
+    def judge(self, prefix, words, is_whole):
+        """What is wrong with a command, or None."""
+        if words[0] == "help" or "--help" in words:
+            words, is_whole = [word for word in words if word != "help"][:1], False
+        if not words or words[0] in (ANY, "COMMAND", "__manual", "lists"):
+            return None
+        if prefix.startswith("ssh") and words[0] == "run":
+            words = ["one-off", *words[1:2], "--", *words[2:]]
+        line = self.parse(words)
+        if line is None:
+            return "no such command"
+        if line["unknown"] or (is_whole and line["incomplete"]):
+            return "wrong option"
+        if not any(fits(form, line["arguments"], is_whole) for form in read_forms(line["usage"])):
+            return "wrong arguments"
+        if prefix.startswith("ssh") and not line["allowed"] and line["arguments"][:1] != [ANY]:
+            return "not for the user covey"
+        if is_whole and prefix == "agentctl" and line["login"] == "root":
+            return "needs sudo"
+        if is_whole and words[0][0] != "-" and line["allowed"] != (line["login"] == "covey"):
+            return "suggested for another login than the one that may run it"
+        return None
+
+    def check(self, message):
+        """Yields each command of @message, with what is wrong with it."""
+        text = FORMAT.sub(ANY, message)
+        for match in COMMAND.finditer(text):
+            before = text[: match.start()]
+            try:
+                words = shlex.split(match[2])
+            except ValueError:  # an apostrophe
+                words = match[2].split()
+            words[0] = words[0].removesuffix(ANY) or ANY
+            command = words if before.endswith("  ") else self.cut_prose(words)
+            is_subject = before == "" and match.end(2) < len(text.rstrip())
+            is_mention = is_subject or (before == "" and command != words)
+            if command:
+                is_whole = bool(INSTRUCTION.search(before)) and not is_mention
+                yield f"{match[1]} {' '.join(command)}", self.judge(match[1], command, is_whole)
+
+    def test_mistakes_are_found(self):
+        for message, fault in (
+            ("Run agentctl logs -p %s to see why.", None),
+            ("It is kept until agentctl data remove deletes it", None),
+            ("See agentctl nodes", "no such command"),
+            ("Run agentctl logs to see why.", "wrong arguments"),
+            ("agentctl data recover %s", "wrong arguments"),
+            ("Run: agentctl apps --all", "wrong option"),
+            ("Run: ssh covey@%s.local doctor", "not for the user covey"),
+            ("Run: ssh covey@PI rollback a --key b", "not for the user covey"),
+            ("Run: agentctl offsite backup", "needs sudo"),
+        ):
+            self.assertEqual([found for _, found in self.check(message)], [fault], message)
+
+    def test_all_messages(self):
+        messages = [
+            (f"{path}:{c_strings.line_of(match)}", c_strings.value(match[0]))
+            for path, code in (*c_strings.sources(), (RULES, (c_strings.ROOT / RULES).read_text()))
+            for match in re.finditer(c_strings.STRING, code)
+            if path not in NO_MESSAGES and re.search("agentctl|covey@", match[0])
+        ]
+        results = [(place, *result) for place, text in messages for result in self.check(text)]
+        print(len(results), "commands")
+        self.assertGreater(len(results), 500, "the search has missed most commands")
+        faults = [f"{place}: {command}: {fault}" for place, command, fault in results if fault]
+        if faults:
+            self.fail("\n" + "\n".join(faults))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
