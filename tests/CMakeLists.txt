@@ -47,11 +47,12 @@ add_test(NAME docs.limits COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/c
 add_test(NAME docs.reference
   COMMAND /usr/bin/python3 ${CMAKE_SOURCE_DIR}/tools/reference.py $<TARGET_FILE_DIR:agentctl>)
 set_tests_properties(docs.reference PROPERTIES LABELS unit TIMEOUT ${COVEY_TEST_TIMEOUT})
+add_test(NAME sentences COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/check_sentences.py)
 add_test(NAME layers.self COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_layers.sh --self-test)
 add_test(NAME lint.self COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh --self-test)
 set_tests_properties(lint.self PROPERTIES LABELS lint TIMEOUT 300)
 # The label "script" marks tests that run no C code, which the sanitizer run leaves out.
-set_tests_properties(layers layers.self docs.limits
+set_tests_properties(layers layers.self sentences docs.limits
   PROPERTIES LABELS "unit;script" TIMEOUT ${COVEY_TEST_TIMEOUT})
 
 add_test(NAME unit.run_summary

@@ -26,6 +26,7 @@
 #include "proto/record/value.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_copy_before.h"
+#include "proto/record/value_finding.h"
 #include "proto/record/value_k3s.h"
 #include "proto/record/value_release.h"
 #include "proto/wire/msg.h"
@@ -294,6 +295,7 @@ struct node_event_instance {
     struct endpoints endpoints; /* FOUND: as given in EFFECT_START */
     struct supervise_exit exit; /* EXITED */
     bool starved;               /* EXITED, NOTE: it has just run out of memory */
+    bool quotes_error;          /* EXITED: .reason is the error that the program has printed */
     bool port_in_use;           /* EXITED: its last output says that an address is in use */
     const char *reason;         /* EXITED: why it did not start, or details of its exit; or NULL */
 };
@@ -334,7 +336,9 @@ enum prerequisite_state {
 struct prerequisite { /* a list of packages, or a mount */
     uint64_t key;
     enum prerequisite_state state;
-    char reason[VALUE_REASON_MAX]; /* why it is not met */
+    char reason[VALUE_REASON_MAX];     /* why it is not met */
+    char package_step[VALUE_STEP_MAX]; /* how far apt is with it; "": it is not being installed */
+    bool is_queued;                    /* behind another job */
 };
 
 struct node_event_probe {

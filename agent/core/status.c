@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/core/commit/failure.h"
+#include "agent/core/flock/waits.h"
 #include "agent/core/health/headline.h"
 #include "agent/core/status_parts.h"
 #include "proto/base/array.h"
@@ -44,6 +45,7 @@ void status_free(struct status *status)
     free(status->paths);
     free(status->drifts);
     free(status->troubles);
+    free(status->installs);
     free(status->data);
     free(status->pairs);
     free(status->revisions);
@@ -161,6 +163,9 @@ static void fill_instances(const struct work *work, const struct desired_workloa
         out->node_name = peer->head.name;
         out->node_alive = flock_present(peer);
         out->outdated = outdated_read(work, peer, out->name, &out->value);
+        if (out->value.reason[0] != '\0')
+            out->wait =
+                waits_read(work->flock, peer, out->name, out->value.reason, out->package_step);
         status->instance_count++;
     }
 }

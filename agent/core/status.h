@@ -17,6 +17,7 @@
 #include "proto/record/value.h"
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
+#include "proto/record/value_finding.h"
 #include "proto/record/value_k3s.h"
 #include "proto/record/value_pair.h"
 #include "proto/record/value_revision.h"
@@ -121,6 +122,11 @@ struct status_revision { /* of one app; a revision is a commit, or "" */
     bool is_app; /* and not another part of the repository, such as cluster.yaml */
 };
 
+struct status_install { /* a commit at a gate, which waits for packages on a node */
+    const char *commit, *node_name;
+    char step[VALUE_STEP_MAX];
+};
+
 struct status_held { /* the commit that waits at a gate on this node */
     char subject[VALUE_REASON_MAX];
     int64_t since; /* Unix seconds */
@@ -134,6 +140,8 @@ struct status_instance {
     bool kept;     /* it stays on this node with its data, also during a drain */
     bool outdated; /* its next version is on its way */
     struct value_instance value;
+    enum value_wait wait;
+    char package_step[VALUE_STEP_MAX]; /* if it waits for packages */
 };
 
 struct status_run { /* a tick of a CronWorkload that was claimed */
@@ -286,6 +294,8 @@ struct status {
     struct status_revision *revisions;
     size_t revision_count;
     struct status_held held;
+    struct status_install *installs;
+    size_t install_count;
     int64_t
         rollback_at; /* Unix seconds: when a commit that stays unready is rolled back; 0: never */
     struct problem secret_problem; /* a node cannot open a secret */

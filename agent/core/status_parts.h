@@ -9,7 +9,7 @@
 /* node_status, of what @work and those below it know. */
 int status_make(const struct work *work, mono_t now, int64_t wall, struct status **status);
 
-/* Allocates and fills status->drifts and status->troubles. ERR_NOMEM. */
+/* Allocates and fills status->drifts, status->troubles and status->installs. ERR_NOMEM. */
 int status_fill_reports(const struct work *work, struct status *status);
 
 /* Allocates and fills status->data, after the workloads are filled in. ERR_NOMEM. */

@@ -1,8 +1,11 @@
-/* Adds to the status what live nodes report about themselves: problems and uncorrected drift. */
+/* Adds to the status what live nodes report about themselves: problems, uncorrected drift and the
+ * installations that commits wait for. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/groups.h"
+#include "agent/core/flock/waits.h"
 #include "agent/core/status_parts.h"
 #include "agent/desired/versions.h"
 #include "proto/base/earlier.h"
@@ -48,6 +51,26 @@ static void add_trouble(const struct flock *flock, struct status *status, const 
     status->trouble_count++;
 }
 
+static int add_installs(const struct work *work, const struct peer *peer, struct status *status)
+{
+    for (const struct group *group = work->commits->groups; group != NULL; group = group->next) {
+        struct status_install install = {.commit = group->commit, .node_name = peer->head.name};
+        const char *reason =
+            strcmp(peer->commit.next, group->commit) == 0 ? peer->commit.reason : "";
+        struct status_install *grown;
+
+        if (waits_read(work->flock, peer, group->commit, reason, install.step) !=
+            VALUE_WAIT_PACKAGES)
+            continue;
+        grown = reallocarray(status->installs, status->install_count + 1, sizeof *grown);
+        if (grown == NULL)
+            return ERR_NOMEM;
+        grown[status->install_count++] = install;
+        status->installs = grown;
+    }
+    return ERR_NONE;
+}
+
 static int compare_drifts(const void *a, const void *b)
 {
     const struct status_drift *x = a;
@@ -87,6 +110,8 @@ int status_fill_reports(const struct work *work, struct status *status)
             add_drift(status, peer, &drifts.record);
         while (records_next(&troubles))
             add_trouble(work->flock, status, peer, &troubles.record);
+        if (add_installs(work, peer, status) != ERR_NONE)
+            return ERR_NOMEM;
     }
     qsort(status->drifts, status->drift_count, sizeof *status->drifts, compare_drifts);
     qsort(status->troubles, status->trouble_count, sizeof *status->troubles, compare_troubles);

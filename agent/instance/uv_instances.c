@@ -124,6 +124,7 @@ static void post_instance(struct run *run, enum node_event_type type,
     event.instance.exit = exit;
     event.instance.reason = reason;
     event.instance.starved = run->starved;
+    event.instance.quotes_error = run->quotes_error;
     event.instance.port_in_use =
         type == NODE_EXITED && record != NULL && instance_found_port_in_use(run, record);
     event.instance.port_count = run->known.port_count;
@@ -159,7 +160,7 @@ static struct supervise_exit exit_of(const struct shim_record *record)
 static void post_exited(struct run *run, const struct shim_record *record)
 {
     char text[VALUE_REASON_MAX];
-    const char *why = instance_explain_end(run, record, text, sizeof text, &run->starved);
+    const char *why = instance_explain_end(run, record, text, sizeof text);
 
     post_instance(run, NODE_EXITED, record, exit_of(record), why);
 }

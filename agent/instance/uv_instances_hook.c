@@ -12,11 +12,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/instance/uv_instances_quote.h"
 #include "agent/instance/uv_instances_inside.h"
+#include "agent/instance/uv_instances_quote.h"
 #include "agent/process/os_enter.h"
 #include "agent/runtime/uv_job.h"
 #include "agent/sys/os_file.h"
+#include "proto/base/earlier.h"
 
 #define LOCK_FD 3
 #define TAIL_MAX 1024 /* bytes of output that are searched for the last line */
@@ -74,15 +75,16 @@ void instance_explain_follow(const struct run *run, struct shim_record *record)
 {
     char *reason = record->text;
     const size_t size = sizeof record->text;
-    /* Shims before 0.3 say so only in their text. */
-    bool exited = record->exit == SHIM_EXIT_CODE || strstr(reason, "exit code") != NULL;
+    bool is_older = record->hook_failure[0] == '\0'; /* a shim may be older than its agent */
+    const char *how = is_older ? earlier_find_hook_failure(reason) : record->hook_failure;
+    bool exited = record->exit == SHIM_EXIT_CODE || (is_older && earlier_has_hook_exited(reason));
     char path[PATH_MAX], tail[TAIL_MAX];
     const char *text;
     int fd = -1;
 
-    if (strncmp(reason, "preStart", strlen("preStart")) != 0)
+    if (how[0] == '\0')
         return;
-    snprintf(tail, sizeof tail, "follow%s", reason + strlen("preStart"));
+    snprintf(tail, sizeof tail, "follow %s", how);
     snprintf(reason, size, "%.*s", (int)size - 1, tail);
     if (exited &&
         os_path_format(path, NULL, "%s/%s/" SHIM_LOG, run->owner->log_dir, run->name) == ERR_NONE)

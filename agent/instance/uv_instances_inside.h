@@ -32,6 +32,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     bool started;                  /* NODE_STARTED or NODE_FOUND was posted */
     bool over;                     /* NODE_EXITED was posted */
     bool starved;                  /* the kernel ended some of it for want of memory */
+    bool quotes_error;             /* the reason for its end is its own output */
     bool fills_disk;               /* it was stopped for that reason */
     pid_t pid, shim_pid;           /* 0: not known */
     struct instance_note known;    /* and to be known by the next agent too */
@@ -90,9 +91,9 @@ struct probe_ticket {
 };
 
 /* uv_instances_notes.c: why @run ended, where more is known than its exit status; NULL: nothing.
- * *starved: the kernel has killed some of it for want of memory. */
-const char *instance_explain_end(const struct run *run, const struct shim_record *record,
-                                 char *text, size_t size, bool *starved);
+ * Sets run->starved and run->quotes_error. */
+const char *instance_explain_end(struct run *run, const struct shim_record *record, char *text,
+                                 size_t size);
 /* Whether the last output of the run that has ended says that an address is in use. */
 bool instance_found_port_in_use(const struct run *run, const struct shim_record *record);
 /* Looks at those that run from now on, and tells the node what is wrong with them. */

@@ -8,7 +8,6 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "agent/core/work/exit_reason.h"
 #include "agent/instance/uv_instances_quote.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
@@ -48,10 +47,8 @@ static void read_log_tail(const struct run *run, const struct shim_record *recor
 }
 
 /* The output of other workloads stays in the logs, which have their own access rules. */
-static bool quote_error(const struct run *run, const struct shim_record *record, char *text,
-                        size_t size)
+static bool quote_error(struct run *run, const struct shim_record *record, char *text, size_t size)
 {
-    const size_t used = strlen(EXIT_REASON_QUOTED);
     char tail[TAIL_BYTES], line[TAIL_BYTES];
 
     if (!run->shows_error || record->exit != SHIM_EXIT_CODE || record->exit_value == 0)
@@ -59,8 +56,8 @@ static bool quote_error(const struct run *run, const struct shim_record *record,
     read_log_tail(run, record, tail);
     if (!run_output_error(tail, line, sizeof line))
         return false;
-    snprintf(text, size, EXIT_REASON_QUOTED);
-    instance_quote(run->owner, run->name, line, text + used, size - used);
+    instance_quote(run->owner, run->name, line, text, size);
+    run->quotes_error = true;
     return true;
 }
 
@@ -76,17 +73,17 @@ static void explain_kill(const struct run *run, bool is_at_limit, char *text, si
         snprintf(text, size, "out of memory, at its limit: " RAISE_LIMIT);
 }
 
-const char *instance_explain_end(const struct run *run, const struct shim_record *record,
-                                 char *text, size_t size, bool *starved)
+const char *instance_explain_end(struct run *run, const struct shim_record *record, char *text,
+                                 size_t size)
 {
     struct os_cgroup_usage now;
 
     os_cgroup_refused(run->owner->keeper.cgroup, run->name, &now);
     /* A kill that the instance has survived for a whole look is not why it has ended. */
-    *starved = run->kills.is_new || now.oom_kills > run->before.oom_kills + run->kills.count;
+    run->starved = run->kills.is_new || now.oom_kills > run->before.oom_kills + run->kills.count;
     if (run->fills_disk)
         snprintf(text, size, "because it was filling the disk");
-    else if (*starved)
+    else if (run->starved)
         explain_kill(run, now.limit_hits > run->before.limit_hits, text, size);
     else if (record->killed) /* before the forks: the shim refuses those while it kills */
         snprintf(text, size, "because it did not stop within its grace period");

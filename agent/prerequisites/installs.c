@@ -69,6 +69,7 @@ static void take_progress(struct install *install, const char *text)
     /* A retry does not undo PREREQUISITE_FAILED, or the commit's health timeout would never end. */
     if (install->shown.state != PREREQUISITE_FAILED)
         install->shown.state = PREREQUISITE_INSTALLING;
+    utf8_shorten(install->shown.package_step, sizeof install->shown.package_step, text);
     shorten_format(install->shown.reason, sizeof install->shown.reason, "installing packages: %s",
                    text);
 }
@@ -78,6 +79,7 @@ const struct install *installs_take_report(const struct job_report *report)
     struct install *install = (struct install *)report->job;
     bool has_failed = install->failure[0] != '\0';
 
+    install->shown.is_queued = report->word == JOB_MISSING;
     if (report->word == JOB_PROGRESS) {
         if (!has_failed || strchr(report->text, '%') != NULL)
             take_progress(install, report->text);
@@ -93,6 +95,7 @@ const struct install *installs_take_report(const struct job_report *report)
         install->shown.state =
             report->word == JOB_FAILED ? PREREQUISITE_FAILED : PREREQUISITE_BLOCKED;
         shorten_format(install->failure, sizeof install->failure, "%s", report->text);
+        install->shown.package_step[0] = '\0';
         memcpy(install->shown.reason, install->failure, sizeof install->shown.reason);
     }
     return install;

@@ -189,20 +189,22 @@ void life_fail(struct shim *s, int code, const struct err *err)
 }
 
 /* How a hook failed, as "preStart: exit code 3"; false: it did not. */
-static bool hook_failure(const struct shim *s, const char *name, struct err *err)
+static bool hook_failure(struct shim *s, const char *name, struct err *err)
 {
+    char *how = s->record.hook_failure;
     int status = s->hook_status;
 
     if (s->killing)
-        err_set(err, ERR_TIMEOUT, "%s took too long and was killed", name);
+        snprintf(how, SHIM_HOOK_FAILURE_MAX, "took too long and was killed");
     else if (WIFSIGNALED(status))
-        err_set(err, ERR_IO, "%s was killed by signal %d (%s)", name, WTERMSIG(status),
-                strsignal(WTERMSIG(status)));
+        snprintf(how, SHIM_HOOK_FAILURE_MAX, "was killed by signal %d (%s)", WTERMSIG(status),
+                 strsignal(WTERMSIG(status)));
     else if (WEXITSTATUS(status) != 0)
-        err_set(err, ERR_IO, "%s ended with exit code %d; its log says why", name,
-                WEXITSTATUS(status));
+        snprintf(how, SHIM_HOOK_FAILURE_MAX, "ended with exit code %d; its log says why",
+                 WEXITSTATUS(status));
     else
         return false;
+    err_set(err, s->killing ? ERR_TIMEOUT : ERR_IO, "%s %s", name, how);
     return true;
 }
 

@@ -57,6 +57,7 @@ static const struct shim_field record_fields[] = {
     {RECORD(code), .type = SHIM_INT, .min = INT32_MIN},
     {RECORD(errnum), .type = SHIM_INT, .min = INT32_MIN},
     {RECORD(text), .type = SHIM_CHARS, .max = SHIM_TEXT_MAX},
+    {RECORD(hook_failure), .type = SHIM_CHARS, .max = SHIM_HOOK_FAILURE_MAX},
     {RECORD(conflicts.kept), .type = SHIM_CHARS, .max = OVERLAY_NAMES_MAX},
     {RECORD(conflicts.replaced), .type = SHIM_CHARS, .max = OVERLAY_NAMES_MAX},
     {RECORD(conflicts.returned), .type = SHIM_CHARS, .max = OVERLAY_NAMES_MAX},

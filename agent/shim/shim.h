@@ -53,6 +53,7 @@
 #define SHIM_LISTEN_MAX 8            /* listening sockets */
 #define SHIM_RECORD_MAX 2048         /* bytes of a record */
 #define SHIM_REQUEST_MAX 256         /* bytes of a request */
+#define SHIM_HOOK_FAILURE_MAX 64
 #define SHIM_TEXT_MAX 256            /* bytes of a record's text, terminating zero included */
 #define SHIM_NOTE_MAX 256            /* bytes of the caller's note, terminating zero included */
 #define SHIM_CLIENTS_MAX 4           /* connections at a time */
@@ -196,7 +197,8 @@ struct shim_record {
     int code;                 /* enum err_code, of SHIM_FAILED */
     int errnum;               /* errno, of SHIM_FAILED; 0: unknown */
     char text[SHIM_TEXT_MAX]; /* of SHIM_FAILED */
-    struct overlay_conflicts conflicts; /* that its start has found */
+    char hook_failure[SHIM_HOOK_FAILURE_MAX]; /* of SHIM_FAILED by preStart: "took too long…" */
+    struct overlay_conflicts conflicts;       /* that its start has found */
 };
 
 /* Returns the length; a record always fits into SHIM_RECORD_MAX. */

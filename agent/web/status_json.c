@@ -247,6 +247,12 @@ static json_t *instance(const struct status *status, const struct status_instanc
         generation, "reason", text(i->value.reason), "drift", drift(status, subject, i->node_name));
     if (item != NULL && i->outdated)
         json_object_set_new(item, "outdated", json_true());
+    if (item != NULL && i->value.reason[0] != '\0')
+        json_object_set_new(
+            item, "waits",
+            json_boolean(i->value.state == VALUE_WAITING || i->wait != VALUE_WAIT_NONE));
+    if (item != NULL && i->wait == VALUE_WAIT_PACKAGES)
+        json_object_set_new(item, "packageStep", text(i->package_step));
     if (item != NULL && i->kept)
         json_object_set_new(item, "kept", json_true());
     return item;
@@ -464,6 +470,8 @@ json_t *status_json(const struct status *status)
         json_object_set_new(document, "revisions", status_json_revisions(status));
     if (document != NULL && status->trouble_count > 0)
         json_object_set_new(document, "troubles", status_json_troubles(status));
+    if (document != NULL && status->install_count > 0)
+        json_object_set_new(document, "installs", status_json_installs(status));
     if (document != NULL && status->data_count > 0)
         json_object_set_new(document, "data", data_folders(status));
     if (document != NULL && status->pair_count > 0)

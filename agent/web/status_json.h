@@ -19,6 +19,7 @@ json_t *status_json_revisions(const struct status *status);
 json_t *status_json_pairs(const struct status *status);
 json_t *status_json_summary(const struct status *status);
 json_t *status_json_troubles(const struct status *status);
+json_t *status_json_installs(const struct status *status);
 json_t *status_json_paths(const struct status *status);
 /* Whether @pod ("owner": "Deployment/web") belongs to that object of k3s. */
 bool status_json_owns(const char *kind, const char *space, const char *name, const json_t *pod);

@@ -1,4 +1,4 @@
-/* The summary and the troubles in the status, with their codes and commands. */
+/* The summary, the troubles and the installations in the status, with their codes and commands. */
 #include "agent/core/health/summary.h"
 #include "agent/web/status_json.h"
 
@@ -28,6 +28,20 @@ json_t *status_json_troubles(const struct status *status)
 
         status_json_add_commands(&t->details.next, item);
         json_array_append_new(items, item);
+    }
+    return items;
+}
+
+json_t *status_json_installs(const struct status *status)
+{
+    json_t *items = json_array();
+
+    for (size_t i = 0; items != NULL && i < status->install_count; i++) {
+        const struct status_install *install = &status->installs[i];
+
+        json_array_append_new(items, json_pack("{s:s, s:s, s:o}", "commit", install->commit, "node",
+                                               install->node_name, "packageStep",
+                                               status_json_text(install->step)));
     }
     return items;
 }

@@ -53,6 +53,44 @@ int64_t earlier_read_ready_time(const char *reason)
                : 0;
 }
 
+bool earlier_is_waiting(const char *reason)
+{
+    return text_starts_with(reason, "waits for ");
+}
+
+const char *earlier_find_package_step(const char *reason)
+{
+    static const char words[] = "installing packages: ";
+    const char *at = strstr(reason, words);
+
+    return at != NULL ? at + strlen(words) : NULL;
+}
+
+const char *earlier_find_hook_failure(const char *text)
+{
+    return text_starts_with(text, "preStart ") ? text + strlen("preStart ") : "";
+}
+
+bool earlier_has_hook_exited(const char *text)
+{
+    return strstr(text, "exit code") != NULL;
+}
+
+bool earlier_lacks_request(const char *reason)
+{
+    return strcmp(reason, "this agent does not know that request") == 0;
+}
+
+bool earlier_lacks_k3s_token(const char *reason)
+{
+    return strstr(reason, "k3s has written no") != NULL;
+}
+
+const char *earlier_find_drain_result(const char *message)
+{
+    return text_starts_with(message, "this node ") ? message + strlen("this node ") : NULL;
+}
+
 /* As strstr, outside of quotes. A program's output gives no advice, and the second half of a split
  * quote would not be hidden. */
 static const char *find_unquoted(const char *text, const char *phrase)

@@ -36,4 +36,17 @@ void earlier_read_trouble(const char *subject, const char *what, struct problem 
  * False: @text does not fit an advice. */
 bool earlier_read_advice(const char *text, struct advice *advice);
 
+/* The reason of an instance or of a gate, in place of the record "waits". */
+bool earlier_is_waiting(const char *reason);
+const char *earlier_find_package_step(const char *reason); /* a part of @reason, or NULL */
+
+/* The text of a shim that has failed. The first returns how its hook has failed, or else "". */
+const char *earlier_find_hook_failure(const char *text);
+bool earlier_has_hook_exited(const char *text);
+
+/* The answers of a peer. The last returns what the peer says of "this node", or NULL. */
+bool earlier_lacks_request(const char *reason);
+bool earlier_lacks_k3s_token(const char *reason);
+const char *earlier_find_drain_result(const char *message);
+
 #endif

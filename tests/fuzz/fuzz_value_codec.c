@@ -38,6 +38,7 @@ static union {
     struct value_drift drift;
     struct value_trouble trouble;
     struct problem finding;
+    struct value_waits waits;
     struct value_door door;
     struct value_load load;
     struct value_k3s k3s;
@@ -237,6 +238,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 41:
         try_extensible(data, size);
+        break;
+    case 43:
+        try_codec(&value_waits_codec, data, size);
         break;
     case 50:
         try_codec(&value_revision_codec, data, size);

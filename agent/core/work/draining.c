@@ -7,7 +7,6 @@
 #include "agent/core/work/work.h"
 
 #define KEY "proxied"
-#define REASON "waits for its open requests to end"
 
 void draining_publish(struct work *work, const struct proxied *proxied)
 {
@@ -120,7 +119,7 @@ static mono_t find_end(const struct work *work, const struct process *process)
 void draining_end(struct process *process)
 {
     process->lingers = false;
-    if (strcmp(process->reason, REASON) == 0)
+    if (process_has_reason(process, REASON_DRAINING))
         process->reason[0] = '\0';
 }
 
@@ -143,7 +142,7 @@ void draining_check(struct work *work, struct process *process)
     }
     if (process->lingers ? phase_ms >= DRAINING_SERVE_MS || !may_linger
                          : phase_ms >= DRAINING_HOLD_MS && may_linger) {
-        snprintf(process->reason, sizeof process->reason, REASON);
+        process_set_reason(process, REASON_DRAINING, "waits for its open requests to end");
         process->lingers = !process->lingers;
         process->linger_since = now;
     }

@@ -159,8 +159,8 @@ static int put_service(struct work *work, struct process *process, struct choice
         endpoint = choose_endpoint(work, process, choice, r, &found);
     if (endpoint == NULL) {
         if (!supervise_alive(&process->machine)) /* one that runs waits for nothing */
-            snprintf(process->reason, sizeof process->reason,
-                     "waits for a ready endpoint of %.64s/%.60s", r->name, r->key);
+            process_set_reason(process, REASON_WAITS, "waits for a ready endpoint of %.64s/%.60s",
+                               r->name, r->key);
         return ERR_NOTFOUND;
     }
     endpoints_add(&out->endpoints, endpoints_tag(r->name, r->key, endpoint));
@@ -252,8 +252,7 @@ void rendering_free_later(struct work *work, struct rendering *r)
 
 static int too_long(struct process *process, const char *what)
 {
-    snprintf(process->reason, sizeof process->reason, "%.64s is too long when it is rendered",
-             what);
+    process_set_reason(process, REASON_OTHER, "%.64s is too long when it is rendered", what);
     return ERR_LIMIT;
 }
 

@@ -4,10 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/work/update/copy_before.h"
+#include "agent/core/flock/waits.h"
 #include "agent/core/work/pairs.h"
-#include "agent/core/work/update/recreate.h"
 #include "agent/core/work/trial/trial.h"
+#include "agent/core/work/update/copy_before.h"
+#include "agent/core/work/update/recreate.h"
 #include "agent/core/work/update/update_copy.h"
 
 #define MOVE_CHECK_MS 500 /* interval between checks of a move that waits for a commit */
@@ -73,6 +74,7 @@ void instance_remove(struct work *work, size_t index)
     work->instances[index] = work->instances[--work->instance_count];
     if (instance->is_outdated)
         outdated_publish(work);
+    waits_set(work->flock, instance->name, VALUE_WAIT_NONE);
 }
 
 void instance_free(struct instance *instance)
@@ -133,45 +135,57 @@ static struct supervise_policy build_policy(const struct desired_workload *w)
 
 /* ---- the desired run ---- */
 
-static bool is_start_allowed(struct work *work, struct process *process)
+/* Whether @process has its data and its dependencies; if not, @reason may say why. */
+static bool has_dependencies(struct work *work, struct process *process,
+                             char reason[VALUE_REASON_MAX])
 {
     const char *const *name = process->instance->workload->depends_on;
     const char *const *object = process->instance->workload->depends_objects;
-    char discarded[VALUE_REASON_MAX]; /* a running process shows no wait reason */
-    char *reason = supervise_alive(&process->machine) ? discarded : process->reason;
     const struct pair_copy *copy = pairs_find(work, process->instance->workload);
-    static const char behind[] = "waits until this node has its peers' commit";
+    char discarded[VALUE_REASON_MAX];
 
-    if (strcmp(process->reason, behind) == 0) /* a singleton may go on waiting, for its lease */
-        process->reason[0] = '\0';
-    if (handover_blocks_start(process)) {
-        snprintf(reason, sizeof discarded, "waits for its previous process to stop");
-        return false;
-    }
-    if (trial_is_outdated(work, process->instance->workload) ||
-        (work->commits->is_uninformed && !supervise_alive(&process->machine))) {
-        snprintf(reason, sizeof discarded, "%s", behind);
-        return false;
-    }
     /* The mark of a pair's copy decides instead of the claim, which may lag behind it. */
     if (!kept_may_start(work, process->instance,
                         copy != NULL && copy->machine.wants.may_start ? discarded : reason,
-                        sizeof discarded) &&
+                        VALUE_REASON_MAX) &&
         copy == NULL)
         return false;
     if (process == process->instance->process &&
-        recreate_blocks_start(work, process->instance, reason, sizeof discarded))
+        recreate_blocks_start(work, process->instance, reason, VALUE_REASON_MAX))
         return false;
     for (; object != NULL && *object != NULL; object++)
-        if (!depends_ready(work, *object, reason, sizeof discarded))
+        if (!depends_ready(work, *object, reason, VALUE_REASON_MAX))
             return false;
     for (; name != NULL && *name != NULL; name++) {
         if (work_ready(work, *name))
             continue;
-        snprintf(reason, sizeof discarded, "waits for %s to be ready", *name);
+        snprintf(reason, VALUE_REASON_MAX, "waits for %s to be ready", *name);
         return false;
     }
     return true;
+}
+
+static bool is_start_allowed(struct work *work, struct process *process)
+{
+    bool is_alive = supervise_alive(&process->machine), is_allowed = false;
+    enum reason_code code = REASON_WAITS;
+    char reason[VALUE_REASON_MAX] = "";
+
+    if (process_has_reason(process,
+                           REASON_BEHIND)) /* a singleton may go on waiting, for its lease */
+        process->reason[0] = '\0';
+    if (handover_blocks_start(process)) {
+        snprintf(reason, sizeof reason, "waits for its previous process to stop");
+    } else if (trial_is_outdated(work, process->instance->workload) ||
+               (work->commits->is_uninformed && !is_alive)) {
+        code = REASON_BEHIND;
+        snprintf(reason, sizeof reason, "waits until this node has its peers' commit");
+    } else {
+        is_allowed = has_dependencies(work, process, reason);
+    }
+    if (reason[0] != '\0' && !is_alive) /* a running process shows no wait reason */
+        process_set_reason(process, code, "%s", reason);
+    return is_allowed;
 }
 
 static void set_permitted(struct work *work, struct process *process, bool allowed)
@@ -338,7 +352,7 @@ static bool check_prerequisites(struct work *work, struct process *process)
     if (state == PREREQUISITE_MET
             ? instance->unprovided
             : state != PREREQUISITE_UNKNOWN || !supervise_alive(&process->machine))
-        memcpy(process->reason, reason, sizeof reason);
+        process_set_reason(process, REASON_WAITS, "%s", reason);
     instance->unprovided = state != PREREQUISITE_MET;
     return !instance->unprovided;
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/flock/waits.h"
 #include "agent/core/work/trial/trial.h"
 #include "proto/base/earlier.h"
 #include "proto/base/shorten.h"
@@ -27,6 +28,34 @@ static uint8_t map_state(const struct work *work, const struct process *process)
     if (process_counts(process) && process->instance->placement != PLACEMENT_UNMANAGED)
         return VALUE_READY;
     return shown[process->machine.state];
+}
+
+void process_set_reason(struct process *process, enum reason_code code, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    shorten_vformat(process->reason, sizeof process->reason, format, args);
+    va_end(args);
+    process->reason_code = code;
+}
+
+bool process_has_reason(const struct process *process, enum reason_code code)
+{
+    return process->reason[0] != '\0' && process->reason_code == code;
+}
+
+static enum value_wait find_wait(const struct work *work, const struct instance *instance)
+{
+    const struct desired_workload *w = instance->workload;
+    bool waits = process_has_reason(instance_newest(instance), REASON_WAITS) ||
+                 process_has_reason(instance->process, REASON_NO_MAJORITY);
+
+    if (w == NULL || !waits)
+        return VALUE_WAIT_NONE;
+    if (prerequisites_awaits_packages(work, w))
+        return VALUE_WAIT_PACKAGES;
+    return w->cron ? VALUE_WAIT_OTHER : VALUE_WAIT_NONE;
 }
 
 /* Picks the most important message about @process. */
@@ -88,6 +117,7 @@ void instance_publish(struct work *work, struct instance *instance)
     instance->is_outdated |= reload_awaits_hook(work, process);
     if (instance->is_outdated && !was_outdated)
         outdated_publish(work);
+    waits_set(work->flock, instance->name, find_wait(work, instance));
     flock_publish_value(work->flock, key, &value_instance_codec, &value);
     if (was_outdated && !instance->is_outdated)
         outdated_publish(work);

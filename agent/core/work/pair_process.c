@@ -78,12 +78,11 @@ static void describe_wait(const struct work *work, const struct pair *m, struct 
     const char *partner = flock_name(work->flock, m->peer.node);
 
     if (m->mark.role == PAIR_ROLE_NONE || m->storing)
-        snprintf(process->reason, sizeof process->reason, "waits for its role in the pair");
+        process_set_reason(process, REASON_WAITS, "waits for its role in the pair");
     else if (m->state == PAIR_WAITING || m->state == PAIR_SPLIT)
-        snprintf(process->reason, sizeof process->reason,
-                 "this copy may be stale: see agentctl status");
+        process_set_reason(process, REASON_WAITS, "this copy may be stale: see agentctl status");
     else if (m->mark.role != PAIR_ROLE_SOLE)
-        snprintf(process->reason, sizeof process->reason, "waits for %.63s", partner);
+        process_set_reason(process, REASON_WAITS, "waits for %.63s", partner);
 }
 
 void pair_drive_process(struct work *work, const struct pair_copy *copy, struct process *process,

@@ -126,8 +126,9 @@ static void note_listening(struct work *work, struct process *process,
                                                                << i;
     }
     if (is_incoming && event->free && process->machine.state == SUPERVISE_READY)
-        snprintf(process->reason, sizeof process->reason,
-                 "does not listen on port %u, which it was given in $PORT", (unsigned)event->port);
+        process_set_reason(process, REASON_WAITS,
+                           "does not listen on port %u, which it was given in $PORT",
+                           (unsigned)event->port);
     else
         work->dirty = true;
     process_publish(work, process);

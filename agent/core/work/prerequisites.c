@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/core/flock/waits.h"
 #include "agent/core/work/builds/builds.h"
 #include "agent/core/work/fillers.h"
 #include "agent/core/work/release/release.h"
@@ -134,10 +135,25 @@ static bool is_installing(const struct work *work)
     return false;
 }
 
+/* A node installs one list of packages at a time, and the others are queued. "": there is none. */
+static const char *find_package_step(const struct work *work)
+{
+    const char *step = "";
+
+    for (size_t i = 0; i < work->prerequisite_count; i++) {
+        const struct prerequisite *known = &work->prerequisites[i];
+
+        if (known->package_step[0] != '\0' && (step[0] == '\0' || !known->is_queued))
+            step = known->package_step;
+    }
+    return step;
+}
+
 static void publish_installing(struct work *work)
 {
     static const uint8_t yes[] = {0xc3}; /* msgpack's true; only the record's existence matters */
 
+    waits_set_package_step(work->flock, find_package_step(work));
     if (is_installing(work))
         flock_publish(work->flock, INSTALLING_KEY, yes, sizeof yes);
     else
@@ -273,6 +289,37 @@ enum prerequisite_state prerequisites_check(const struct work *work,
         return PREREQUISITE_BLOCKED;
     }
     return state == PREREQUISITE_MET ? releases_check(work, w, reason, size) : state;
+}
+
+static bool awaits_list(const struct work *work, const char *const *packages)
+{
+    const struct prerequisite *known =
+        packages != NULL ? find_prerequisite(work, packages_key(packages)) : NULL;
+
+    if (known == NULL)
+        return false;
+    if (known->state == PREREQUISITE_UNKNOWN) /* its check comes after the installation */
+        return find_package_step(work)[0] != '\0';
+    return known->package_step[0] != '\0';
+}
+
+bool prerequisites_awaits_tools(const struct work *work, const struct desired_workload *w)
+{
+    for (size_t i = 0; i < w->result_count; i++) {
+        const struct desired_result *result = &w->results[i];
+        const struct prerequisite *known = find_prerequisite(work, result->key);
+
+        if (known == NULL || known->state == PREREQUISITE_MET)
+            continue;
+        if (awaits_list(work, result->runtime_packages) || awaits_list(work, result->packages))
+            return true;
+    }
+    return false;
+}
+
+bool prerequisites_awaits_packages(const struct work *work, const struct desired_workload *w)
+{
+    return awaits_list(work, w->packages) || prerequisites_awaits_tools(work, w);
 }
 
 bool prerequisites_lost_disk(const struct work *work, const struct desired_workload *w)

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "agent/core/work/update/copy_before.h"
-#include "agent/core/work/exit_reason.h"
 #include "agent/core/work/pairs.h"
 #include "agent/core/work/trial/probes.h"
 #include "agent/core/work/one_off/one_off.h"
@@ -411,38 +410,33 @@ void process_dismiss(struct work *work, struct process *process)
     process_step(work, process, &event);
 }
 
-static bool quotes_error(const struct node_event_instance *event)
-{
-    return event->reason != NULL && text_starts_with(event->reason, EXIT_REASON_QUOTED);
-}
-
 static void describe_exit(struct process *process, const struct node_event_instance *event)
 {
     const char *more = event->reason != NULL ? event->reason : "";
 
     switch (event->exit.kind) {
     case SUPERVISE_EXIT_CODE:
-        if (quotes_error(event))
-            snprintf(process->reason, sizeof process->reason, "%s", more);
+        if (event->quotes_error)
+            process_set_reason(process, REASON_OTHER, "failed: %s", more);
         else
-            shorten_format(process->reason, sizeof process->reason, "exited with code %d%s%s",
-                           event->exit.value, more[0] != '\0' ? " " : "", more);
+            process_set_reason(process, REASON_OTHER, "exited with code %d%s%s", event->exit.value,
+                               more[0] != '\0' ? " " : "", more);
         break;
     case SUPERVISE_EXIT_SIGNAL:
-        shorten_format(process->reason, sizeof process->reason, "was killed by signal %d (%s)%s%s",
-                       event->exit.value, strsignal(event->exit.value), more[0] != '\0' ? " " : "",
-                       more);
+        process_set_reason(process, REASON_OTHER, "was killed by signal %d (%s)%s%s",
+                           event->exit.value, strsignal(event->exit.value),
+                           more[0] != '\0' ? " " : "", more);
         break;
     case SUPERVISE_EXIT_FAILED:
-        snprintf(process->reason, sizeof process->reason, "could not be started: %.137s",
-                 event->reason != NULL ? event->reason : strerror(event->exit.value));
+        process_set_reason(process, REASON_OTHER, "could not be started: %.137s",
+                           event->reason != NULL ? event->reason : strerror(event->exit.value));
         break;
     case SUPERVISE_EXIT_LEASE:
-        snprintf(process->reason, sizeof process->reason, "was stopped because its lease expired");
+        process_set_reason(process, REASON_OTHER, "was stopped because its lease expired");
         break;
     default:
-        shorten_format(process->reason, sizeof process->reason, "%s",
-                       more[0] != '\0' ? more : "exited with an unknown status");
+        process_set_reason(process, REASON_OTHER, "%s",
+                           more[0] != '\0' ? more : "exited with an unknown status");
         break;
     }
 }
@@ -459,7 +453,7 @@ void work_exited(struct work *work, const struct node_event_instance *event)
 
     if (process == NULL)
         return;
-    expected = (event->reason == NULL || quotes_error(event)) &&
+    expected = (event->reason == NULL || event->quotes_error) &&
                (process->machine.state == SUPERVISE_STOPPING ||
                 (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0));
     describe_exit(process, event);
@@ -527,7 +521,7 @@ void work_probe(struct work *work, const struct node_event_probe *event)
     passed = probes_judge_result(work, process, event);
     /* A probe can end after the process, whose exit is then the better reason. */
     if (!passed && event->reason != NULL && supervise_alive(&process->machine))
-        shorten_format(process->reason, sizeof process->reason, PROBE "%s", event->reason);
+        process_set_reason(process, REASON_PROBE, PROBE "%s", event->reason);
     health_result(&process->health, work->core->now, event->which, event->ticket, passed, &out);
     run_health_effects(work, process, &out);
     if (passed)
@@ -535,7 +529,7 @@ void work_probe(struct work *work, const struct node_event_probe *event)
     if (passed && event->refusal == 0 && event->reason != NULL && event->reason[0] != '\0')
         set_public_url(work, process, event->reason);
     if (passed && process->health.ready &&
-        strncmp(process->reason, PROBE, strlen(PROBE)) == 0) { /* the probe passes again */
+        process_has_reason(process, REASON_PROBE)) { /* the probe passes again */
         process->reason[0] = '\0';
         process_publish(work, process);
     }

@@ -15,7 +15,6 @@
 
 #define CLAIM_WAIT_MIN_S 10 /* promises are waited for at least that long */
 #define REPLACED 143        /* as a shell has it: SIGTERM */
-#define NO_MAJORITY "waits for a majority of the nodes"
 #define NO_PROCESS VALUE_RUN_PROCESSES_MAX
 
 /* ---- processes ---- */
@@ -94,8 +93,7 @@ static void prepare(struct work *work, struct instance *instance, int64_t newest
         instance->cron_generation = text;
         instance->cron.handled_s = first && newest < work->core->wall ? newest : work->core->wall;
         if (!instance->cron_valid)
-            shorten_format(instance->process->reason, sizeof instance->process->reason, "%s",
-                           err.text);
+            process_set_reason(instance->process, REASON_OTHER, "%s", err.text);
     }
     instance->cron.concurrency = concurrency[schedule->concurrency];
     instance->cron.starting_deadline_s = schedule->starting_deadline_s;
@@ -343,7 +341,7 @@ static bool is_provided(struct work *work, struct instance *instance)
                kept_may_start(work, instance, reason, sizeof reason);
 
     if (!met || instance->unprovided) {
-        memcpy(instance->process->reason, reason, sizeof reason);
+        process_set_reason(instance->process, REASON_WAITS, "%s", reason);
         instance_publish(work, instance);
     }
     instance->unprovided = !met;
@@ -367,17 +365,17 @@ static void renew_failed_dump(struct work *work, struct instance *instance, cons
 static void show_missing_voter(struct work *work, struct instance *instance,
                                const struct tick_view *view, bool waits)
 {
-    char *reason = instance->process->reason;
+    struct process *process = instance->process;
+    bool has_waited = process_has_reason(process, REASON_NO_MAJORITY);
 
-    if (text_starts_with(reason, NO_MAJORITY))
-        reason[0] = '\0';
+    if (has_waited)
+        process->reason[0] = '\0';
     for (size_t i = 0; waits && i < view->count; i++)
         if (view->peers[i].voter && view->peers[i].gone)
-            shorten_format(reason, sizeof instance->process->reason,
-                           NO_MAJORITY ", because %s is not responding",
-                           flock_name(work->flock, view->peers[i].id));
-    if (waits ? strcmp(instance->published.reason, reason) == 0
-              : !text_starts_with(instance->published.reason, NO_MAJORITY))
+            process_set_reason(process, REASON_NO_MAJORITY,
+                               "waits for a majority of the nodes, because %s is not responding",
+                               flock_name(work->flock, view->peers[i].id));
+    if (waits ? strcmp(instance->published.reason, process->reason) == 0 : !has_waited)
         return;
     instance_publish(work, instance);
     if (!waits && instance->process->machine.state == SUPERVISE_STOPPED) {

@@ -55,6 +55,15 @@ struct file_check { /* the hook preReload, for the files of one desired state (r
     char reason[VALUE_REASON_MAX];
 };
 
+enum reason_code { /* what the reason of a process is about */
+                   REASON_OTHER,
+                   REASON_PROBE,
+                   REASON_DRAINING,
+                   REASON_BEHIND,      /* this node lacks its peers' commit */
+                   REASON_NO_MAJORITY, /* for the run of a CronWorkload */
+                   REASON_WAITS,       /* for anything else that its start needs */
+};
+
 /* A past, current or future process of an instance. */
 struct process {
     struct instance *instance;
@@ -98,6 +107,7 @@ struct process {
     bool differ;                    /* its files were last reported as edited */
     uint8_t shown;                  /* the enum value_instance_state last seen */
     char reason[VALUE_REASON_MAX];  /* the reason for its state; "": none */
+    enum reason_code reason_code;   /* set with it, by process_set_reason */
     char note[VALUE_REASON_MAX];    /* a warning about the running process */
     char outside[VALUE_REASON_MAX]; /* the public URL of its tunnel; "": none */
     char before[VALUE_REASON_MAX];  /* how its last run ended, if unexpectedly */
@@ -273,6 +283,9 @@ mono_t instance_deadline(const struct work *work, const struct instance *instanc
 
 /* ---- one process: process.c ---- */
 void process_publish(struct work *work, struct process *process);
+void process_set_reason(struct process *process, enum reason_code code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+bool process_has_reason(const struct process *process, enum reason_code code);
 int32_t process_exit_code(const struct supervise_exit *exit); /* as a shell reports it */
 struct process *process_create(struct work *work, struct instance *instance, const char *name);
 void process_forget(struct work *work, struct process *process);         /* after it has ended */
@@ -373,6 +386,9 @@ enum prerequisite_state prerequisites_check_node(const struct work *work,
                                                  size_t size);
 /* Whether @w, which may be NULL, is known to lack a mount, or is a filler (filler.h). */
 bool prerequisites_lost_disk(const struct work *work, const struct desired_workload *w);
+/* Whether packages are being installed for the builds of @w; for those or for @w itself. */
+bool prerequisites_awaits_tools(const struct work *work, const struct desired_workload *w);
+bool prerequisites_awaits_packages(const struct work *work, const struct desired_workload *w);
 bool prerequisites_peer_installs(const struct work *work, const struct peer *peer);
 /* Whether @instance waits for an installation, so that the health timeout must not run. */
 bool prerequisites_delay(const struct work *work, const struct instance *instance);

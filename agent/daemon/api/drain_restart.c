@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "agent/daemon/api/inside.h"
+#include "proto/base/earlier.h"
 
 /* ---- drain ---- */
 
@@ -15,7 +16,7 @@ static bool is_stranded(const struct status *status, const struct status_app *ap
 }
 
 /* Says what a drain does, and names the workloads that do not move. */
-static json_t *describe_drain(struct api *api)
+static json_t *describe_drain(struct api *api, const char *node)
 {
     struct status *status = self_status(api->self);
     struct text kept = {0}, stranded = {0};
@@ -38,14 +39,16 @@ static json_t *describe_drain(struct api *api)
                      status->apps[i].name);
     status_free(status);
     message =
-        api_message("Drain", "this node moves its virtual IPs and workloads to other nodes%s%s",
+        api_message("Drain", "%s moves its virtual IPs and workloads to other nodes%s%s", node,
                     stranded.size > 0 ? stranded.data : "", kept.size > 0 ? kept.data : "");
     text_free(&kept);
     text_free(&stranded);
     return message;
 }
 
-static json_t *set_drain(struct api *api, const json_t *arguments, struct err *err)
+/* The answer calls this node @node. */
+static json_t *set_drain(struct api *api, const char *node, const json_t *arguments,
+                         struct err *err)
 {
     int drain = 0;
 
@@ -55,8 +58,8 @@ static json_t *set_drain(struct api *api, const json_t *arguments, struct err *e
     }
     door_drain_node(api->door, drain != 0);
     persist_fact(api->persist, FACT_DRAIN, &(bool){drain != 0}, 1);
-    return drain != 0 ? describe_drain(api)
-                      : api_message("Drain", "this node is no longer drained");
+    return drain != 0 ? describe_drain(api, node)
+                      : api_message("Drain", "%s is no longer drained", node);
 }
 
 /* A remote request may not drain the last active node. */
@@ -72,7 +75,7 @@ json_t *api_answer_drain(struct api *api, const json_t *arguments, struct err *e
     }
     status_free(status);
     if (others || !json_is_true(json_object_get(arguments, "drain")))
-        return set_drain(api, arguments, err);
+        return set_drain(api, api->self->name, arguments, err);
     err_set(err, ERR_CONFLICT, "no other node is available to take over its work");
     return NULL;
 }
@@ -82,12 +85,13 @@ static void reply_drained(struct api *api, struct http_request *request, const j
     const json_t *answer = api_only_answer(request, answers);
     const char *node = json_string_value(json_object_get(json_array_get(answers, 0), "node"));
     const char *text = json_string_value(json_object_get(answer, "message"));
+    const char *result = text != NULL ? earlier_find_drain_result(text) : NULL;
 
     (void)api;
     if (answer == NULL)
         return;
-    if (text != NULL && strncmp(text, "this node ", 10) == 0)
-        api_reply_json(request, api_message("Drain", "%s %s", node, text + 10));
+    if (result != NULL)
+        api_reply_json(request, api_message("Drain", "%s %s", node, result));
     else
         api_reply_json(request, json_deep_copy(answer));
 }
@@ -101,7 +105,7 @@ void api_post_drain(struct api *api, struct http_request *request)
     if (json_unpack(api->body, "{s:b, s?s}", "drain", &drain, "node", &node) != 0)
         uv_http_text(request, 400, "expected {\"drain\": true, \"node\": \"pi2\"}\n");
     else if (node == NULL)
-        api_reply_json(request, set_drain(api, api->body, &err));
+        api_reply_json(request, set_drain(api, "this node", api->body, &err));
     else
         api_query_nodes(api, request, "drain", json_pack("{s:b}", "drain", drain), node,
                         reply_drained);

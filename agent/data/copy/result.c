@@ -2,14 +2,11 @@
 
 #include <string.h>
 
-#include "agent/core/work/exit_reason.h"
 #include "proto/base/text.h"
 
 const char *copy_find_quote(const struct node_event_instance *event)
 {
-    return event->reason != NULL && text_starts_with(event->reason, EXIT_REASON_QUOTED)
-               ? event->reason + strlen(EXIT_REASON_QUOTED)
-               : NULL;
+    return event->quotes_error ? event->reason : NULL;
 }
 
 void copy_explain_exit(const char *hook, const struct node_event_instance *event, struct err *err)

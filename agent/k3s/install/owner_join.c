@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NO_TOKEN "k3s has written no"
+#include "proto/base/earlier.h"
 
 const struct status_node *k3s_find_node(const struct status *status, const char *name)
 {
@@ -28,7 +28,7 @@ static void on_token(void *context, int code, uint8_t *data, size_t size, const 
     join->pending = false;
     /* Release 0.2 answers with an error. The link has ERR_NOTFOUND too, so its words count. */
     join->has_none = json_is_null(json_object_get(answer, "token")) ||
-                     (code == ERR_NOTFOUND && reason != NULL && strstr(reason, NO_TOKEN) != NULL);
+                     (code == ERR_NOTFOUND && reason != NULL && earlier_lacks_k3s_token(reason));
     if (is_new)
         snprintf(join->token, sizeof join->token, "%s", token);
     if (token != NULL && restored != join->restored) {

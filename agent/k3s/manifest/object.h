@@ -60,6 +60,7 @@ struct object_chart { /* used only for a HelmChart */
     char version[64];      /* if unpinned: the version that Helm has installed, or "" */
     uint64_t version_job;  /* the install Job after which @version was read */
     uint64_t error_source; /* identifies the revision or log from which the reason was read */
+    uint64_t error_hash;   /* of that reason, which a later one may have replaced */
     int64_t retry_ms;      /* when a failed installation is tried again; 0: none has failed */
     uint64_t config;       /* hash of what its install Job installs */
     char since[24];        /* when k3s created the first Job for that, or "" */

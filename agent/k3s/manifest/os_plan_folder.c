@@ -161,6 +161,11 @@ static int add_kustomized(const struct walk *walk, const char *path, const json_
     }
     complete_empty_kustomization(walk, path);
     rc = render_kustomize(walk->render, path, overlay, &text, walk->err);
+    if (rc == ERR_NOTFOUND && walk->plan->may_lack_renderer && walk->sources == NULL) {
+        walk->plan->lacks_renderer = true;
+        walk->plan->whole = false;
+        return ERR_NONE;
+    }
     if (rc == ERR_NOMEM)
         return rc;
     if (rc != ERR_NONE) {

@@ -331,7 +331,7 @@ int render_kustomize(struct render *render, const char *path, const json_t *over
     if (rc == ERR_NONE)
         rc = run_as_owner(render, argv, kustomize_env, &result, err);
     if (rc != ERR_NONE)
-        return rc == ERR_NOTFOUND ? err_set(err, ERR_IO, "%s is not installed", render->k3s) : rc;
+        return rc == ERR_NOTFOUND ? err_set(err, rc, "%s is not installed", render->k3s) : rc;
     if (result.status != 0) {
         rc = explain_failure(render, &result, err);
     } else {

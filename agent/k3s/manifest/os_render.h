@@ -65,7 +65,7 @@ bool render_put(const struct render *render, const char *path, const json_t *val
 
 /* Renders the folder @path and sets *@text to the YAML, which the caller frees. @overlay, unless
  * NULL, holds the fields of a kustomization.yaml that wraps the folder. Errors: ERR_INVALID with
- * kustomize's message, ERR_IO. */
+ * kustomize's message, ERR_NOTFOUND (it is not installed), ERR_IO. */
 int render_kustomize(struct render *render, const char *path, const json_t *overlay, char **text,
                      struct err *err);
 

@@ -38,6 +38,8 @@ struct plan {
     const struct age_keys *age_keys; /* the sealed keys; NULL: this is a check without a cluster */
     bool expects_age_key;   /* in such a check, count encrypted objects and do not name them */
     size_t encrypted;       /* that count */
+    bool may_lack_renderer; /* in such a check, that is no fault of each folder */
+    bool lacks_renderer;    /* then it says that folders were left out */
     json_t *borrowed;       /* what lookup has read: {KIND: {"NAMESPACE/NAME": VERSION or ""}} */
     size_t memory;          /* bytes counted against PLAN_MEMORY_MAX */
     bool whole;             /* every folder was rendered, so it is safe to prune */

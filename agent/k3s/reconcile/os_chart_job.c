@@ -10,7 +10,6 @@
 #include "proto/base/id.h"
 #include "proto/base/shorten.h"
 
-#define PREFIX "Helm: "
 #define LOG_QUERY "container=helm&tailLines=40&limitBytes=65536"
 
 /* ---- Helm's error ---- */
@@ -38,12 +37,17 @@ static void mask_secret(struct kube *kube, const struct object *chart, const jso
     json_decref(secret);
 }
 
+static bool shows_helm_error(const struct object *chart)
+{
+    return chart->failing && hash64_string(chart->why) == chart->chart.error_hash;
+}
+
 /* Makes Helm's message @error, which may be NULL, the reason of @chart. False: there is none. */
 static bool set_error(struct kube *kube, struct object *chart, const char *error, uint64_t source)
 {
     json_t *body = json_loads(chart->text, 0, NULL), *item;
     char *text = body != NULL && error != NULL ? strdup(error) : NULL;
-    bool reported = chart->failing && strncmp(chart->why, PREFIX, strlen(PREFIX)) == 0, found;
+    bool reported = shows_helm_error(chart), found;
     size_t at;
 
     json_array_foreach(text != NULL ? object_at(body, "spec.valuesSecrets") : NULL, at, item)
@@ -52,9 +56,10 @@ static bool set_error(struct kube *kube, struct object *chart, const char *error
     }
     found = text != NULL && text[0] != '\0';
     if (found) {
-        shorten_format(chart->why, sizeof chart->why, PREFIX "%s", helm_shorten_error(text));
+        shorten_format(chart->why, sizeof chart->why, "Helm: %s", helm_shorten_error(text));
         chart->failing = true;
         chart->chart.error_source = source;
+        chart->chart.error_hash = hash64_string(chart->why);
         if (!reported)
             kube_report_event(kube, "warning", chart, "cannot be installed: %s", chart->why);
     }
@@ -65,8 +70,7 @@ static bool set_error(struct kube *kube, struct object *chart, const char *error
 
 static bool has_error(const struct object *chart, uint64_t source)
 {
-    return chart->failing && chart->chart.error_source == source &&
-           strncmp(chart->why, PREFIX, strlen(PREFIX)) == 0;
+    return shows_helm_error(chart) && chart->chart.error_source == source;
 }
 
 static bool read_revision_error(struct kube *kube, struct object *chart, const json_t *revision)

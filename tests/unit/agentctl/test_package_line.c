@@ -17,20 +17,28 @@ static void expect_drawn(struct package_line *line, const char *expected)
     text_free(&out);
 }
 
+static bool take(struct package_line *line, const char *node, const char *step)
+{
+    json_t *item = json_pack("{s:s, s:s*}", "node", node, "packageStep", step);
+    bool is_taken = package_line_take(line, item);
+
+    json_decref(item);
+    return is_taken;
+}
+
 static void test_all_nodes_share_one_line(void **state)
 {
     struct package_line line = {0};
 
     (void)state;
-    assert_false(package_line_take(&line, "pi1", "building shop"));
+    assert_false(take(&line, "pi1", NULL));
     expect_drawn(&line, "");
-    assert_true(package_line_take(&line, "pi1", "installing packages: 10%"));
-    assert_true(package_line_take(&line, "pi1", "installing packages: queued"));
-    assert_true(package_line_take(&line, "pi2", "shop: installing packages: \033"));
+    assert_true(take(&line, "pi1", "10%"));
+    assert_true(take(&line, "pi2", "\033"));
     expect_drawn(&line, "covey:   installing Debian packages\ncovey:   pi1: 10%, pi2: ?\r");
-    package_line_take(&line, "pi1", "installing packages: 20%");
+    take(&line, "pi1", "20%");
     expect_drawn(&line, "covey:   pi1: 20%        \r");
-    package_line_take(&line, "pi1", "installing packages: 20%");
+    take(&line, "pi1", "20%");
     expect_drawn(&line, "");
     expect_drawn(&line, "covey:           \r");
 }

@@ -1,6 +1,7 @@
 /* Who waits for packages and mounts, and what that does to a commit's health timeout. */
 #include <stdio.h>
 
+#include "agent/core/flock/waits.h"
 #include "agent/core/node_parts.h"
 #include "tests/unit/desired_fixture.h"
 
@@ -52,7 +53,8 @@ static void push(const char *document)
 
 static void report(enum prerequisite_state state)
 {
-    step((struct node_event){.type = NODE_PREREQUISITE, .prerequisite = {seen.key, state, "why"}},
+    step((struct node_event){.type = NODE_PREREQUISITE,
+                             .prerequisite = {seen.key, state, .reason = "why"}},
          0);
 }
 
@@ -89,6 +91,30 @@ static int tear_down(void **state)
     (void)state;
     node_free(node);
     return 0;
+}
+
+static void expect_wait(enum value_wait code, const char *package_step)
+{
+    char found[VALUE_STEP_MAX];
+
+    wait_s(1);
+    assert_int_equal(waits_read(&node->flock, flock_self(&node->flock), "web.0", "", found), code);
+    assert_string_equal(found, package_step);
+}
+
+static void the_wait_for_packages_has_a_code(void **state)
+{
+    struct node_event event = {.type = NODE_PREREQUISITE};
+
+    (void)state;
+    push(WEB("two") PACKAGES);
+    event.prerequisite =
+        (struct prerequisite){seen.key, PREREQUISITE_INSTALLING, "why", .package_step = "10%"};
+    step(event, 0);
+    expect_wait(VALUE_WAIT_PACKAGES, "10%");
+    report(PREREQUISITE_BLOCKED);
+    expect_wait(VALUE_WAIT_NONE, "");
+    assert_false(flock_has_record(&node->flock, node->core.config.self, "waits"));
 }
 
 static void the_old_version_runs_until_the_packages_are_there(void **state)
@@ -212,6 +238,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_old_version_runs_until_the_packages_are_there),
+        TEST(the_wait_for_packages_has_a_code),
         TEST(an_unknown_package_is_rolled_back),
         TEST(a_dependent_waits_without_using_the_timeout),
         TEST(an_installation_does_not_cover_another_workload),

@@ -107,7 +107,9 @@ static void push(unsigned commit, unsigned sources, const char *document)
 
 static void report(uint64_t key, enum prerequisite_state state)
 {
-    step((struct node_event){.type = NODE_PREREQUISITE, .prerequisite = {key, state, "why"}}, 0);
+    step((struct node_event){.type = NODE_PREREQUISITE,
+                             .prerequisite = {key, state, .reason = "why"}},
+         0);
 }
 
 static void tell(enum node_event_type type)

@@ -63,24 +63,27 @@ static void report_builds(struct progress *p, const json_t *status)
     text_free(&lines);
 }
 
-/* Cuts the age out of "the newest copy is 5 s old", because a line is not new for that alone. */
-static void remove_age(char *line)
+/* Cuts out the words that are numbers, such as the age of a copy. */
+static void remove_numbers(char *line)
 {
-    char *start = strstr(line, "copy is ");
-    const char *end = start != NULL ? strstr(start, " old") : NULL;
+    for (char *space = line; (space = strchr(space, ' ')) != NULL; space++) {
+        const char *end = space + 1 + strspn(space + 1, "0123456789");
 
-    if (end != NULL)
-        memmove(start, end, strlen(end) + 1);
+        if (*end == ' ')
+            memmove(space + 1, end, strlen(end) + 1);
+    }
 }
 
 /* Prints @text when it has lasted for two looks, so that short states are left out, and only once,
- * because a program that crashes passes the same states again and again. */
-static void report(struct progress *p, const char *subject, const char *text)
+ * because a program that crashes passes the same states again and again. The line about a wait is
+ * not new for its numbers alone. */
+static void report_once(struct progress *p, const char *subject, const char *text, bool is_wait)
 {
     char line[2 * LINE_SIZE];
 
     snprintf(line, sizeof line, "%.500s: %.500s", subject, text);
-    remove_age(line);
+    if (is_wait)
+        remove_numbers(line);
     if (!member_is(p->seen, subject, text)) {
         json_object_set_new(p->seen, subject, json_string_nocheck(text));
     } else if (json_object_get(p->printed, line) == NULL) {
@@ -91,10 +94,27 @@ static void report(struct progress *p, const char *subject, const char *text)
     }
 }
 
-static void report_node(struct progress *p, const char *node, const char *reason)
+static void report(struct progress *p, const char *subject, const char *text)
 {
-    if (!package_line_take(&p->packages, node, reason))
-        report(p, node, reason);
+    report_once(p, subject, text, false);
+}
+
+/* While the commit waits for packages, their line replaces @reason, unless @node builds. */
+static void report_node(struct progress *p, const json_t *status, const char *node,
+                        const char *reason)
+{
+    const json_t *holdup = json_object_get(verdict_find_state(status, node), "holdup"), *install;
+    bool is_replaced = false;
+    size_t i;
+
+    json_array_foreach(json_object_get(status, "installs"), i, install)
+    {
+        if (verdict_names(install, "commit", p->commit) && package_line_take(&p->packages, install))
+            is_replaced |=
+                member_is(install, "node", node) || !member_is(holdup, "why", "Building");
+    }
+    if (!is_replaced)
+        report_once(p, node, reason, true);
 }
 
 static void report_instance(struct progress *p, const json_t *instance)
@@ -103,7 +123,7 @@ static void report_instance(struct progress *p, const json_t *instance)
     const char *reason = member_string(instance, "reason");
     char subject[LINE_SIZE], text[LINE_SIZE];
 
-    if (package_line_take(&p->packages, member_string(instance, "node"), reason))
+    if (package_line_take(&p->packages, instance))
         return;
     snprintf(subject, sizeof subject, "%s on %s", member_string(instance, "name"),
              member_string(instance, "node"));
@@ -115,7 +135,7 @@ static void report_instance(struct progress *p, const json_t *instance)
     else if (strcmp(state, "backoff") == 0)
         state = "waits for its restart";
     snprintf(text, sizeof text, "%s%s%s", state, reason[0] != '\0' ? "; " : "", reason);
-    report(p, subject, text);
+    report_once(p, subject, text, member_true(instance, "waits"));
 }
 
 /* An object in k3s is shown from when it is not ready. */
@@ -159,7 +179,7 @@ static void report_apps(struct progress *p, const json_t *status, const char *ru
             continue;
         json_object_set_new(p->changed, member_string(app, "name"), json_true());
         if (member_string(app, "pending")[0] != '\0')
-            report(p, member_string(app, "name"), member_string(app, "pending"));
+            report_once(p, member_string(app, "name"), member_string(app, "pending"), true);
         json_array_foreach(json_object_get(app, "instances"), k, instance)
         {
             const json_t *state = verdict_find_state(status, member_string(instance, "node"));
@@ -189,7 +209,7 @@ static const json_t *report_held(struct progress *p, const json_t *status)
         if (!verdict_names(state, "next", p->commit))
             continue;
         holder = state;
-        report_node(p, member_string(node, "name"), member_string(state, "reason"));
+        report_node(p, status, member_string(node, "name"), member_string(state, "reason"));
     }
     return holder;
 }
@@ -428,7 +448,7 @@ static bool look(struct progress *p, const json_t *status, bool *held)
     holder = report_held(p, status);
     *held = holder != NULL || outcome.result == CHANGE_WAITING;
     if (holder == NULL && member_string(outcome.candidate, "cause")[0] != '\0')
-        report_node(p, self, member_string(outcome.candidate, "cause"));
+        report_node(p, status, self, member_string(outcome.candidate, "cause"));
     if (holder != NULL && misses_canary(holder)) {
         print_pending(p, member_string(holder, "reason"));
         return true;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/core/commit/gates.h"
+#include "agent/core/flock/waits.h"
 #include "agent/core/work/one_off/one_off.h"
 #include "agent/core/work/release/release.h"
 #include "agent/core/work/trial/trial.h"
@@ -266,11 +267,17 @@ static bool is_overdue(struct work *work, struct group *group,
 static void update_gate(struct work *work, struct group *group)
 {
     struct unbuilt_progress progress = find_progress(work, gates_plan(group), group);
+    bool awaits_packages =
+        progress.item.workload != NULL && prerequisites_awaits_tools(work, progress.item.workload);
 
     progress.runs_elsewhere =
         progress.item.workload != NULL && trial_runs_on_peer(work, progress.item.workload, group);
-    if (progress.state == PREREQUISITE_MET)
+    if (progress.state == PREREQUISITE_MET) {
         releases_find_progress(work, group, &progress);
+        awaits_packages = progress.item.workload != NULL &&
+                          prerequisites_awaits_packages(work, progress.item.workload);
+    }
+    waits_set(work->flock, group->commit, awaits_packages ? VALUE_WAIT_PACKAGES : VALUE_WAIT_NONE);
     unbuilt_update(work->commits, group, &progress, is_overdue(work, group, &progress));
 }
 

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "agent/core/work/update/copy_before.h"
-#include "agent/core/work/exit_reason.h"
 #include "agent/core/work/release/release.h"
 #include "agent/desired/results.h"
 #include "proto/base/shorten.h"
@@ -156,8 +155,8 @@ static void describe_exit(const struct node_event_instance *event, char text[VAL
 
     if (event->exit.kind == SUPERVISE_EXIT_LEASE)
         snprintf(text, VALUE_REASON_MAX, "it did not finish within its timeoutSeconds");
-    else if (strncmp(reason, EXIT_REASON_QUOTED, strlen(EXIT_REASON_QUOTED)) == 0)
-        snprintf(text, VALUE_REASON_MAX, "%s", reason + strlen(EXIT_REASON_QUOTED));
+    else if (event->quotes_error)
+        snprintf(text, VALUE_REASON_MAX, "%s", reason);
     else if (event->exit.kind == SUPERVISE_EXIT_FAILED)
         shorten_format(text, VALUE_REASON_MAX, "it could not be started: %s", reason);
     else

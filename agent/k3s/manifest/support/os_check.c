@@ -46,21 +46,12 @@ static int run_git(const struct check *check, const char *const args[], char *ou
     return rc;
 }
 
-/* Prints the messages, except "apps/web: k3s is not installed", which would repeat for every folder
- * and sets *@unrendered instead. */
-static void print_messages(const char *what, const json_t *texts, bool *unrendered)
+static void print_messages(const char *what, const json_t *texts)
 {
     const json_t *item;
     size_t at;
 
-    json_array_foreach(texts, at, item)
-    {
-        const char *text = json_string_value(item);
-        if (text_ends_with(text, " is not installed"))
-            *unrendered = true;
-        else
-            printf("%s %s\n", what, text);
-    }
+    json_array_foreach(texts, at, item) printf("%s %s\n", what, json_string_value(item));
 }
 
 /* There is no cluster to query, so manifests are read without the variables that come from it. */
@@ -160,12 +151,12 @@ static int print_unsupported(struct render render, const char *tree, const char 
 
 static void print_plan(const struct plan *plan)
 {
-    bool unrendered = false;
+    bool unrendered = plan->lacks_renderer;
 
     check_sources(plan);
-    print_messages("warning", plan->faults, &unrendered);
-    print_messages("note", plan->notes, &unrendered);
-    if (json_array_size(plan->faults) == 0)
+    print_messages("warning", plan->faults);
+    print_messages("note", plan->notes);
+    if (json_array_size(plan->faults) == 0 && !unrendered)
         check_namespaces(plan);
     if (unrendered)
         puts("note folders with a kustomization.yaml are left out: k3s is not installed here, "
@@ -180,7 +171,8 @@ static int check_folder(struct check *check, char **words, struct err *err)
                              *const write[] = {"write-tree", NULL};
     struct render render = {
         .repository = check->git_dir + strlen("--git-dir="), .folder = check->run, .k3s = words[2]};
-    struct plan plan = {.lookup = lookup_offline, .expects_age_key = words[3] != NULL};
+    struct plan plan = {
+        .lookup = lookup_offline, .expects_age_key = words[3] != NULL, .may_lack_renderer = true};
     char tree[128];
     int rc = run_git(check, init, tree, sizeof tree, err);
 

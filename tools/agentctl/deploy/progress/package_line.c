@@ -4,20 +4,15 @@
 
 #include "tools/agentctl/deploy/verdict.h"
 
-#define INSTALLING "installing packages: " /* as agent/prerequisites/installs.c has it */
-
-bool package_line_take(struct package_line *line, const char *node, const char *reason)
+bool package_line_take(struct package_line *line, const json_t *item)
 {
-    const char *step = strstr(reason, INSTALLING);
+    json_t *step = json_object_get(item, "packageStep");
 
-    if (step == NULL)
+    if (!json_is_string(step))
         return false;
-    step += strlen(INSTALLING);
     if (line->steps == NULL)
         line->steps = json_object();
-    /* A node installs one list of packages at a time, and the others are queued. */
-    if (json_object_get(line->steps, node) == NULL || strcmp(step, "queued") != 0)
-        json_object_set_new(line->steps, node, json_string(step));
+    json_object_set(line->steps, member_string(item, "node"), step);
     return true;
 }
 

@@ -16,8 +16,8 @@ struct package_line { /* begins as {0} */
     bool has_begun;
 };
 
-/* Takes @reason, for which something waits on @node. False: it is not about an installation. */
-bool package_line_take(struct package_line *line, const char *node, const char *reason);
+/* Takes an instance, or an item of the status' "installs". False: it waits for no packages. */
+bool package_line_take(struct package_line *line, const json_t *item);
 
 /* Appends what brings the terminal up to date. Call it after each look at the status. */
 void package_line_draw(struct package_line *line, struct text *out);
