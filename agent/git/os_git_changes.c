@@ -12,8 +12,8 @@
 #define TRAILER(key) "%(trailers:key=" key ",valueonly,unfold,separator=%x2C)"
 
 /* No path begins with a slash. */
-static const char format[] =
-    "--format=/%H %P%n" TRAILER("Canary") "%n" TRAILER(GIT_FAILED_TRAILER) "%n" TRAILER("Retry");
+static const char format[] = "--format=/%H %P%n" TRAILER("Canary") "%n" TRAILER(
+    GIT_FAILED_TRAILER) "%n" TRAILER(CHANGES_LATER_TRAILER) "%n" TRAILER("Retry");
 
 /* Git's records are read as they arrive, since a commit may change any number of files. */
 struct reader {
@@ -37,6 +37,13 @@ static void add_listed(struct app_names *set, const char *list)
     }
 }
 
+static const char *skip_lines(const char *text, size_t count)
+{
+    for (; count > 0 && *text != '\0'; text++)
+        count -= *text == '\n';
+    return text;
+}
+
 static void read_commit(struct reader *reader, const char *text)
 {
     const char *canary = strchr(text, '\n'), *retry = strrchr(text, '\n');
@@ -56,8 +63,9 @@ static void read_commit(struct reader *reader, const char *text)
     change->names_canary = canary[1] != '\n';
     add_listed(&change->apps, retry + 1);
     if (parents == 2)
-        add_listed(&change->failed, canary + 1 + strcspn(canary + 1, "\n") + 1);
-    change->apps.no_memory |= change->failed.no_memory;
+        add_listed(&change->failed, skip_lines(text, 2));
+    add_listed(&change->later, skip_lines(text, 3));
+    change->apps.no_memory |= change->failed.no_memory || change->later.no_memory;
     reader->has_merge = reader->has_merge || parents == 2;
     reader->apps = &change->apps;
 }

@@ -55,6 +55,44 @@ static void join(struct commits *commits, const struct group *a, const struct gr
     all->number++;
 }
 
+/* The report of the commit stays that of @awaited, and its repair tries @app again (rule 3). */
+static void fail_with_rest(struct commits *commits, struct app *app, const struct app *awaited)
+{
+    char cause[VALUE_REASON_MAX];
+    struct fault fault = {.culprit = hash64_string(awaited->name), .cause = cause};
+
+    fault.inputs = revisions_hash_inputs(commits->head->desired, fault.culprit);
+    shorten_format(cause, sizeof cause, "it needs the change of %s, which has failed",
+                   awaited->name);
+    (void)app_fail(&commits->revisions, app, app_at_gate(app), fault);
+}
+
+/* Rule 11, for the invalid @group. False: the rest of its commit is not what it waits for. */
+static bool follow_rest(struct commits *commits, struct group *group)
+{
+    struct revisions *all = &commits->revisions;
+    struct app *app = all->apps;
+    const struct app *awaited;
+    const struct group *rest;
+    char text[VALUE_REASON_MAX];
+
+    while (group_candidate(group, app) == NULL) /* no group is empty */
+        app++;
+    awaited = revisions_find_awaited(all, app, app_at_gate(app));
+    if (awaited == NULL || group->size > 1 || group->proven)
+        return false;
+    if (app_newest(awaited)->state == CANDIDATE_FAILED) {
+        fail_with_rest(commits, app, awaited);
+        return true;
+    }
+    rest = groups_find(commits, app_newest(awaited));
+    if (rest == NULL || is_invalid(rest))
+        return false;
+    shorten_format(text, sizeof text, "%s waits until %s is ready", app->name, awaited->name);
+    show(group, VALUE_HOLDUP_WAITING, text);
+    return true;
+}
+
 /* The head is valid, so @group needs the change of another group. It waits for their verdicts. If
  * they are all invalid alone too, they need each other. */
 static void handle_invalid(struct commits *commits, struct group *group)
@@ -378,7 +416,7 @@ void gates_open(struct commits *commits, struct group *group)
     assert(group->phase == GROUP_AT_GATE);
     if (is_invalid(group)) {
         group_set_state(commits, group, CANDIDATE_WAITING);
-        if (!commits->may_lack_verdicts)
+        if (!commits->may_lack_verdicts && !follow_rest(commits, group))
             handle_invalid(commits, group);
         return;
     }

@@ -122,6 +122,7 @@ void changes_free(struct changes *changes)
     for (size_t i = 0; changes != NULL && i < changes->count; i++) {
         app_names_free(&changes->items[i].apps);
         app_names_free(&changes->items[i].failed);
+        app_names_free(&changes->items[i].later);
     }
     free(changes);
 }

@@ -11,6 +11,7 @@
 #define PART_OTHER "other.files" /* stands for a commit that deploys nothing */
 
 #define CHANGES_COMMITS_MAX 256 /* commits that are told apart when they arrive at once */
+#define CHANGES_LATER_TRAILER "Deploy-Later" /* rule 11 of revisions.h */
 
 struct app_names { /* a set; {0} is empty */
     char (*names)[NODE_NAME_MAX + 1];
@@ -23,6 +24,7 @@ struct change {
     uint32_t place;
     struct app_names apps;   /* whose files it changes, or that its trailer "Retry:" names */
     struct app_names failed; /* of which a merge has taken a failed version: its "Failed:" */
+    struct app_names later;  /* that its CHANGES_LATER_TRAILER names */
     bool is_empty;           /* it changes no file, names no app and is no merge */
     bool names_canary;
 };

@@ -1,4 +1,4 @@
-/* What a new commit means for each app: rules 1 to 4. */
+/* What a new commit means for each app: rules 1 to 4, and 11. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -94,8 +94,51 @@ static enum request find_request(const struct revisions *all, const struct chang
     return change->names_canary && c->state == CANDIDATE_WAITING ? REQUEST_REPEAT : REQUEST_NONE;
 }
 
+/* It is below the number of the commit's own group. By rule 10 the lower number wins, so a node
+ * with release 0.5, which does not know the trailer, takes this group over. */
+static uint64_t number_later_group(const char *commit, const struct app *app)
+{
+    uint64_t rest = hash64_string(commit);
+
+    return rest > 0 ? hash64_mix(rest, hash64_string(app->name)) % rest : 0;
+}
+
+static bool is_deployed_later(const struct app *app, const struct candidate *c)
+{
+    return c->group == number_later_group(c->commit, app);
+}
+
+/* Rule 11. An app that has failed with the rest of its commit waits for the repair of that. */
+static bool comes_later(const struct change *change, const struct app *app, enum request request)
+{
+    const struct candidate *before = app_newest(app);
+
+    if (request == REQUEST_REVISION)
+        return app_names_contain(&change->later, app->name);
+    return request == REQUEST_JOIN && is_deployed_later(app, before) &&
+           app->value.culprit != hash64_string(app->name);
+}
+
+const struct app *revisions_find_awaited(const struct revisions *all, const struct app *app,
+                                         const struct candidate *c)
+{
+    const struct app *awaited = NULL;
+
+    if (!is_deployed_later(app, c))
+        return NULL;
+    for (const struct app *other = all->apps; other < all->apps + all->count; other++) {
+        const struct candidate *theirs = other->is_suspended ? NULL : app_newest(other);
+        bool is_in_rest = theirs != NULL && theirs->group == hash64_string(c->commit);
+        bool is_at_fault = other->value.culprit == hash64_string(other->name);
+
+        if (is_in_rest && theirs->state != CANDIDATE_UNTRIED && (awaited == NULL || is_at_fault))
+            awaited = other;
+    }
+    return awaited;
+}
+
 static void grant(struct revisions *all, const struct change *change, struct app *app,
-                  enum request request)
+                  enum request request, bool as_whole)
 {
     const struct candidate *before = app_newest(app);
     struct candidate c = {.revision_place = change->place,
@@ -114,6 +157,8 @@ static void grant(struct revisions *all, const struct change *change, struct app
         c.group = before->group;
     if (request == REQUEST_FAILED) /* the other apps of the merge do not fail with it */
         c.group = hash64_mix(c.group, hash64_string(app->name));
+    if (!as_whole && comes_later(change, app, request))
+        c.group = number_later_group(change->commit, app);
     app_push(all, app, c);
 }
 
@@ -161,7 +206,7 @@ void revisions_follow(struct revisions *all, const struct change *change,
         requests[other - all->apps] = REQUEST_REVISION;
     for (size_t i = 0; i < all->count; i++) {
         if (requests[i] != REQUEST_NONE)
-            grant(all, change, &all->apps[i], requests[i]);
+            grant(all, change, &all->apps[i], requests[i], as_whole);
         if (requests[i] == REQUEST_FAILED)
             keep_failed(all, change, head, &all->apps[i]);
     }

@@ -19,7 +19,11 @@
  * Peers (merge.c). No node edits another's facts.
  *  8. A candidate that has failed on one node has failed on all, unless rule 9 applies.
  *  9. A revision that is good on one node is proven, and cannot fail on another.
- * 10. Nodes with the same head agree on the groups, and on what runs in place of a failed one. */
+ * 10. Nodes with the same head agree on the groups, and on what runs in place of a failed one.
+ *
+ * Links (follow.c, and commit/gates.c)
+ * 11. An app that the trailer "Deploy-Later" names is a group of its own. If it needs the rest of
+ *     the commit, it waits for that verdict, and fails and is tried again with the rest. */
 #ifndef COVEY_CORE_REVISION_REVISIONS_H
 #define COVEY_CORE_REVISION_REVISIONS_H
 
@@ -116,6 +120,10 @@ void revisions_settle_head(struct revisions *all);
 /* Takes in one commit on the way to @head. @as_whole: a member is older than 0.5. */
 void revisions_follow(struct revisions *all, const struct change *change,
                       const struct desired *head, bool as_whole);
+/* If @c of @app is deployed later, another app whose newest candidate is in the rest of its commit,
+ * and is open or has failed; else NULL. */
+const struct app *revisions_find_awaited(const struct revisions *all, const struct app *app,
+                                         const struct candidate *c);
 /* The .inputs of a failure of the app @culprit, as it is in @head. */
 uint64_t revisions_hash_inputs(const struct desired *head, uint64_t culprit);
 uint64_t revisions_hash_settings(const struct desired *head); /* a part of that */
