@@ -140,8 +140,7 @@ struct git_change {      /* with neither content nor tree, it removes the path *
     const char *kind;    /* if .tree is the id of something else: "100755 blob" */
 };
 
-/* Writes the @tree that @base, a commit or a tree ("": an empty one), has after @count changes.
- * There must be at least one. */
+/* Writes the @tree that @base, a commit or a tree ("": an empty one), has after @count changes. */
 int git_change_tree(const struct git_repo *repo, const char *base, const struct git_change *changes,
                     size_t count, char tree[COMMIT_TEXT], struct err *err);
 

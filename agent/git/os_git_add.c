@@ -95,9 +95,13 @@ static int apply_change(const struct git_repo *repo, const char *base,
 int git_change_tree(const struct git_repo *repo, const char *base, const struct git_change *changes,
                     size_t count, char tree[COMMIT_TEXT], struct err *err)
 {
-    char before[COMMIT_TEXT];
+    char before[COMMIT_TEXT], name[COMMIT_TEXT + sizeof "^{tree}"];
+    const struct git_call find = {.args = {"rev-parse", "--verify", name}};
     int rc = ERR_NONE;
 
+    snprintf(name, sizeof name, "%s^{tree}", base);
+    if (count == 0)
+        return git_do_for_id(repo, &find, tree, ERR_IO, err, "look up a tree");
     snprintf(tree, COMMIT_TEXT, "%s", base);
     for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
         memcpy(before, tree, COMMIT_TEXT);

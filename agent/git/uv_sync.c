@@ -337,6 +337,11 @@ const char *uv_sync_applied(const struct uv_sync *sync)
     return sync->applied;
 }
 
+const char *uv_sync_head(const struct uv_sync *sync)
+{
+    return sync->next_since;
+}
+
 bool uv_sync_idle(const struct uv_sync *sync)
 {
     return !sync->busy && !sync->branch_waits && !sync->remote_waits && sync->waiting_count == 0;

@@ -68,6 +68,9 @@ void uv_sync_bundle_done(struct uv_sync *sync, int code, char *bundle, size_t si
 /* The commit that was last stored as applied, "" for none. */
 const char *uv_sync_applied(const struct uv_sync *sync);
 
+/* The head of the branch as the node knows it, "" for none. */
+const char *uv_sync_head(const struct uv_sync *sync);
+
 /* Nothing is under way and nothing waits. */
 bool uv_sync_idle(const struct uv_sync *sync);
 

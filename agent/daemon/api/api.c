@@ -348,7 +348,7 @@ static const struct route {
     {"POST", "/v1/secrets/reseal", .handle = api_post_reseal},
     /* The files of the applied commit. Query: rev for another commit. binaryFiles is base64. */
     {"GET", "/v1/files", .handle = api_get_files, .without_cluster = true},
-    /* Prepares a commit for /v1/commit. Body: subject, and files or else path and content. */
+    /* Prepares a commit for /v1/commit. Body: subject, parent, and files or path and content. */
     {"POST", "/v1/files", .handle = api_post_files},
     /* The applied manifests. Query: kind, name. */
     {"GET", "/v1/objects", .handle = api_get_objects},
@@ -366,7 +366,9 @@ static const struct route {
     {"POST", "/v1/releases/rollback", .handle = api_post_app_rollback},
     /* The repository's path and branch, and whether it needs signatures or pulls from a remote. */
     {"GET", "/v1/repository", .handle = api_get_repository},
-    /* Submits a commit. The body is the text of the Git commit object. */
+    /* Asks the other nodes whether this one may commit next. Query: parent. */
+    {"POST", "/v1/turn", .handle = api_post_turn},
+    /* Moves the branch to the Git commit object in the body, if that is valid and continues it. */
     {"POST", "/v1/commit", .handle = api_post_commit},
     /* The commits that were applied or failed. Query: limit; app, for its good revisions. */
     {"GET", "/v1/history", .handle = api_get_history, .without_cluster = true},

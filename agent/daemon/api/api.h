@@ -8,6 +8,7 @@
 #include "agent/core/health/alerts.h"
 #include "agent/data/owner.h"
 #include "agent/door/owner.h"
+#include "agent/git/branch/turns.h"
 #include "agent/k3s/k3s.h"
 #include "agent/daemon/history.h"
 #include "agent/daemon/log_retention.h"
@@ -74,6 +75,7 @@ struct api {
     struct api_view views[API_VIEWS_MAX];
     struct http_request *syncing[API_SYNCS_MAX];
     size_t syncing_count;
+    struct turns turns;
     uint64_t *exporters; /* sorted keys of targets known to serve metrics: targets.c */
     size_t exporter_count;
     struct alerts alerts; /* as of the last evaluation */

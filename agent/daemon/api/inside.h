@@ -160,6 +160,9 @@ api_handler api_get_repository;
 /* {"path", "content", "subject"}: returns the text of a commit that adds the file, as rollback
  * does */
 api_handler api_post_files;
+/* deploy/turn.c */
+api_handler api_post_turn;
+api_answer api_answer_turn;
 /* metrics.c */
 api_handler api_get_metrics;
 api_handler api_get_k3s_metrics;

@@ -68,16 +68,18 @@ static json_t *propose_rollback(const struct git_repo *repo, const struct releas
                                           .now = os_clock_wall_ms() / 1000,
                                           .manifest =
                                               query->manifest[0] != '\0' ? query->manifest : NULL};
-    char text[ROLLBACK_TEXT_MAX];
+    char text[ROLLBACK_TEXT_MAX], commit[COMMIT_TEXT];
 
     if (to == NULL) {
         err_set(err, ERR_NOTFOUND, "name one of the commits in agentctl releases %s", query->app);
         return NULL;
     }
-    if (git_rollback_text(repo, releases, &rollback, text, sizeof text, err) != ERR_NONE)
+    if (git_rollback_text(repo, releases, &rollback, text, sizeof text, err) != ERR_NONE ||
+        git_write_commit(repo, text, strlen(text), commit, err) != ERR_NONE)
         return NULL;
-    return json_pack("{s:s, s:s, s:s, s:s, s:b}", "apiVersion", API_VERSION, "kind", "Rollback",
-                     "to", to->commit, "text", text, "mustBeSigned", (int)git_is_strict(repo));
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:b}", "apiVersion", API_VERSION, "kind",
+                     "Rollback", "to", to->commit, "commit", commit, "text", text, "mustBeSigned",
+                     (int)git_is_strict(repo));
 }
 
 static json_t *run_query(struct api *api, void *value, struct store *store, struct err *err)

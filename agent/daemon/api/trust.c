@@ -8,6 +8,7 @@
 
 #include "agent/daemon/api/inside.h"
 #include "agent/desired/parse/sources.h"
+#include "agent/git/branch/os_git_accept.h"
 #include "agent/git/releases/os_git_steps.h"
 #include "agent/sys/os_clock.h"
 #include "proto/keys/hmac.h"
@@ -163,7 +164,9 @@ static bool read_addition(json_t *body, struct git_change *changes, struct git_a
     for (size_t i = 0; i < addition->count; i++)
         if (!may_change(changes[i].path) && !removes_app(&changes[i]))
             return false;
-    return addition->count > 0 && addition->subject != NULL;
+    /* A commit that only tries an app again has an empty list of files. */
+    return (addition->count > 0 || json_is_object(json_object_get(body, "files"))) &&
+           addition->subject != NULL;
 }
 
 /* Builds a commit that changes some files. @value is the request body. */
@@ -171,6 +174,7 @@ static json_t *run_addition(struct api *api, void *value, struct store *store, s
 {
     const struct git_repo *repo = &api->repository->repo;
     json_t *body = json_loads(value, 0, NULL);
+    const char *parent = json_string_value(json_object_get(body, "parent"));
     struct git_change changes[FILES_COUNT_MAX] = {0};
     struct git_addition addition = {0};
     char *text = malloc(COMMIT_BYTES_MAX);
@@ -183,8 +187,8 @@ static json_t *run_addition(struct api *api, void *value, struct store *store, s
         rc = err_set(err, ERR_INVALID,
                      "expected {\"path\": \"apps/web/web.yaml\", \"content\": …, \"subject\": …}");
     if (rc == ERR_NONE)
-        rc = git_head(repo, head, err);
-    if (rc == ERR_NOTFOUND) /* the branch has no commit yet */
+        rc = parent != NULL ? git_resolve(repo, parent, head, err) : git_head(repo, head, err);
+    if (rc == ERR_NOTFOUND && parent == NULL) /* the branch has no commit yet */
         rc = ERR_NONE;
     if (rc == ERR_NONE && text != NULL &&
         git_add_text_with_steps(repo, &addition, true, head, os_clock_wall_ms() / 1000, text,
@@ -207,51 +211,29 @@ struct commit {
     char text[COMMIT_BYTES_MAX];
     char id[COMMIT_TEXT]; /* once it is written */
     struct outdated_members outdated;
+    bool is_durable;
 };
-
-/* A rollback or a new file must not bring a field that a member does not know, as a push must not.
- * A commit that is not valid is reported when it is applied. */
-static int check_versions(const struct git_repo *repo, const struct commit *c, struct err *err)
-{
-    struct desired *next = c->outdated.count > 0 ? git_load_desired(repo, c->id) : NULL;
-    struct desired *before = NULL;
-    char head[COMMIT_TEXT];
-    int rc;
-
-    if (next == NULL)
-        return ERR_NONE;
-    if (git_head(repo, head, NULL) == ERR_NONE)
-        before = git_load_desired(repo, head);
-    rc = versions_check_members(before, next, &c->outdated, NULL, err);
-    desired_free(before);
-    desired_free(next);
-    return rc;
-}
 
 static json_t *run_commit(struct api *api, void *value, struct store *store, struct err *err)
 {
     const struct git_repo *repo = &api->repository->repo;
     struct commit *c = value;
-    char signer[GIT_AUTHOR_MAX];
 
     (void)store;
     if (git_write_commit(repo, c->text, c->size, c->id, err) != ERR_NONE ||
-        (git_is_strict(repo) && git_verify(repo, c->id, signer, err) != ERR_NONE) ||
-        check_versions(repo, c, err) != ERR_NONE)
+        git_accept(repo, c->id, &c->outdated, &c->is_durable, err) != ERR_NONE)
         return NULL;
-    return json_pack("{s:s, s:s, s:s, s:s}", "apiVersion", API_VERSION, "kind", "Commit", "commit",
-                     c->id, "message",
-                     "accepted here; agentctl wait commit=… waits until it is applied");
+    return json_pack("{s:s, s:s, s:s, s:b, s:s}", "apiVersion", API_VERSION, "kind", "Commit",
+                     "commit", c->id, "durable", c->is_durable, "message",
+                     c->is_durable
+                         ? "accepted here; agentctl wait commit=… waits until it is applied"
+                         : err->text);
 }
 
-/* Handles the commit like a peer's, which checks its ancestry, signature and validity. */
-static void submit_commit(struct api *api, void *value)
+static void load_branch(struct api *api, void *value)
 {
-    const struct commit *c = value;
-    struct effect_load load = {.from = api->self->identity.id};
-
-    memcpy(load.commit, c->id, sizeof load.commit);
-    uv_sync_load(api->repository->sync, &load);
+    (void)value;
+    repository_sync(api->repository, false);
 }
 
 void api_post_commit(struct api *api, struct http_request *request)
@@ -265,7 +247,7 @@ void api_post_commit(struct api *api, struct http_request *request)
     }
     memcpy(c.text, request->body, c.size);
     self_outdated(api->self, &c.outdated);
-    api_run(api, request, api->repository->git, run_commit, submit_commit, &c, sizeof c);
+    api_run(api, request, api->repository->git, run_commit, load_branch, &c, sizeof c);
 }
 
 /* ---- webhook ---- */

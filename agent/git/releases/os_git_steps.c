@@ -159,18 +159,19 @@ int git_describe_steps(const struct git_repo *repo, const struct git_steps *step
 
 /* ---- commits that the agent makes ---- */
 
-/* False: @addition changes anything but the folder of one @app, or brings its file of steps. */
-static bool find_app(const struct git_addition *addition, char app[NODE_NAME_MAX + 1])
+/* Whether the change @at is the first in the folder of an @app that brings no file of steps. */
+static bool find_app(const struct git_addition *addition, size_t at, char app[NODE_NAME_MAX + 1])
 {
     char other[NODE_NAME_MAX + 1], own[DESIRED_PATH_MAX];
 
-    if (addition->count == 0 || !desired_app_of_path(addition->changes[0].path, app))
+    if (!desired_app_of_path(addition->changes[at].path, app))
         return false;
     earlier_steps_path(app, own);
     for (size_t i = 0; i < addition->count; i++) {
         const char *path = addition->changes[i].path;
+        bool comes_earlier = i < at && desired_app_of_path(path, other) && strcmp(other, app) == 0;
 
-        if (!desired_app_of_path(path, other) || strcmp(other, app) != 0 || strcmp(path, own) == 0)
+        if (comes_earlier || strcmp(path, own) == 0)
             return false;
     }
     return true;
@@ -223,30 +224,38 @@ static int describe_commit(const struct git_repo *repo, const char *head, const 
     return rc == ERR_INVALID ? ERR_NONE : rc;
 }
 
+/* Adds the @file of @app to the commit @text, which begins with the id of its tree. */
+static int add_file(const struct git_repo *repo, const char *app, const char *file, char *text,
+                    struct err *err)
+{
+    char path[DESIRED_PATH_MAX], before[COMMIT_TEXT], tree[COMMIT_TEXT];
+    const struct git_change change = {.path = path, .content = file};
+    char *id = text + strlen("tree ");
+    int rc;
+
+    earlier_steps_path(app, path);
+    (void)git_take_line(id, before, sizeof before);
+    rc = git_change_tree(repo, before, &change, 1, tree, err);
+    if (rc == ERR_NONE)
+        memcpy(id, tree, COMMIT_TEXT - 1);
+    return rc;
+}
+
 int git_add_text_with_steps(const struct git_repo *repo, const struct git_addition *addition,
                             bool is_setting, const char *head, int64_t now, char *text, size_t size,
                             struct err *err)
 {
-    char app[NODE_NAME_MAX + 1], path[DESIRED_PATH_MAX];
-    struct git_change *changes;
-    struct text file = {0};
     int rc = git_add_text(repo, addition, head, now, text, size, err);
 
-    if (rc != ERR_NONE || head[0] == '\0' || !find_app(addition, app))
-        return rc;
-    changes = calloc(addition->count + 1, sizeof *changes);
-    if (changes == NULL)
-        return err_set(err, ERR_NOMEM, WHAT ": %s", err_text(ERR_NOMEM));
-    rc = describe_commit(repo, head, app, text, is_setting, &file, err);
-    if (rc == ERR_NONE && file.size > 0) {
-        const struct git_addition whole = {changes, addition->count + 1, addition->subject};
+    for (size_t i = 0; rc == ERR_NONE && head[0] != '\0' && i < addition->count; i++) {
+        char app[NODE_NAME_MAX + 1];
+        struct text file = {0};
 
-        earlier_steps_path(app, path);
-        memcpy(changes, addition->changes, addition->count * sizeof *changes);
-        changes[addition->count] = (struct git_change){.path = path, .content = file.data};
-        rc = git_add_text(repo, &whole, head, now, text, size, err);
+        if (find_app(addition, i, app))
+            rc = describe_commit(repo, head, app, text, is_setting, &file, err);
+        if (rc == ERR_NONE && file.size > 0)
+            rc = add_file(repo, app, file.data, text, err);
+        text_free(&file);
     }
-    text_free(&file);
-    free(changes);
     return rc;
 }

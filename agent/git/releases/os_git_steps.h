@@ -27,7 +27,7 @@ int git_find_steps(const struct git_repo *repo, const char *head, const char *ap
 int git_describe_steps(const struct git_repo *repo, const struct git_steps *steps, const char *app,
                        const struct desired *next, struct text *file, struct err *err);
 
-/* As git_add_text. If @addition changes only one pushed app, the commit also has that app's file if
+/* As git_add_text. For each pushed app that @addition changes, the commit has that app's file if
  * it needs one. @is_setting: so it needs one only if the app has gone back, in whatever way. */
 int git_add_text_with_steps(const struct git_repo *repo, const struct git_addition *addition,
                             bool is_setting, const char *head, int64_t now, char *text, size_t size,
