@@ -4,7 +4,7 @@
 
 #include "agent/desired/yaml/formats.h"
 #include "tools/agentctl/admin/pool_text.h"
-#include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/apps/change/change.h"
 
 static bool is_manifest(const char *path)
 {
@@ -129,6 +129,8 @@ static int read_pool(const struct context *context, json_t **document, struct po
 static int cmd_pool(const struct context *context, int argc, char **argv)
 {
     json_t *document = NULL, *changed, *done = NULL;
+    char subject[128];
+    struct file_change change = {.subject = subject, .app = ""};
     struct pool_move move = {0};
     struct text notes = {0};
     struct err err;
@@ -138,15 +140,15 @@ static int cmd_pool(const struct context *context, int argc, char **argv)
         return usage("pool", "needs a range of addresses, such as 192.168.1.210-192.168.1.230");
     changed = json_object();
     rc = read_pool(context, &document, &move, &err);
+    snprintf(subject, sizeof subject, "Move the pool to %s", argv[0]);
+    change.before = json_deep_copy(document); /* which is rewritten in place */
+    change.files = changed;
     if (rc == ERR_NONE)
         rc = rewrite_files(&move, json_object_get(document, "files"), changed, &notes, &err);
     if (rc == ERR_NONE)
         rc = check_result(context, document, &move, &err);
     if (rc == ERR_NONE && json_object_size(changed) > 0)
-        rc = submit_files(context,
-                          json_pack("{s:O, s:o}", "files", changed, "subject",
-                                    json_sprintf("Move the pool to %s", argv[0])),
-                          NULL, &done, &err);
+        rc = change_commit(context, &change, &done, &err);
     if (rc == ERR_NONE && done != NULL && context->json)
         print_json(context, done);
     else if (rc == ERR_NONE && done != NULL && !context->quiet)
@@ -158,6 +160,7 @@ static int cmd_pool(const struct context *context, int argc, char **argv)
     text_free(&notes);
     json_decref(done);
     json_decref(changed);
+    json_decref(change.before);
     json_decref(document);
     return rc == ERR_NONE ? 0 : fail(&err);
 }

@@ -1,32 +1,16 @@
 /* agentctl trust, rollback: whose commits count, and a commit that goes back. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include "agent/sys/os_clock.h"
-#include "agent/sys/os_file.h"
 #include "agent/desired/protection.h"
 #include "tools/agentctl/admin/ssh_keys.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/secret_file.h"
 #include "tools/agentctl/lib/agentctl.h"
 
 #define SIGNERS_MAX 32768
-#define SIGNATURE_MAX 16384
-#define COMMIT_POLL_MS 200
-#define COMMIT_WAIT_MS 10000
-
-static int read_file(const char *path, char *text, size_t size, struct err *err)
-{
-    if (os_file_read_into(AT_FDCWD, path, 0, text, size) >= 0)
-        return ERR_NONE;
-    if (errno == EFBIG)
-        return err_set(err, ERR_LIMIT, "%s is longer than %zu bytes", path, size - 1);
-    return err_errno(err, ERR_NOTFOUND, errno, "read %s", path);
-}
 
 static int read_signers(const char *path, struct text *signers, struct err *err)
 {
@@ -73,160 +57,6 @@ static int cmd_trust(const struct context *context, int argc, char **argv)
         print_trust(context, document);
     json_decref(document);
     return 0;
-}
-
-/* ssh-keygen -Y sign, as git does; the key may ask for its passphrase on the terminal. */
-static int run_ssh_keygen(const char *key, const char *file, struct err *err)
-{
-    pid_t child = fork();
-    int status = 0;
-
-    if (child == 0) {
-        execlp("ssh-keygen", "ssh-keygen", "-q", "-Y", "sign", "-n", "git", "-f", key, file,
-               (char *)NULL);
-        _exit(127);
-    }
-    while (child > 0 && waitpid(child, &status, 0) < 0 && errno == EINTR)
-        ;
-    if (child > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0)
-        return ERR_NONE;
-    return err_set(err, ERR_DENIED, "ssh-keygen cannot sign with %s", key);
-}
-
-/* @signed_text: the commit with its signature in the header, where git looks for it. */
-static int insert_signature(const char *text, const char *signature, char *signed_text, size_t size,
-                            struct err *err)
-{
-    const char *blank = strstr(text, "\n\n");
-    size_t used;
-
-    if (blank == NULL)
-        return err_set(err, ERR_INVALID, "the agent's commit has no message");
-    used = (size_t)(blank - text) + 1;
-    if (used + 2 * strlen(signature) + strlen(blank) + 16 > size)
-        return err_set(err, ERR_LIMIT, "the signed commit is too long");
-    memcpy(signed_text, text, used);
-    used += (size_t)snprintf(signed_text + used, size - used, "gpgsig");
-    while (*signature != '\0') {
-        size_t len = strcspn(signature, "\n");
-        used += (size_t)snprintf(signed_text + used, size - used, " %.*s\n", (int)len, signature);
-        signature += len + (signature[len] == '\n');
-    }
-    snprintf(signed_text + used, size - used, "%s", blank + 1);
-    return ERR_NONE;
-}
-
-static int sign(const char *key, const char *text, char *signed_text, size_t size, struct err *err)
-{
-    char file[] = "/tmp/agentctl-commit.XXXXXX";
-    char signature_file[sizeof file + 4];
-    static char signature[SIGNATURE_MAX];
-    size_t len = strlen(text);
-    int fd = mkstemp(file);
-    int rc = ERR_NONE;
-
-    if (fd < 0)
-        return err_errno(err, ERR_IO, errno, "create a temporary file");
-    snprintf(signature_file, sizeof signature_file, "%s.sig", file);
-    if (!os_write_all(fd, text, len))
-        rc = err_errno(err, ERR_IO, errno, "write %s", file);
-    close(fd);
-    if (rc == ERR_NONE)
-        rc = run_ssh_keygen(key, file, err);
-    if (rc == ERR_NONE)
-        rc = read_file(signature_file, signature, sizeof signature, err);
-    unlink(file);
-    unlink(signature_file);
-    return rc == ERR_NONE ? insert_signature(text, signature, signed_text, size, err) : rc;
-}
-
-/* What the history says of @commit: 1 applied, -1 failed, and why; 0 nothing. */
-static int find_history(const struct context *context, const char *commit, char *why, size_t size)
-{
-    json_t *history = client_get(context, "/v1/history?limit=1000", NULL);
-    const json_t *entry = member_find(json_object_get(history, "items"), "commit", commit);
-    int found = entry == NULL ? 0 : member_is(entry, "state", "failed") ? -1 : 1;
-
-    snprintf(why, size, "%s", member_string(entry, "reason"));
-    json_decref(history);
-    return found;
-}
-
-/* What is no valid state is refused before it gets into the history: that is an event. */
-static bool find_refusal(const struct context *context, const char *commit, char *why, size_t size)
-{
-    json_t *events = client_get(context, "/v1/events?limit=20", NULL);
-    const json_t *event;
-    bool found = false;
-    char id[sizeof "commit " + 10];
-    size_t i;
-
-    /* The refusal of another commit may name this one too, as the head that it does not follow. */
-    snprintf(id, sizeof id, "commit %.10s", commit);
-    json_array_foreach(json_object_get(events, "items"), i, event)
-    {
-        if (strcmp(member_string(event, "severity"), "info") == 0 ||
-            strstr(member_string(event, "text"), id) == NULL)
-            continue;
-        found = true;
-        snprintf(why, size, "%s", member_string(event, "text"));
-    }
-    json_decref(events);
-    return found;
-}
-
-/* Until the agent has applied it or said no. What takes longer is under way, and events tell. */
-static int await_commit(const struct context *context, const char *commit, struct err *err)
-{
-    char why[ERR_TEXT_MAX];
-
-    for (int left = COMMIT_WAIT_MS / COMMIT_POLL_MS; left > 0; left--) {
-        int found = find_history(context, commit, why, sizeof why);
-        if (found > 0)
-            return ERR_NONE;
-        if (found < 0 || find_refusal(context, commit, why, sizeof why))
-            return err_set(err, ERR_CONFLICT, "%.10s is not applied: %s", commit, why);
-        os_clock_sleep(COMMIT_POLL_MS);
-    }
-    return ERR_NONE;
-}
-
-int submit_commit(const struct context *context, const json_t *proposal, json_t **done,
-                  struct err *err)
-{
-    static char signed_text[2 * SIGNATURE_MAX];
-    const char *text = member_string(proposal, "text"), *key = option_value(context, "--key");
-    int rc;
-
-    if (key == NULL && member_true(proposal, "mustBeSigned"))
-        return err_set(err, ERR_DENIED,
-                       "this cluster accepts only signed commits: add --key with the private key "
-                       "of an allowed signer");
-    if (key != NULL) {
-        rc = sign(key, text, signed_text, sizeof signed_text, err);
-        if (rc != ERR_NONE)
-            return rc;
-        text = signed_text;
-    }
-    rc = client_send(context, "/v1/commit", text, done, err);
-    return rc == ERR_NONE ? await_commit(context, member_string(*done, "commit"), err) : rc;
-}
-
-int submit_files(const struct context *context, json_t *body, const char *parent, json_t **done,
-                 struct err *err)
-{
-    json_t *proposal = NULL;
-    int rc = client_post(context, "/v1/files", body, &proposal, err);
-    const char *found = strstr(member_string(proposal, "text"), "\nparent ");
-
-    if (rc == ERR_NONE && parent != NULL && found != NULL &&
-        strncmp(found + strlen("\nparent "), parent, COMMIT_TEXT - 1) != 0)
-        rc = err_set(err, ERR_CONFLICT,
-                     "another commit has just arrived, so nothing was changed: try again");
-    if (rc == ERR_NONE)
-        rc = submit_commit(context, proposal, done, err);
-    json_decref(proposal);
-    return rc;
 }
 
 static void warn_of_opening(const struct context *context, const char *to)
@@ -278,15 +108,18 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
                      revision, revision);
     }
     if (rc == ERR_NONE && !again &&
-        find_history(context, member_string(document, "to"), why, sizeof why) < 0)
+        branch_has_failed(context, member_string(document, "to"), why, sizeof why))
         rc = err_set(&err, ERR_CONFLICT,
                      "%.10s has failed here (%s), so nothing was changed. Add --again to try "
                      "it once more",
                      member_string(document, "to"), why);
     if (rc == ERR_NONE) {
         warn_of_opening(context, member_string(document, "to"));
-        rc = submit_commit(context, document, &done, &err);
+        /* There is no second try, which would also undo the commit that came first. */
+        rc = branch_move(context, document, &done, &err);
     }
+    if (rc == ERR_NONE)
+        rc = branch_await_start(context, member_string(done, "commit"), &err);
     if (rc == ERR_NONE && context->json)
         print_json(context, done);
     else if (rc == ERR_NONE && !context->quiet)

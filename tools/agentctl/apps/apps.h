@@ -6,8 +6,8 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 
-/* How agentctl shell tells the hook of an app's repository what it is run for. */
-#define APP_VARIABLE "COVEY_APP"
+/* The file that gives an app a login to a server. The arguments: the server, and the app. */
+#define APP_LOGIN_PATH "apps/%s/files/links/%.40s"
 
 /* How often a commit is made anew because another one has moved the cluster's branch. One of the
  * competing commits wins each time, so this many can arrive at once. */
@@ -21,16 +21,9 @@
 int apps_get_repository(const struct context *context, bool can_sign, const char *instead,
                         json_t **repository, struct err *err);
 
-/* Commits @files, an object of contents by path in which null removes a file, on top of @before,
- * the answer to GET /v1/files or NULL. It checks the result as a push would, follows its health
- * check, and prints the URLs of @app. If other files have changed since @before, it commits on top
- * of those changes. Returns the exit status. */
+/* change_deploy (change/change.h) for a change that has only these members. */
 int apps_commit_files(const struct context *context, json_t *before, json_t *files,
                       const char *subject, const char *app);
-
-/* The same, and prints the lines of @notice (may be NULL) between the commit and the wait. */
-int apps_commit_with_notice(const struct context *context, json_t *before, json_t *files,
-                            const char *subject, const char *app, const char *notice);
 
 /* Parses @before with @files into *@next, which the caller frees also after an error, and refuses
  * what a push would refuse. @warns: it prints the warnings of that push. */
@@ -64,6 +57,12 @@ int apps_prepare_settings(const json_t *before, const char *app, const char *gen
 
 /* Follows the health check of @commit, which has changed @app. Returns the exit status. */
 int apps_await_commit(const struct context *context, const char *commit, const char *app);
+
+/* The same, with the lines of @notice before the wait and the URLs in @desired after it. Both may
+ * be NULL. @is_first: it is the cluster's first commit. */
+int apps_follow_commit(const struct context *context, const char *commit,
+                       const struct desired *desired, const char *app, bool is_first,
+                       const char *notice);
 
 /* Prints a line for each Route of @app, and with @explains how to trust the cluster's CA. */
 void apps_print_urls(const struct context *context, const struct desired *desired, const char *app,
@@ -103,15 +102,12 @@ int apps_plan_conversion(const struct context *context, const json_t *before, co
 int apps_rollback(const struct context *context, int argc, char **argv);
 bool apps_has_releases(const struct context *context, const char *app);
 
-/* If the branch has code or a generated manifest of the pushed @app that has failed, commits what
- * runs in its place. The settings stay. Errors: ERR_CONFLICT (it has other code that is still at a
- * gate), and those of client_request and submit_commit. */
-int apps_withdraw_failed_code(const struct context *context, const char *app, struct err *err);
-
-/* The same, but a conversion that came with the failed push is taken back too. Then it sets
- * *@is_unconverted, and the caller must read the app's files again. */
-int apps_withdraw_failed_push(const struct context *context, const char *app, bool *is_unconverted,
-                              struct err *err);
+/* If the branch has code or a generated manifest of the pushed @app that has failed, sets
+ * *@proposal to a commit with what runs in its place, and a "note" for the user. The settings stay.
+ * @may_unconvert: a conversion that came with that push is taken back too. Errors: ERR_CONFLICT (it
+ * has other code that is still at a gate), and those of client_request. */
+int apps_propose_withdrawal(const struct context *context, const char *app, bool may_unconvert,
+                            json_t **proposal, struct err *err);
 
 /* os_address.c: tells for each of @count IPv4 @candidates whether it is in the network of @own and
  * nothing answers for it. It takes three seconds. Errors: ERR_IO. */

@@ -18,6 +18,7 @@
 #include "tools/agentctl/apps/os_repository.h"
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/apps/summary.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/os_push.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/limited_key.h"

@@ -6,6 +6,7 @@
 
 #include "agent/desired/yaml/formats.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/manifest/manifest.h"
 #include "tools/agentctl/manifest/settings_file.h"
 #include "tools/agentctl/deploy/secret_file.h"
@@ -19,6 +20,7 @@ struct settings {
     json_t *before;          /* the answer to GET /v1/files */
     struct desired *desired; /* of those files */
     json_t *files;           /* the changes */
+    json_t *secrets;         /* the files of sealed variables; null: it is removed if it exists */
     json_t *values;          /* of the variables that they set, by name; null: it is removed */
 };
 
@@ -164,43 +166,51 @@ static int change_setting(const struct context *context, struct settings *s, con
     apps_name_secret(s->app, name, secret, path);
     if (strcmp(verb, "seal") == 0) {
         rc = secret_seal_input(context, secret, SECRET_KEY, &document, err);
-        json_object_set_new(s->files, path, json_string(document));
+        json_object_set_new(s->secrets, path, json_string(document));
         snprintf(reference, sizeof reference, "${secret:%s/" SECRET_KEY "}", secret);
         value = reference;
         free(document);
-    } else if (desired_secret(s->desired, secret) != NULL) {
-        json_object_set_new(s->files, path, json_null());
+    } else {
+        json_object_set_new(s->secrets, path, json_null());
     }
     json_object_set_new(s->values, name, value != NULL ? json_string_nocheck(value) : json_null());
-    return rc == ERR_NONE ? edit_files(s, name, value, err) : rc;
+    return rc;
 }
 
-/* If that undoes a conversion, the variables belong in the manifest again. */
-static int withdraw_failed_push(const struct context *context, struct settings *s, struct err *err)
+/* Fills the files of the struct settings @editor with its values and secrets, on top of @base. */
+static int edit_settings(void *editor, json_t *base, struct err *err)
 {
-    bool is_unconverted = false;
-    char path[DESIRED_PATH_MAX];
-    const json_t *value;
+    const struct settings *wanted = editor;
+    struct settings s = {.app = wanted->app, .before = base, .files = wanted->files};
     const char *name;
-    int rc = apps_withdraw_failed_push(context, s->app, &is_unconverted, err);
+    json_t *value;
+    int rc = parse_commit_files(base, &s.desired, err);
 
-    if (rc != ERR_NONE || !is_unconverted)
-        return rc;
-    settings_path(s->app, path);
-    json_object_del(s->files, path);
-    desired_free(s->desired);
-    json_decref(s->before);
-    rc = read_settings(context, s, err);
-    json_object_foreach(s->values, name, value)
+    if (rc == ERR_NONE && !apps_has_workloads(s.desired, s.app))
+        rc = err_set(err, ERR_CONFLICT, "%s has just been removed, so nothing was changed", s.app);
+    json_object_clear(s.files);
+    json_object_foreach(wanted->secrets, name, value)
+    {
+        if (!json_is_null(value) || json_object_get(json_object_get(base, "files"), name) != NULL)
+            json_object_set(s.files, name, value);
+    }
+    json_object_foreach(wanted->values, name, value)
     {
         if (rc == ERR_NONE)
-            rc = edit_files(s, name, json_string_value(value), err);
+            rc = edit_files(&s, name, json_string_value(value), err);
     }
+    desired_free(s.desired);
     return rc;
 }
 
 static int change_settings(const struct context *context, struct settings *s, int argc, char **argv)
 {
+    struct file_change change = {.before = s->before,
+                                 .files = s->files,
+                                 .app = s->app,
+                                 .is_setting = true,
+                                 .edit = edit_settings,
+                                 .editor = s};
     json_t *repository = NULL;
     struct text subject = {0};
     struct err err;
@@ -214,14 +224,10 @@ static int change_settings(const struct context *context, struct settings *s, in
     }
     if (rc == ERR_NONE && subject.failed)
         rc = err_set(&err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    if (rc == ERR_NONE && json_object_size(s->files) > 0)
-        rc = withdraw_failed_push(context, s, &err);
-    if (rc != ERR_NONE)
-        status = fail(&err);
-    else if (json_object_size(s->files) == 0)
-        printf("Nothing has changed: the env of %s is like that already.\n", s->app);
-    else
-        status = apps_commit_files(context, s->before, s->files, subject.data, s->app);
+    if (rc == ERR_NONE)
+        rc = edit_settings(s, s->before, &err);
+    change.subject = subject.data;
+    status = rc == ERR_NONE ? change_deploy(context, &change) : fail(&err);
     if (rc == ERR_NONE && status == err_exit_status(ERR_DEGRADED))
         fprintf(stderr,
                 VERDICT_PREFIX "the change stays in the settings, so the next push or setting of "
@@ -249,6 +255,7 @@ static int cmd_config(const struct context *context, int argc, char **argv)
         return usage("config", "takes --dry-run only with convert");
     s.app = argv[0];
     s.files = json_object();
+    s.secrets = json_object();
     s.values = json_object();
     if (read_settings(context, &s, &err) != ERR_NONE)
         status = fail(&err);
@@ -261,6 +268,7 @@ static int cmd_config(const struct context *context, int argc, char **argv)
     desired_free(s.desired);
     json_decref(s.before);
     json_decref(s.files);
+    json_decref(s.secrets);
     json_decref(s.values);
     return status;
 }

@@ -6,6 +6,7 @@
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/apps/rollback_manifest.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 
@@ -139,44 +140,82 @@ static int fetch_proposal(const struct context *context, const struct release_ch
     return rc;
 }
 
-static int commit_rollback(const struct context *context, const struct release_choice *choice,
-                           const struct rollback_manifest *manifest, json_t **done, struct err *err)
+static json_t *describe_rollback(const struct release_choice *choice, const char *app)
 {
-    const char *app = manifest->app, *to = manifest->to;
+    const char *to = member_string(choice->release, "commit");
     const char *subject = member_string(choice->release, "subject");
-    json_t *proposal = NULL;
+
+    if (choice->is_for_setting)
+        return json_sprintf("the last push of %s has failed, so this applies to the code that "
+                            "runs: %.10s (%s). To try the other code with it, push that again\n",
+                            app, to, subject);
+    if (choice->withdraws)
+        return json_sprintf("this takes back the last change of %s, which does not run. %.10s "
+                            "(%s) keeps running; to go further back, roll back again\n",
+                            app, to, subject);
+    if (choice->push != NULL)
+        return json_sprintf("rolling %s back to the code of %.7s (%s). Its settings and data "
+                            "stay as they are\n",
+                            app, member_string(choice->push, "sourceCommit"),
+                            member_string(choice->push, "subject"));
+    return json_sprintf("rolling %s back to %.10s (%s). Its data stays as it is\n", app, to,
+                        subject);
+}
+
+static int propose_rollback(const struct context *context, const struct release_choice *choice,
+                            const struct rollback_manifest *manifest, json_t **proposal,
+                            struct err *err)
+{
     int rc;
 
     if (member_is(choice->release, "result", "failed") && !option_given(context, "--again"))
         return err_set(err, ERR_CONFLICT,
                        "%.10s has failed, so nothing was changed. To try it once more, push it "
                        "again, or add --again to agentctl rollback",
-                       to);
-    rc = fetch_proposal(context, choice, manifest, &proposal, err);
+                       manifest->to);
+    rc = fetch_proposal(context, choice, manifest, proposal, err);
     if (rc != ERR_NONE)
         return rc;
-    if (choice->is_for_setting)
-        fprintf(stderr,
-                VERDICT_PREFIX "the last push of %s has failed, so this applies to the code that "
-                               "runs: %.10s (%s). To try the other code with it, push that again\n",
-                app, to, subject);
-    else if (choice->withdraws)
-        fprintf(stderr,
-                VERDICT_PREFIX "this takes back the last change of %s, which does not run. %.10s "
-                               "(%s) keeps running; to go further back, roll back again\n",
-                app, to, subject);
-    else if (choice->push != NULL)
-        fprintf(stderr,
-                VERDICT_PREFIX "rolling %s back to the code of %.7s (%s). Its settings and data "
-                               "stay as they are\n",
-                app, member_string(choice->push, "sourceCommit"),
-                member_string(choice->push, "subject"));
-    else
-        fprintf(stderr, VERDICT_PREFIX "rolling %s back to %.10s (%s). Its data stays as it is\n",
-                app, to, subject);
-    name_dropped(context, app, proposal);
-    rc = submit_commit(context, proposal, done, err);
-    json_decref(proposal);
+    json_object_set_new(*proposal, "note", describe_rollback(choice, manifest->app));
+    name_dropped(context, manifest->app, *proposal);
+    return ERR_NONE;
+}
+
+/* A release was chosen from the list that began with @newest, so that must still be the list. */
+static int check_newest(const struct context *context, const char *app, const char *newest,
+                        struct err *err)
+{
+    json_t *document = fetch_releases(context, app, err);
+    const json_t *first = json_array_get(json_object_get(document, "items"), 0);
+    int rc = document != NULL ? ERR_NONE : err->code;
+
+    if (rc == ERR_NONE && !member_is(first, "commit", newest))
+        rc = err_set(err, ERR_CONFLICT,
+                     "another change of %s has just arrived, so nothing was changed. See: "
+                     "releases %s",
+                     app, app);
+    json_decref(document);
+    return rc;
+}
+
+static int commit_rollback(const struct context *context, const struct release_choice *choice,
+                           const struct rollback_manifest *manifest, const char *newest,
+                           json_t **done, struct err *err)
+{
+    int rc = BRANCH_MOVED;
+
+    for (int tries = 0; rc == BRANCH_MOVED && tries < APP_COMMIT_TRIES_MAX; tries++) {
+        json_t *proposal = NULL;
+
+        rc = propose_rollback(context, choice, manifest, &proposal, err);
+        if (rc == ERR_NONE)
+            rc = check_newest(context, manifest->app, newest, err);
+        if (rc == ERR_NONE)
+            rc = branch_move(context, proposal, done, err);
+        if (rc == ERR_NONE)
+            print_prefixed(VERDICT_PREFIX, member_string(proposal, "note"));
+        json_decref(proposal);
+    }
     return rc;
 }
 
@@ -189,34 +228,23 @@ static int refuse_setting(const char *app, struct err *err)
                    app, app);
 }
 
-/* A failed setting stays, because the next one may correct it. @is_unconverted may be NULL. */
-static int withdraw(const struct context *context, const char *app, struct release_choice *choice,
-                    bool *is_unconverted, struct err *err)
+/* A failed setting stays, because the next one may correct it. */
+static int withdraw(const struct context *context, const char *app,
+                    const struct release_choice *choice, json_t **proposal, struct err *err)
 {
     struct rollback_manifest manifest = {.app = app,
                                          .to = member_string(choice->release, "commit")};
-    json_t *done = NULL;
     int rc = rollback_manifest_compare(context, &manifest, err);
-    bool has_failed_manifest;
+    bool has_failed_manifest =
+        manifest.change == MANIFEST_REGENERATED || unconverts(choice, &manifest);
 
-    if (is_unconverted != NULL)
-        *is_unconverted = unconverts(choice, &manifest);
-    else
-        choice->may_unconvert = false;
-    has_failed_manifest = manifest.change == MANIFEST_REGENERATED || unconverts(choice, &manifest);
     if (rc == ERR_NONE && (!choice->has_same_code || has_failed_manifest))
-        rc = commit_rollback(context, choice, &manifest, &done, err);
-    json_decref(done);
+        rc = propose_rollback(context, choice, &manifest, proposal, err);
     return rc;
 }
 
-int apps_withdraw_failed_code(const struct context *context, const char *app, struct err *err)
-{
-    return apps_withdraw_failed_push(context, app, NULL, err);
-}
-
-int apps_withdraw_failed_push(const struct context *context, const char *app, bool *is_unconverted,
-                              struct err *err)
+int apps_propose_withdrawal(const struct context *context, const char *app, bool may_unconvert,
+                            json_t **proposal, struct err *err)
 {
     json_t *status = client_get(context, "/v1/status", err), *document;
     const json_t *candidate = json_object_get(app_revisions_find(status, app), "candidate");
@@ -233,8 +261,9 @@ int apps_withdraw_failed_push(const struct context *context, const char *app, bo
     if (document == NULL)
         return err->code;
     if (releases_choose_for_setting(json_object_get(document, "items"), &choice)) {
+        choice.may_unconvert = choice.may_unconvert && may_unconvert;
         if (has_failed)
-            rc = withdraw(context, app, &choice, is_unconverted, err);
+            rc = withdraw(context, app, &choice, proposal, err);
         else if (!choice.has_same_code)
             rc = refuse_setting(app, err);
     }
@@ -263,7 +292,8 @@ static int roll_back(const struct context *context, const char *app, const char 
     if (rc == ERR_NONE && choice.push != NULL)
         rc = rollback_manifest_compare(context, &manifest, err);
     if (rc == ERR_NONE)
-        rc = commit_rollback(context, &choice, &manifest, done, err);
+        rc = commit_rollback(context, &choice, &manifest,
+                             member_string(json_array_get(releases, 0), "commit"), done, err);
     json_decref(document);
     return rc;
 }

@@ -7,7 +7,8 @@
 #include "agent/desired/desired.h"
 #include "agent/desired/versions.h"
 #include "tools/agentctl/manifest/manifest.h"
-#include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/change.h"
 
 #define ENV_MAX 32
 
@@ -59,26 +60,20 @@ static char *write_document(const struct run_spec *spec)
 }
 
 /* The name may be in use in another file, so the document is parsed together with the branch. */
-static int check_document(const struct context *context, const char *path, const char *text,
-                          struct err *err)
+static int plan_change(const struct context *context, const char *path, const char *text,
+                       struct file_change *change, struct err *err)
 {
-    json_t *document = client_get(context, "/v1/files?rev=branch", err), *files;
-    struct desired *desired = NULL;
-    int rc;
+    struct desired *next = NULL;
+    int rc =
+        client_request(context, "GET", "/v1/files?rev=branch", NULL, &change->before, NULL, err);
 
-    if (document == NULL && err->code != ERR_NOTFOUND)
-        return err->code;
-    if (document == NULL) /* there is no commit yet */
-        document = json_pack("{s:{}}", "files");
-    files = json_object_get(document, "files");
-    if (json_object_get(files, path) != NULL)
-        rc = err_set(err, ERR_EXISTS, "%s already exists: edit it, and git push", path);
-    else if (json_object_set_new(files, path, json_string(text)) != 0)
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    else
-        rc = parse_commit_files(document, &desired, err);
-    desired_free(desired);
-    json_decref(document);
+    if (rc != ERR_NONE && rc != ERR_NOTFOUND) /* else there is no commit yet */
+        return rc;
+    if (json_object_get(json_object_get(change->before, "files"), path) != NULL)
+        return err_set(err, ERR_EXISTS, "%s already exists: edit it, and git push", path);
+    change->files = json_pack("{s:s}", path, text);
+    rc = apps_check_files(change->before, change->files, false, &next, err);
+    desired_free(next);
     return rc;
 }
 
@@ -105,13 +100,11 @@ static bool confirm_commit(const char *path)
 }
 
 static int commit_document(const struct context *context, const struct run_spec *spec,
-                           const char *path, const char *text)
+                           struct file_change *change)
 {
-    json_t *body = json_pack("{s:s, s:s, s:o}", "path", path, "content", text, "subject",
-                             json_sprintf("Run %s", spec->name));
     json_t *done = NULL;
     struct err err;
-    int rc = submit_files(context, body, NULL, &done, &err);
+    int rc = change_commit(context, change, &done, &err);
 
     if (rc == ERR_NONE && !context->quiet)
         fprintf(stderr, "Committed as %.10s. Now: agentctl apps %s, agentctl logs %s -f\n",
@@ -145,14 +138,15 @@ static bool apply_option(struct run_spec *spec, const char *option, const char *
     else if (strcmp(option, "--env") == 0 && is_variable(value) && spec->variable_count < ENV_MAX)
         spec->variables[spec->variable_count++] = value;
     else
-        return strcmp(option, "--key") == 0 && value[0] != '\0'; /* submit_files reads it */
+        return strcmp(option, "--key") == 0 && value[0] != '\0'; /* branch_move reads it */
     return true;
 }
 
 static int cmd_run(const struct context *context, int argc, char **argv)
 {
     struct run_spec spec = {.name = argv[0], .command = argv + 1, .command_count = argc - 1};
-    char path[200];
+    char path[200], subject[sizeof "Run " + NODE_NAME_MAX];
+    struct file_change change = {.subject = subject, .app = spec.name};
     char *text;
     struct err err;
     int status = 0;
@@ -170,17 +164,20 @@ static int cmd_run(const struct context *context, int argc, char **argv)
     if (text == NULL)
         return usage("run", "the command and the variables must be UTF-8");
     snprintf(path, sizeof path, "apps/%s/%s.yaml", spec.name, spec.name);
+    snprintf(subject, sizeof subject, "Run %s", spec.name);
     fputs(text, stdout);
     fflush(stdout);
-    if (check_document(context, path, text, &err) != ERR_NONE)
+    if (plan_change(context, path, text, &change, &err) != ERR_NONE)
         status = fail(&err);
     else if (spec.yes || confirm_commit(path))
-        status = commit_document(context, &spec, path, text);
+        status = commit_document(context, &spec, &change);
     else if (!context->quiet)
         fprintf(stderr,
                 "\nNothing has changed. Add --yes to commit it, or save it as %s in your working "
                 "copy and git push.\n",
                 path);
+    json_decref(change.before);
+    json_decref(change.files);
     free(text);
     return status;
 }

@@ -13,6 +13,7 @@
 #include "tools/agentctl/apps/os_import.h"
 #include "tools/agentctl/apps/os_repository.h"
 #include "tools/agentctl/apps/words.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/lib/os_push_limit.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/shell/os_login.h"

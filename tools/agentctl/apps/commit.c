@@ -10,6 +10,7 @@
 #include "proto/base/unicode.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/os_import.h"
+#include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/manifest/recipe.h"
@@ -256,16 +257,18 @@ int apps_check_files(json_t *before, json_t *files, bool warns, struct desired *
     return rc;
 }
 
-static int follow_commit(const struct context *context, const char *commit,
-                         const struct desired *desired, const char *app, bool is_first,
-                         const char *notice)
+int apps_follow_commit(const struct context *context, const char *commit,
+                       const struct desired *desired, const char *app, bool is_first,
+                       const char *notice)
 {
     enum verdict verdict;
 
     fprintf(stderr, VERDICT_PREFIX "committed as %.10s\n", commit);
+    if (!option_given(context, "--no-wait"))
+        print_prefixed(VERDICT_PREFIX, notice);
+    (void)branch_await_load(context, NULL); /* the wait below reports an agent that is silent */
     if (option_given(context, "--no-wait"))
         return 0;
-    print_prefixed(VERDICT_PREFIX, notice);
     progress_follow(context, commit, 0);
     verdict = get_verdict(context, commit, app);
     if (verdict != VERDICT_GOOD)
@@ -276,61 +279,13 @@ static int follow_commit(const struct context *context, const char *commit,
 
 int apps_await_commit(const struct context *context, const char *commit, const char *app)
 {
-    return follow_commit(context, commit, NULL, app, false, NULL);
-}
-
-/* The branch's files, if it has moved on from @before without a change to any of @files. */
-static json_t *fetch_newer_base(const struct context *context, const json_t *before, json_t *files)
-{
-    json_t *now = client_get(context, "/v1/files?rev=branch", NULL), *content;
-    bool fits = now != NULL && !member_is(now, "commit", member_string(before, "commit"));
-    const char *path;
-
-    json_object_foreach(files, path, content)
-    {
-        const char *old = member_string(json_object_get(before, "files"), path);
-
-        fits = fits && strcmp(member_string(json_object_get(now, "files"), path), old) == 0 &&
-               json_object_get(json_object_get(now, "binaryFiles"), path) == NULL;
-    }
-    if (fits)
-        return now;
-    json_decref(now);
-    return NULL;
+    return apps_follow_commit(context, commit, NULL, app, false, NULL);
 }
 
 int apps_commit_files(const struct context *context, json_t *before, json_t *files,
                       const char *subject, const char *app)
 {
-    return apps_commit_with_notice(context, before, files, subject, app, NULL);
-}
+    struct file_change change = {.before = before, .files = files, .subject = subject, .app = app};
 
-int apps_commit_with_notice(const struct context *context, json_t *before, json_t *files,
-                            const char *subject, const char *app, const char *notice)
-{
-    json_t *base = json_incref(before);
-    int status = 0, tries = 0;
-
-    do {
-        json_t *done = NULL, *newer = NULL;
-        struct desired *next = NULL;
-        struct err err;
-        int rc = apps_check_files(base, files, true, &next, &err);
-
-        if (rc == ERR_NONE)
-            rc = submit_files(context, json_pack("{s:O, s:s}", "files", files, "subject", subject),
-                              member_string(base, "commit"), &done, &err);
-        if (rc == ERR_CONFLICT && base != NULL && ++tries < APP_COMMIT_TRIES_MAX)
-            newer = fetch_newer_base(context, base, files);
-        if (rc == ERR_NONE)
-            status = follow_commit(context, member_string(done, "commit"), next, app, base == NULL,
-                                   notice);
-        else if (newer == NULL)
-            status = fail(&err);
-        desired_free(next);
-        json_decref(done);
-        json_decref(base);
-        base = newer;
-    } while (base != NULL);
-    return status;
+    return change_deploy(context, &change);
 }

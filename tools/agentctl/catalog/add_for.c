@@ -1,10 +1,13 @@
-/* On a Pi, a link takes two commits: the server's, and after its verdict the app's. An app that
- * fails for another reason thus does not take its new database back with it. */
+/* A link is one commit, in which the app is a group of its own. The agent keeps that at a gate
+ * until the server has passed, and an app that fails does not take its new database back with it.
+ */
 #include "tools/agentctl/catalog/add_for.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/git/os_git_changes.h"
+#include "agent/desired/versions.h"
 #include "agent/desired/yaml/formats.h"
 #include "agent/desired/yaml/report.h"
 #include "tools/agentctl/apps/apps.h"
@@ -104,7 +107,7 @@ static int check_takes_links(const struct addition *a, const struct app_link *li
                    server->file, link->server, link->app);
 }
 
-/* ---- the server's commit ---- */
+/* ---- the server's side ---- */
 
 static int add_login(struct addition *a, const struct app_link *link, struct err *err)
 {
@@ -187,32 +190,45 @@ static void advise_updates(const struct linking *l)
     }
 }
 
-/* ---- the app's commit ---- */
+/* ---- the app's side ---- */
 
-static int set_variables(const struct linking *l, const struct link_repository *repository,
-                         struct err *err)
+/* Whether the last change of the app has failed, and what runs lacks one of the links. */
+static bool has_failed_link(const struct linking *l)
 {
+    const struct context *context = l->addition->context;
+    json_t *status = client_get(context, "/v1/status", NULL);
+    bool has_failed = deliver_has_failed_change(status, l->app), lacks_link = false;
+    struct desired *applied = has_failed ? fetch_desired(context, "/v1/files", NULL, NULL) : NULL;
+
+    for (size_t i = 0; i < l->count; i++)
+        lacks_link = lacks_link || app_link_find_user(&l->links[i], applied) == NULL;
+    desired_free(applied);
+    json_decref(status);
+    return has_failed && lacks_link;
+}
+
+static int plan_app(const struct linking *l, bool is_in_clone, struct err *err)
+{
+    struct addition *a = l->addition;
+    const struct link_repository repository = {a->before, a->desired, a->files};
+    size_t server_files = json_object_size(a->files);
+    bool can_ask = !option_given(a->context, "--keys");
     int rc = ERR_NONE;
 
     for (size_t i = 0; i < l->count && rc == ERR_NONE; i++)
-        rc = app_link_set_variable(&l->links[i], repository, name_variable(l, &l->links[i]), err);
-    return rc;
-}
-
-/* Checks both commits before the first is made. With @joins they become one. */
-static int plan_app(const struct linking *l, bool joins, struct err *err)
-{
-    const struct addition *a = l->addition;
-    const struct link_repository both = {a->before, a->desired,
-                                         joins ? json_incref(a->files) : json_copy(a->files)};
-    struct desired *next = NULL;
-    int rc = set_variables(l, &both, err);
-
-    if (rc == ERR_NONE)
-        rc = apps_check_files(a->before, both.files, false, &next, err);
-    desired_free(next);
-    json_decref(both.files);
-    return rc;
+        rc = app_link_set_variable(&l->links[i], &repository, name_variable(l, &l->links[i]), err);
+    if (rc != ERR_NONE || !apps_has_workloads(a->desired, l->app))
+        return rc;
+    if (json_object_size(a->files) == server_files) {
+        if (!can_ask || !has_failed_link(l))
+            return ERR_NONE;
+        text_put(&a->trailers, "Retry: %s\n", l->app);
+    }
+    a->linked = l->app;
+    /* A Pi with 0.5 learns the groups from a newer one, which must get the commit first. */
+    if (!is_in_clone || (can_ask && cluster_knows(a->context, SCHEMA_0_6)))
+        text_put(&a->trailers, CHANGES_LATER_TRAILER ": %s\n", l->app);
+    return ERR_NONE;
 }
 
 static const char *find_similar_app(const struct desired *desired, const char *app)
@@ -247,67 +263,55 @@ static void print_links(const struct linking *l, const struct desired *desired)
     }
 }
 
-static int commit_app(const struct linking *l)
+static void explain_failure(const struct linking *l)
 {
-    const struct context *context = l->addition->context;
-    struct link_repository now = {.files = json_object()};
-    char subject[sizeof l->addition->subject];
-    struct err err;
-    int status = 0, rc;
+    json_t *status = client_get(l->addition->context, "/v1/status", NULL);
+    bool has_failed_server = false;
 
-    snprintf(subject, sizeof subject, "Link %.40s to %s", l->app, l->entries);
-    now.desired = fetch_desired(context, "/v1/files?rev=branch", &now.before, &err);
-    rc = now.desired != NULL ? set_variables(l, &now, &err) : err.code;
-    if (rc == ERR_NONE && json_object_size(now.files) > 0)
-        rc = apps_withdraw_failed_code(context, l->app, &err);
-    if (rc != ERR_NONE) {
-        status = fail_with(rc, "%s is not linked yet, so repeat this command later: %s", l->app,
-                           err.text);
-    } else if (json_object_size(now.files) > 0) {
-        fprintf(stderr, VERDICT_PREFIX "linking %s to %s\n", l->app, l->entries);
-        status = apps_commit_files(context, now.before, now.files, subject, l->app);
+    for (const struct app_link *link = l->links; link < l->links + l->count; link++) {
+        if (!deliver_has_failed_change(status, link->server))
+            continue;
+        has_failed_server = true;
+        fprintf(stderr,
+                VERDICT_PREFIX "%s is unchanged, because %s has failed. Remove the cause, and run "
+                               "again: add %s --for %s\n" VERDICT_PREFIX
+                               "a push of %s needs that first, or else: db unlink %s --in %s\n",
+                l->app, link->server, link->entry, l->app, l->app, l->app, link->entry);
     }
-    if (status == 0 && now.desired != NULL)
-        print_links(l, now.desired);
-    else if (status == err_exit_status(ERR_DEGRADED))
+    if (has_failed_server)
+        advise_updates(l);
+    else
         fprintf(stderr,
                 VERDICT_PREFIX "the link stays, so the next push or setting of %s has it too\n",
                 l->app);
-    desired_free(now.desired);
-    json_decref(now.before);
-    json_decref(now.files);
-    return status;
+    json_decref(status);
 }
 
 int add_for_app(struct addition *a, const char *app, bool is_in_clone)
 {
-    bool is_dry_run = option_given(a->context, "--dry-run");
-    bool is_one_commit = is_in_clone || is_dry_run;
     struct linking l = {.addition = a, .app = app};
-    bool renews = option_given(a->context, "--new-password");
+    bool renews = option_given(a->context, "--new-password"), has_failed;
     struct err err;
     int status, rc = plan_servers(&l, &err);
 
     if (rc == ERR_NONE && !renews)
-        rc = plan_app(&l, is_one_commit, &err);
+        rc = plan_app(&l, is_in_clone, &err);
     if (rc != ERR_NONE)
         return fail_with(rc, "nothing was changed: %s", err.text);
-    a->has_sequel = !is_one_commit;
     status = deliver_addition(a, is_in_clone);
-    if (status == err_exit_status(ERR_DEGRADED))
+    has_failed = status == err_exit_status(ERR_DEGRADED);
+    if (has_failed && renews)
         advise_updates(&l);
-    if (renews && status == 0 && !is_dry_run)
+    else if (has_failed)
+        explain_failure(&l);
+    if (status != 0 || option_given(a->context, "--dry-run"))
+        return status;
+    if (renews)
         fprintf(stderr, VERDICT_PREFIX "that commit gives %s a new password for %s, in its URL\n",
                 app, l.entries);
-    if (renews)
-        return status;
-    if (status != 0)
-        fprintf(stderr, VERDICT_PREFIX "%s is unchanged. Repeat this command to link it\n", app);
-    else if (!is_one_commit)
-        status = commit_app(&l);
-    else if (!is_dry_run)
+    else
         print_links(&l, a->desired);
-    return status;
+    return 0;
 }
 
 json_t *add_list_outdated(const struct context *context, json_t *before, struct desired *desired)

@@ -18,12 +18,13 @@ struct addition {
     const char *configured;  /* the entry that gets .variables and --seal */
     json_t *variables;       /* values by name */
 
-    json_t *files;      /* the changes: contents by path */
-    json_t *apps;       /* its keys are the apps concerned, each after those that it needs */
-    struct text notes;  /* lines that are printed unless the commit fails */
-    struct text logins; /* lines that are printed whenever the commit was made */
-    char subject[192];  /* of the commit; "": it lists .named */
-    bool has_sequel;    /* the command goes on to make another commit */
+    json_t *files;        /* the changes: contents by path */
+    json_t *apps;         /* its keys are the apps concerned, each after those that it needs */
+    struct text notes;    /* lines that are printed unless the commit fails */
+    struct text logins;   /* lines that are printed whenever the commit was made */
+    char subject[192];    /* of the commit; "": it lists .named */
+    struct text trailers; /* of the commit, as whole lines */
+    const char *linked;   /* the app whose variables the commit sets or tries again; or NULL */
 };
 
 enum addition_state {

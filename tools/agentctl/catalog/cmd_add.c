@@ -316,6 +316,7 @@ static int cmd_add(const struct context *context, int argc, char **argv)
     json_decref(a.apps);
     text_free(&a.notes);
     text_free(&a.logins);
+    text_free(&a.trailers);
     return status;
 }
 

@@ -5,13 +5,12 @@
 
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/apps/summary.h"
+#include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/deploy/diff_lines.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 
-#define COMMIT_TIMEOUT_S 120 /* Git writes each of many files to an SD card */
-
-static bool has_failed_change(const json_t *status, const char *app)
+bool deliver_has_failed_change(const json_t *status, const char *app)
 {
     const json_t *record = app_revisions_find(status, app);
 
@@ -20,29 +19,24 @@ static bool has_failed_change(const json_t *status, const char *app)
 
 bool deliver_has_failed(const json_t *status, const char *app)
 {
-    return has_failed_change(status, app) &&
+    return deliver_has_failed_change(status, app) &&
            member_string(app_revisions_find(status, app), "revision")[0] == '\0';
 }
 
 /* Has the commit try the apps again whose earlier addition or update has failed. */
-static void add_retries(struct addition *a, struct text *message)
+static void add_retries(struct addition *a)
 {
     json_t *status = client_get(a->context, "/v1/status", NULL), *unused;
-    const char *app, *separator = "\n\n";
+    bool links = option_given(a->context, "--for");
+    const char *app;
 
     json_object_foreach(a->apps, app, unused)
     {
         bool updates = option_given(a->context, "--update") && json_object_get(a->named, app);
-        char path[DESIRED_PATH_MAX];
 
-        if (!(updates || a->has_sequel ? has_failed_change(status, app)
-                                       : deliver_has_failed(status, app)))
-            continue;
-        text_put(message, "%sRetry: %s", separator, app);
-        separator = "\n";
-        /* A request for a commit names at least one file. */
-        generated_path(app, path);
-        json_object_set_new(a->files, path, json_string(addition_read(a, path)));
+        if (updates || links ? deliver_has_failed_change(status, app)
+                             : deliver_has_failed(status, app))
+            text_put(&a->trailers, "Retry: %s\n", app);
     }
     json_decref(status);
 }
@@ -198,11 +192,15 @@ static void print_logins(const struct addition *a)
 }
 
 static int commit_to_clone(const struct addition *a, const struct desired *next,
-                           const char *message)
+                           struct text *message)
 {
     struct err err;
 
-    if (addition_commit_clone(a, message, &err) != ERR_NONE)
+    if (a->trailers.size > 0)
+        text_put(message, "\n\n%s", a->trailers.data);
+    if (message->failed)
+        return fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (addition_commit_clone(a, message->data, &err) != ERR_NONE)
         return fail(&err);
     fflush(stdout);
     fprintf(stderr, VERDICT_PREFIX "once the Pis have applied that commit:\n");
@@ -211,34 +209,31 @@ static int commit_to_clone(const struct addition *a, const struct desired *next,
     return 0;
 }
 
-/* The wait can take many minutes, and whoever ends it sees nothing that is printed after it. */
-static void write_notice(const struct addition *a, struct text *notice)
-{
-    if (a->logins.size > 0)
-        text_put(notice, "note this now, for when the commit is ready:\n%s", a->logins.data);
-    if (a->has_sequel && !option_given(a->context, "--new-password"))
-        text_put(notice, "the link is a second commit: if you stop waiting, repeat this command\n");
-}
-
 static int commit_to_cluster(const struct addition *a, const struct desired *next,
-                             const char *message)
+                             const char *subject)
 {
-    struct context patient = *a->context;
+    struct file_change change = {.before = a->before,
+                                 .files = a->files,
+                                 .subject = subject,
+                                 .trailers = a->trailers.data,
+                                 .app = a->linked != NULL ? a->linked : "",
+                                 .is_setting = a->linked != NULL};
     struct text notice = {0};
     bool has_failed, is_pending;
     int status;
 
-    if (!patient.timeout_given)
-        patient.timeout_s = COMMIT_TIMEOUT_S;
-    write_notice(a, &notice);
-    status = apps_commit_with_notice(&patient, a->before, a->files, message, "", notice.data);
+    /* The wait can take many minutes, and whoever ends it sees nothing that is printed after it. */
+    if (a->logins.size > 0)
+        text_put(&notice, "note this now, for when the commit is ready:\n%s", a->logins.data);
+    change.notice = notice.data;
+    status = change_deploy(a->context, &change);
     text_free(&notice);
     has_failed = status == err_exit_status(ERR_DEGRADED);
     is_pending = status == err_exit_status(ERR_TIMEOUT) ||
                  (status == 0 && option_given(a->context, "--no-wait"));
-    if (status != 0 && !has_failed && !is_pending)
-        return status;               /* there is no commit */
-    if (has_failed && a->has_sequel) /* other apps may use that server */
+    if (!change.is_committed)
+        return status;
+    if (has_failed && option_given(a->context, "--for")) /* other apps may use that server */
         fprintf(stderr, VERDICT_PREFIX "the files and passwords stay in flock.git\n");
     else if (has_failed)
         fprintf(stderr,
@@ -255,10 +250,35 @@ static int commit_to_cluster(const struct addition *a, const struct desired *nex
     return status;
 }
 
+/* The command may have been typed before, and its commit may still be without a verdict. */
+static int report_unchanged(const struct addition *a, bool follows)
+{
+    const char *app, *linked = option_value(a->context, "--for");
+    bool was_open = false;
+    json_t *unused;
+    int status = 0;
+
+    if (linked == NULL || !follows)
+        fprintf(stderr, VERDICT_PREFIX
+                "nothing was changed: the repository has that already\n" VERDICT_PREFIX
+                "status shows whether it runs. If you have missed a "
+                "password: add NAME --new-password\n");
+    json_object_foreach(a->apps, app, unused)
+    {
+        if (follows && status == 0)
+            status = change_await_open(a->context, app, &was_open);
+    }
+    if (follows && status == 0 && linked != NULL)
+        status = change_await_open(a->context, linked, &was_open);
+    if (status == 0)
+        print_urls(a, a->desired);
+    return status;
+}
+
 int deliver_addition(struct addition *a, bool is_in_clone)
 {
     bool is_dry_run = option_given(a->context, "--dry-run");
-    bool warns = is_dry_run || is_in_clone; /* otherwise apps_commit_files does */
+    bool warns = is_dry_run || is_in_clone; /* otherwise change_deploy does */
     struct desired *next = NULL;
     struct text message = {0};
     struct err err;
@@ -266,23 +286,18 @@ int deliver_addition(struct addition *a, bool is_in_clone)
 
     write_subject(a, &message);
     if (!option_given(a->context, "--keys"))
-        add_retries(a, &message);
-    if (message.failed || a->notes.failed || a->logins.failed) {
+        add_retries(a);
+    if (message.failed || a->trailers.failed || a->notes.failed || a->logins.failed) {
         status = fail_with(ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    } else if (json_object_size(a->files) == 0) {
-        if (!a->has_sequel)
-            fprintf(stderr, VERDICT_PREFIX
-                    "nothing was changed: the repository has that already\n" VERDICT_PREFIX
-                    "status shows whether it runs. If you have missed a "
-                    "password: add NAME --new-password\n");
-        print_urls(a, a->desired);
+    } else if (json_object_size(a->files) == 0 && a->trailers.size == 0) {
+        status = report_unchanged(a, !is_dry_run && !is_in_clone);
     } else if (apps_check_files(a->before, a->files, warns, &next, &err) != ERR_NONE ||
                check_pairs(a, next, &err) != ERR_NONE || check_host(a, next, &err) != ERR_NONE) {
         status = fail_with(err.code, "nothing was changed: %s", err.text);
     } else if (is_dry_run) {
         status = print_changes(a);
     } else if (is_in_clone) {
-        status = commit_to_clone(a, next, message.data);
+        status = commit_to_clone(a, next, &message);
     } else {
         status = commit_to_cluster(a, next, message.data);
     }

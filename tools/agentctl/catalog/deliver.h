@@ -10,5 +10,6 @@ int deliver_addition(struct addition *a, bool is_in_clone);
 
 /* Whether @app has failed and nothing of it runs. @status answers GET /v1/status, or is NULL. */
 bool deliver_has_failed(const json_t *status, const char *app);
+bool deliver_has_failed_change(const json_t *status, const char *app); /* an earlier one may run */
 
 #endif

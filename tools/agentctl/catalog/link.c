@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/git/os_git_changes.h"
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/manifest/manifest.h"
 
@@ -29,7 +30,7 @@ int app_link_describe(const struct tree_node *entry, const char *app, struct app
     } else {
         snprintf(link->server, sizeof link->server, "%s", entry->key);
         snprintf(link->secret, sizeof link->secret, "%.16s-for-%.40s", entry->key, app);
-        snprintf(link->file, sizeof link->file, "apps/%s/files/links/%.40s", entry->key, app);
+        snprintf(link->file, sizeof link->file, APP_LOGIN_PATH, entry->key, app);
     }
     snprintf(link->password, sizeof link->password, "${secret:%s/password}", link->secret);
     return manifest_check_name(app, err);
@@ -181,7 +182,7 @@ int app_link_remove_variables(const struct app_link *link, const struct link_rep
 /* ---- the server's side ---- */
 
 void app_link_remove_login(const struct app_link *link, const struct link_repository *repository,
-                           struct text *notes)
+                           struct text *notes, struct text *trailers)
 {
     const json_t *files = json_object_get(repository->before, "files");
     char secret[DESIRED_PATH_MAX];
@@ -195,6 +196,7 @@ void app_link_remove_login(const struct app_link *link, const struct link_reposi
     snprintf(secret, sizeof secret, "apps/%s/secret-%s.yaml", link->server, link->secret);
     if (json_object_get(files, secret) != NULL)
         json_object_set_new(repository->files, secret, json_null());
+    text_put(trailers, CHANGES_LATER_TRAILER ": %s\n", link->server);
     text_put(notes,
              "%s loses its login to %s, which keeps its data. To use that again: add %s --for %s. "
              "To delete it: db delete %s --in %s\n",
@@ -202,7 +204,7 @@ void app_link_remove_login(const struct app_link *link, const struct link_reposi
 }
 
 int app_link_remove_logins(const char *app, const struct link_repository *repository,
-                           struct text *notes, struct err *err)
+                           struct text *notes, struct text *trailers, struct err *err)
 {
     struct catalog catalog = {0};
     struct app_link link;
@@ -210,7 +212,7 @@ int app_link_remove_logins(const char *app, const struct link_repository *reposi
 
     for (const struct tree_node *entry = catalog.entries.node.first; entry; entry = entry->next)
         if (app_link_describe(entry, app, &link, NULL) == ERR_NONE)
-            app_link_remove_login(&link, repository, notes);
+            app_link_remove_login(&link, repository, notes, trailers);
     catalog_free(&catalog);
     return rc;
 }

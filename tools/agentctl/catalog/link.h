@@ -57,12 +57,13 @@ int app_link_remove_variables(const struct app_link *link, const struct link_rep
                               struct err *err);
 
 /* Removes the app's login from a shared server. If the app has a login or a server, appends a line
- * to @notes that says what becomes of its data. */
+ * to @notes that says what becomes of its data. @trailers gets the line by which the server waits
+ * for the app. */
 void app_link_remove_login(const struct app_link *link, const struct link_repository *repository,
-                           struct text *notes);
+                           struct text *notes, struct text *trailers);
 
 /* The same for all links of @app. Errors: those of catalog_load. */
 int app_link_remove_logins(const char *app, const struct link_repository *repository,
-                           struct text *notes, struct err *err);
+                           struct text *notes, struct text *trailers, struct err *err);
 
 #endif

@@ -50,7 +50,7 @@ int addition_commit_clone(const struct addition *a, const char *message, struct 
     char path[PATH_MAX], head[COMMIT_TEXT], tree[COMMIT_TEXT];
     const struct git_repo repo = {.path = path};
     const char *parent = member_string(a->before, "commit"), *name;
-    struct git_change *changes = calloc(json_object_size(a->files), sizeof *changes);
+    struct git_change *changes = calloc(json_object_size(a->files) + 1, sizeof *changes);
     size_t count = 0;
     json_t *text;
     int rc;

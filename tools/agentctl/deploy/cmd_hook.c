@@ -12,6 +12,7 @@
 #include "agent/sys/os_file.h"
 #include "agent/desired/desired.h"
 #include "agent/git/os_git.h"
+#include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/kube_check.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/commit_files.h"
@@ -198,6 +199,14 @@ static bool is_plain_tag(const struct git_repo *repo, const char *reference)
            strcmp(reference + strlen(TAGS), "HEAD") != 0;
 }
 
+/* The push of an app makes its commit anew if the branch has moved, which Git finds by itself. */
+static int await_turn(const struct context *context, const char *old, struct err *err)
+{
+    int rc = getenv(APP_VARIABLE) != NULL ? branch_await_turn(context, old, err) : ERR_NONE;
+
+    return rc == BRANCH_MOVED ? ERR_NONE : rc;
+}
+
 /* One line of standard input: "<old> <new> <reference>". Sets *@has_branch if it is the branch. */
 static int check_reference(const struct context *context, const struct git_repo *repo, char *line,
                            bool *has_branch, char **report, struct err *err)
@@ -206,6 +215,7 @@ static int check_reference(const struct context *context, const struct git_repo 
     char *old = strtok_r(line, " \n", &rest);
     char *new = strtok_r(NULL, " \n", &rest);
     char *reference = strtok_r(NULL, " \n", &rest);
+    int rc;
 
     if (old == NULL || new == NULL || reference == NULL)
         return err_set(err, ERR_INVALID, "Git gave the hook a line that it does not understand");
@@ -221,12 +231,16 @@ static int check_reference(const struct context *context, const struct git_repo 
         return err_set(err, ERR_DENIED, "the branch %s cannot be deleted", repo->branch);
     if (git_is_strict(repo)) {
         char signer[GIT_AUTHOR_MAX];
-        int rc = git_verify(repo, new, signer, err);
+
+        rc = git_verify(repo, new, signer, err);
         if (rc != ERR_NONE)
             return rc;
         fprintf(stderr, "covey: signed by %s\n", signer);
     }
-    return check_commit(context, repo, strcmp(old, NO_COMMIT) != 0 ? old : "", new, report, err);
+    if (strcmp(old, NO_COMMIT) == 0)
+        old[0] = '\0';
+    rc = check_commit(context, repo, old, new, report, err);
+    return rc == ERR_NONE ? await_turn(context, old, err) : rc;
 }
 
 static int pre_receive(const struct context *context)

@@ -88,16 +88,6 @@ void show_event(const struct context *context, const json_t *event);
 const char *app_state_label(const json_t *app);
 void show_suspended(const json_t *apps); /* a line for each suspended app */
 
-/* cmd_trust.c: commits the changes in @body, a request for POST /v1/files, and releases it. The
- * commit is signed if --key is given. Unless @parent is NULL, the branch must still stand at that
- * commit, or have none. *@done is the agent's answer. Errors: ERR_CONFLICT (it was refused). */
-int submit_files(const struct context *context, json_t *body, const char *parent, json_t **done,
-                 struct err *err);
-
-/* The same for a commit that the agent has prepared: @proposal has its "text". */
-int submit_commit(const struct context *context, const json_t *proposal, json_t **done,
-                  struct err *err);
-
 /* commit_files.c: parses @document, the answer to GET /v1/files. Free *@desired with desired_free.
  */
 struct desired;

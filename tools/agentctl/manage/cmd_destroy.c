@@ -4,6 +4,7 @@
 
 #include "tools/agentctl/apps/apps.h"
 #include "tools/agentctl/catalog/link.h"
+#include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/manifest/yaml_text.h"
 
 #define INSTEAD "Delete the app's folder in a clone of the cluster's repository, and push that."
@@ -16,6 +17,7 @@ struct removal {
     struct desired *applied; /* what runs; NULL: nothing */
     json_t *files;           /* the changes */
     struct text links;       /* lines on what becomes of its databases and logs */
+    struct text trailers;
 };
 
 static bool has_folder(const struct removal *r)
@@ -177,7 +179,7 @@ static int plan_removal(const struct context *context, struct removal *r, struct
     r->files = json_pack("{s:n}", r->folder);
     remove_logs_to(r);
     rc = app_link_remove_logins(r->app, &(struct link_repository){r->before, r->desired, r->files},
-                                &r->links, err);
+                                &r->links, &r->trailers, err);
     return rc == ERR_NONE ? check_rest(r, err) : rc;
 }
 
@@ -222,29 +224,41 @@ static int print_consequences(const struct context *context, const struct remova
     return ERR_NONE;
 }
 
+static int commit_removal(const struct context *context, const struct removal *r)
+{
+    char subject[sizeof "Remove " + NODE_NAME_MAX];
+    struct file_change change = {.before = r->before,
+                                 .files = r->files,
+                                 .subject = subject,
+                                 .trailers = r->trailers.data,
+                                 .app = r->app};
+
+    snprintf(subject, sizeof subject, "Remove %s", r->app);
+    return change_deploy(context, &change);
+}
+
 static int cmd_destroy(const struct context *context, int argc, char **argv)
 {
     struct removal r = {.app = argv[0]};
-    char subject[sizeof "Remove " + NODE_NAME_MAX];
     struct err err;
     int status;
 
     if (argc != 1 || !name_valid(argv[0]))
         return usage("destroy", "needs the name of one app");
     snprintf(r.folder, sizeof r.folder, "apps/%s", r.app);
-    snprintf(subject, sizeof subject, "Remove %s", r.app);
     if (plan_removal(context, &r, &err) != ERR_NONE ||
         print_consequences(context, &r, &err) != ERR_NONE)
         status = fail(&err);
     else if (!option_given(context, "--yes") && !confirm("Remove the app?"))
         status = fail_with(ERR_USAGE, "nothing was changed. Add --yes to remove %s", r.app);
     else
-        status = apps_commit_files(context, r.before, r.files, subject, r.app);
+        status = commit_removal(context, &r);
     desired_free(r.applied);
     desired_free(r.desired);
     json_decref(r.before);
     json_decref(r.files);
     text_free(&r.links);
+    text_free(&r.trailers);
     return status;
 }
 

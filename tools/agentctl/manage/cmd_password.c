@@ -96,7 +96,7 @@ static bool is_user_name(const char *user)
 
 static int set_password(const struct context *context, struct route_edit *edit, const char *user)
 {
-    bool is_given = option_given(context, "--stdin"), is_committed;
+    bool is_given = option_given(context, "--stdin");
     char password[PASSWORD_MAX + 1] = "";
     struct err err;
     int status, rc = keys_start(&err);
@@ -111,9 +111,7 @@ static int set_password(const struct context *context, struct route_edit *edit, 
     if (rc == ERR_NONE)
         rc = seal_login(context, edit, user, password, &err);
     status = rc == ERR_NONE ? route_edit_commit(context, edit, "set its password") : fail(&err);
-    is_committed = status == 0 || status == err_exit_status(ERR_DEGRADED) ||
-                   status == err_exit_status(ERR_TIMEOUT);
-    if (is_committed && !is_given)
+    if (edit->is_committed && !is_given)
         printf("Log in to %s as %s with the password %s\nIt cannot be shown again.\n", edit->app,
                user, password);
     if (status == 0 && edit->first->users != NULL)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/desired/settings/route_split.h"
+#include "tools/agentctl/apps/change/change.h"
 #include "tools/agentctl/manifest/settings_file.h"
 
 #define INSTEAD "Change the app's Route in a clone of the cluster's repository, and push that."
@@ -90,21 +91,20 @@ int route_edit_set(struct route_edit *edit, const char *field, const char *inner
 
 int route_edit_commit(const struct context *context, struct route_edit *edit, const char *what)
 {
-    struct desired *next = NULL;
-    json_t *repository = NULL;
     char subject[SUBJECT_SIZE];
+    struct file_change change = {.before = edit->before,
+                                 .files = edit->files,
+                                 .subject = subject,
+                                 .app = edit->app,
+                                 .is_setting = true};
+    json_t *repository = NULL;
     struct err err;
-    int rc =
-        apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
+    int status, rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD,
+                                         &repository, &err);
 
     json_decref(repository);
-    if (rc == ERR_NONE) /* before failed code is taken back, so that a mistake changes nothing */
-        rc = apps_check_files(edit->before, edit->files, false, &next, &err);
-    desired_free(next);
-    if (rc == ERR_NONE)
-        rc = apps_withdraw_failed_code(context, edit->app, &err);
-    if (rc != ERR_NONE)
-        return fail(&err);
     snprintf(subject, sizeof subject, "Configure %.63s: %.80s", edit->app, what);
-    return apps_commit_files(context, edit->before, edit->files, subject, edit->app);
+    status = rc == ERR_NONE ? change_deploy(context, &change) : fail(&err);
+    edit->is_committed = change.is_committed;
+    return status;
 }

@@ -10,6 +10,7 @@ struct route_edit {
     struct desired *desired;           /* of those files */
     const struct desired_route *first; /* of the app */
     json_t *files;                     /* the changes */
+    bool is_committed;
 };
 
 /* Call route_edit_close after a failure too. Errors: ERR_NOTFOUND, and those of fetch_desired. */
