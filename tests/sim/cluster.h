@@ -110,6 +110,8 @@ struct cluster_spec {
     unsigned shop_revision;
     bool dumps; /* of the shop */
     struct cluster_app apps[CLUSTER_APPS];
+    bool is_linked;    /* the app a refers to a port that c has only then */
+    const char *later; /* the app that the commit deploys later; NULL: none */
 };
 
 struct cluster;
@@ -200,6 +202,7 @@ bool cluster_app_is_good(const struct cluster *c, size_t app, unsigned revision)
 enum cluster_release { RELEASE_THIS, RELEASE_0_3 = '3', RELEASE_0_5 = '5' };
 /* Restarts the agent of @node by the rules of @release. */
 void cluster_set_release(struct cluster *cluster, size_t node, enum cluster_release release);
+bool cluster_app_has_passed(const struct cluster *c, size_t app, unsigned revision); /* anywhere */
 size_t cluster_folder_of(size_t app);
 bool cluster_app_builds(const struct cluster_app *app);
 

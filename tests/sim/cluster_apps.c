@@ -29,6 +29,8 @@ size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_fi
 
     for (size_t i = 0; i < CLUSTER_APPS; i++, text += APP_DOCUMENT_MAX) {
         const struct cluster_app *app = &spec->apps[i];
+        bool has_link = spec->is_linked && strcmp(apps[i].name, "a") == 0;
+        bool has_login = spec->is_linked && strcmp(apps[i].name, "c") == 0;
         char build[80] = "";
 
         if (app->revision == 0)
@@ -42,13 +44,15 @@ size_t apps_write(const struct cluster_spec *spec, char *text, struct desired_fi
         }
         snprintf(text, APP_DOCUMENT_MAX,
                  "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: %s}\nspec:\n"
-                 "  command: [app]\n  nodeSelector: %s\n  ports: [{name: http, port: %zu}]\n"
-                 "  env: [{name: REVISION, value: \"%s%u\"}%s]\n"
+                 "  command: [app]\n  nodeSelector: %s\n  ports: [{name: http, port: %zu}%s]\n"
+                 "  env: [{name: REVISION, value: \"%s%u\"}%s%s]\n"
                  "  terminationGracePeriodSeconds: 2\n"
                  "  readinessProbe: {tcpSocket: {port: http}, periodSeconds: 2}\n%s",
                  apps[i].name, app->fault == APP_FITS_NOWHERE ? "{zone: z}" : apps[i].selector,
-                 7000 + i, app->fault == APP_HANGS ? PROCESS_SICK : "", app->revision,
-                 app->fault == APP_EXITS ? ", {name: CRASH_MS, value: \"20\"}" : "", build);
+                 7000 + i, has_login ? ", {name: login, port: 7100}" : "",
+                 app->fault == APP_HANGS ? PROCESS_SICK : "", app->revision,
+                 app->fault == APP_EXITS ? ", {name: CRASH_MS, value: \"20\"}" : "",
+                 has_link ? ", {name: URL, value: \"${service:c/login}\"}" : "", build);
         files[count++] = (struct desired_file){.path = apps[i].path, .data = text};
     }
     return count;

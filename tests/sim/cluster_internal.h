@@ -103,8 +103,9 @@ struct sim_tree { /* the files of a commit */
 };
 
 struct commit {
-    struct sim_tree *tree;           /* malloc; NULL until git_tree */
-    bool is_good[CLUSTER_FOLDERS];   /* as a revision, on any node */
+    struct sim_tree *tree;            /* malloc; NULL until git_tree */
+    bool has_passed[CLUSTER_FOLDERS]; /* on some node, perhaps as untried */
+    bool is_good[CLUSTER_FOLDERS];    /* as a revision, on any node */
     char canary[DESIRED_CANARY_MAX]; /* its trailer; "" for none */
     char id[COMMIT_TEXT];
     int parents[2]; /* -1: none */

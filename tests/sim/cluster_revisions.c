@@ -73,6 +73,8 @@ struct changes *revisions_list_changes(struct cluster *c, int since, const struc
         memcpy(change->commit, commit->id, COMMIT_TEXT);
         change->place = revisions_place(c, i);
         change->names_canary = commit->canary[0] != '\0';
+        if (commit->spec.later != NULL)
+            app_names_add(&change->later, commit->spec.later);
         if (commit->parents[1] >= 0)
             add_merge(c, head, i, &change->apps);
         else
@@ -113,6 +115,7 @@ static void check_good(struct machine *m, const struct app *app, size_t folder)
 
     if (good < 0)
         return;
+    c->commits[git_find(c, app_fallback(app))].has_passed[folder] = true;
     c->commits[good].is_good[folder] = true;
     for (size_t i = 0; c->checks_good && i < CLUSTER_APPS; i++) {
         unsigned revision = c->commits[good].spec.apps[i].revision;
@@ -184,6 +187,15 @@ void revisions_store(struct machine *m, const struct revisions *all)
 void cluster_check_good_revisions(struct cluster *c)
 {
     c->checks_good = true;
+}
+
+bool cluster_app_has_passed(const struct cluster *c, size_t app, unsigned revision)
+{
+    for (const struct commit *commit = c->commits; commit < c->commits + c->commit_count; commit++)
+        if (commit->spec.apps[app].revision == revision &&
+            commit->has_passed[cluster_folder_of(app)])
+            return true;
+    return false;
 }
 
 int cluster_common_revision(const struct cluster *c, const char *name)

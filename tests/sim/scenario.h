@@ -90,6 +90,7 @@ void play_merges(struct scenario_run *scenario);
 void play_apps(struct scenario_run *scenario);
 
 /* scenarios_revisions.c */
+void play_links(struct scenario_run *scenario);
 void play_revisions(struct scenario_run *scenario);
 
 /* scenarios_revision_rules.c */

@@ -570,6 +570,7 @@ const struct scenario scenarios[] = {
      play_built_pushes},
     {"apps", "a broken or untried app goes back alone, and blocks no other", 2, 0.2, false,
      play_apps},
+    {"links", "an app waits for the rest of its commit", 2, 0.03, false, play_links},
     {"revisions", "overlapping pushes are judged app by app", 2, 0.03, false, play_revisions},
     {"reloads", "a bad file reaches one replica, and its rollback clears the backoff", 3, 0.1,
      false, play_reloads},

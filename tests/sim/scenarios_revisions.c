@@ -7,7 +7,9 @@
  * 3. In the end each app whose last push was good serves that push, and no app has gone back behind
  *    the revision that it had before.
  * 4. In the end all nodes, and all processes of an app, have one revision.
- * 5. In a calm cluster, two apps of one commit pass or fail together. A fix brings both back. */
+ * 5. In a calm cluster, two apps of one commit pass or fail together. A fix brings both back.
+ * 6. An app that is deployed later runs nowhere until the app that it needs has passed. It follows
+ *    when that is repaired, and its own failure does not take the other back. */
 #include "tests/sim/scenario.h"
 
 #define HEALTH_S 8
@@ -29,6 +31,7 @@ struct story {
     struct cluster *cluster;
     struct cluster_spec spec; /* as in Git */
     unsigned version;
+    bool checks_order;
     int settled[CLUSTER_FOLDERS]; /* the revision at the end of the last round */
     bool is_pushed[CLUSTER_FOLDERS];
     int64_t due[CLUSTER_APPS]; /* when its version in Git must serve; 0: at no fixed time */
@@ -61,11 +64,23 @@ static bool serves_newest(const struct story *s, size_t app)
     return cluster_app_serves(s->cluster, app) == s->spec.apps[app].revision;
 }
 
+/* Invariant 6. */
+static void check_order(const struct story *s)
+{
+    size_t first = s->spec.is_linked ? C : A, second = s->spec.is_linked ? A : C;
+
+    for (size_t node = 0; s->checks_order && node < cluster_count(s->cluster); node++)
+        if (cluster_app_runs_on(s->cluster, node, second) == s->spec.apps[second].revision &&
+            !cluster_app_has_passed(s->cluster, first, s->spec.apps[first].revision))
+            cluster_break(s->cluster, "%s runs before %s has passed", names[second], names[first]);
+}
+
 static bool run(struct story *s, int64_t ms)
 {
     struct cluster *c = s->cluster;
 
     for (; ms > 0 && cluster_run(c, ms < LOOK_MS ? ms : LOOK_MS); ms -= LOOK_MS) {
+        check_order(s);
         for (size_t i = 0; i < CLUSTER_FOLDERS; i++)
             if (!s->is_pushed[i] && cluster_common_revision(c, names[i]) != s->settled[i])
                 cluster_break(c, "%s has another revision, though it got no push", names[i]);
@@ -131,12 +146,17 @@ static void change(struct story *s, size_t app, enum cluster_fault fault)
     s->due[app] = 0;
 }
 
+static enum cluster_fault pick_fault(struct story *s)
+{
+    return pick(s, 2) == 0 ? APP_WORKS : (enum cluster_fault)pick(s, APP_FAULTS);
+}
+
 static void push_one(struct story *s, bool is_calm)
 {
     size_t app = pick(s, CLUSTER_APPS);
     bool is_alone = (app == A || app == C) && !s->is_pushed[app];
 
-    change(s, app, pick(s, 2) == 0 ? APP_WORKS : (enum cluster_fault)pick(s, APP_FAULTS));
+    change(s, app, pick_fault(s));
     if (is_calm && is_alone && works(s, app) && !cluster_app_builds(&s->spec.apps[app]))
         s->due[app] = cluster_now(s->cluster) + PROMPT_MS;
     cluster_push(s->cluster, pick_running(s), &s->spec);
@@ -200,10 +220,43 @@ static void push_together(struct story *s)
         check_good_pushes(s);
 }
 
-void play_revisions(struct scenario_run *scenario)
+static void repair(struct story *s, size_t app)
+{
+    if (!settle(s) || works(s, app))
+        return;
+    change(s, app, APP_WORKS);
+    s->is_pushed[A] = s->is_pushed[C] = true;
+    cluster_push(s->cluster, pick_running(s), &s->spec);
+}
+
+/* Links a to c in one commit, or unlinks it. */
+static void push_link(struct story *s, size_t first, size_t second)
+{
+    enum trouble trouble = (enum trouble)pick(s, SUSPENSION);
+    size_t victim = pick(s, cluster_count(s->cluster));
+
+    change(s, first, pick_fault(s));
+    change(s, second, pick_fault(s));
+    s->spec.is_linked = first == C;
+    s->spec.later = names[second];
+    s->checks_order = true;
+    cluster_push(s->cluster, pick_running(s), &s->spec);
+    s->spec.later = NULL;
+    run(s, (int64_t)pick(s, 15000));
+    set_trouble(s, trouble, victim, true);
+    run(s, (int64_t)pick(s, 15000));
+    set_trouble(s, trouble, victim, false);
+    repair(s, first);
+    if (settle(s) && !serves_newest(s, first))
+        cluster_break(s->cluster, "%s does not serve, although it works", names[first]);
+    repair(s, second);
+    if (settle(s))
+        check_good_pushes(s);
+}
+
+static struct story begin_story(struct cluster *c)
 {
     static const char *const orders[] = {NULL, "StopFirst", "StartFirst"};
-    struct cluster *c = scenario->cluster;
     struct story s = {.cluster = c,
                       .spec = {.hold_down_s = 3, .health_s = HEALTH_S, .no_vips = true},
                       .version = 2 * CLUSTER_APPS,
@@ -216,6 +269,23 @@ void play_revisions(struct scenario_run *scenario)
     cluster_push(c, 0, &s.spec);
     settle(&s);
     cluster_check_good_revisions(c);
+    return s;
+}
+
+void play_links(struct scenario_run *scenario)
+{
+    struct story s = begin_story(scenario->cluster);
+
+    push_link(&s, C, A);
+    if (cluster_broken(s.cluster)[0] == '\0')
+        push_link(&s, A, C);
+}
+
+void play_revisions(struct scenario_run *scenario)
+{
+    struct cluster *c = scenario->cluster;
+    struct story s = begin_story(c);
+
     for (int round = 0; round < ROUNDS && cluster_broken(c)[0] == '\0'; round++) {
         if (pick(&s, 8) == 0)
             push_together(&s);

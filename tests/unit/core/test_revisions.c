@@ -1,4 +1,5 @@
 /* The rules of agent/core/revision. An app is one letter here, and a commit its place. */
+#include <ctype.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,16 +25,23 @@ static const char *id_of(unsigned commit)
     return id;
 }
 
+/* A capital letter names an app that is deployed later. */
 static void push(struct revisions *all, const char *apps)
 {
     struct change change = {.place = ++all->summary.head_place, .is_empty = apps[0] == '\0'};
 
     memcpy(change.commit, id_of(change.place - 1), COMMIT_TEXT);
     memcpy(all->summary.head, change.commit, COMMIT_TEXT);
-    for (; *apps != '\0'; apps++)
-        app_names_add(&change.apps, (char[]){*apps, '\0'});
+    for (; *apps != '\0'; apps++) {
+        const char name[] = {(char)tolower(*apps), '\0'};
+
+        app_names_add(&change.apps, name);
+        if (isupper(*apps))
+            app_names_add(&change.later, name);
+    }
     revisions_follow(all, &change, &head, false);
     app_names_free(&change.apps);
+    app_names_free(&change.later);
 }
 
 enum step { RUNS, PASSES, IS_UNTRIED, FAILS };
@@ -240,6 +248,40 @@ static void the_largest_record_fits(void **state)
     assert_memory_equal(&value, &back, sizeof value);
 }
 
+static void an_app_that_is_deployed_later_awaits_the_rest_and_its_repair(void **state)
+{
+    struct revisions all = begin();
+    const struct app *api = revisions_find(&all, "a"), *ui = revisions_find(&all, "u");
+
+    (void)state;
+    push(&all, "aU");
+    assert_ptr_equal(revisions_find_awaited(&all, ui, app_newest(ui)), api);
+    assert_null(revisions_find_awaited(&all, api, app_newest(api)));
+    step(&all, 1, FAILS, "a");
+    push(&all, "a");
+    assert_non_null(app_at_gate(ui));
+    assert_ptr_equal(revisions_find_awaited(&all, ui, app_at_gate(ui)), api);
+    revisions_free(&all);
+}
+
+static void a_node_that_ignores_the_trailer_takes_the_groups_over(void **state)
+{
+    struct revisions newer = begin(), older = begin();
+    struct app *ours = revisions_find(&newer, "u"), *theirs = revisions_find(&older, "u");
+
+    (void)state;
+    for (int commit = 0; commit < 20; commit++) {
+        push(&newer, "aU");
+        push(&older, "au");
+        (void)revisions_merge(&newer, ours, &older.summary, &theirs->value);
+        (void)revisions_merge(&older, theirs, &newer.summary, &ours->value);
+        assert_non_null(revisions_find_awaited(&newer, ours, app_newest(ours)));
+        assert_int_equal(app_newest(theirs)->group, app_newest(ours)->group);
+    }
+    revisions_free(&newer);
+    revisions_free(&older);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -248,6 +290,8 @@ int main(void)
         cmocka_unit_test(a_node_that_has_missed_a_failure_does_not_take_the_app_along),
         cmocka_unit_test(a_merge_does_not_retry_a_failed_version),
         cmocka_unit_test(the_newest_revision_is_always_known),
+        cmocka_unit_test(an_app_that_is_deployed_later_awaits_the_rest_and_its_repair),
+        cmocka_unit_test(a_node_that_ignores_the_trailer_takes_the_groups_over),
         cmocka_unit_test(the_largest_record_fits),
     };
 
