@@ -4,6 +4,7 @@
 
 #include "agent/git/os_git_sources.h"
 #include "tools/agentctl/apps/os_origin.h"
+#include "tools/agentctl/manifest/link_advice.h"
 #include "tools/agentctl/manifest/settings_file.h"
 #include "tools/agentctl/manifest/yaml_text.h"
 #include "tools/agentctl/deploy/verdict.h"
@@ -97,16 +98,12 @@ static void free_version(struct version *version)
     text_free(&version->manifest);
 }
 
-/* The recipes do not know the app's name, and write APP for it in a command that they advise. */
 static void print_notes(const struct planner *p)
 {
-    static const char placeholder[] = "--for APP";
-    const char *rest = text_of(&p->next.plan.notes), *found;
     struct text notes = {0};
 
-    for (; (found = strstr(rest, placeholder)) != NULL; rest = found + strlen(placeholder))
-        text_put(&notes, "%.*s--for %s", (int)(found - rest), rest, p->import->name);
-    text_put(&notes, "%s", rest);
+    link_advice_fill(text_of(&p->next.plan.notes), p->import->name,
+                     member_string(p->files, p->changes->settings_path), &notes);
     print_prefixed(VERDICT_PREFIX, text_of(notes.failed ? &p->next.plan.notes : &notes));
     text_free(&notes);
 }
