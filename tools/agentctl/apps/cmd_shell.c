@@ -14,6 +14,7 @@
 #include "tools/agentctl/apps/os_repository.h"
 #include "tools/agentctl/apps/words.h"
 #include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/deploy/os_push.h"
 #include "tools/agentctl/lib/os_push_limit.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/shell/os_login.h"
@@ -80,11 +81,21 @@ static int receive_app(const struct context *context, const json_t *repository, 
     const struct git_repo cluster = {.path = member_string(repository, "path"),
                                      .branch = member_string(repository, "branch")};
     const struct git_repo repo = {.path = path, .branch = "main"};
-    int lock = -1;
+    const char *const argv[] = {"git",
+                                "-c",
+                                "receive.denyNonFastForwards=false",
+                                "-c",
+                                "receive.fsckObjects=false",
+                                "-c",
+                                "receive.shallowUpdate=true",
+                                "receive-pack",
+                                path,
+                                NULL};
+    int lock = -1, in_use = -1, status;
     int rc = os_path_format(path, err, "%s" GIT_APPS_SUFFIX "/%s.git", cluster.path, app);
 
     if (rc == ERR_NONE)
-        rc = apps_prepare_repository(&repo, err);
+        rc = apps_prepare_repository(&repo, &in_use, err);
     if (rc == ERR_NONE)
         rc = apps_lock_references(&repo, &lock, err);
     if (rc != ERR_NONE)
@@ -93,12 +104,12 @@ static int receive_app(const struct context *context, const json_t *repository, 
     (void)flock(lock, LOCK_UN);
     if (rc != ERR_NONE)
         return rc;
-    if (realpath("/proc/self/exe", self) != NULL && setenv("COVEY_AGENTCTL", self, 1) == 0 &&
-        setenv("COVEY_SOCKET", context->socket, 1) == 0 && setenv(APP_VARIABLE, app, 1) == 0)
-        execlp("git", "git", "-c", "receive.denyNonFastForwards=false", "-c",
-               "receive.fsckObjects=false", "-c", "receive.shallowUpdate=true", "receive-pack",
-               path, (char *)NULL);
-    return err_errno(err, ERR_IO, errno, "run git");
+    if (realpath("/proc/self/exe", self) == NULL || setenv("COVEY_AGENTCTL", self, 1) != 0 ||
+        setenv("COVEY_SOCKET", context->socket, 1) != 0 || setenv(APP_VARIABLE, app, 1) != 0)
+        return err_errno(err, ERR_IO, errno, "run git");
+    status = os_push_git(argv);
+    apps_leave_repository(&repo, in_use);
+    _exit(status);
 }
 
 /* Returns only on failure. @only: the one app that this key may push, or NULL. */

@@ -13,6 +13,7 @@
 #include "agent/sys/os_folder.h"
 
 #define LOCK_VARIABLE "COVEY_REFERENCES_LOCK" /* its file descriptor */
+#define IN_USE_SUFFIX ".in-use"
 #define HOOK "#!/bin/sh\nexec \"$COVEY_AGENTCTL\" app-hook\n"
 
 /* Without its whole hook, Git would accept a push and deploy nothing. */
@@ -50,28 +51,61 @@ static int repair_or_replace(const struct git_repo *repo, struct err *err)
     return rc == ERR_NONE ? git_init_bare(repo, NULL, err) : rc;
 }
 
-int apps_prepare_repository(const struct git_repo *repo, struct err *err)
+static bool is_removed(int fd)
 {
-    char path[PATH_MAX];
-    int lock, rc = os_path_format(path, err, "%s.in-use", repo->path);
+    struct stat info;
 
-    if (rc != ERR_NONE)
-        return rc;
-    lock = open(path, O_RDONLY | O_CREAT | O_NOFOLLOW, 0644); /* git inherits it */
-    if (lock < 0)
-        return err_errno(err, ERR_IO, errno, "create %.300s", path);
-    if (flock(lock, LOCK_EX | LOCK_NB) == 0) { /* no other push is under way */
+    return os_fstat(fd, &info) == 0 && info.st_nlink == 0;
+}
+
+static int share_repository(const struct git_repo *repo, int lock, struct err *err)
+{
+    int rc = ERR_NONE;
+
+    if (flock(lock, LOCK_EX | LOCK_NB) == 0 && !is_removed(lock)) { /* no other push is under way */
         rc = repair_or_replace(repo, err);
         if (rc == ERR_NONE)
             rc = write_hook(repo, err);
     }
     if (rc == ERR_NONE && flock(lock, LOCK_SH) != 0)
-        rc = err_errno(err, ERR_IO, errno, "lock %.300s", path);
-    if (rc == ERR_NONE) /* the push that this one has waited for may have failed to write it */
-        rc = write_hook(repo, err);
+        rc = err_errno(err, ERR_IO, errno, "lock %.300s", repo->path);
     if (rc != ERR_NONE)
-        close(lock);
+        return rc;
+    /* The push that this one has waited for may have removed it, or failed to write its hook. */
+    return is_removed(lock) ? ERR_BUSY : write_hook(repo, err);
+}
+
+int apps_prepare_repository(const struct git_repo *repo, int *in_use, struct err *err)
+{
+    char path[PATH_MAX];
+    int rc = os_path_format(path, err, "%s" IN_USE_SUFFIX, repo->path);
+
+    if (rc != ERR_NONE)
+        return rc;
+    do {
+        *in_use = open(path, O_RDONLY | O_CREAT | O_NOFOLLOW, 0644); /* git inherits it */
+        if (*in_use < 0)
+            return err_errno(err, ERR_IO, errno, "create %.300s", path);
+        rc = share_repository(repo, *in_use, err);
+        if (rc != ERR_NONE)
+            close(*in_use);
+    } while (rc == ERR_BUSY);
     return rc;
+}
+
+void apps_leave_repository(const struct git_repo *repo, int in_use)
+{
+    const struct git_call list = {.args = {"for-each-ref", "--count=1"}};
+    char path[PATH_MAX];
+    bool has_references = true;
+
+    if (git_finds_any(repo, &list, &has_references, NULL) != ERR_NONE || has_references)
+        return;
+    if (flock(in_use, LOCK_EX | LOCK_NB) != 0 || is_removed(in_use))
+        return;
+    (void)os_folder_remove(repo->path, NULL); /* the next push repairs what is left */
+    if (os_path_format(path, NULL, "%s" IN_USE_SUFFIX, repo->path) == ERR_NONE)
+        (void)unlink(path);
 }
 
 int apps_lock_references(const struct git_repo *repo, int *lock, struct err *err)

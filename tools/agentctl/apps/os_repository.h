@@ -6,9 +6,12 @@
 #include "agent/git/os_git.h"
 
 /* Makes @repo ready for a push: creates it, repairs it, or replaces it with an empty one. After
- * success this process and its children hold a shared lock until they end, so that no other push
- * repairs it meanwhile. Errors: ERR_IO, ERR_NOSPACE, ERR_TIMEOUT, ERR_LIMIT. */
-int apps_prepare_repository(const struct git_repo *repo, struct err *err);
+ * success this process and its children hold the shared lock *@in_use until they end, so that no
+ * other push repairs it meanwhile. Errors: ERR_IO, ERR_NOSPACE, ERR_TIMEOUT, ERR_LIMIT. */
+int apps_prepare_repository(const struct git_repo *repo, int *in_use, struct err *err);
+
+/* After the push: removes @repo if it has never taken one, and no other is under way. */
+void apps_leave_repository(const struct git_repo *repo, int in_use);
 
 /* Git moves a reference only if it is still as the push first saw it, and checks that after the
  * verdict. So overlapping pushes take turns with the references, under a lock. */
