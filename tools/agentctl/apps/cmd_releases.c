@@ -4,6 +4,7 @@
 
 #include "agent/git/releases/os_git_releases.h"
 #include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/change/os_rollback_note.h"
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/apps/rollback_manifest.h"
 #include "tools/agentctl/branch/branch.h"
@@ -271,18 +272,36 @@ int apps_propose_withdrawal(const struct context *context, const char *app, bool
     return rc;
 }
 
+/* Returns what the agent has answered to the earlier command. */
+static json_t *resume_rollback(const char *app, const json_t *release)
+{
+    fprintf(stderr,
+            VERDICT_PREFIX "the last rollback of %s was committed, but has not shown its result. "
+                           "This shows it, and makes no other rollback\n",
+            app);
+    return json_pack("{s:s, s:s, s:s, s:b, s:s}", "apiVersion", "covey.dev/v1", "kind", "Commit",
+                     "commit", member_string(release, "commit"), "durable", true, "message",
+                     "an earlier command has made it");
+}
+
 /* @prefix is that of a release's commit, or NULL. */
-static int roll_back(const struct context *context, const char *app, const char *prefix,
-                     json_t **done, struct err *err)
+static int roll_back(const struct context *context, const json_t *repository, const char *app,
+                     const char *prefix, json_t **done, struct err *err)
 {
     json_t *document = fetch_releases(context, app, err);
     const json_t *releases = json_object_get(document, "items");
+    const json_t *unreported = rollback_note_find(repository, app, releases);
     struct rollback_manifest manifest = {.app = app};
     struct release_choice choice;
     int rc;
 
     if (document == NULL)
         return err->code;
+    if (prefix == NULL && unreported != NULL) {
+        *done = resume_rollback(app, unreported);
+        json_decref(document);
+        return ERR_NONE;
+    }
     rc = prefix != NULL ? releases_find(releases, app, prefix, &choice, err)
                         : releases_choose(releases, app, &choice, err);
     if (rc == ERR_NONE) {
@@ -291,6 +310,8 @@ static int roll_back(const struct context *context, const char *app, const char 
     }
     if (rc == ERR_NONE && choice.push != NULL)
         rc = rollback_manifest_compare(context, &manifest, err);
+    if (rc == ERR_NONE && prefix == NULL)
+        rollback_note_write(repository, app, releases, choice.release);
     if (rc == ERR_NONE)
         rc = commit_rollback(context, &choice, &manifest,
                              member_string(json_array_get(releases, 0), "commit"), done, err);
@@ -300,17 +321,23 @@ static int roll_back(const struct context *context, const char *app, const char 
 
 int apps_rollback(const struct context *context, int argc, char **argv)
 {
+    const struct context patient = branch_extend_timeout(context);
     json_t *repository = NULL, *done = NULL;
     struct err err;
+    bool is_reported;
     int rc, status;
 
     if (argc < 1 || argc > 2 || !name_valid(argv[0]))
         return usage("rollback", "needs an app, and at most one of its releases");
     rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD, &repository, &err);
     if (rc == ERR_NONE)
-        rc = roll_back(context, argv[0], argc == 2 ? argv[1] : NULL, &done, &err);
+        rc = roll_back(&patient, repository, argv[0], argc == 2 ? argv[1] : NULL, &done, &err);
     status = rc == ERR_NONE ? apps_await_commit(context, member_string(done, "commit"), argv[0])
                             : fail(&err);
+    is_reported =
+        status != err_exit_status(ERR_TIMEOUT) && rc != ERR_UNREACHABLE && !ferror(stderr);
+    if (is_reported)
+        rollback_note_remove(repository, argv[0]);
     if (rc == ERR_NONE && context->json)
         print_json(context, done);
     json_decref(done);
