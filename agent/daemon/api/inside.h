@@ -160,7 +160,7 @@ api_handler api_get_repository;
 /* {"path", "content", "subject"}: returns the text of a commit that adds the file, as rollback
  * does */
 api_handler api_post_files;
-/* deploy/turn.c */
+/* turn.c */
 api_handler api_post_turn;
 api_answer api_answer_turn;
 /* metrics.c */

@@ -4,7 +4,7 @@
 
 #include "agent/daemon/api/deploy/deployments.h"
 #include "agent/daemon/api/inside.h"
-#include "agent/daemon/api/state_json.h"
+#include "agent/daemon/api/deploy/state_json.h"
 #include "agent/runtime/task.h"
 #include "proto/base/encoding.h"
 #include "proto/base/unicode.h"

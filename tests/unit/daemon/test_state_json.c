@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-#include "agent/daemon/api/state_json.h"
+#include "agent/daemon/api/deploy/state_json.h"
 #include "tools/agentctl/deploy/os_tree.h"
 #include "agent/web/status_json.h"
 #include "tests/unit/golden.h"

@@ -1,5 +1,5 @@
 /* The JSON of the desired state. */
-#include "agent/daemon/api/state_json.h"
+#include "agent/daemon/api/deploy/state_json.h"
 
 #include <stdio.h>
 #include <string.h>
