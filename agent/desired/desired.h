@@ -219,6 +219,7 @@ struct desired_workload {
     bool fail_early; /* an order is set: a version that keeps exiting fails before the timeout */
     bool has_dependents; /* it may start first, and a Workload names it in ${service:...} */
     bool uses_host;      /* a running process depends on the node's address, its $HOST */
+    bool is_routed;      /* a Route leads to it */
     bool references;     /* the command, env or files hold references */
     struct desired_schedule schedule; /* cron only */
     const char *const *command;       /* NULL-terminated; command[0] is looked up in PATH */
@@ -258,6 +259,8 @@ struct desired_workload {
     int32_t oom_score_adjust;  /* -1000..1000 */
     int32_t stop_signal;       /* 0: SIGTERM */
     const struct desired_links *links; /* of its app: policy/policy.h */
+    /* The workloads of an app form a ring, which may be this one alone. */
+    const struct desired_workload *next_in_app;
     struct desired_security security;
     struct desired_hook pre_start, post_stop, pre_reload;
     struct desired_backup backup;

@@ -251,10 +251,14 @@ bool records_next(struct records_walk *w)
         const struct author *a = w->table->authors[w->author_at];
         if (!node_id_none(w->author) && !node_id_equal(a->id, w->author))
             continue;
+        /* The records are sorted, so those with the prefix stand together. */
+        if (w->record_at == 0)
+            w->record_at = table_key_lower_bound(a, w->prefix, w->prefix_len);
         while (w->record_at < a->count) {
             const struct record *x = a->records[w->record_at++];
-            if (x->value_len > 0 && x->key_len >= w->prefix_len &&
-                memcmp(x->data, w->prefix, w->prefix_len) == 0) {
+            if (x->key_len < w->prefix_len || memcmp(x->data, w->prefix, w->prefix_len) != 0)
+                break;
+            if (x->value_len > 0) {
                 w->record = view_of(a, x);
                 return true;
             }

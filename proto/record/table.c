@@ -74,8 +74,7 @@ static size_t record_bytes(const struct record *record)
     return (size_t)record->key_len + record->value_len;
 }
 
-/* Index of the first record whose key is not less than @key. */
-static size_t key_lower_bound(const struct author *a, const char *key, size_t key_len)
+size_t table_key_lower_bound(const struct author *a, const char *key, size_t key_len)
 {
     size_t low = 0;
     size_t high = a->count;
@@ -101,7 +100,7 @@ static bool key_at(const struct author *a, size_t at, const char *key, size_t ke
 
 struct record *table_record(const struct author *a, const char *key, size_t key_len)
 {
-    size_t at = key_lower_bound(a, key, key_len);
+    size_t at = table_key_lower_bound(a, key, key_len);
 
     return key_at(a, at, key, key_len) ? a->records[at] : NULL;
 }
@@ -181,7 +180,7 @@ static struct record *copy_of(const struct msg_record *from)
 
 int table_store(struct records *r, struct author *a, const struct msg_record *record)
 {
-    size_t at = key_lower_bound(a, record->key, record->key_len);
+    size_t at = table_key_lower_bound(a, record->key, record->key_len);
     bool replace = key_at(a, at, record->key, record->key_len);
     size_t bytes = a->bytes + record->key_len + (size_t)record->value_len;
     struct record *x;

@@ -101,6 +101,8 @@ size_t table_lower_bound(const struct records *r, node_id id);
 int table_admit(struct records *r, node_id id, struct author **a); /* ERR_FULL, ERR_NOMEM */
 void table_revoke(struct records *r, struct author *a);
 struct record *table_record(const struct author *a, const char *key, size_t key_len);
+/* Index of the first record whose key is not less than @key. */
+size_t table_key_lower_bound(const struct author *a, const char *key, size_t key_len);
 /* Stores a copy; replaces what has this key. ERR_FULL, ERR_NOMEM. */
 int table_store(struct records *r, struct author *a, const struct msg_record *record);
 /* Drops all records at or below @floor; true when there were any that were live. */

@@ -15,8 +15,25 @@
 
 /* ---- the list ---- */
 
+/* The index of the first instance whose name is not less than @name. */
+static size_t find_place(const struct work *work, const char *name)
+{
+    size_t low = 0, high = work->instance_count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (strcmp(work->instances[middle]->name, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 struct instance *instance_add(struct work *work, const char *name)
 {
+    size_t at = find_place(work, name);
     struct instance **grown;
     struct instance_trial *trial;
     struct instance *instance;
@@ -43,7 +60,8 @@ struct instance *instance_add(struct work *work, const char *name)
     instance->since = work->core->wall;
     instance->placed_at = work->core->now;
     instance->wake_at = MONO_NEVER;
-    work->instances[work->instance_count++] = instance;
+    memmove(grown + at + 1, grown + at, (work->instance_count++ - at) * sizeof(struct instance *));
+    grown[at] = instance;
     return instance;
 
 err_memory:
@@ -71,7 +89,8 @@ void instance_remove(struct work *work, size_t index)
     process_forget(work, instance->process);
     outbox_defer_free(work->outbox, instance->trial);
     outbox_defer_free(work->outbox, instance);
-    work->instances[index] = work->instances[--work->instance_count];
+    memmove(work->instances + index, work->instances + index + 1,
+            (--work->instance_count - index) * sizeof(struct instance *));
     if (instance->is_outdated)
         outdated_publish(work);
     waits_set(work->flock, instance->name, VALUE_WAIT_NONE);
@@ -87,9 +106,10 @@ void instance_free(struct instance *instance)
 
 struct instance *instance_find(const struct work *work, const char *name)
 {
-    for (size_t i = 0; i < work->instance_count; i++)
-        if (strcmp(work->instances[i]->name, name) == 0)
-            return work->instances[i];
+    size_t at = find_place(work, name);
+
+    if (at < work->instance_count && strcmp(work->instances[at]->name, name) == 0)
+        return work->instances[at];
     return NULL;
 }
 

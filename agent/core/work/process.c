@@ -61,14 +61,16 @@ void process_free(struct process *process)
 
 struct process *process_find(const struct work *work, const char *name)
 {
-    for (size_t i = 0; i < work->instance_count; i++) {
-        struct instance *instance = work->instances[i];
-        if (strcmp(instance->process->name, name) == 0)
-            return instance->process;
-        if (instance->next != NULL && strcmp(instance->next->name, name) == 0)
-            return instance->next;
-    }
-    return NULL;
+    const struct instance *instance;
+    char base[INSTANCE_MAX];
+
+    (void)effect_base(name, base);
+    instance = instance_find(work, base);
+    if (instance == NULL)
+        return NULL;
+    if (instance->next != NULL && strcmp(instance->next->name, name) == 0)
+        return instance->next;
+    return strcmp(instance->process->name, name) == 0 ? instance->process : NULL;
 }
 
 bool process_counts(const struct process *process)

@@ -188,7 +188,7 @@ struct work {
     struct commits *commits;
     struct addresses *addresses;
     struct data *data;
-    struct instance **instances;
+    struct instance **instances; /* sorted by name */
     size_t instance_count;
     struct job *jobs; /* jobs.h; NULL until the first CronWorkload */
     size_t job_count;

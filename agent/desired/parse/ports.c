@@ -256,8 +256,22 @@ static void set_origin(struct build *build, const char *workload, struct desired
                                desired_host_has_tls(build->desired, host) ? "https" : "http", host);
 }
 
+static void mark_routed(struct build *build)
+{
+    const struct desired *desired = build->desired;
+
+    for (size_t i = 0; i < desired->route_count; i++) {
+        const char *name = desired->routes[i].workload;
+        const struct desired_workload *w = name != NULL ? desired_workload(desired, name) : NULL;
+
+        if (w != NULL)
+            build->workloads[w - desired->workloads].is_routed = true;
+    }
+}
+
 void probe_origins_finish(struct build *build)
 {
+    mark_routed(build);
     for (size_t i = 0; i < build->desired->workload_count; i++) {
         struct desired_workload *w = &build->workloads[i];
 

@@ -13,14 +13,10 @@
 /* ---- a listener that the reverse proxy cannot reach ---- */
 
 /* Whether the reverse proxy leads to a socket that the program of @w opens itself. */
-static bool must_be_reachable(const struct work *work, const struct desired_workload *w)
+static bool must_be_reachable(const struct desired_workload *w)
 {
-    const struct desired *desired = work->core->desired;
-    bool routed = w->listen == DESIRED_LISTEN_ALL;
+    bool routed = w->is_routed || w->listen == DESIRED_LISTEN_ALL;
 
-    for (size_t i = 0; i < desired->route_count; i++)
-        routed = routed || (desired->routes[i].workload != NULL &&
-                            strcmp(desired->routes[i].workload, w->name) == 0);
     return routed && w->listen != DESIRED_LISTEN_LOCAL && !w->hand_over && w->pair == NULL;
 }
 
@@ -34,12 +30,14 @@ static void ask_listeners(struct work *work, struct process *process)
 {
     const struct desired_workload *w = process->instance->workload;
     const struct supervise *m = &process->machine;
-    mono_t last = mono_max(process->trial->asked_at, m->started_at);
+    mono_t now = work->core->now;
+    /* All processes are asked in the same round, for which the kernel's lists are read once. */
+    bool is_due = now.ms / SERVING_ASK_MS != process->trial->asked_at.ms / SERVING_ASK_MS &&
+                  mono_diff(now, m->started_at) >= SERVING_ASK_MS;
     bool is_new = m->state == SUPERVISE_READY && mono_before(process->trial->asked_at, m->since);
 
     if ((m->state != SUPERVISE_READY && m->state != SUPERVISE_RUNNING) ||
-        process->judge_generation != w->generation ||
-        (!is_new && mono_diff(work->core->now, last) < SERVING_ASK_MS))
+        process->judge_generation != w->generation || (!is_new && !is_due))
         return;
     if (!has_answer(process))
         process->loopback = 0; /* that was about an earlier run */
@@ -55,8 +53,7 @@ void serving_ask_listeners(struct work *work)
         struct instance *instance = work->instances[i];
         const struct desired_workload *w = instance->workload;
 
-        if (w == NULL || commits_find_trial(work->commits, w) == NULL ||
-            !must_be_reachable(work, w))
+        if (w == NULL || !must_be_reachable(w) || commits_find_trial(work->commits, w) == NULL)
             continue;
         if (!handover_under_way(instance))
             ask_listeners(work, instance->process);
@@ -91,7 +88,7 @@ void serving_examine_listener(const struct work *work, const struct instance *in
     const struct desired_workload *w = instance->workload;
     enum supervise_state state = process->machine.state;
 
-    if (!must_be_reachable(work, w) || !has_answer(process) ||
+    if (!must_be_reachable(w) || !has_answer(process) ||
         process->judge_generation != w->generation ||
         (state != SUPERVISE_READY && state != SUPERVISE_RUNNING))
         return;

@@ -118,18 +118,18 @@ static bool lacks_dependency(const struct work *work, const struct process *proc
  * a program and its database, and rely on restarts. */
 static bool is_app_starting(const struct work *work, const struct desired_workload *w)
 {
-    const struct desired *desired = work->core->desired;
+    const struct desired_workload *other = w->next_in_app;
     bool installing = false;
 
+    if (other == NULL || other == w)
+        return false;
     for (size_t i = 0; i < work->flock->peer_count; i++)
         installing = installing || prerequisites_peer_installs(work, &work->flock->peers[i]);
-    for (size_t i = 0; i < desired->workload_count; i++) {
-        const struct desired_workload *other = &desired->workloads[i];
-        bool is_sibling = other != w && strcmp(other->app, w->app) == 0;
+    for (; other != w; other = other->next_in_app) {
         bool may_install = installing && (other->packages != NULL || other->result_count > 0);
         struct survey survey;
 
-        if (!is_sibling || other->cron || other->replicas == 0 || work_ready(work, other->name))
+        if (other->cron || other->replicas == 0 || work_ready(work, other->name))
             continue;
         survey = survey_workload(work, other->name);
         /* If it has run, the installation is for another app. */

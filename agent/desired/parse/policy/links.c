@@ -164,6 +164,8 @@ static size_t link_app(struct build *build, const struct member *members, size_t
         link_workload(&search, members[own].workload);
         members[own].workload->links = links;
     }
+    for (size_t i = 0; i < own; i++)
+        members[i].workload->next_in_app = members[(i + 1) % own].workload;
     names = arena_array(build->arena, search.count + 1, sizeof *names);
     if (links == NULL || names == NULL) {
         report_no_memory(&build->report);
