@@ -125,8 +125,7 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         uv_instances_files(executor->instances, &effect->files);
         break;
     case EFFECT_PORT:
-        uv_instances_port(executor->instances, &effect->port);
-        break;
+        break; /* those of a step are answered together */
     case EFFECT_PREREQUISITES:
         provider_set(&executor->provider, &effect->prerequisites);
         break;
@@ -221,14 +220,19 @@ void executor_close_fence(void *executor, const struct effect_fence *effect)
 void executor_step(struct executor *executor, const struct node_out *out)
 {
     bool promised = persist_leases(executor->persist, out);
+    bool asks_ports = false;
 
     for (size_t i = 0; i < out->count; i++) {
         struct node_event refusal;
+
+        asks_ports = asks_ports || out->effects[i].type == EFFECT_PORT;
         if (promised || !node_rests_on_leases(&out->effects[i]))
             execute_effect(executor, &out->effects[i]);
         else if (node_refuse(&out->effects[i], &refusal))
             queue_submit(executor->queue, &refusal);
     }
+    if (asks_ports)
+        uv_instances_answer_ports(executor->instances, out->effects, out->count);
     if (executor->followed == node_desired(executor->self->node))
         return;
     executor->followed = node_desired(executor->self->node);

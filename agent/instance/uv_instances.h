@@ -66,8 +66,9 @@ void uv_instances_start_attached(struct uv_instances *instances, const struct ef
 /* EFFECT_FILES: writes those that differ, and sends the document's signal if one of them wants it.
  */
 void uv_instances_files(struct uv_instances *instances, const struct effect_files *effect);
-/* EFFECT_PORT: posts NODE_PORT at once. */
-void uv_instances_port(struct uv_instances *instances, const struct effect_port *effect);
+/* Posts NODE_PORT at once for each EFFECT_PORT among @effects. */
+void uv_instances_answer_ports(struct uv_instances *instances, const struct effect *effects,
+                               size_t count);
 void uv_instances_stop(struct uv_instances *instances, const struct effect_stop *effect);
 void uv_instances_extend(struct uv_instances *instances, const struct effect_stop *effect);
 void uv_instances_forget(struct uv_instances *instances, const struct effect_stop *effect);

@@ -38,9 +38,10 @@ static void look_later(struct uv_instances *instances)
 
 static void on_folder(uv_fs_event_t *event, const char *name, int events, int status)
 {
-    (void)name;
+    bool is_own = name != NULL && uv_instances_run(event->data, name) != NULL;
+
     (void)events;
-    if (status == 0)
+    if (status == 0 && !is_own)
         look_later(event->data);
 }
 

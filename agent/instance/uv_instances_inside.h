@@ -54,6 +54,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     mono_t lost_at;                  /* lines of its log were lost last; 0 ms: none were */
     char note[VALUE_REASON_MAX];     /* that the node was told last */
     int64_t probe_ms[HEALTH_PROBES]; /* −1: none answered yet */
+    mono_t search_at; /* when a failed probe may next look for its other port; 0 ms: none failed */
     struct memory_kills kills;
     struct run *next;
 };

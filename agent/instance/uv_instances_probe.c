@@ -8,6 +8,9 @@
 #include "agent/instance/uv_instances_inside.h"
 #include "agent/instance/uv_probe.h"
 #include "agent/sys/os_file.h"
+#include "agent/sys/os_clock.h"
+
+#define SEARCH_MS 1000 /* between searches for the port that a program has opened instead */
 
 static void post_probe(const struct probe_ticket *ticket, bool success, const char *reason,
                        uint16_t refusal)
@@ -63,12 +66,26 @@ static bool explain_other_port(const struct run *run, char advice[PROBE_REASON_M
     return true;
 }
 
+/* The search reads all of /proc, and a program that starts fails many probes in quick succession.
+ */
+static bool find_advice(struct run *run, char advice[PROBE_REASON_MAX])
+{
+    mono_t now = os_clock_now();
+
+    if (mono_before(now, run->search_at))
+        return false;
+    if (!mono_is_zero(run->search_at) && explain_other_port(run, advice))
+        return true;
+    run->search_at = mono_add(now, SEARCH_MS);
+    return false;
+}
+
 static void port_probe_done(void *context, bool success, const char *reason, uint16_t refusal)
 {
     const struct probe_ticket *ticket = context;
-    const struct run *run = uv_instances_run(ticket->instances, ticket->name);
+    struct run *run = uv_instances_run(ticket->instances, ticket->name);
     char advice[PROBE_REASON_MAX];
-    bool has_advice = !success && run != NULL && run->pid > 0 && explain_other_port(run, advice);
+    bool has_advice = !success && run != NULL && run->pid > 0 && find_advice(run, advice);
 
     probe_done(context, success, has_advice ? advice : reason, refusal);
 }

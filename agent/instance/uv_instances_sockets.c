@@ -90,17 +90,29 @@ static bool was_given(const struct run *run, uint16_t port)
     return false;
 }
 
-void uv_instances_port(struct uv_instances *instances, const struct effect_port *effect)
+static void answer_port(struct uv_instances *instances, struct os_ports *ports,
+                        const struct effect_port *effect)
 {
     struct addr address = listen_address(instances, effect->workload);
     struct node_event event = {.type = NODE_PORT,
                                .port = {.instance = effect->instance, .port = effect->port}};
 
     event.port.free = was_given(uv_instances_run(instances, effect->instance), effect->port)
-                          ? !os_port_served(effect->port)
+                          ? os_port_find_use(ports, effect->port) == OS_PORT_UNUSED
                           : can_have(instances, effect->workload, effect->port, &address);
-    event.port.loopback = !event.port.free && os_port_loopback_only(effect->port);
+    event.port.loopback =
+        !event.port.free && os_port_find_use(ports, effect->port) == OS_PORT_LOOPBACK;
     instances->post.event(instances->post.context, &event);
+}
+
+void uv_instances_answer_ports(struct uv_instances *instances, const struct effect *effects,
+                               size_t count)
+{
+    struct os_ports ports = {0};
+
+    for (size_t i = 0; i < count; i++)
+        if (effects[i].type == EFFECT_PORT)
+            answer_port(instances, &ports, &effects[i].port);
 }
 
 /* A number that is declared for both TCP and UDP moves as one, since a program has one setting. */

@@ -94,44 +94,58 @@ static bool is_loopback(const char *hex)
            (IN6_IS_ADDR_V4MAPPED(&address) && address.s6_addr[12] == IN_LOOPBACKNET);
 }
 
+static void add_port(uint8_t *set, uint16_t port)
+{
+    set[port / 8] |= (uint8_t)(1U << (port % 8));
+}
+
+static bool has_port(const uint8_t *set, uint16_t port)
+{
+    return (set[port / 8] >> (port % 8) & 1) != 0;
+}
+
 /* The lines of @path are "N: ADDRESS:PORT ADDRESS:PORT STATE ...", in hexadecimal (proc(5)). A
  * socket that is not connected has the remote port 0. */
-static bool is_listed(const char *path, uint16_t port, bool skip_loopback)
+static void read_list(struct os_ports *ports, const char *path)
 {
     FILE *file = fopen(path, "re");
     char line[256];
-    bool found = false;
 
     if (file == NULL)
-        return false;
-    while (!found && fgets(line, sizeof line, file) != NULL) {
+        return;
+    while (fgets(line, sizeof line, file) != NULL) {
         const char *number = strchr(line, ':');
         const char *local = number != NULL ? strchr(number + 1, ':') : NULL;
         const char *remote = local != NULL ? strchr(local + 1, ':') : NULL;
 
-        found = remote != NULL && strtoul(local + 1, NULL, 16) == port &&
-                strtoul(remote + 1, NULL, 16) == 0 && !(skip_loopback && is_loopback(number + 2));
+        if (remote == NULL)
+            continue;
+        if (strtoul(remote + 1, NULL, 16) == 0)
+            add_port(is_loopback(number + 2) ? ports->loopback : ports->reachable,
+                     (uint16_t)strtoul(local + 1, NULL, 16));
+        else if (strstr(path, "tcp") != NULL)
+            break; /* the listeners come first */
     }
     (void)fclose(file);
-    return found;
 }
 
-static bool is_served(uint16_t port, bool skip_loopback)
+enum os_port_use os_port_find_use(struct os_ports *ports, uint16_t port)
 {
-    return is_listed("/proc/net/tcp", port, skip_loopback) ||
-           is_listed("/proc/net/tcp6", port, skip_loopback) ||
-           is_listed("/proc/net/udp", port, skip_loopback) ||
-           is_listed("/proc/net/udp6", port, skip_loopback);
+    static const char *const lists[] = {"/proc/net/tcp", "/proc/net/tcp6", "/proc/net/udp",
+                                        "/proc/net/udp6"};
+
+    while (!has_port(ports->reachable, port) && ports->lists_read < sizeof lists / sizeof lists[0])
+        read_list(ports, lists[ports->lists_read++]);
+    if (has_port(ports->reachable, port))
+        return OS_PORT_REACHABLE;
+    return has_port(ports->loopback, port) ? OS_PORT_LOOPBACK : OS_PORT_UNUSED;
 }
 
 bool os_port_served(uint16_t port)
 {
-    return is_served(port, false);
-}
+    struct os_ports ports = {0};
 
-bool os_port_loopback_only(uint16_t port)
-{
-    return !is_served(port, true) && is_served(port, false);
+    return os_port_find_use(&ports, port) != OS_PORT_UNUSED;
 }
 
 /* ---- the listeners of a program ---- */
@@ -192,7 +206,7 @@ static bool is_preferred(struct os_listener a, struct os_listener b, uint16_t wa
     return a.is_loopback != b.is_loopback ? b.is_loopback : a.port < b.port;
 }
 
-/* @path is as in is_listed, and its tenth column is the inode. */
+/* @path is as in read_list, and its tenth column is the inode. */
 static void choose_listener(const char *path, const struct session_sockets *sockets,
                             uint16_t wanted, struct os_listener *best)
 {

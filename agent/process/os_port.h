@@ -31,7 +31,21 @@ bool os_port_free(uint16_t port, unsigned protocols, const struct addr *address,
 /* Whether a TCP socket listens on @port, or a UDP socket is bound to it, at any address. Unlike
  * os_port_free, it cannot disturb a program that is about to bind. */
 bool os_port_served(uint16_t port);
-bool os_port_loopback_only(uint16_t port); /* it is served, but only at loopback addresses */
+
+/* The served ports, for a round of questions. It starts as {0}, and reads each of the kernel's
+ * lists at most once. */
+struct os_ports {
+    size_t lists_read;
+    uint8_t reachable[(UINT16_MAX + 1) / 8], loopback[(UINT16_MAX + 1) / 8]; /* a bit for each */
+};
+
+enum os_port_use {
+    OS_PORT_UNUSED,
+    OS_PORT_LOOPBACK, /* it is served, but only at loopback addresses */
+    OS_PORT_REACHABLE,
+};
+
+enum os_port_use os_port_find_use(struct os_ports *ports, uint16_t port);
 
 struct os_listener {
     uint16_t port; /* 0: there is none */
