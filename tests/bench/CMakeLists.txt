@@ -3,6 +3,7 @@ add_executable(gossip-crowd gossip_crowd.c)
 target_link_libraries(gossip-crowd PRIVATE covey_persist covey_keys)
 add_executable(json-readers json_readers.c)
 target_link_libraries(json-readers PRIVATE covey_orders)
+add_executable(lag-server lag_server.c)
 # The peer of tests/bench/pipeline: librabbitmq without our work.
 add_executable(pipeline-bare pipeline_bare.c)
 target_link_libraries(pipeline-bare PRIVATE PkgConfig::RABBITMQ)

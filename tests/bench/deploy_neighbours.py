@@ -10,6 +10,7 @@ from flock import Failed, await_true, cpu_seconds
 from report import SMOKE, median
 
 APPS = 3 if SMOKE else 50
+PUSHES = 1 if SMOKE else 10  # whose processor time is measured
 # Neither ends by itself before the push beside it has.
 NEIGHBOURS = {"builds": {"Makefile": "hello: hello.c\n\tsleep 3000\n"},
               "fails": {"Procfile": "web: sleep 3000\n"}}
@@ -99,14 +100,16 @@ def measure_delay(report, app, count):
 
 
 def measure(report, app, count):
+    """@count: the pushes beside each busy neighbour; 0 leaves those out."""
     time_push(app, "quiet")  # this one still follows requests
-    with_one = measure_cost(app, "one", count)
-    measure_delay(report, app, count)
-    for n in range(2, APPS):
+    with_one = measure_cost(app, "one", PUSHES)
+    if count:
+        measure_delay(report, app, count)
+    for n in range(2 if count else 1, APPS):
         push_copy(app, f"app{n}", {}, "-o", "no-wait")
-    with_many = measure_cost(app, "many", count)
+    with_many = measure_cost(app, "many", PUSHES)
     report.add(f"processor time of a push with {APPS} apps (peer: with one)",
-               sum(with_many), "s", 1.3 * sum(with_one), sum(with_one))
+               sum(with_many), "s", 1.2 * sum(with_one), sum(with_one))
     for part, many, one in zip(("Git and its hooks", "the agents and their children"),
                                with_many, with_one, strict=True):
         report.add(f"  of which {part}", many, "s", peer=one)
