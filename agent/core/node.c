@@ -6,7 +6,6 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/node_certificates.h"
 #include "agent/core/node_parts.h"
-#include "agent/core/work/trial/fit.h"
 #include "agent/core/work/jobs.h"
 #include "agent/core/work/pairs.h"
 #include "proto/base/filler.h"
@@ -76,64 +75,6 @@ void node_free(struct node *node)
     free(node);
 }
 
-/* ---- the desired state ---- */
-
-/* Those that nothing names any more are freed. */
-static void free_retired(struct node *node)
-{
-    size_t kept = 0;
-
-    for (size_t i = 0; i < node->retired_count; i++)
-        if (work_references(&node->work, node->retired[i]))
-            node->retired[kept++] = node->retired[i];
-        else
-            desired_free(node->retired[i]);
-    node->retired_count = kept;
-}
-
-static void retire(struct node *node, struct desired *old)
-{
-    struct desired **grown;
-
-    if (old == NULL)
-        return;
-    grown = realloc(node->retired, (node->retired_count + 1) * sizeof *grown);
-    if (grown == NULL) { /* the process ends; what names it shall not read freed memory first */
-        node->outbox.no_memory = true;
-        return;
-    }
-    node->retired = grown;
-    node->retired[node->retired_count++] = old;
-}
-
-/* Runs the state that is chosen now. False: neither that nor any group has changed. */
-static bool follow_choice(struct node *node)
-{
-    uint64_t before = node->commits.group_number + node->commits.followed;
-    struct desired *old = node->desired, *chosen = commits_choose(&node->commits);
-    bool has_other_lag = commits_find_lag(&node->commits);
-    bool has_changed = before != node->commits.group_number + node->commits.followed;
-
-    if (chosen == NULL && (has_other_lag || has_changed)) {
-        node->work.dirty = true;
-        work_update(&node->work);
-    }
-    if (chosen == NULL)
-        return has_changed || commits_are_stale(&node->commits);
-    node->core.desired = node->desired = chosen;
-    node->core.desired_number++;
-    node->number++;
-    node_report_protection(node, old);
-    flock_labels(&node->flock);
-    addresses_desired(&node->addresses);
-    data_receive(&node->data);
-    kept_find_renames(&node->work, old);
-    work_desired(&node->work);
-    work_update(&node->work); /* every instance is bound to the new objects from here on */
-    retire(node, old);
-    return true;
-}
-
 /* ---- what changed with one owner, and others have to know ---- */
 
 static void take_record(struct node *node, const struct flock_news *news)
@@ -163,14 +104,34 @@ static void take_record(struct node *node, const struct flock_news *news)
         host_addresses_seen(&node->addresses);
 }
 
-/* After everything that the flock was told. */
-static void hand_on(struct node *node)
+/* Marks what reads the record of a peer that has changed or gone. */
+static void mark_readers(struct node *node, const struct flock_news *news)
+{
+    const char *key = news->key;
+    bool is_instance = text_starts_with(key, "instance/");
+    const struct desired_workload *w = NULL;
+
+    if (!flock_is_for_work(key) && flock_has_record(&node->flock, news->author, key))
+        return;
+    node->number++;
+    if (is_instance || text_starts_with(key, "turn/") || text_starts_with(key, "cron/"))
+        w = concern_mark_name(&node->work, strchr(key, '/') + 1);
+    else
+        node->work.dirty = true;
+    if (text_starts_with(key, "pair/") || (is_instance && w != NULL && w->port_count > 0))
+        node->proxy_number++;
+    /* The rules also cover the ports of a version that is no longer desired. */
+    node->policy_number += is_instance;
+}
+
+void node_hand_on(struct node *node)
 {
     struct flock_news news;
 
     while (flock_next(&node->flock, &news))
         if (news.key[0] != '\0') {
             take_record(node, &news);
+            mark_readers(node, &news);
             lease_record_changed(&node->addresses, news.author, news.key);
         } else {
             lease_announce(&node->addresses);
@@ -183,6 +144,7 @@ static void hand_on(struct node *node)
     if (node->flock.members_changed || node->flock.services_changed)
         services_refresh(&node->addresses);
     node->flock.data_changed = node->flock.data_changed || node->flock.members_changed;
+    node->proxy_number += node->flock.services_changed || node->flock.records_changed;
     node->flock.services_changed = false;
     node->number += node->flock.members_changed || node->flock.records_changed;
     node->work.place_dirty = node->work.place_dirty || node->flock.members_changed;
@@ -193,7 +155,7 @@ static void hand_on(struct node *node)
 
 /* ---- events ---- */
 
-static void dispatch(struct node *node, const struct node_event *event)
+void node_dispatch(struct node *node, const struct node_event *event)
 {
     struct flock *flock = &node->flock;
     struct addresses *addresses = &node->addresses;
@@ -204,25 +166,25 @@ static void dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_MESSAGE:
         flock_message(flock, &event->message);
-        hand_on(node);
+        node_hand_on(node);
         lease_message(addresses, &event->message);
         pairs_message(work, event->message.from, event->message.msg);
         break;
     case NODE_HEARD:
         flock_heard(flock, &event->message);
-        hand_on(node);
+        node_hand_on(node);
         lease_heard(addresses, &event->message);
         pairs_message(work, event->message.from, NULL);
         break;
     case NODE_ADMIT:
         flock_admit(flock, &event->peer);
-        hand_on(node);
+        node_hand_on(node);
         voting_seen(addresses);
         break;
     case NODE_REVOKE:
         flock_revoke(flock, event->peer.id);
         lease_record_changed(addresses, event->peer.id, "node");
-        hand_on(node);
+        node_hand_on(node);
         voting_seen(addresses);
         break;
     case NODE_QUARANTINE:
@@ -230,6 +192,7 @@ static void dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_KEYS:
         flock_keys(flock, &event->keys);
+        node->proxy_number++; /* the secrets of its Routes may open now */
         break;
     case NODE_ADDRESS:
         flock_address(flock, &event->address);
@@ -296,7 +259,7 @@ static void dispatch(struct node *node, const struct node_event *event)
     case NODE_DOOR:
         front_door_publish(addresses, &event->door);
         commits_door(&node->commits, &event->door);
-        work->dirty = true; /* a client may wait for a stable address */
+        concern_mark_clients(work);
         break;
     case NODE_PROXIED:
         draining_publish(work, &event->proxied);
@@ -352,7 +315,7 @@ static void dispatch(struct node *node, const struct node_event *event)
                             &event->certificates);
         break;
     case NODE_FOLDER:
-        data_folder_seen(&node->data, &event->folder);
+        work_folder(work, &event->folder);
         break;
     case NODE_CLAIMS:
         data_stored(&node->data, &event->claims);
@@ -386,92 +349,5 @@ static void dispatch(struct node *node, const struct node_event *event)
         flock_leave(flock);
         break;
     }
-    hand_on(node);
-}
-
-/* What follows from all that has changed. */
-static void settle(struct node *node)
-{
-    commits_suspend_update(&node->commits);
-    if (commits_survey(&node->commits))
-        node->work.dirty = true;
-    if (follow_choice(node))
-        hand_on(node);
-    if (addresses_update(&node->addresses)) {
-        node->work.place_dirty = true;
-        node->number++;
-    }
-    if (node->core.desired != NULL)
-        applier_update(&node->addresses);
-    if (node->flock.data_changed)
-        data_receive(&node->data);
-    work_update(&node->work);
-    singletons_settle(&node->work);
-    if (node->core.desired != NULL) {
-        work_show_drift(&node->work);
-        addresses_show_drift(&node->addresses);
-    }
-    for (bool again = !node->core.left; again && !node->outbox.no_memory;) {
-        fit_update(&node->work);
-        builds_update(&node->work);
-        if (!follow_choice(node)) {
-            work_judge(&node->work);
-            again = follow_choice(node);
-        }
-    }
-    commits_settle(&node->commits);
-    data_settle(&node->data);
-    flock_settle(&node->flock);
-    hand_on(node);
-}
-
-static void run_work(struct node *node, const struct node_event *event)
-{
-    size_t effects;
-    bool was_idle;
-
-    if (event->type == NODE_TIMER) {
-        data_tick(&node->data);
-        work_tick(&node->work);
-        node->rest.wall = node->core.wall;
-    }
-    effects = node->outbox.count;
-    was_idle = !node_has_pending_work(node);
-    settle(node);
-    node_begin_rest(node, was_idle && node->outbox.count == effects);
-}
-
-int node_step(struct node *node, mono_t now, const struct node_event *event, struct node_out *out)
-{
-    node->core.now = mono_max(node->core.now, now);
-    node->core.wall = event->wall;
-    /* What node_create left is carried out with the first step. */
-    if (node->stepped)
-        outbox_reset(&node->outbox);
-    node->stepped = true;
-    free_retired(node);
-    flock_begin_step(&node->flock);
-    dispatch(node, event);
-    /* Timers after the event: an answer that has come counts before its absence is judged. */
-    if (event->type == NODE_TIMER) {
-        flock_tick(&node->flock);
-        hand_on(node);
-        addresses_tick(&node->addresses);
-    }
-    if (node_stays_at_rest(node, event)) {
-        flock_settle(&node->flock);
-        hand_on(node);
-    } else {
-        run_work(node, event);
-    }
-    out->effects = node->outbox.effects;
-    out->count = node->outbox.count;
-    return node->outbox.no_memory ? ERR_NOMEM : ERR_NONE;
-}
-
-mono_t node_deadline(const struct node *node)
-{
-    mono_t next = mono_min(flock_deadline(&node->flock), addresses_deadline(&node->addresses));
-
-    return mono_min(next, node_work_deadline(node));
+    node_hand_on(node);
 }

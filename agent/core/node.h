@@ -1,8 +1,8 @@
 /* The node: everything that one agent decides, in one pure machine.
  *
- * node_step routes an event to its owner (flock/, commit/, address/, work/), hands on what changed
- * there, and collects the effects. It never blocks, logs, reads a clock or touches a file; the
- * simulator (tests/sim) runs this very code. */
+ * node_take routes an event to its owner (flock/, commit/, address/, work/), and node_settle
+ * decides what follows from the events of a turn. Each is a step, which returns effects. None
+ * blocks, logs, reads a clock or touches a file; the simulator (tests/sim) runs this very code. */
 #ifndef COVEY_CORE_NODE_H
 #define COVEY_CORE_NODE_H
 
@@ -29,9 +29,18 @@ int node_create(const struct node_config *config, struct node **node, struct err
 void node_free(struct node *node);
 
 /* Advances the machine to @now. Borrows @event for the call, except NODE_DESIRED's object, which it
- * owns from then on, also on failure.
+ * owns from then on, also on failure. Leases, fences and singletons act at once. So does all that
+ * follows from a command, whose sender can then read the result. The rest waits for node_settle.
  * Errors: ERR_NOMEM: effects may be missing; the caller ends the process, for a restarted agent
  * loses nothing. */
+int node_take(struct node *node, mono_t now, const struct node_event *event, struct node_out *out);
+
+/* Whether node_settle is wanted before the loop waits again. */
+bool node_is_unsettled(const struct node *node);
+/* Updates and judges the marked apps, and runs the due deadlines. Errors: as node_take. */
+int node_settle(struct node *node, mono_t now, int64_t wall, struct node_out *out);
+
+/* Takes @event and settles, in one step. */
 int node_step(struct node *node, mono_t now, const struct node_event *event, struct node_out *out);
 
 /* When NODE_TIMER is wanted. */
@@ -134,6 +143,9 @@ size_t node_machines(const struct node *node, struct addr *addresses, size_t max
 /* Rises whenever node_replicas, node_service_ports, node_vip_address or node_desired may say
  * something else. */
 uint64_t node_number(const struct node *node);
+/* Each changes with what the node gives to the reverse proxy's plan, or to the network rules. */
+uint64_t node_proxy_number(const struct node *node);
+uint64_t node_policy_number(const struct node *node);
 uint64_t node_records_hash(const struct node *node); /* of the records of all members */
 
 /* Fills in the references of @workload for a one-off process @name that the node does not

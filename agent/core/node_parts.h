@@ -5,6 +5,15 @@
 #include "agent/core/node.h"
 #include "agent/core/work/builds/builds.h"
 
+struct node_turn {
+    bool is_unsettled;
+    bool needs_review;     /* all groups are to be judged, not only those of marked apps */
+    bool has_timer;        /* NODE_TIMER has come since the last settling */
+    mono_t due_at;         /* the next deadline of the commits, the data and the work */
+    mono_t review_at;      /* see is_review_due */
+    int64_t reviewed_wall; /* likewise */
+};
+
 struct node {
     struct core core;
     struct rng rng;
@@ -17,26 +26,19 @@ struct node {
     struct desired *desired;  /* the writable pointer to core.desired */
     struct desired **retired; /* old states that an effect or an instance may still use */
     size_t retired_count;
-    uint64_t number; /* node_number */
+    uint64_t number;                      /* node_number */
+    uint64_t proxy_number, policy_number; /* their changes that work/ does not count */
     bool stepped;
-    struct {
-        bool is_valid;   /* the last settling found nothing to do */
-        int64_t wall;    /* a timer has ticked the work in this second */
-        uint64_t number; /* node_number at that settling */
-        mono_t deadline; /* node_work_deadline */
-    } rest;
+    struct node_turn turn;
 };
 
 /* Records which workloads the new commit has opened since @old, which may be NULL, and that a
  * rollback has kept some closed. */
 void node_report_protection(struct node *node, const struct desired *old);
 
-/* ---- node_rest.c ---- */
-bool node_has_pending_work(const struct node *node);
-/* Call after settling. @was_idle: no work was pending, and it had no effect. */
-void node_begin_rest(struct node *node, bool was_idle);
-/* Whether the step needs no settling. Call when the flock and the addresses have handled @event. */
-bool node_stays_at_rest(const struct node *node, const struct node_event *event);
-mono_t node_work_deadline(const struct node *node); /* of the commits, the data and the work */
+/* Gives @event to its owner. */
+void node_dispatch(struct node *node, const struct node_event *event);
+/* Tells the other owners what has changed in the flock. Call after anything that it was told. */
+void node_hand_on(struct node *node);
 
 #endif

@@ -135,6 +135,22 @@ uint64_t node_number(const struct node *node)
     return node->number + node->flock.published;
 }
 
+uint64_t node_proxy_number(const struct node *node)
+{
+    return node->proxy_number + node->work.endpoints_number;
+}
+
+uint64_t node_policy_number(const struct node *node)
+{
+    uint64_t number = node_proxy_number(node) + node->policy_number;
+
+    /* The builds and release steps of a group at its gates have rules too. */
+    for (const struct group *group = node->commits.groups; group != NULL; group = group->next)
+        if (builds_find_plan(group) != NULL)
+            number = hash64_mix(number, group->gate.plan->recipe->key);
+    return number;
+}
+
 bool node_held(const struct node *node, const char **commit, const char **canary)
 {
     const struct group *next = commits_next(&node->commits);

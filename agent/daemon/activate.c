@@ -79,11 +79,11 @@ static void on_stepped(void *context, const struct node_event *event, const stru
     struct agent *agent = context;
 
     executor_step(&agent->executor, out);
-    if (event->type == NODE_OWN)
+    if (event != NULL && event->type == NODE_OWN)
         network_check_address(agent);
 }
 
-static void on_settled(void *context)
+static void on_changed(void *context)
 {
     struct agent *agent = context;
 
@@ -95,11 +95,16 @@ static void on_settled(void *context)
     wire_arm(&agent->wire);
 }
 
+static void serve_peers(void *context)
+{
+    wire_serve(&((struct agent *)context)->wire);
+}
+
 int agent_enter(void *context, struct err *err)
 {
     struct agent *agent = context;
     const struct queue_watcher watcher = {
-        .stepped = on_stepped, .settled = on_settled, .context = agent};
+        .stepped = on_stepped, .changed = on_changed, .serve_peers = serve_peers, .context = agent};
     struct node_event first = {.type = NODE_TIMER};
     struct node_config config;
     struct node_saved saved;
@@ -135,7 +140,7 @@ int agent_enter(void *context, struct err *err)
     }
     certifier_open(&agent->certifier);
     data_runner_enter(&agent->data);
-    queue_open(&agent->queue, agent->self.node, &watcher);
+    queue_open(&agent->queue, agent->self.loop, agent->self.node, &watcher);
     queue_submit(&agent->queue, &first);      /* executes the effects of resumed leases */
     uv_vip_poll_gateway(agent->executor.vip); /* resolves the gateway */
     uv_vip_report_host(agent->executor.vip);

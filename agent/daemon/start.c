@@ -73,6 +73,7 @@ static void on_periodic(uv_timer_t *timer)
 {
     struct agent *agent = timer->data;
 
+    queue_yield(&agent->queue);
     network_check(agent);
     wire_retry_listen(&agent->wire);
     api_retry_page(&agent->api);

@@ -378,9 +378,8 @@ static void on_watch(uv_timer_t *timer)
         uv_timer_start(timer, on_watch, WATCH_MS, 0);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void update_plan(struct door *door)
 {
-    struct door *door = timer->data;
     struct door_plan plan = {0};
     struct replica *replicas = NULL, *unready = NULL;
     struct err err;
@@ -406,9 +405,21 @@ static void on_timer(uv_timer_t *timer)
     free(unready);
 }
 
+static void on_timer(uv_timer_t *timer)
+{
+    struct door *door = timer->data;
+    mono_t began;
+
+    queue_yield(door->queue);
+    uv_timer_stop(&door->timer); /* this plan has all changes so far */
+    began = os_clock_now();
+    update_plan(door);
+    pace_note_run(&door->pace, began, os_clock_now());
+}
+
 void door_sync(struct door *door)
 {
-    uint64_t number = door->self->node != NULL ? node_number(door->self->node) : 0;
+    uint64_t number = door->self->node != NULL ? node_proxy_number(door->self->node) : 0;
 
     if (door->haproxy != NULL && door->self->node != NULL)
         uv_door_hurry_stats(door->haproxy, node_compares_requests(door->self->node));
@@ -424,7 +435,8 @@ void door_sync(struct door *door)
         door->grace_until = mono_add(os_clock_now(), GRACE_MS);
     }
     if (!uv_is_active((uv_handle_t *)&door->timer))
-        uv_timer_start(&door->timer, on_timer, COALESCE_MS, 0);
+        uv_timer_start(&door->timer, on_timer,
+                       pace_find_delay(&door->pace, os_clock_now(), COALESCE_MS), 0);
 }
 
 static bool is_outdated(const struct door *door)

@@ -5,6 +5,7 @@
 
 #include "agent/door/owner_lock.h"
 #include "agent/door/owner_secrets.h"
+#include "agent/runtime/pace.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
 #include "agent/door/uv_changes.h"
@@ -30,7 +31,8 @@ struct door {
     unsigned udp_rule_count;   /* likewise of DOOR_UDP_TABLE */
     bool router;               /* the node forwarded all IPv4 when that target was made */
     struct locker locker;
-    uint64_t number;         /* node_number at the last door_sync */
+    struct pace pace;        /* of the plans */
+    uint64_t number;         /* node_proxy_number at the last door_sync */
     mono_t grace_until;      /* end of the grace period for learning which replicas are ready */
     struct door_slots slots; /* as last requested */
     struct proxied proxied;  /* as last reported */

@@ -164,10 +164,8 @@ static void run_deadlines(struct wire *wire)
         queue_submit(wire->queue, &event);
 }
 
-static void on_timer(uv_timer_t *timer)
+void wire_serve(struct wire *wire)
 {
-    struct wire *wire = timer->data;
-
     wire->arms_later = true;
     /* Read waiting replies before evaluating timeouts. libuv runs timers first, even after the
      * whole process was paused. */
@@ -177,6 +175,11 @@ static void on_timer(uv_timer_t *timer)
     wire->arms_later = false;
     if (wire->self->node != NULL)
         wire_arm(wire);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    wire_serve(timer->data);
 }
 
 void wire_arm(struct wire *wire)

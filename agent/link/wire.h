@@ -89,7 +89,8 @@ void wire_send_raw(struct wire *wire, const struct addr *to, const uint8_t *data
 void wire_broadcast_hello(struct wire *wire,
                           const struct channel_datagram *hello); /* for an outgoing HELLO */
 void wire_count(struct wire *wire, enum wire_reason reason); /* for datagrams outside the channel */
-void wire_arm(struct wire *wire); /* rearms the timer; call after every change */
+void wire_serve(struct wire *wire); /* reads the waiting datagrams, then runs the due deadlines */
+void wire_arm(struct wire *wire);   /* rearms the timer; call after every change */
 
 /* ---- the link ---- */
 

@@ -95,10 +95,12 @@ static void on_kernel_changed(void *context)
 static void on_timer(uv_timer_t *timer)
 {
     struct enforcer *enforcer = timer->data;
-    mono_t now = os_clock_now(), next = MONO_NEVER;
+    mono_t now, next = MONO_NEVER;
     struct err err;
     bool must_poll = false;
 
+    queue_yield(enforcer->queue);
+    now = os_clock_now();
     enforcer->is_outdated = false;
     /* Until its state is loaded, a restarted agent leaves the rules as they are. */
     if (enforcer->self->stopping || node_desired(enforcer->self->node) == NULL)
@@ -127,9 +129,9 @@ void enforcer_sync(struct enforcer *enforcer)
 {
     const struct node *node = enforcer->self->node;
 
-    if (node == NULL || enforcer->self->stopping || node_number(node) == enforcer->number)
+    if (node == NULL || enforcer->self->stopping || node_policy_number(node) == enforcer->number)
         return;
-    enforcer->number = node_number(node);
+    enforcer->number = node_policy_number(node);
     if (!enforcer->is_open) {
         uv_timer_init(enforcer->self->loop, &enforcer->timer);
         enforcer->timer.data = enforcer;

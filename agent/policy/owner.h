@@ -22,7 +22,7 @@ struct enforcer {
     bool is_open;           /* the timer is initialized */
     bool is_outdated;       /* the node has changed since the last update */
     bool is_deferred;       /* see enforcer_begin_trial */
-    uint64_t number;        /* node_number at the last enforcer_sync */
+    uint64_t number;        /* node_policy_number at the last enforcer_sync */
     mono_t learning_until;  /* see policy_view.is_learning */
     mono_t memory_deadline; /* when .memory next forgets something */
     struct err problem;     /* why the rules are not enforced; ERR_NONE: they are */

@@ -95,39 +95,90 @@ static void run_step(struct queue *queue, const struct node_event *event)
     timed.wall = os_clock_wall_ms() / 1000;
     /* Read the clock after the event arrived: a lease promise based on an earlier time would be too
      * short. */
-    if (node_step(queue->node, os_clock_now(), &timed, &out) == ERR_NOMEM)
+    if (node_take(queue->node, os_clock_now(), &timed, &out) == ERR_NOMEM)
         out_of_memory();
     queue->watcher.stepped(queue->watcher.context, &timed, &out);
 }
 
+static void append_event(struct queue *queue, const struct node_event *event)
+{
+    struct queued_event *queued = copy_event(event);
+
+    if (queued == NULL)
+        out_of_memory();
+    if (queue->first == NULL)
+        queue->first = queued;
+    else
+        queue->last->next = queued;
+    queue->last = queued;
+    queue->count++;
+}
+
+static void run_queued(struct queue *queue, size_t max)
+{
+    for (size_t i = 0; i < max && queue->first != NULL; i++) {
+        struct queued_event *queued = queue->first;
+
+        queue->first = queued->next;
+        queue->count--;
+        run_step(queue, &queued->event);
+        free(queued);
+    }
+}
+
+void queue_yield(struct queue *queue)
+{
+    if (queue->node != NULL && !queue->busy)
+        queue->watcher.serve_peers(queue->watcher.context);
+}
+
+static void on_idle(uv_idle_t *idle)
+{
+    queue_yield(idle->data);
+    queue_settle(idle->data);
+}
+
+/* libuv runs an idle handle once in each turn, after the timers, and then polls without waiting. */
+static void finish_steps(struct queue *queue)
+{
+    run_queued(queue, QUEUE_FOLLOWERS_MAX);
+    queue->busy = false;
+    if (queue->first != NULL || node_is_unsettled(queue->node))
+        uv_idle_start(&queue->idle, on_idle);
+    else
+        uv_idle_stop(&queue->idle);
+    queue->watcher.changed(queue->watcher.context);
+}
+
 void queue_submit(struct queue *queue, const struct node_event *event)
 {
-    struct queued_event *queued;
-
     if (queue->node == NULL) {
         discard_event(event);
         return;
     }
     if (queue->busy) {
-        queued = copy_event(event);
-        if (queued == NULL)
-            out_of_memory();
-        if (queue->first == NULL)
-            queue->first = queued;
-        else
-            queue->last->next = queued;
-        queue->last = queued;
+        append_event(queue, event);
         return;
     }
     queue->busy = true;
+    run_queued(queue, queue->count); /* no event overtakes an earlier one */
     run_step(queue, event);
-    while ((queued = queue->first) != NULL) {
-        queue->first = queued->next;
-        run_step(queue, &queued->event);
-        free(queued);
+    finish_steps(queue);
+}
+
+void queue_settle(struct queue *queue)
+{
+    struct node_out out;
+
+    if (queue->node == NULL || queue->busy)
+        return;
+    queue->busy = true;
+    if (node_is_unsettled(queue->node)) {
+        if (node_settle(queue->node, os_clock_now(), os_clock_wall_ms() / 1000, &out) == ERR_NOMEM)
+            out_of_memory();
+        queue->watcher.stepped(queue->watcher.context, NULL, &out);
     }
-    queue->busy = false;
-    queue->watcher.settled(queue->watcher.context);
+    finish_steps(queue);
 }
 
 void queue_trouble(struct queue *queue, const char *subject, const char *what)
@@ -146,11 +197,14 @@ void queue_problem(struct queue *queue, const char *subject, const struct proble
     queue_submit(queue, &event);
 }
 
-void queue_open(struct queue *queue, struct node *node, const struct queue_watcher *watcher)
+void queue_open(struct queue *queue, uv_loop_t *loop, struct node *node,
+                const struct queue_watcher *watcher)
 {
     assert(queue->node == NULL && node != NULL);
     queue->node = node;
     queue->watcher = *watcher;
+    uv_idle_init(loop, &queue->idle);
+    queue->idle.data = queue;
 }
 
 void queue_close(struct queue *queue)
@@ -158,7 +212,10 @@ void queue_close(struct queue *queue)
     struct queued_event *queued;
 
     assert(!queue->busy);
+    if (queue->node != NULL)
+        uv_close((uv_handle_t *)&queue->idle, NULL);
     queue->node = NULL;
+    queue->count = 0;
     while ((queued = queue->first) != NULL) {
         queue->first = queued->next;
         discard_event(&queued->event);

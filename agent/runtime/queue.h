@@ -1,16 +1,23 @@
 /* The event queue of the node's state machine. Events are processed one at a time: an event that
- * arrives while the effects of another are executed is queued. Loop thread only. */
+ * arrives while the effects of another are executed is queued. The node settles once in each turn
+ * of the loop. Loop thread only. */
 #ifndef COVEY_RUNTIME_QUEUE_H
 #define COVEY_RUNTIME_QUEUE_H
 
 #include <stdbool.h>
+#include <uv.h>
 
 #include "agent/core/node.h"
 
+/* Queued events that are processed after a step, before the loop gets its turn. */
+#define QUEUE_FOLLOWERS_MAX 256
+
 struct queue_watcher {
-    /* Called after each step. It must execute the effects in @out at once and in order. */
+    /* Called after each step. It must execute the effects in @out at once and in order. @event is
+     * NULL if the node has settled. */
     void (*stepped)(void *context, const struct node_event *event, const struct node_out *out);
-    void (*settled)(void *context); /* the queue has become empty */
+    void (*changed)(void *context);     /* after the last of a series of steps */
+    void (*serve_peers)(void *context); /* submits the waiting datagrams, and the due timer */
     void *context;
 };
 
@@ -18,15 +25,25 @@ struct queue {         /* a zeroed queue discards events */
     struct node *node; /* NULL before queue_open and after queue_close */
     struct queue_watcher watcher;
     struct queued_event *first, *last;
-    bool busy; /* a step is running */
+    size_t count;
+    uv_idle_t idle; /* active while events are queued, or the node has to settle */
+    bool busy;      /* a step is running */
 };
 
 /* Starts delivering events to @node, which is borrowed. */
-void queue_open(struct queue *queue, struct node *node, const struct queue_watcher *watcher);
+void queue_open(struct queue *queue, uv_loop_t *loop, struct node *node,
+                const struct queue_watcher *watcher);
 
 /* Processes or queues @event, which is borrowed for the call. The queue takes ownership of the
  * desired state in NODE_DESIRED. NODE_MESSAGE must not be submitted from within a step. */
 void queue_submit(struct queue *queue, const struct node_event *event);
+
+/* Lets the leases go first. Call it at the start of a callback whose work grows with the apps, so
+ * that a lease waits for one such callback, and not for all of a turn. The node may take steps. */
+void queue_yield(struct queue *queue);
+
+/* Lets the node settle now if it has to, for a caller that reports its state. */
+void queue_settle(struct queue *queue);
 
 /* Submits NODE_TROUBLE. If @what is NULL or "", the problem of @subject has ended. */
 void queue_trouble(struct queue *queue, const char *subject, const char *what);

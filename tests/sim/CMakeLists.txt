@@ -62,7 +62,7 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
   scenarios_revisions.c cluster_revisions.c cluster_manifests.c scenarios_house.c cluster_house.c
   scenarios_merges.c cluster_merge.c ${CMAKE_SOURCE_DIR}/agent/git/merge.c
-  scenarios_revision_rules.c
+  scenarios_revision_rules.c cluster_turn.c
   figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c
   ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)

@@ -8,8 +8,6 @@
 #include <string.h>
 
 #define WIRE_OVERHEAD (24 + 16 + 28) /* envelope, IPv4 and UDP headers of a datagram */
-#define TIMERS_NOW_MAX 100           /* timer steps within a millisecond: more is a loop */
-#define TIMERS_SECOND_MAX 400        /* and within a second, besides 20 for each node */
 
 /* ---- life ---- */
 
@@ -170,28 +168,6 @@ static void note_solo(struct machine *m, const struct node_event *event)
             cluster_break(c, "pi%zu extends a lease alone, and heard its peer %lld ms ago",
                           m->index + 1, (long long)silence);
     }
-}
-
-static void check_step(struct machine *m, const struct node_event *event)
-{
-    struct cluster *c = m->cluster;
-    int64_t now = world_now(c);
-
-    for (size_t i = 0; i < m->node->work.instance_count; i++)
-        if (m->node->work.instances[i]->process->machine.illegal > 0)
-            cluster_break(c, "pi%zu: supervision of %s refused an event", m->index + 1,
-                          m->node->work.instances[i]->name);
-    if (event->type != NODE_TIMER)
-        return;
-    m->timers_now = m->timer_ms == now ? m->timers_now + 1 : 1;
-    m->timers_second = m->timer_second == now / 1000 ? m->timers_second + 1 : 1;
-    m->timer_ms = now;
-    m->timer_second = now / 1000;
-    if (m->timers_now > TIMERS_NOW_MAX)
-        cluster_break(c, "pi%zu: the deadline stands still (%lld ms ago)", m->index + 1,
-                      (long long)(world_local(m).ms - node_deadline(m->node).ms));
-    if (m->timers_second > TIMERS_SECOND_MAX + 20 * c->options.nodes)
-        cluster_break(c, "pi%zu: %u timer steps within a second", m->index + 1, m->timers_second);
 }
 
 /* ---- effects ---- */
@@ -447,19 +423,35 @@ static void plan_pause(struct machine *m)
     m->pause_ms = world_range(c, 1, longest[rng_below(c->rng, 4)]);
 }
 
+static void begin_effects(struct machine *m, int rc)
+{
+    if (rc != ERR_NONE)
+        cluster_break(m->cluster, "pi%zu: a step failed", m->index + 1);
+    m->busy = true;
+    m->next = 0;
+    if (!node_is_unsettled(m->node)) {
+        m->turn_end = 0;
+        canary_look(m);
+        apps_look(m);
+    }
+    plan_pause(m);
+}
+
 static void step(struct machine *m, struct node_event *event)
 {
     event->wall = world_wall(m->cluster);
     m->cluster->stats.steps++;
-    if (node_step(m->node, world_local(m), event, &m->out) != ERR_NONE)
-        cluster_break(m->cluster, "pi%zu: a step failed", m->index + 1);
-    m->busy = true;
-    m->next = 0;
-    canary_look(m);
-    apps_look(m);
+    begin_effects(m, node_take(m->node, world_local(m), event, &m->out));
     note_solo(m, event);
-    check_step(m, event);
-    plan_pause(m);
+    turn_check_step(m, event);
+}
+
+static bool end_turn(struct machine *m)
+{
+    if (!turn_is_over(m))
+        return false;
+    begin_effects(m, turn_settle(m));
+    return true;
 }
 
 static bool take_posted(struct machine *m)
@@ -489,6 +481,8 @@ static void arm(struct machine *m)
 
     if (!mono_is_never(due)) /* timers are late, never early */
         due = mono_add(due, m->born + world_range(m->cluster, 0, 1));
+    if (node_is_unsettled(m->node))
+        due = (mono_t){m->turn_end};
     simnet_wake(m->cluster->net, m->index, due);
 }
 
@@ -510,7 +504,7 @@ void agent_work(struct machine *m)
             else if (!withheld(m, &m->out.effects[m->next]))
                 carry_out(m, &m->out.effects[m->next]);
         }
-    } while (take_posted(m));
+    } while (take_posted(m) || end_turn(m));
     arm(m);
 
 out:

@@ -246,6 +246,7 @@ struct machine {
     size_t next;      /* effect to be carried out */
     bool busy;        /* effects are left */
     bool working;     /* inside agent_work */
+    int64_t turn_end; /* when the node settles, in the world's time; 0: it need not */
     bool persist_due; /* not written yet, or it failed */
     size_t pause_at;  /* effect before which it stops; SIZE_MAX: none */
     int64_t pause_ms;
@@ -530,5 +531,11 @@ void headline_task(struct cluster *c);
 void thief_crypto(struct machine *m, struct node_crypto *crypto);
 /* Changes what the thief is about to send; @bytes: room for a record's value. */
 void thief_forge(struct machine *m, struct msg *msg, uint8_t *bytes, size_t room);
+
+/* ---- cluster_turn.c ---- */
+void turn_check_step(struct machine *m, const struct node_event *event);
+bool turn_is_over(struct machine *m); /* and the node has to settle */
+/* Calls node_settle, and checks that the marks have left nothing out. */
+int turn_settle(struct machine *m);
 
 #endif

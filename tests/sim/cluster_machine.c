@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/node_parts.h"
+
 #define REFERENCE "API_URL"
 #define RELOAD_MS 200     /* a process exits within this time when it reads a bad file */
 #define VANISHED_MS 15000 /* for so long, others may believe a node that has lost power */
@@ -351,20 +353,32 @@ static bool seems_to_serve(const struct machine *m, const struct program *p)
             world_now(m->cluster) - p->sick_at < VANISHED_MS);
 }
 
+/* When the agent took @p out of service. It may have run on since, for its dependents. */
+static int64_t find_withdrawal(const struct machine *m, const struct program *p)
+{
+    const struct process *process = process_find(&m->node->work, p->name);
+    int64_t now = world_now(m->cluster);
+
+    if (process == NULL || process->machine.state != SUPERVISE_STOPPING)
+        return now;
+    return now - mono_diff(world_local(m), process->machine.since);
+}
+
 /* A stateless workload that was ready keeps a ready instance unless its node fails. Only an agent
  * ends a process that works, so this is checked whenever one does. A version that is ready but will
  * crash does not count as a successor. */
 static void check_successor(struct machine *m, const struct program *ended)
 {
     struct cluster *c = m->cluster;
+    int64_t withdrawn = find_withdrawal(m, ended);
 
     if (!keeps_serving(m, ended) || !ended->was_ready)
         return;
     for (size_t i = 0; i < c->options.nodes; i++) {
         const struct machine *other = &c->machines[i];
-        if (other != m && other->off_at > 0 && world_now(c) - other->off_at < VANISHED_MS)
+        if (other != m && other->off_at > 0 && withdrawn - other->off_at < VANISHED_MS)
             return;
-        if (other != m && other->moved_at > 0 && world_now(c) - other->moved_at < VANISHED_MS)
+        if (other != m && other->moved_at > 0 && withdrawn - other->moved_at < VANISHED_MS)
             return;
         if (other != m && seems_drained(m) &&
             (seems_drained(other) || c->disturbed || other->node == NULL))

@@ -281,7 +281,7 @@ void data_folder_seen(struct data *data, const struct data_folder *seen)
     if (folder->seen.id != seen->id)
         folder->retry_at = MONO_ZERO;
     folder->seen = *seen;
-    data->changed = data->unpublished = true;
+    data->unpublished = true;
 }
 
 void data_hold(struct data *data, const struct node_event_hold *event)

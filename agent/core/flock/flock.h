@@ -79,7 +79,7 @@ struct flock {
     bool data_changed;        /* records about data folders changed */
     bool claims_changed;      /* "claims/…" records among them */
     bool k3s_reported;        /* some peer has published the record "k3s" */
-    bool records_changed;     /* workload records or the present members changed */
+    bool records_changed;     /* the present members changed, or all records of one */
     uint64_t published;       /* counts this node's changes to its workload records */
     uint64_t progress_number; /* counts the peers' changes to their records about commits */
     struct flock_news *news;
@@ -178,5 +178,8 @@ bool absence_is_network_outage(const struct peer *peer);
 bool absence_was_cut_off(const struct flock *flock, const struct peer *peer);
 void absence_gateway_answered(struct flock *flock);
 void absence_tick(struct flock *flock);
+
+/* Workload records are many, so a change only marks an app, and work/ reads them on demand. */
+bool flock_is_for_work(const char *key);
 
 #endif

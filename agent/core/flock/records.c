@@ -79,8 +79,7 @@ void flock_set_head(struct flock *flock, struct peer *peer, const struct value_h
     persist_peer(flock, admit.from, head);
 }
 
-/* Workload records are many, so a change only sets a flag and work/ reads them on demand. */
-static bool is_for_work(const char *key)
+bool flock_is_for_work(const char *key)
 {
     return text_starts_with(key, "instance/") || strcmp(key, "outdated") == 0 ||
            text_starts_with(key, "turn/") || text_starts_with(key, "pair/") ||
@@ -137,9 +136,6 @@ static void handle_record(struct flock *flock, const struct record_view *record)
         flock_queue_news(flock, peer->id, record->key);
     } else if (is_for_placement(record->key)) {
         flock->members_changed = true;
-    } else if (is_for_work(record->key)) {
-        flock->records_changed = true;
-        flock_queue_news(flock, peer->id, record->key);
     } else if (is_for_data(record->key)) {
         flock->data_changed = true;
         flock->claims_changed = flock->claims_changed || strcmp(record->key, "data") != 0;
@@ -218,7 +214,6 @@ static void apply_change(struct flock *flock, const struct change *change)
         flock->data_changed = flock->data_changed || is_for_data(change->key);
         flock->members_changed = flock->members_changed || is_for_placement(change->key);
         flock->services_changed = flock->services_changed || is_for_services(change->key);
-        flock->records_changed = true;
         flock_queue_news(flock, change->author, change->key);
         break;
     case RECORDS_REFUSED:
@@ -296,9 +291,10 @@ bool flock_read(const struct flock *flock, node_id author, const char *key,
 
 void flock_publish(struct flock *flock, const char *key, const uint8_t *value, size_t len)
 {
+    uint64_t root = records_root(flock->records);
     int rc = records_set(flock->records, key, value, len);
 
-    flock->published += is_for_work(key);
+    flock->published += records_root(flock->records) != root && flock_is_for_work(key);
     if (rc == ERR_NOMEM)
         flock->outbox->no_memory = true;
     else if (rc != ERR_NONE)
@@ -320,7 +316,7 @@ bool flock_publish_value(struct flock *flock, const char *key, const struct valu
 
 void flock_unpublish(struct flock *flock, const char *key)
 {
-    flock->published += is_for_work(key);
+    flock->published += flock_is_for_work(key);
     if (records_delete(flock->records, key) == ERR_NOMEM)
         flock->outbox->no_memory = true;
 }

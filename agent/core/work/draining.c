@@ -14,7 +14,7 @@ void draining_publish(struct work *work, const struct proxied *proxied)
         flock_publish(work->flock, KEY, proxied->bytes, proxied->size);
     else
         flock_unpublish(work->flock, KEY);
-    work->dirty = true; /* a client may wait for a stable address */
+    concern_mark_clients(work);
 }
 
 bool draining_proxy_serves(const struct work *work, const struct addr *stable)

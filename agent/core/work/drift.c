@@ -42,6 +42,8 @@ void work_drift(struct work *work, const struct node_event_drift *event)
 
     if (process == NULL || process->instance->workload == NULL)
         return;
+    if (process->differ != (event->differs && event->left))
+        concern_mark(work, process->instance->workload);
     process->differ = event->differs && event->left;
     if (!event->differs || event->left)
         return;

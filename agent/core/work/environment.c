@@ -154,6 +154,7 @@ static int put_service(struct work *work, struct process *process, struct choice
     char text[ADDR_TEXT];
     const struct addr *endpoint = NULL;
 
+    process->instance->services |= revisions_workload_bit(r->name);
     find_ready(work, r->name, r->key, &found);
     if (found.count > 0)
         endpoint = choose_endpoint(work, process, choice, r, &found);

@@ -24,7 +24,7 @@ static void swap_processes(struct work *work, struct instance *instance)
     instance->process->spare = false;
     instance->next = former;
     instance->next_reason[0] = '\0';
-    work->dirty = true;
+    concern_mark(work, instance->workload);
     instance_publish(work, instance);
 }
 
@@ -108,7 +108,7 @@ void handover_stop_first(struct work *work, const struct process *process, const
         shares_sockets(instance) || process->judge_generation != instance->workload->generation)
         return;
     instance->ignores_port = process->judge_generation;
-    work->dirty = true;
+    concern_mark(work, instance->workload);
     outbox_app_event(work->outbox, EFFECT_WARNING, instance->name,
                      "%s %s, so its old version is stopped first", instance->name, why);
 }
@@ -221,10 +221,11 @@ bool handover_update(struct work *work, struct instance *instance, uint64_t gene
     instance->placement = placement_state_step(instance->placement, PLACEMENT_ON_RENEW);
     if (instance->next == NULL) {
         instance->process->silent = 0;
-        work->dirty = add_next(work, instance) != NULL || work->dirty;
+        if (add_next(work, instance) != NULL)
+            concern_mark(work, instance->workload);
     } else if (instance->next->spare && may_reuse_spare(work, instance)) {
         instance->next->spare = false;
-        work->dirty = true;
+        concern_mark(work, instance->workload);
     }
     return true;
 }

@@ -457,7 +457,7 @@ static void update_next(struct work *work, struct instance *instance)
     instance->next = NULL;
     ports_released(work, instance, next);
     process_forget(work, next);
-    work->dirty = true;
+    concern_mark(work, instance->workload);
 }
 
 void instance_update(struct work *work, struct instance *instance)

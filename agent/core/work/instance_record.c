@@ -90,6 +90,14 @@ static int32_t find_exit_code(const struct process *process, uint8_t state)
     return is_first_attempt ? -1 : process_exit_code(&process->machine.last_exit);
 }
 
+/* Whether the reverse proxy or the network rules can tell the two records apart. */
+static bool changes_endpoints(const struct value_instance *a, const struct value_instance *b)
+{
+    bool has_ports = a->port_count > 0 || b->port_count > 0;
+
+    return has_ports && (a->state != b->state || a->pid != b->pid);
+}
+
 void instance_publish(struct work *work, struct instance *instance)
 {
     const struct process *process = instance->process;
@@ -109,6 +117,7 @@ void instance_publish(struct work *work, struct instance *instance)
     value.port_count = process->port_count;
     memcpy(value.ports, process->ports, sizeof value.ports);
     format_reason(process, value.reason);
+    work->endpoints_number += changes_endpoints(&instance->published, &value);
     instance->published = value;
     snprintf(key, sizeof key, "instance/%.100s", instance->name);
     /* In this order, no peer takes an old version for the new one. */
@@ -130,11 +139,12 @@ void process_publish(struct work *work, struct process *process)
 
     if (state != process->shown) {
         process->shown = state;
+        work->endpoints_number += process->port_count > 0;
         if (process->machine.state == SUPERVISE_READY || state == VALUE_STARTING)
             process->reason[0] = '\0';
         if (process == instance->process)
             instance->next_reason[0] = '\0';
-        work->dirty = true;
+        concern_mark(work, instance->workload);
     }
     if (process == instance->next) { /* it is published only after it has taken over */
         if (!handover_under_way(instance) || process->reason[0] == '\0')

@@ -97,7 +97,6 @@ static void maintain_own(struct work *work, const struct data_folder *folder,
 {
     struct data *data = work->data;
     const struct data_claim *claim = data_find(data, folder->instance);
-    bool in_use = is_in_use(work, folder->instance);
 
     if (claim == NULL || !data_is_own(data, claim))
         return;
@@ -111,7 +110,7 @@ static void maintain_own(struct work *work, const struct data_folder *folder,
     else if (claim->state == DATA_NOTED && w != NULL &&
              (w->data == DESIRED_DATA_SCRATCH ||
               (w->data == DESIRED_DATA_UNSET && folder->id == claim->folder && !folder->has_files &&
-               !in_use)))
+               !is_in_use(work, folder->instance))))
         data_release(data, claim);
 }
 
@@ -131,7 +130,6 @@ static void adopt_folder(struct work *work, const char *name)
     const struct data_claim *claim = data_find(data, name);
     uint32_t replica;
     const struct desired_workload *w = data_workload(data, name, &replica);
-    bool in_use = is_in_use(work, name);
     bool bound = data_binds(data, claim, data_is_managed(w) ? w : NULL);
     /* The answer to another node's claim must leave before this node reports it as stored. */
     bool may_claim = (bound && !data_is_own(data, claim)) || data->caught_up;
@@ -144,13 +142,13 @@ static void adopt_folder(struct work *work, const char *name)
         return;
     }
     if (folder.has_files && (bound || (data_is_managed(w) && replica < w->replicas)))
-        offer_folder(work, &folder, w, in_use ? DATA_KEPT : DATA_PROPOSED_FILES);
+        offer_folder(work, &folder, w, is_in_use(work, name) ? DATA_KEPT : DATA_PROPOSED_FILES);
     else if (folder.has_files && (w == NULL || replica >= w->replicas) &&
              unsaved_applies(find_running(work, name))) /* rule 11: it saves as it is removed */
         offer_folder(work, &folder, find_running(work, name), DATA_KEPT);
     else if (folder.has_files && one_offs_keep_folder(work, name)) /* rule 13 */
         offer_folder(work, &folder, w, DATA_KEPT);
-    else if (in_use && (bound || (w != NULL && w->data == DESIRED_DATA_KEEP)))
+    else if ((bound || (w != NULL && w->data == DESIRED_DATA_KEEP)) && is_in_use(work, name))
         offer_folder(work, &folder, w, DATA_PROPOSED_RUNNING);
     else if (folder.has_files && claim == NULL && w != NULL && w->data == DESIRED_DATA_UNSET &&
              replica < w->replicas && claims_count_live(&data->claims) < CLAIMS_NOTED_MAX)
@@ -180,15 +178,33 @@ static void release_renames(struct work *work)
 void kept_adopt(struct work *work)
 {
     struct data *data = work->data;
+    bool concerns_all = work->dirty || work->place_dirty || data->changed;
 
     if (data->caught_up)
         release_renames(work);
     for (size_t i = 0; i < data->folder_count; i++) {
         char name[DATA_INSTANCE_MAX]; /* the list may move */
+        const struct desired_workload *w;
+        uint32_t replica;
 
         memcpy(name, data->folders[i].seen.instance, sizeof name);
-        adopt_folder(work, name);
+        w = concerns_all ? NULL : data_workload(data, name, &replica);
+        if (w == NULL || concern_has_app(&work->concern, w->app))
+            adopt_folder(work, name);
     }
+}
+
+/* Rule 11: the claim cannot wait until the node settles. The next event may be the exit of the
+ * process that has written the folder, and the peers must learn of the claim first. */
+void work_folder(struct work *work, const struct data_folder *folder)
+{
+    uint64_t known = work->data->known;
+
+    data_folder_seen(work->data, folder);
+    (void)concern_mark_name(work, folder->instance);
+    adopt_folder(work, folder->instance);
+    if (work->data->known != known)
+        data_settle(work->data);
 }
 
 /* ---- renamed workloads: rule 7 ---- */

@@ -258,6 +258,7 @@ static void publish_copy(struct work *work, struct pair_copy *copy, bool off)
     if (values_equal(&value, &copy->published))
         return;
     report_role(work, copy, &value);
+    work->endpoints_number++;
     work->dirty = true;
     memcpy(&copy->published, &value, sizeof value);
     snprintf(key, sizeof key, PAIR_KEY "%s", copy->workload);

@@ -130,7 +130,7 @@ static void note_listening(struct work *work, struct process *process,
                            "does not listen on port %u, which it was given in $PORT",
                            (unsigned)event->port);
     else
-        work->dirty = true;
+        concern_mark(work, process->instance->workload);
     process_publish(work, process);
 }
 
@@ -155,7 +155,7 @@ void work_port(struct work *work, const struct node_event_port *event)
     outbox_app_event(work->outbox, EFFECT_INFO, process->instance->name,
                      "%s moves back to port %u, which is free now", process->instance->name,
                      (unsigned)event->port);
-    work->dirty = true;
+    concern_mark(work, process->instance->workload);
 }
 
 bool ports_return(const struct process *process)

@@ -39,6 +39,7 @@ struct process *process_create(struct work *work, struct instance *instance, con
 
 void process_forget(struct work *work, struct process *process)
 {
+    work->endpoints_number += process->port_count > 0;
     outbox_add(work->outbox, EFFECT_FORGET)->stop.instance = process->name;
     process_free_later(work, process);
 }
@@ -374,6 +375,8 @@ void work_started(struct work *work, const struct node_event_instance *event)
     process->port_count = event->port_count;
     memcpy(process->ports, event->ports, sizeof process->ports);
     process->probe_port = event->probe_port;
+    work->endpoints_number += process->port_count > 0;
+    concern_mark(work, process->instance->workload);
     process_step(work, process, &step);
     ports_check(work, process);
 }
@@ -392,6 +395,7 @@ void process_adopt(struct work *work, struct process *process,
     process->probe_port = event->probe_port;
     process->endpoints = event->endpoints;
     process->wished = event->generation;
+    work->endpoints_number++;
     process->verdict = (uint8_t)event->verdict;
     health_adopt(&process->health, event->verdict);
     process_step(work, process, &found);
@@ -458,6 +462,7 @@ void work_exited(struct work *work, const struct node_event_instance *event)
     expected = (event->reason == NULL || event->quotes_error) &&
                (process->machine.state == SUPERVISE_STOPPING ||
                 (event->exit.kind == SUPERVISE_EXIT_CODE && event->exit.value == 0));
+    concern_mark(work, process->instance->workload);
     describe_exit(process, event);
     trial_exited(work, process, &event->exit);
     serving_exited(work, process, event);
@@ -520,6 +525,8 @@ void work_probe(struct work *work, const struct node_event_probe *event)
         reload_checked(work, process, event);
         return;
     }
+    if (probes_is_news(process, event))
+        concern_mark(work, process->instance->workload);
     passed = probes_judge_result(work, process, event);
     /* A probe can end after the process, whose exit is then the better reason. */
     if (!passed && event->reason != NULL && supervise_alive(&process->machine))

@@ -107,7 +107,7 @@ void reload_checked(struct work *work, struct process *process,
         return;
     check->state = event->success ? CHECK_PASSED : CHECK_REFUSED;
     check->ended_at = work->core->now;
-    work->dirty = true;
+    concern_mark(work, process->instance->workload);
     if (event->success || check->desired_number != work->core->desired_number)
         return;
     snprintf(text, sizeof text, "preReload of %.40s failed: %.170s", process->instance->name,
@@ -172,7 +172,7 @@ void reload_probe_passed(struct work *work, struct process *process, enum health
 {
     if (process->proof.pending && process->proof.asked && which == choose_probe(process)) {
         process->proof.pending = false;
-        work->dirty = true;
+        concern_mark(work, process->instance->workload);
     }
 }
 
@@ -227,7 +227,7 @@ static bool catch_up(struct work *work, struct process *process)
     process_bind_probes(work, process);
     if (process == instance->process && (turn_needed(w) || w->fail_early))
         reload_begin_proof(work, process);
-    work->dirty = true; /* the probes are part of the supervision policy */
+    concern_mark(work, w); /* the probes are part of the supervision policy */
     return true;
 }
 

@@ -17,8 +17,10 @@ void singletons_apply_changes(struct work *work)
             if (work->instances[i]->lease != news.lease)
                 continue;
             for (int k = 0; k < 2 && processes[k] != NULL; k++) {
-                if (processes[k]->machine.leased != news.held)
+                if (processes[k]->machine.leased != news.held) {
                     process_step(work, processes[k], &event);
+                    concern_mark(work, work->instances[i]->workload);
+                }
                 if (news.held)
                     process_extend(work, processes[k], news.until);
             }

@@ -65,11 +65,9 @@ static void check_process(struct work *work, struct process *process)
     process_publish(work, process);
 }
 
-void stranded_update(struct work *work)
+void stranded_update(struct work *work, struct instance *instance)
 {
-    for (size_t i = 0; i < work->instance_count; i++) {
-        check_process(work, work->instances[i]->process);
-        if (work->instances[i]->next != NULL)
-            check_process(work, work->instances[i]->next);
-    }
+    check_process(work, instance->process);
+    if (instance->next != NULL)
+        check_process(work, instance->next);
 }

@@ -403,7 +403,7 @@ static int enter(struct look *look)
         check_taken(look, taken);
         look->turn->value.inside = true;
         look->turn->entered_at = work->core->now;
-        work->dirty = true;
+        concern_mark(work, look->workload);
     }
     free(look->nodes);
     free(look->owner);
@@ -507,10 +507,13 @@ bool turns_restart_timeout(const struct work *work, const struct group *group)
     return waits && !has_turn && !has_unready_replica(work, group);
 }
 
-void turns_update(struct work *work)
+void turns_update(struct work *work, const struct concern *concern)
 {
-    for (size_t i = 0; i < work->core->desired->workload_count; i++)
-        if (turn_needed(&work->core->desired->workloads[i]))
-            update_workload(work, &work->core->desired->workloads[i]);
+    for (size_t i = 0; i < work->core->desired->workload_count; i++) {
+        const struct desired_workload *w = &work->core->desired->workloads[i];
+
+        if (turn_needed(w) && concern_has_app(concern, w->app))
+            update_workload(work, w);
+    }
     drop_strangers(work);
 }

@@ -202,7 +202,7 @@ void unsaved_update(struct work *work)
     }
     for (size_t i = 0; i < work->flock->peer_count; i++)
         held = held || holds_commit(&work->flock->peers[i]);
-    if (held != work->peer_held || (held && work->dirty))
+    if (held != work->peer_held || (held && concern_is_pending(work)))
         work->place_dirty = true;
     work->peer_held = held;
 }

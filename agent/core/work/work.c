@@ -60,27 +60,43 @@ bool work_references(const struct work *work, const struct desired *state)
     return false;
 }
 
+static void update_concerned(struct work *work)
+{
+    struct concern concern = concern_take(work);
+
+    for (size_t i = 0; i < work->instance_count; i++)
+        if (concern_has_instance(&concern, work->instances[i]))
+            stranded_update(work, work->instances[i]);
+    for (size_t i = 0; i < work->instance_count; i++) {
+        struct instance *instance = work->instances[i];
+
+        if (!concern_has_instance(&concern, instance) || shutdown_controls(work, instance))
+            continue;
+        work->examined++;
+        instance_update(work, instance);
+        /* A client whose service has moved may need a rollout slot now. */
+        if (instance->workload != NULL)
+            concern_add_app(&concern, instance->workload->app);
+    }
+    singletons_apply_changes(work);
+    turns_update(work, &concern);
+    jobs_update(work);
+}
+
 static void update_instances(struct work *work)
 {
     if (work->place_dirty) {
         work->place_dirty = false;
         work->dirty = true;
+        work->endpoints_number++;
         placement_update(work);
         prerequisites_update(work);
         addresses_rank(work->addresses);
         singletons_apply_changes(work);
     }
     /* One instance may wait for what another publishes. The dependency depth bounds the rounds. */
-    for (int round = 0; round < DESIRED_DEPENDS_MAX && work->dirty; round++) {
-        stranded_update(work);
-        work->dirty = false;
-        for (size_t i = 0; i < work->instance_count; i++)
-            if (!shutdown_controls(work, work->instances[i]))
-                instance_update(work, work->instances[i]);
-        singletons_apply_changes(work);
-        turns_update(work);
-        jobs_update(work);
-    }
+    for (int round = 0; round < DESIRED_DEPENDS_MAX && concern_is_pending(work); round++)
+        update_concerned(work);
     for (size_t i = work->instance_count; i-- > 0;) {
         const struct instance *instance = work->instances[i];
         assert(instance->process->instance == instance);
@@ -97,7 +113,7 @@ void work_update(struct work *work)
     bool changed;
 
     singletons_apply_changes(work);
-    changed = work->dirty || work->place_dirty || data->changed;
+    changed = concern_is_pending(work) || work->place_dirty || data->changed;
     /* Also without a desired state: this node's folders count before it stores a proposal. */
     if (changed)
         kept_adopt(work);
@@ -110,7 +126,7 @@ void work_update(struct work *work)
     /* A pair decides by the state of its process, and its decisions change that state. */
     for (int round = 0; round < PAIR_ROUNDS_MAX && work->pair_count > 0; round++) {
         pairs_update(work);
-        if (!work->dirty && !work->place_dirty && !data->changed)
+        if (!concern_is_pending(work) && !work->place_dirty && !data->changed)
             break;
         work->place_dirty = work->place_dirty || data->changed;
         data->changed = false;
@@ -203,16 +219,20 @@ void work_restart(struct work *work, const char *name)
             pair_mark_outdated(instance->process);
         else
             mark_outdated(instance->process);
-        work->dirty = true;
+        concern_mark(work, instance->workload);
         outbox_app_event(work->outbox, EFFECT_INFO, instance->name, "%s is restarted on request",
                          instance->name);
     }
 }
 
-void work_tick(struct work *work)
+void work_begin_tick(struct work *work)
 {
     work->starts = 0;
     jobs_clock(work);
+}
+
+void work_tick(struct work *work)
+{
     if (mono_reached(work->core->now, jobs_deadline(work)))
         work->dirty = true;
     for (size_t i = 0; i < work->instance_count; i++) {
@@ -223,7 +243,7 @@ void work_tick(struct work *work)
         if (mono_reached(work->core->now, instance_deadline(work, instance)) ||
             ((instance->placement == PLACEMENT_HERE || instance->placement == PLACEMENT_RENEWING) &&
              mono_reached(work->core->now, instance->process->elsewhere)))
-            work->dirty = true;
+            concern_mark(work, instance->workload);
     }
 }
 

@@ -13,6 +13,7 @@
 #include "agent/core/machine/placement_state.h"
 #include "agent/core/machine/supervise.h"
 #include "agent/core/status.h"
+#include "agent/core/work/update/concern.h"
 #include "agent/core/work/shutdown.h"
 #include "agent/desired/cron/cron.h"
 
@@ -150,7 +151,8 @@ struct instance {
     struct instance_trial *trial; /* private to trial/ */
     struct update_copy copy;
     struct recreate_step step;
-    uint64_t lease; /* singleton: id of its lease, else 0 */
+    uint64_t services; /* the workloads whose endpoints it has named, as in struct concern */
+    uint64_t lease;    /* singleton: id of its lease, else 0 */
     struct cron cron;
     bool cron_valid;
     uint64_t cron_generation;
@@ -216,7 +218,11 @@ struct work {
     mono_t installed_at;           /* when an installation was last under way here */
     mono_t desired_at;             /* when the desired state last changed */
     bool place_dirty;              /* members, labels or the desired state changed */
-    bool dirty;                    /* something that an instance waits for may have changed */
+    bool dirty;                    /* something that any instance may wait for has changed */
+    struct concern concern;        /* of the next update */
+    struct concern unjudged;       /* of all updates of this settling */
+    uint64_t examined;             /* counts the instances that were updated or judged */
+    uint64_t endpoints_number;     /* rises with the placement, and the ports in use here */
 };
 
 /* False: no memory. Call work_free in either case. */
@@ -237,10 +243,12 @@ void work_restart(struct work *work, const char *name); /* a workload's or an in
 void work_port(struct work *work, const struct node_event_port *event);
 void work_requests(struct work *work, const struct node_event_requests *event);
 void work_prerequisite(struct work *work, const struct prerequisite *event);
-void work_tick(struct work *work);
+void work_folder(struct work *work, const struct data_folder *folder);
+void work_begin_tick(struct work *work); /* at each timer event */
+void work_tick(struct work *work);       /* in the settling after it */
 mono_t work_deadline(const struct work *work);
 
-/* ---- at the end of a step ---- */
+/* ---- when the node settles ---- */
 void work_update(struct work *work); /* placement, desired runs and rollout slots, until stable */
 void work_show_drift(struct work *work);
 void work_judge(struct work *work); /* the commit on probation, and what runs after its trial */
@@ -433,7 +441,8 @@ bool depends_ready(const struct work *work, const char *object, char *reason, si
 bool turn_needed(const struct desired_workload *w); /* false: replicas are replaced at once */
 bool turn_come(const struct work *work, const struct instance *instance);
 bool turn_awaited(const struct work *work, const struct peer *peer); /* it waits for any slot */
-void turns_update(struct work *work); /* after every update of the instances */
+void turns_update(struct work *work,
+                  const struct concern *concern); /* after every update of the instances */
 
 /* ---- returning to a port that was in use at start: ports.c ---- */
 void ports_check(struct work *work, struct process *process); /* at port_at and after a start */
@@ -446,7 +455,9 @@ bool ports_next_listens(struct work *work, struct instance *instance);
 
 /* ---- processes that were started with an address that has changed: stranded.c ---- */
 void stranded_note_start(const struct work *work, struct process *process);
-void stranded_update(struct work *work); /* before any instance asks whether another is ready */
+void stranded_update(
+    struct work *work,
+    struct instance *instance); /* before any instance asks whether another is ready */
 
 /* ---- starting the next process before the old one stops: handover.c ---- */
 

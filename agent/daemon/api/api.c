@@ -458,6 +458,7 @@ static void handle_control(void *context, struct http_request *request)
     struct api *api = context;
     bool known = false;
 
+    api_begin_request(api, request);
     if (api->self->stopping) {
         uv_http_text(request, 503, "agentd is stopping\n");
         return;

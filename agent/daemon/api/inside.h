@@ -181,4 +181,8 @@ bool api_find_port(const struct api *api, const struct status *status, const cha
  * lines are ready, and any problems. lines=0 starts at the beginning. */
 api_handler api_get_logs;
 
+/* Lets the leases go first. Before a command, which decides by the node's state, the node settles.
+ */
+void api_begin_request(struct api *api, const struct http_request *request);
+
 #endif

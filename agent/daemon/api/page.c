@@ -354,6 +354,7 @@ void api_page(void *context, struct http_request *request)
     struct api *api = context;
     const struct page_asset *asset = page_asset(request->path);
 
+    queue_yield(api->queue);
     if (strcmp(request->path, "/v1/webhook") == 0 && strcmp(request->method, "POST") == 0)
         api_post_webhook(api, request);
     else if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0)

@@ -1,6 +1,8 @@
 /* The pending work of all nodes: what the core knows of, and what the features are doing. */
 #include "agent/core/health/pending.h"
 
+#include <string.h>
+
 #include "agent/certificates/owner.h"
 #include "agent/daemon/api/inside.h"
 
@@ -61,12 +63,22 @@ static void add_features(const struct api *api, struct pending_list *list)
             add_item(list, (enum pending_code)code, "");
 }
 
+void api_begin_request(struct api *api, const struct http_request *request)
+{
+    queue_yield(api->queue);
+    if (strcmp(request->method, "GET") != 0)
+        queue_settle(api->queue);
+}
+
 json_t *api_answer_pending(struct api *api, const json_t *arguments, struct err *err)
 {
-    struct status *status = self_status(api->self);
-    struct pending_list list = {json_array(), api->self->name, .failed = status == NULL};
+    struct pending_list list = {.items = json_array(), .node = api->self->name};
+    struct status *status;
 
     (void)arguments;
+    queue_settle(api->queue); /* a peer may ask in the turn in which its records came */
+    status = self_status(api->self);
+    list.failed = status == NULL;
     if (status != NULL)
         pending_check(status, add_item, &list);
     status_free(status);

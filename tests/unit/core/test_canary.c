@@ -64,7 +64,6 @@ static void wait_ms(int64_t ms)
 {
     struct node_event timer = {.type = NODE_TIMER};
 
-    node->rest.is_valid = false; /* the tests change the peers without a message */
     step(&timer, ms);
 }
 

@@ -1,4 +1,5 @@
-/* Queued events keep copies of their borrowed strings. This test provides its own node_step. */
+/* The event queue: its copies of borrowed strings, and its turns. This test stands in for the node.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,20 +16,44 @@
 static struct queue queue;
 static char processed[EVENTS_MAX][128]; /* the type and strings of each processed event */
 static size_t processed_count;
-static int settled_count;
+static int changed_count, served_count, settle_count;
+static unsigned load_count; /* of NODE_LOAD, which leaves the node unsettled */
+static bool is_unsettled;
 
 static const char *text_or_dash(const char *text)
 {
     return text != NULL ? text : "-";
 }
 
-int node_step(struct node *node, mono_t now, const struct node_event *event, struct node_out *out)
+bool node_is_unsettled(const struct node *node)
+{
+    (void)node;
+    return is_unsettled;
+}
+
+int node_settle(struct node *node, mono_t now, int64_t wall, struct node_out *out)
+{
+    (void)node;
+    (void)now;
+    (void)wall;
+    is_unsettled = false;
+    assert_int_equal(++settle_count, served_count); /* the leases have gone first */
+    *out = (struct node_out){0};
+    return ERR_NONE;
+}
+
+int node_take(struct node *node, mono_t now, const struct node_event *event, struct node_out *out)
 {
     const char *texts[3] = {NULL};
     (void)node;
     (void)now;
 
+    *out = (struct node_out){0};
     switch (event->type) {
+    case NODE_LOAD:
+        load_count++;
+        is_unsettled = true;
+        return ERR_NONE;
     case NODE_DESIRED:
         texts[0] = event->desired.subject;
         texts[1] = event->desired.canary;
@@ -74,7 +99,6 @@ int node_step(struct node *node, mono_t now, const struct node_event *event, str
     assert_true(processed_count < EVENTS_MAX);
     snprintf(processed[processed_count++], sizeof processed[0], "%d %s %s %s", event->type,
              text_or_dash(texts[0]), text_or_dash(texts[1]), text_or_dash(texts[2]));
-    *out = (struct node_out){0};
     return ERR_NONE;
 }
 
@@ -101,7 +125,7 @@ static void submit_all(void *context, const struct node_event *event, const stru
     (void)context;
     (void)out;
 
-    if (event->type != NODE_TIMER)
+    if (event == NULL || event->type != NODE_TIMER)
         return;
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++)
         queue_submit(&queue, &events[i]);
@@ -111,10 +135,16 @@ static void submit_all(void *context, const struct node_event *event, const stru
     memset(c, '!', sizeof c - 1);
 }
 
-static void settled(void *context)
+static void serve_peers(void *context)
 {
     (void)context;
-    settled_count++;
+    served_count++;
+}
+
+static void changed(void *context)
+{
+    (void)context;
+    changed_count++;
 }
 
 static void texts_live_as_long_as_the_event(void **state)
@@ -127,29 +157,84 @@ static void texts_live_as_long_as_the_event(void **state)
                     {NODE_PORT, "a - -"},    {NODE_DRIFT, "a - -"},   {NODE_DRIFT, "- - -"},
                     {NODE_TROUBLE, "a b -"}, {NODE_SUSPEND, "a b -"}, {NODE_FOUND, "a - -"},
                     {NODE_STARTED, "a - -"}, {NODE_EXITED, "a b -"},  {NODE_NOTE, "a b -"}};
-    const struct queue_watcher watcher = {.stepped = submit_all, .settled = settled};
+    const struct queue_watcher watcher = {
+        .stepped = submit_all, .changed = changed, .serve_peers = serve_peers};
     char line[128];
     (void)state;
 
     /* dropped: the queue is not open */
     queue_submit(&queue, &(struct node_event){.type = NODE_TIMER});
     assert_int_equal(processed_count, 0);
-    queue_open(&queue, (struct node *)&queue, &watcher);
+    queue_open(&queue, uv_default_loop(), (struct node *)&queue, &watcher);
     queue_submit(&queue, &(struct node_event){.type = NODE_TIMER});
     assert_int_equal(processed_count, sizeof expected / sizeof expected[0]);
     for (size_t i = 0; i < processed_count; i++) {
         snprintf(line, sizeof line, "%d %s", expected[i].type, expected[i].texts);
         assert_string_equal(processed[i], line);
     }
-    assert_int_equal(settled_count, 1);
+    assert_int_equal(changed_count, 1);
     queue_close(&queue);
     queue_submit(&queue, &(struct node_event){.type = NODE_TIMER});
     assert_int_equal(processed_count, sizeof expected / sizeof expected[0]);
 }
 
+static void submit_another(void *context, const struct node_event *event,
+                           const struct node_out *out)
+{
+    (void)context;
+    (void)out;
+    assert_true(load_count < 10 * QUEUE_FOLLOWERS_MAX);
+    if (event != NULL)
+        queue_submit(&queue, event);
+}
+
+static void the_node_settles_once_in_a_turn(void **state)
+{
+    const struct queue_watcher watcher = {
+        .stepped = submit_all, .changed = changed, .serve_peers = serve_peers};
+
+    (void)state;
+    queue_open(&queue, uv_default_loop(), (struct node *)&queue, &watcher);
+    for (int i = 0; i < 200; i++)
+        queue_submit(&queue, &(struct node_event){.type = NODE_LOAD});
+    assert_int_equal(load_count, 200);
+    assert_int_equal(settle_count, 0);
+    assert_int_equal(uv_run(uv_default_loop(), UV_RUN_NOWAIT), 0); /* nothing keeps it awake */
+    assert_int_equal(settle_count, 1);
+}
+
+static void endless_events_leave_the_loop_its_turns(void **state)
+{
+    const struct queue_watcher watcher = {
+        .stepped = submit_another, .changed = changed, .serve_peers = serve_peers};
+
+    (void)state;
+    queue_open(&queue, uv_default_loop(), (struct node *)&queue, &watcher);
+    queue_submit(&queue, &(struct node_event){.type = NODE_LOAD});
+    for (int turn = 0; turn < 3; turn++) {
+        assert_int_equal(load_count, 1 + (turn + 1) * QUEUE_FOLLOWERS_MAX);
+        assert_int_equal(settle_count, turn);
+        (void)uv_run(uv_default_loop(), UV_RUN_NOWAIT);
+    }
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    queue_close(&queue);
+    load_count = 0;
+    settle_count = served_count = 0;
+    is_unsettled = false;
+    return uv_run(uv_default_loop(), UV_RUN_DEFAULT);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(texts_live_as_long_as_the_event)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(texts_live_as_long_as_the_event, tear_down),
+        cmocka_unit_test_teardown(the_node_settles_once_in_a_turn, tear_down),
+        cmocka_unit_test_teardown(endless_events_leave_the_loop_its_turns, tear_down),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -99,6 +99,16 @@ static void describe_refusal(const struct process *process, struct problem *prob
     }
 }
 
+bool probes_is_news(const struct process *process, const struct node_event_probe *event)
+{
+    const struct health_track *track = &process->health.probe[event->which];
+    const struct visit *visit = &process->trial->visit;
+    bool passes_again = event->success && track->has_passed && track->failures == 0;
+    bool was_visited = visit->url == 0 || (visit->is_answered && visit->refusal == 0);
+
+    return !passes_again || !was_visited || event->refusal != 0;
+}
+
 bool probes_judge_result(struct work *work, struct process *process,
                          const struct node_event_probe *event)
 {

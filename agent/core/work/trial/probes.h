@@ -35,4 +35,8 @@ void probes_examine(const struct work *work, struct instance *instance, bool dis
 bool probes_describe_trouble(const struct work *work, const struct instance *instance,
                              struct problem *problem);
 
+/* False: @event only repeats a success, so that nothing has to be judged again. Call before
+ * probes_judge_result. */
+bool probes_is_news(const struct process *process, const struct node_event_probe *event);
+
 #endif

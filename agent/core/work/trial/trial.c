@@ -491,7 +491,7 @@ static struct evidence examine_workload(const struct work *work, const struct gr
     return item;
 }
 
-static void view_workloads(const struct work *work, struct commit_view *view)
+static void view_workloads(struct work *work, struct commit_view *view)
 {
     const struct desired *desired = work->core->desired;
     const struct group *group = view->group;
@@ -506,6 +506,7 @@ static void view_workloads(const struct work *work, struct commit_view *view)
         if (!placement_is_here(instance->placement) || instance->workload == NULL ||
             commits_find_trial(work->commits, instance->workload) != group)
             continue;
+        work->examined++;
         item = examine_instance(work, instance);
         disturbed =
             lacks_dependency(work, instance->process) || is_app_starting(work, instance->workload);
@@ -567,6 +568,18 @@ static void judge_group(struct work *work, struct group *group)
     commits_evaluate(work->commits, &view);
 }
 
+static bool is_concerned(const struct work *work, const struct group *group)
+{
+    for (size_t i = 0; !work->unjudged.has_all && i < work->instance_count; i++) {
+        const struct instance *instance = work->instances[i];
+
+        if (instance->workload != NULL && concern_has_instance(&work->unjudged, instance) &&
+            commits_find_group(work->commits, instance->workload) == group)
+            return true;
+    }
+    return work->unjudged.has_all;
+}
+
 void work_judge(struct work *work)
 {
     struct commits *commits = work->commits;
@@ -575,6 +588,7 @@ void work_judge(struct work *work)
     if (work->core->desired == NULL || work->shutdown.phase != SHUTDOWN_NONE)
         return;
     for (struct group *g = commits->groups; g != NULL && commits_can_judge(commits); g = g->next)
-        judge_group(work, g);
+        if (is_concerned(work, g))
+            judge_group(work, g);
     serving_report_trouble(work);
 }

@@ -168,7 +168,7 @@ bool recreate_delays_step(struct work *work, const struct desired *desired,
         !data_folder_of(work->data, owner->name).has_files || needs_user(desired, w, next->name))
         return false;
     if (owner->step.version == 0) {
-        work->dirty = true;
+        concern_mark(work, owner->workload);
         update_copy_note_done(work, owner);
     }
     owner->step =
