@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "proto/wire/one_off.h"
@@ -20,11 +22,36 @@ static void close_stream(int *fd)
     *fd = -1;
 }
 
+/* Linux resets a socket whose peer is closed with unread data. Only end_input reads this byte. */
+int pipes_open_guarded_input(struct pipes *own, struct pipes *command, struct err *err)
+{
+    int ends[2];
+
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+        return err_errno(err, ERR_IO, errno, "create a socket for the command");
+    own->fd[STDIN_FILENO] = ends[0];
+    command->fd[STDIN_FILENO] = ends[1];
+    if (write(ends[1], "", 1) != 1 || fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0)
+        return err_errno(err, ERR_IO, errno, "prepare a socket for the command");
+    return ERR_NONE;
+}
+
+static void end_input(int *fd)
+{
+    char guard;
+
+    if (*fd >= 0)
+        (void)recv(*fd, &guard, 1, 0); /* a pipe has none */
+    close_stream(fd);
+}
+
 int pipes_open(struct pipes *own, struct pipes *command, struct err *err)
 {
     for (int i = 0; i < STREAM_COUNT; i++) {
         int ends[2];
 
+        if (command->fd[i] >= 0)
+            continue;
         if (pipe2(ends, O_CLOEXEC) != 0)
             return err_errno(err, ERR_IO, errno, "create a pipe for the command");
         own->fd[i] = i == STDIN_FILENO ? ends[1] : ends[0];
@@ -56,7 +83,7 @@ static int write_input(int *fd, const json_t *request, struct chunk *chunk, json
     if (written < 0) /* the pipe is full, or the command has ended */
         written = 0;
     if ((size_t)written == size && json_is_true(json_object_get(request, "close")))
-        close_stream(fd);
+        end_input(fd);
     return json_object_set_new(answer, "written", json_integer(written)) == 0 ? ERR_NONE
                                                                               : ERR_NOMEM;
 }
@@ -72,6 +99,16 @@ static int read_output(int fd, const char *name, struct chunk *chunk, json_t *an
     base64_encode(BASE64_STANDARD, chunk->bytes, (size_t)size, chunk->text);
     return json_object_set_new(answer, name, json_string_nocheck(chunk->text)) == 0 ? ERR_NONE
                                                                                     : ERR_NOMEM;
+}
+
+void pipes_discard_output(const struct pipes *own)
+{
+    char bytes[PIPE_BUF];
+
+    for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
+        for (size_t size = 0; size < ONE_OFF_CHUNK; size += sizeof bytes)
+            if (read(own->fd[i], bytes, sizeof bytes) <= 0)
+                break;
 }
 
 int pipes_exchange(struct pipes *own, const json_t *request, json_t *answer, bool *is_drained,

@@ -15,7 +15,11 @@ struct pipes {
 
 static const struct pipes pipes_closed = {{-1, -1, -1}};
 
-/* Both must be closed before. Close both after a failure too. Errors: ERR_IO. */
+/* Opens only the input, such that the command reads an error, and not the end of its file, if this
+ * process dies before the client has closed the input. Errors: ERR_IO. */
+int pipes_open_guarded_input(struct pipes *own, struct pipes *command, struct err *err);
+
+/* Opens the streams that @command lacks. Close both after a failure too. Errors: ERR_IO. */
 int pipes_open(struct pipes *own, struct pipes *command, struct err *err);
 void pipes_close(struct pipes *streams);
 
@@ -23,5 +27,7 @@ void pipes_close(struct pipes *streams);
  * there was none. Errors: ERR_INVALID, ERR_NOMEM. */
 int pipes_exchange(struct pipes *own, const json_t *request, json_t *answer, bool *is_drained,
                    struct err *err);
+
+void pipes_discard_output(const struct pipes *own); /* a chunk of each stream */
 
 #endif

@@ -35,6 +35,8 @@ static void on_closed(uv_handle_t *timer)
     struct one_off_session *session = timer->data;
 
     pipes_close(&session->streams);
+    if (session->dump >= 0)
+        close(session->dump);
     desired_free(session->head);
     json_decref(session->order);
     json_decref(session->answer);
@@ -60,21 +62,90 @@ static void stop_command(struct one_off_session *session, const char *why)
     uv_instances_stop(session->all->instances, &stop);
 }
 
+/* The client of an operation may be gone, so its result becomes an event. The command's output does
+ * not, because it may quote the app's data. */
+static void end_session(struct one_off_session *session)
+{
+    const char *workload = json_string_value(json_object_get(session->order, "name"));
+    struct journal *journal = session->all->journal;
+
+    session->state = ONE_OFF_ENDED;
+    if (session->operation == NULL)
+        return;
+    if (session->failure.code != ERR_NONE)
+        journal_report(journal, EFFECT_WARNING, workload, "%.100s has failed: %s",
+                       session->operation, session->failure.text);
+    else if (session->status != 0)
+        journal_report(journal, EFFECT_WARNING, workload, "%.100s has failed with status %d",
+                       session->operation, session->status);
+    else
+        journal_report(journal, EFFECT_INFO, workload, "%.100s is done", session->operation);
+}
+
+static void check_fetching(struct one_off_session *session)
+{
+    int rc = one_off_check_dump(session, &session->failure);
+
+    if (rc == ERR_NONE && session->state == ONE_OFF_NEW)
+        rc = one_off_start(session, &session->failure);
+    if (rc == ERR_NONE && session->state == ONE_OFF_ELSEWHERE)
+        rc = err_set(&session->failure, ERR_CONFLICT,
+                     "nothing was restored, because the server has moved to %s. Try again",
+                     session->place.elsewhere);
+    if (rc != ERR_NONE)
+        end_session(session);
+}
+
+static void check_running(struct one_off_session *session, bool is_abandoned)
+{
+    bool needs_client = session->operation == NULL || session->streams.fd[STDIN_FILENO] >= 0;
+    const char *obstacle;
+
+    folders_note_exit(session->all->folders, session->folder); /* its first file needs a claim */
+    obstacle = node_find_one_off_obstacle(session->all->self->node, session->process);
+    if (is_abandoned && needs_client)
+        stop_command(session, "its client did not answer");
+    else if (obstacle != NULL)
+        stop_command(session, obstacle);
+    if (is_abandoned)
+        pipes_discard_output(&session->streams);
+}
+
 static void check_session(uv_timer_t *timer)
 {
     struct one_off_session *session = timer->data;
     bool is_abandoned = mono_reached(os_clock_now(), session->expires);
-    const char *obstacle;
 
-    if (session->state != ONE_OFF_RUNNING) {
-        if (is_abandoned)
-            close_session(session);
-        return;
+    if (session->state == ONE_OFF_FETCHING)
+        check_fetching(session);
+    else if (session->state == ONE_OFF_RUNNING)
+        check_running(session, is_abandoned);
+    else if (is_abandoned)
+        close_session(session);
+}
+
+static void cancel_session(struct one_off_session *session)
+{
+    if (session->state == ONE_OFF_RUNNING) {
+        stop_command(session, "it was cancelled");
+    } else if (session->state == ONE_OFF_FETCHING) {
+        one_off_end_export(session);
+        err_set(&session->failure, ERR_CONFLICT, "it was cancelled");
+        end_session(session);
     }
-    folders_note_exit(session->all->folders, session->folder); /* its first file needs a claim */
-    obstacle = node_find_one_off_obstacle(session->all->self->node, session->process);
-    if (is_abandoned || obstacle != NULL)
-        stop_command(session, is_abandoned ? "its client did not answer" : obstacle);
+}
+
+bool one_offs_have_operation(const struct one_offs *all)
+{
+    for (size_t i = 0; i < ONE_OFFS_MAX; i++) {
+        const struct one_off_session *session = all->sessions[i];
+
+        if (session == NULL || session->operation == NULL)
+            continue;
+        if (session->state == ONE_OFF_FETCHING || session->state == ONE_OFF_RUNNING)
+            return true;
+    }
+    return false;
 }
 
 static struct one_off_session *open_session(struct one_offs *all, const json_t *request,
@@ -99,8 +170,10 @@ static struct one_off_session *open_session(struct one_offs *all, const json_t *
                                         .slot = slot,
                                         .id = id,
                                         .order = json_incref((json_t *)request),
-                                        .answer = json_pack("{s:s}", "state", "starting"),
+                                        .dump = -1,
                                         .streams = pipes_closed};
+    session->answer = json_pack("{s:s, s:b}", "state", "starting", "hasOperations", true);
+    session->operation = json_string_value(json_object_get(request, "operation"));
     uv_timer_init(all->self->loop, &session->timer);
     session->timer.data = session;
     uv_timer_start(&session->timer, check_session, CHECK_MS, CHECK_MS);
@@ -147,8 +220,8 @@ static json_t *advance_session(struct one_off_session *session, const json_t *re
     int rc;
 
     if (may_start && one_off_start(session, &session->failure) != ERR_NONE)
-        session->state = ONE_OFF_ENDED;
-    if (session->state == ONE_OFF_LOADING)
+        end_session(session);
+    if (session->state == ONE_OFF_LOADING || session->state == ONE_OFF_FETCHING)
         return json_pack("{s:s}", "state", "starting");
     if (session->state == ONE_OFF_ELSEWHERE)
         return json_pack("{s:s, s:s}", "state", "elsewhere", "node", session->place.elsewhere);
@@ -193,6 +266,8 @@ json_t *one_offs_exchange(struct one_offs *all, const json_t *request, bool is_f
     if (session == NULL)
         return describe_failure(&err);
     if (json_is_true(json_object_get(request, "stop"))) {
+        if (json_is_true(json_object_get(request, "cancel")))
+            cancel_session(session);
         session->expires = MONO_ZERO;
         check_session(&session->timer);
         return json_object();
@@ -210,7 +285,6 @@ json_t *one_offs_exchange(struct one_offs *all, const json_t *request, bool is_f
 
 static void take_exit(struct one_off_session *session, const struct node_event_instance *event)
 {
-    session->state = ONE_OFF_ENDED;
     if (event->reason != NULL)
         snprintf(session->message, sizeof session->message, "%s", event->reason);
     if (event->exit.kind == SUPERVISE_EXIT_CODE)
@@ -221,6 +295,11 @@ static void take_exit(struct one_off_session *session, const struct node_event_i
         session->status = event->exit.value == ENOENT ? STATUS_NOT_FOUND : STATUS_NOT_EXECUTABLE;
     else
         err_set(&session->failure, ERR_IO, "the command has ended; %s", session->message);
+    /* An operation that is past the point of no return finishes although it is told to stop. */
+    if (session->operation != NULL && event->exit.kind == SUPERVISE_EXIT_CODE &&
+        session->status == 0)
+        session->failure.code = ERR_NONE;
+    end_session(session);
 }
 
 void one_offs_note_event(struct one_offs *all, const struct node_event *event)

@@ -1,6 +1,7 @@
 /* The start of a one-off command. */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/builds/helper/os_results.h"
 #include "agent/desired/results.h"
@@ -114,6 +115,19 @@ static int check_folder(const struct one_off_session *session, struct err *err)
     return ERR_NONE;
 }
 
+static int open_streams(struct one_off_session *session, struct pipes *command, struct err *err)
+{
+    int rc = ERR_NONE;
+
+    if (session->dump >= 0) {
+        command->fd[STDIN_FILENO] = session->dump;
+        session->dump = -1;
+    } else if (session->operation != NULL) {
+        rc = pipes_open_guarded_input(&session->streams, command, err);
+    }
+    return rc == ERR_NONE ? pipes_open(&session->streams, command, err) : rc;
+}
+
 static int start_here(struct one_off_session *session, const struct desired *desired,
                       const struct desired_workload *w, struct err *err)
 {
@@ -135,7 +149,7 @@ static int start_here(struct one_off_session *session, const struct desired *des
     if (rc == ERR_NONE)
         rc = check_folder(session, err);
     if (rc == ERR_NONE)
-        rc = pipes_open(&session->streams, &launch.streams, err);
+        rc = open_streams(session, &launch.streams, err);
     if (rc == ERR_NONE)
         rc = node_render(session->all->self->node, &workload, session->process, launch_process,
                          &launch, err);
@@ -178,6 +192,8 @@ int one_off_start(struct one_off_session *session, struct err *err)
     rc = node_place_one_off(all->self->node, desired, w, &session->place, err);
     if (rc == ERR_NONE && session->place.elsewhere[0] != '\0')
         session->state = ONE_OFF_ELSEWHERE;
+    else if (rc == ERR_NONE && one_off_reads_dump(session) && session->dump < 0)
+        rc = one_off_fetch_dump(session, err);
     else if (rc == ERR_NONE)
         rc = start_here(session, desired, w, err);
     if (session->state == ONE_OFF_RUNNING)

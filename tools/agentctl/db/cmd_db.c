@@ -22,6 +22,14 @@ static int run_script(const struct call *call, int input)
     return db_run_script(call->context, &call->link, &script);
 }
 
+static int run_operation(const struct call *call, int input)
+{
+    const struct db_script script = {
+        .verb = call->verb, .operation = call->verb, .input = input, .output = STDOUT_FILENO};
+
+    return db_run_script(call->context, &call->link, &script);
+}
+
 static int run_open(const struct call *call)
 {
     return run_script(call, STDIN_FILENO);
@@ -38,7 +46,7 @@ static int run_import(const struct call *call)
 {
     if (isatty(STDIN_FILENO))
         return usage("db", "import reads the dump from standard input: add < FILE");
-    return db_run_import(call->context, &call->link, STDIN_FILENO);
+    return run_operation(call, STDIN_FILENO);
 }
 
 static int run_restore(const struct call *call)
@@ -48,7 +56,7 @@ static int run_restore(const struct call *call)
 
 static int run_undo(const struct call *call)
 {
-    return run_script(call, -1);
+    return run_operation(call, -1);
 }
 
 static int run_delete(const struct call *call)
@@ -56,7 +64,7 @@ static int run_delete(const struct call *call)
     if (!option_given(call->context, "--yes"))
         return fail_with(ERR_CONFLICT, "this deletes all that %s has in %s. To do that, add --yes",
                          call->link.app, call->link.server);
-    return run_script(call, -1);
+    return run_operation(call, -1);
 }
 
 static int run_unlink(const struct call *call)

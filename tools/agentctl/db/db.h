@@ -9,14 +9,17 @@ struct db_script {
     const char *verb;
     char *const *arguments; /* after the app's name; NULL-terminated, or NULL */
     int input, output;      /* descriptors; the input may be -1 */
+    const char *operation;  /* the user's verb, if it changes the database and has no arguments */
+    const struct listing_entry *backup; /* of the server: the app's dump in it is the input */
 };
 
 /* script.c: runs the script of @link beside its server. Returns the exit status. */
 int db_run_script(const struct context *context, const struct app_link *link,
                   const struct db_script *script);
 
-/* The same for the verb import, which gets --yes if the command has it. */
-int db_run_import(const struct context *context, const struct app_link *link, int input);
+/* The same with the results of one_off_run. */
+int db_try_script(const struct context *context, const struct app_link *link,
+                  const struct db_script *script, int *status, struct err *err);
 
 /* list.c: prints what the servers hold. Returns the exit status. */
 int db_list(const struct context *context, const struct catalog *catalog,

@@ -1,4 +1,4 @@
-/* agentctl db restore: the agent fetches one file of the server's backup, and that is imported. */
+/* agentctl db restore: chooses a backup. The server's agent imports the app's file from it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,6 +12,8 @@
 #include "tools/agentctl/db/db.h"
 
 #define SPOOL "/var/tmp" /* /tmp may be in memory */
+
+/* ---- with an agent of release 0.5, the file passes through this program ---- */
 
 /* Appends the data of @part to @fd. *@size is 0 after the last part. */
 static int write_part(const json_t *part, int fd, size_t *size, struct err *err)
@@ -58,12 +60,8 @@ static int fetch_dump(const struct context *context, const struct app_link *link
 {
     json_t *operation = NULL;
     struct text path = {0};
-    char age_text[32];
     int rc;
 
-    fprintf(stderr, "Restoring %s from the backup %s, which is %s old\n", link->app, copy->id,
-            age_of(copy->time, age_text, sizeof age_text));
-    data_warn_failed(copy);
     app_link_expand(link, tree_text(link->spec, "dump"), &path);
     rc = data_perform(context,
                       json_pack("{s:s, s:s, s:s, s:s, s:s}", "type", "export", "name", copy->name,
@@ -72,14 +70,34 @@ static int fetch_dump(const struct context *context, const struct app_link *link
     if (rc == ERR_NONE) {
         rc = read_offered(context, &operation, fd, err);
         data_cancel(context, operation, NULL);
-        if (rc == ERR_NOTFOUND)
-            err_set(err, rc, "that backup has nothing of %s. For the others, see: data list %s",
-                    link->app, link->server);
     }
     json_decref(operation);
     text_free(&path);
     return rc;
 }
+
+static int import_through_spool(const struct context *context, const struct app_link *link,
+                                struct db_script script, int *status, struct err *err)
+{
+    char spool[] = SPOOL "/covey-dump.XXXXXX";
+    int rc;
+
+    script.input = mkostemp(spool, O_CLOEXEC);
+    if (script.input < 0)
+        return err_errno(err, ERR_IO, errno, "create a file in " SPOOL);
+    (void)unlink(spool);
+    if (fetch_dump(context, link, script.backup, script.input, err) == ERR_NONE) {
+        (void)lseek(script.input, 0, SEEK_SET);
+        script.backup = NULL;
+        rc = db_try_script(context, link, &script, status, err);
+    } else {
+        rc = err_wrap(err, "nothing was restored");
+    }
+    close(script.input);
+    return rc;
+}
+
+/* ---- the command ---- */
 
 static const struct listing_entry *choose_copy(const struct listing *list, const char *server,
                                                const char *id, struct err *err)
@@ -104,27 +122,45 @@ static const struct listing_entry *choose_copy(const struct listing *list, const
     return newest;
 }
 
+static int import_copy(const struct context *context, const struct app_link *link,
+                       const struct listing_entry *copy)
+{
+    const struct db_script script = {.verb = "import",
+                                     .operation = "restore",
+                                     .backup = copy,
+                                     .input = -1,
+                                     .output = STDOUT_FILENO};
+    char age_text[32];
+    struct err err;
+    int status = 0, rc;
+
+    fprintf(stderr, "Restoring %s from the backup %s, which is %s old\n", link->app, copy->id,
+            age_of(copy->time, age_text, sizeof age_text));
+    data_warn_failed(copy);
+    rc = db_try_script(context, link, &script, &status, &err);
+    if (rc == ERR_VERSION)
+        rc = import_through_spool(context, link, script, &status, &err);
+    if (rc == ERR_NOTFOUND)
+        return fail_with(rc,
+                         "nothing was restored: that backup has nothing of %s. For the others, "
+                         "see: data list %s",
+                         link->app, link->server);
+    return rc == ERR_NONE ? status : fail(&err);
+}
+
 int db_restore(const struct context *context, const struct app_link *link, const char *copy)
 {
-    char spool[] = SPOOL "/covey-dump.XXXXXX";
-    int fd = mkostemp(spool, O_CLOEXEC);
     const struct listing_entry *chosen = NULL;
     struct listing list = {0};
     struct err err;
     int status;
 
-    if (fd < 0)
-        return fail_with(ERR_IO, "cannot create a file in " SPOOL ": %s", strerror(errno));
-    (void)unlink(spool);
     if (data_fetch_settled(context, link->server, &list, &err) == ERR_NONE)
         chosen = choose_copy(&list, link->server, copy, &err);
-    if (chosen != NULL && fetch_dump(context, link, chosen, fd, &err) == ERR_NONE) {
-        (void)lseek(fd, 0, SEEK_SET);
-        status = db_run_import(context, link, fd);
-    } else {
+    if (chosen != NULL)
+        status = import_copy(context, link, chosen);
+    else
         status = fail_with(err.code, "nothing was restored: %s", err.text);
-    }
     listing_free(&list);
-    close(fd);
     return status;
 }

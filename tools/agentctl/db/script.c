@@ -1,13 +1,14 @@
-#include <unistd.h>
+#include <stdio.h>
 
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/shell/one_off.h"
 
 #define ARGUMENTS_MAX 32
 #define FIXED_WORDS 6
+#define OPERATION_TEXT 128
 
-int db_run_script(const struct context *context, const struct app_link *link,
-                  const struct db_script *script)
+int db_try_script(const struct context *context, const struct app_link *link,
+                  const struct db_script *script, int *status, struct err *err)
 {
     const char *argv[FIXED_WORDS + ARGUMENTS_MAX + 1] = {"/bin/sh",
                                                          "-c",
@@ -15,27 +16,38 @@ int db_run_script(const struct context *context, const struct app_link *link,
                                                          tree_text(link->spec, "script"),
                                                          script->verb,
                                                          link->app};
-    const struct one_off run = {
+    struct one_off run = {
         .workload = link->server, .argv = argv, .input = script->input, .output = script->output};
-    struct err err;
-    int status = 0;
+    char operation[OPERATION_TEXT];
+    struct text file = {0};
+    int rc;
 
     for (size_t i = 0; script->arguments != NULL && script->arguments[i] != NULL; i++) {
         if (i == ARGUMENTS_MAX)
-            return usage("db", "passes at most %d arguments on", ARGUMENTS_MAX);
+            return err_set(err, ERR_USAGE, "db passes at most %d arguments on", ARGUMENTS_MAX);
         argv[FIXED_WORDS + i] = script->arguments[i];
     }
-    return one_off_run(context, &run, &status, &err) == ERR_NONE ? status : fail(&err);
+    if (script->operation != NULL) {
+        snprintf(operation, sizeof operation, "db %s %s", script->operation, link->app);
+        run.operation = operation;
+        if (option_given(context, "--yes"))
+            argv[FIXED_WORDS] = "--yes";
+    }
+    if (script->backup != NULL) {
+        app_link_expand(link, tree_text(link->spec, "dump"), &file);
+        run.backup = script->backup;
+        run.backup_file = file.data;
+    }
+    rc = one_off_run(context, &run, status, err);
+    text_free(&file);
+    return rc;
 }
 
-int db_run_import(const struct context *context, const struct app_link *link, int input)
+int db_run_script(const struct context *context, const struct app_link *link,
+                  const struct db_script *script)
 {
-    char yes[] = "--yes";
-    char *const consent[] = {yes, NULL};
-    const struct db_script script = {.verb = "import",
-                                     .arguments = option_given(context, yes) ? consent : NULL,
-                                     .input = input,
-                                     .output = STDOUT_FILENO};
+    struct err err;
+    int status = 0;
 
-    return db_run_script(context, link, &script);
+    return db_try_script(context, link, script, &status, &err) == ERR_NONE ? status : fail(&err);
 }

@@ -19,6 +19,7 @@
 
 #define PAUSE_MAX_MS 200 /* between exchanges that move nothing */
 #define RETRY_MS 500
+#define HANGUP_MS 1000 /* the longest that sshd takes from closing one pipe to closing the next */
 #define NODES_ASKED_MAX 3 /* the data may move while its node is looked for */
 
 enum { INPUT, OUTPUT, ERRORS, STREAMS };
@@ -31,6 +32,7 @@ struct stream {
 
 struct client {
     const struct context *context;
+    const struct one_off *command;
     char node[NODE_NAME_MAX + 1]; /* "": that of the agent */
     json_int_t id, sequence;
     int signals;
@@ -67,7 +69,7 @@ static int write_output(struct stream *output, struct err *err)
         ssize_t n;
 
         if (room.revents != POLLOUT)
-            return err_set(err, ERR_IO, "the command was stopped, because nobody reads its output");
+            return err_set(err, ERR_IO, "nobody reads the command's output");
         if (output->size == 0)
             break;
         n = write(output->fd, output->bytes, output->size < PIPE_BUF ? output->size : PIPE_BUF);
@@ -75,6 +77,22 @@ static int write_output(struct stream *output, struct err *err)
             return err_errno(err, ERR_IO, errno, "write the command's output");
         consume(output, n > 0 ? (size_t)n : 0);
     }
+    return ERR_NONE;
+}
+
+/* An operation cannot be taken back once its input has ended. So unless that input is a file, a
+ * lost connection gets the time to show on the outputs, or as a signal. */
+static int confirm_end_of_input(const struct client *c, struct err *err)
+{
+    struct pollfd signs[] = {{.fd = c->streams[OUTPUT].fd},
+                             {.fd = c->streams[ERRORS].fd},
+                             {.fd = c->signals, .events = POLLIN}};
+    bool is_file = lseek(c->command->input, 0, SEEK_CUR) >= 0;
+
+    if (c->command->operation == NULL || is_file)
+        return ERR_NONE;
+    if (poll(signs, sizeof signs / sizeof signs[0], HANGUP_MS) != 0)
+        return err_set(err, ERR_CONFLICT, "the input was interrupted, so nothing was changed");
     return ERR_NONE;
 }
 
@@ -94,8 +112,11 @@ static int serve_streams(struct client *c, int pause_ms, struct err *err)
         return err_errno(err, ERR_IO, errno, "wait for the command");
     if (fds[STREAMS].revents != 0)
         return err_set(err, ERR_CONFLICT, "the command was interrupted");
-    if (fds[INPUT].revents != 0)
+    if (fds[INPUT].revents != 0) {
         rc = read_input(&s[INPUT], err);
+        if (s[INPUT].fd < 0)
+            rc = confirm_end_of_input(c, err);
+    }
     for (int i = OUTPUT; i <= ERRORS && rc == ERR_NONE; i++)
         rc = write_output(&s[i], err);
     return rc;
@@ -157,6 +178,20 @@ static int choose_pause(const json_t *answer, int last_ms)
     return last_ms < PAUSE_MAX_MS / 2 ? 2 * last_ms + 1 : PAUSE_MAX_MS;
 }
 
+/* Ctrl-C asks for the end of an operation. A lost connection does not. */
+static bool is_cancelled(void)
+{
+    sigset_t pending;
+
+    return sigpending(&pending) == 0 && sigismember(&pending, SIGINT) == 1;
+}
+
+static bool lacks_operations(const json_t *first_answer)
+{
+    return member_is(first_answer, "state", "starting") &&
+           !member_true(first_answer, "hasOperations");
+}
+
 /* Leaves the node's last answer in *@answer. */
 static int run_on_node(struct client *c, const json_t *order, json_t **answer, struct err *err)
 {
@@ -171,6 +206,8 @@ static int run_on_node(struct client *c, const json_t *order, json_t **answer, s
     rc = exchange(c, json_deep_copy(order), 0, answer, err);
     if (rc != ERR_NONE)
         return err_wrap(err, "the command was not started");
+    if (c->command->backup != NULL && lacks_operations(*answer))
+        rc = err_set(err, ERR_VERSION, "the agent is too old to fetch a backup for a command");
     while (rc == ERR_NONE &&
            (member_is(*answer, "state", "starting") || member_is(*answer, "state", "running"))) {
         pause_ms = choose_pause(*answer, pause_ms);
@@ -180,7 +217,8 @@ static int run_on_node(struct client *c, const json_t *order, json_t **answer, s
         if (rc == ERR_NONE)
             rc = exchange_streams(c, answer, err);
     }
-    (void)exchange(c, json_pack("{s:b}", "stop", true), 0, NULL, &ignored);
+    (void)exchange(c, json_pack("{s:b, s:b}", "stop", true, "cancel", is_cancelled()), 0, NULL,
+                   &ignored);
     return rc;
 }
 
@@ -245,6 +283,14 @@ static int run_with_signals_held(struct client *c, const json_t *order, int *sta
     return rc;
 }
 
+static json_t *describe_backup(const struct one_off *command)
+{
+    const struct listing_entry *backup = command->backup;
+
+    return json_pack("{s:s, s:s, s:s, s:s}", "dumpOf", backup->name, "dumpNode", backup->node,
+                     "dumpCopy", backup->path, "dumpFile", command->backup_file);
+}
+
 static int make_order(const struct one_off *command, json_t **order, struct err *err)
 {
     json_t *words = json_array();
@@ -252,10 +298,12 @@ static int make_order(const struct one_off *command, json_t **order, struct err 
 
     for (size_t i = 0; command->argv[i] != NULL && is_text; i++)
         is_text = json_array_append_new(words, json_string(command->argv[i])) == 0;
-    *order = json_pack("{s:s, s:o, s:s*}", "name", command->workload, "command", words, "app",
-                       getenv(LIMITED_KEY_VARIABLE));
+    *order = json_pack("{s:s, s:o, s:s*, s:s*}", "name", command->workload, "command", words, "app",
+                       getenv(LIMITED_KEY_VARIABLE), "operation", command->operation);
     if (!is_text || *order == NULL)
         return err_set(err, ERR_INVALID, "the command must be UTF-8");
+    if (command->backup != NULL && json_object_update_new(*order, describe_backup(command)) != 0)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     if (json_dumpb(*order, NULL, 0, JSON_COMPACT) > ONE_OFF_CHUNK)
         return err_set(err, ERR_LIMIT,
                        "the command has more than %d bytes: pass long text on standard input",
@@ -273,6 +321,7 @@ int one_off_run(const struct context *context, const struct one_off *command, in
     if (c == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     c->context = context;
+    c->command = command;
     c->streams[INPUT].fd = command->input;
     c->streams[OUTPUT].fd = command->output;
     c->streams[ERRORS].fd = STDERR_FILENO;
