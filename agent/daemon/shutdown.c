@@ -86,6 +86,7 @@ void agent_close(struct agent *agent)
     close_timer(&agent->data.timer);
     close_timer(&agent->api.changed);
     close_timer(&agent->api.view_timer);
+    close_timer(&agent->api.restart_timer);
     for (int i = 0; i < 3; i++)
         uv_close((uv_handle_t *)&agent->signals[i], NULL);
     stop_worker(&agent->hooks.worker, stop_data, agent);

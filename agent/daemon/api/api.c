@@ -404,7 +404,7 @@ static const struct route {
     {"POST", "/v1/sync", .handle = api_post_sync, .without_cluster = true},
     /* Drains or undrains a node. Body: drain (true or false), node (default: this one). */
     {"POST", "/v1/drain", .handle = api_post_drain},
-    /* Restarts a workload on one node. Body: name, node. */
+    /* Restarts a workload on all nodes. Body: name; with node, only there. */
     {"POST", "/v1/restart", .handle = api_post_restart},
     /* Repeats the failed orders of certificates now, within the CA's rate limits. */
     {"POST", "/v1/certificates/renew", .handle = api_post_renew},
@@ -547,7 +547,8 @@ int api_open(struct api *api, int fd_page, struct err *err)
 
     uv_timer_init(api->self->loop, &api->changed);
     uv_timer_init(api->self->loop, &api->view_timer);
-    api->changed.data = api->view_timer.data = api;
+    uv_timer_init(api->self->loop, &api->restart_timer);
+    api->changed.data = api->view_timer.data = api->restart_timer.data = api;
     if (rc != ERR_NONE || (fd_page < 0 && !api->self->config->web.enabled))
         return rc;
     rc = api_hosts(api, err);

@@ -31,6 +31,14 @@ struct api_firing { /* the alerts that fire in Prometheus; see alertmanager.c */
     bool asks;
 };
 
+#define API_PAIR_RESTARTS_MAX 8
+
+struct api_pair_restart { /* a primary that restarts when its standby has: restart.c */
+    char name[INSTANCE_MAX], primary[NODE_NAME_MAX + 1];
+    uint32_t standby_pid; /* before the request */
+    mono_t end;
+};
+
 struct api {
     struct self *self;
     struct journal *journal;
@@ -76,6 +84,9 @@ struct api {
     struct http_request *syncing[API_SYNCS_MAX];
     size_t syncing_count;
     struct turns turns;
+    struct api_pair_restart restarts[API_PAIR_RESTARTS_MAX];
+    size_t restart_count;
+    uv_timer_t restart_timer;
     uint64_t *exporters; /* sorted keys of targets known to serve metrics: targets.c */
     size_t exporter_count;
     struct alerts alerts; /* as of the last evaluation */

@@ -101,7 +101,8 @@ api_handler api_post_backup, api_get_offsite, api_post_offsite;
 /* operations.c */
 api_handler api_post_sync, api_post_move, api_post_suspend, api_post_resume;
 api_handler api_get_upgrade, api_post_upgrade;
-/* drain_restart.c: {"drain": true[, "node": "pi2"]}, {"name": "rest-api", "node": "pi2"} */
+/* operations.c: {"drain": true[, "node": "pi2"]}
+ * restart.c: {"name": "rest-api"[, "node": "pi2"]} */
 api_handler api_post_drain, api_post_restart, api_post_run, api_post_one_off;
 
 /* certificates.c */

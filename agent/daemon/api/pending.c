@@ -43,7 +43,8 @@ static enum pending_code classify_job(enum job_kind kind)
 static void add_features(const struct api *api, struct pending_list *list)
 {
     json_t *operations = data_machine_operations(api->data);
-    bool has_operations = operations == NULL || json_array_size(operations) > 0;
+    bool has_operations = operations == NULL || json_array_size(operations) > 0 ||
+                          one_offs_have_operation(&api->executor->one_offs);
     bool is_pending[PENDING_UNKNOWN] = {
         [PENDING_COMMIT] = api->repository->sync != NULL && !uv_sync_idle(api->repository->sync),
         [PENDING_PROXY] = door_is_changing(api->door) || api->executor->enforcer.is_outdated,
@@ -52,6 +53,8 @@ static void add_features(const struct api *api, struct pending_list *list)
     };
 
     json_decref(operations);
+    for (size_t i = 0; i < api->restart_count; i++)
+        add_item(list, PENDING_INSTANCE, api->restarts[i].name);
     for (const struct queued_job *job = api->jobs->first; job != NULL; job = job->next) {
         bool awaits_first_try = job->is_pending && job->retry_ms == 0;
 

@@ -1,4 +1,4 @@
-/* agentctl restart: restarts a workload on all of its nodes, one replica at a time. */
+/* agentctl restart: asks the agent to restart a workload, and reports each replica. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,9 +15,10 @@
 
 struct restart {
     const struct context *context;
-    const char *name;  /* of a workload or an instance */
-    json_t *instances; /* those not yet restarted, as they were before the request */
-    bool is_pair;      /* its two copies have the same name, and each stays on its node */
+    const char *name;    /* of a workload or an instance */
+    json_t *instances;   /* those not yet restarted, as they were before the request */
+    bool is_pair;        /* its two copies have the same name, and each stays on its node */
+    const char *primary; /* the node that restarts after its standby; else "" */
 };
 
 /* A restart ends only one kind of wait. */
@@ -56,52 +57,43 @@ static json_t *fetch_instances(const struct restart *r, bool *scheduled, struct 
     return found;
 }
 
-static int post_restart(const struct restart *r, const char *name, const char *node,
-                        struct err *err)
+/* Asks for each instance whose turn it is. That is for an agent of release 0.5, which takes no
+ * request for all nodes, and for one that was restarted meanwhile and has forgotten it. */
+static int request_each(const struct restart *r, struct err *err)
 {
-    return client_post(r->context, "/v1/restart",
-                       json_pack("{s:s, s:s}", "name", name, "node", node), NULL, err);
+    size_t count = json_array_size(r->instances);
+    int rc = ERR_NONE;
+
+    for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
+        const json_t *instance = json_array_get(r->instances, i);
+        const char *name = member_string(instance, "name"), *node = member_string(instance, "node");
+
+        if (count == 1 || strcmp(node, r->primary) != 0)
+            rc = client_post(r->context, "/v1/restart",
+                             json_pack("{s:s, s:s}", "name", name, "node", node), NULL, err);
+    }
+    return rc;
 }
 
-/* The node that has stopped an app because of its database may have none of its instances. */
-static int request_on_other_nodes(const struct restart *r)
+static int request_restart(const struct restart *r, struct err *err)
 {
-    struct err err;
-    json_t *document = client_get(r->context, "/v1/members", &err);
-    int status = document != NULL ? 0 : fail(&err);
-    const json_t *member;
+    json_t *answer = NULL;
+    int rc =
+        client_post(r->context, "/v1/restart", json_pack("{s:s}", "name", r->name), &answer, err);
+    const json_t *asked;
     size_t i;
 
-    json_array_foreach(json_object_get(document, "items"), i, member)
+    if (rc == ERR_INVALID)
+        return request_each(r, err);
+    json_array_foreach(json_object_get(answer, "nodes"), i, asked)
     {
-        const char *node = member_string(member, "name");
+        const char *node = member_string(asked, "node"), *problem = member_string(asked, "problem");
 
-        if (!member_is(member, "state", "alive") || member_find(r->instances, "node", node) != NULL)
-            continue;
-        if (post_restart(r, r->name, node, &err) != ERR_NONE)
-            status = fail(&err);
+        if (problem[0] != '\0' && member_find(r->instances, "node", node) != NULL)
+            rc = err_set(err, ERR_UNREACHABLE, "%s: %s", node, problem);
     }
-    json_decref(document);
-    return status;
-}
-
-/* Sends one restart request for each node that runs an instance. */
-static int request_restarts(const struct restart *r)
-{
-    const json_t *instance;
-    struct err err;
-    int status = 0;
-    size_t i;
-
-    json_array_foreach(r->instances, i, instance)
-    {
-        const char *node = member_string(instance, "node");
-        bool is_first = member_find(r->instances, "node", node) == instance;
-
-        if (is_first && post_restart(r, r->name, node, &err) != ERR_NONE)
-            status = fail(&err);
-    }
-    return status;
+    json_decref(answer);
+    return rc;
 }
 
 static bool is_same_instance(const struct restart *r, const json_t *before, const json_t *now)
@@ -208,17 +200,6 @@ static bool is_idle(const json_t *instances)
     return json_array_size(instances) > 0;
 }
 
-/* agentd forgets a request if it restarts before the process has stopped. */
-static void repeat_requests(const struct restart *r)
-{
-    for (size_t i = 0; i < json_array_size(r->instances); i++) {
-        const json_t *instance = json_array_get(r->instances, i);
-
-        (void)post_restart(r, member_string(instance, "name"), member_string(instance, "node"),
-                           NULL);
-    }
-}
-
 static int wait_for_restarts(const struct restart *r)
 {
     long wait_s = r->context->timeout_given ? r->context->timeout_s : WAIT_S;
@@ -235,45 +216,15 @@ static int wait_for_restarts(const struct restart *r)
         if (may_report && report_crash(r, now, wait_s))
             may_report = false;
         idle_polls = is_idle(now) ? idle_polls + 1 : 0;
-        if (idle_polls == IDLE_POLLS)
-            repeat_requests(r);
+        if (idle_polls == IDLE_POLLS) {
+            (void)request_each(r, &err);
+            idle_polls = 0;
+        }
         if (json_array_size(r->instances) > 0 && time(NULL) >= end)
             status = report_timeout(r, now);
         json_decref(now);
         os_clock_sleep(POLL_MS);
     }
-    return status;
-}
-
-static int restart_instances(const struct restart *r)
-{
-    int status = request_restarts(r);
-
-    if (status == 0 && member_find(r->instances, "reason", FILLER_REASON) != NULL)
-        status = request_on_other_nodes(r);
-    return status == 0 ? wait_for_restarts(r) : status;
-}
-
-/* Restarts the standby first. The primary then switches over to it, so that one copy always runs.
- */
-static int restart_pair(struct restart *r, const json_t *pair)
-{
-    json_t *primary = NULL;
-    int status;
-
-    r->is_pair = true;
-    for (size_t i = json_array_size(r->instances); i-- > 0 && primary == NULL;)
-        if (member_is(pair, "state", "paired") &&
-            member_is(json_array_get(r->instances, i), "node", member_string(pair, "primary"))) {
-            primary = json_incref(json_array_get(r->instances, i));
-            json_array_remove(r->instances, i);
-        }
-    status = restart_instances(r);
-    if (status == 0 && primary != NULL) {
-        json_array_append(r->instances, primary);
-        status = restart_instances(r);
-    }
-    json_decref(primary);
     return status;
 }
 
@@ -296,7 +247,9 @@ static int restart_workload(struct restart *r)
             strcmp(instance + len, ".0") == 0)
             found = pair;
     }
-    status = found != NULL ? restart_pair(r, found) : restart_instances(r);
+    r->is_pair = found != NULL;
+    r->primary = member_is(found, "state", "paired") ? member_string(found, "primary") : "";
+    status = request_restart(r, &err) == ERR_NONE ? wait_for_restarts(r) : fail(&err);
     json_decref(document);
     return status;
 }
