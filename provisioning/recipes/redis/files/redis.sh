@@ -8,6 +8,7 @@
 # This script logs in as the user covey, with $ADMIN_PASSWORD.
 set -eu
 umask 077
+REPEAT_MINUTES=60 # for so long, an import of the same dump counts as typed again
 : "${REDIS_PASSWORD:?}" "${ADMIN_PASSWORD:?}"
 cd "$HOME" # the socket's whole path may be too long
 
@@ -32,7 +33,25 @@ checksum() { # TEXT
     printf %s "$1" | sha256sum | cut -d' ' -f1
 }
 
+# An import or undo has happened once Redis has begun a new log. Until then, the folder "replacing" has the name
+# of the old log's base, and the files that are to take their places: previous.rdb or interim.rdb, and imported.
+name_base() {
+    grep -s ' type b$' appendonlydir/appendonly.aof.manifest || :
+}
+
+settle_files() {
+    if [ -e replacing/base ] && [ "$(cat replacing/base)" != "$(name_base)" ]; then
+        [ ! -s replacing/imported ] || rm -f interim.rdb
+        for file in previous.rdb interim.rdb imported; do
+            [ ! -e "replacing/$file" ] || mv "replacing/$file" .
+        done
+        sync .
+    fi
+    rm -rf replacing
+}
+
 run() {
+    settle_files
     {
         printf '%s\n' "appendonly yes" 'save ""'
         LC_ALL=C sed '1s/^\xef\xbb\xbf//' "$CONFIG_DIR/settings.conf" # Notepad's byte order mark
@@ -79,25 +98,60 @@ lock() {
     exec 9>db.lock
     flock -n 9 || fail "another command is using this Redis. Try again when it has ended"
     trap 'rm -f import.rdb dump.rdb' EXIT
+    [ ! -e replacing/base ] || store_keys # the command before this one was killed
 }
 
 await_rewrite() {
     while ask info persistence | grep -qE '^aof_rewrite_(in_progress|scheduled):1'; do sleep 0.1; done
 }
 
-# The dump is on standard input. It survives a restart only once the log has been written anew.
-replace() {
-    cat >import.rdb
-    check_dump import.rdb
+# Loaded keys survive a restart only once the log has been written anew.
+store_keys() {
     await_rewrite
-    order save
-    mv dump.rdb previous.rdb
-    mv import.rdb dump.rdb
-    order debug reload nosave
     order bgrewriteaof
     await_rewrite
     ask info persistence | grep -q '^aof_last_bgrewrite_status:ok' ||
         fail "the dump is loaded, but Redis cannot store it. See: logs ${INSTANCE%.*}"
+    settle_files
+}
+
+receive() { # with the dump on standard input
+    cat >import.rdb
+    check_dump import.rdb
+    rm -rf replacing
+    mkdir replacing
+}
+
+replace() { # FILE for the present keys
+    await_rewrite
+    order save
+    mv dump.rdb "replacing/$1"
+    mv import.rdb dump.rdb
+    trap '' HUP INT TERM
+    name_base >replacing/base.new
+    sync replacing/*
+    mv replacing/base.new replacing/base
+    sync replacing .
+    answer=$(ask debug reload nosave 2>&1) || { rm replacing/base && fail "$answer"; }
+    store_keys
+}
+
+is_typed_again() {
+    [ -e previous.rdb ] && [ -n "$(find imported -mmin -$REPEAT_MINUTES 2>/dev/null)" ] &&
+        [ "$(cat imported)" = "$(sha256sum <import.rdb)" ]
+}
+
+import() { # APP
+    receive
+    if is_typed_again; then
+        replace interim.rdb
+        echo "The keys of $1 are replaced by the same dump again. To get the ones before the first time: db undo $1 --in redis"
+        echo "What was written in between is kept until the next import, as interim.rdb in the folder of ${INSTANCE%%.*}."
+    else
+        sha256sum <import.rdb >replacing/imported
+        replace previous.rdb
+        echo "The keys of $1 are replaced. To get the ones before them back: db undo $1 --in redis"
+    fi
 }
 
 case ${1:-} in
@@ -123,13 +177,14 @@ import)
     if [ "${3:-}" != --yes ] && [ -e previous.rdb ]; then
         fail "Nothing was changed. This would delete the keys that \"db undo $2 --in redis\" brings back. To do that, add --yes"
     fi
-    replace
-    echo "The keys of $2 are replaced. To get the ones before them back: db undo $2 --in redis"
+    import "$2"
     ;;
 undo)
-    [ -e previous.rdb ] || fail "no import or restore has replaced the keys of $2"
     lock
-    replace <previous.rdb
+    [ -e previous.rdb ] || fail "no import or restore has replaced the keys of $2"
+    receive <previous.rdb
+    : >replacing/imported
+    replace previous.rdb
     echo "$2 has its previous keys again. A second undo takes that back."
     ;;
 *) echo "usage: redis.sh run|ready|dump|restore|list|open|export|import|undo" >&2 && exit 2 ;;

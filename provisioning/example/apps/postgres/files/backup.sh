@@ -49,7 +49,9 @@ SELECT (SELECT string_agg(CASE WHEN byte < 128 AND chr(byte) ~ '[A-Za-z0-9_]' TH
         FROM generate_series(0, octet_length(bytes) - 1) AS n, get_byte(bytes, n) AS byte),
        CASE WHEN datname = :'main' THEN 'main' END
 FROM pg_database, convert_to(datname, 'SQL_ASCII') AS bytes
-WHERE datallowconn AND datconnlimit <> -2 AND datname <> 'template0' ORDER BY datname
+WHERE datallowconn AND datconnlimit <> -2 AND datname <> 'template0'
+    AND datname !~ '^app_[a-z0-9_]+[.](import|interim)$' -- those of db.sh
+ORDER BY datname
 SQL
 }
 

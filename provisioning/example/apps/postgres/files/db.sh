@@ -8,8 +8,11 @@
 #   db.sh delete APP               deletes the database and the role of an app that is not linked
 # An import fills NAME.import, and renames it only when it is complete. The old database becomes NAME.previous.
 # Only with --yes does it replace an existing NAME.previous.
+# An import that is typed again, as after a lost connection, leaves NAME.previous alone. What it replaces becomes
+# NAME.interim. The comment on the app's role names the last import, or a deletion that links.sh is to finish.
 set -eu
 umask 077
+REPEAT_S=3600 # for so long, an import of the same dump counts as typed again
 
 fail() {
     echo "$*" >&2
@@ -37,7 +40,7 @@ as_app() { # COMMAND...
 
 sql() { # [DATABASE], with statements on standard input
     as_superuser "$bin/psql" -qAtXw -v ON_ERROR_STOP=1 -v name="$name" -v import="$name.import" \
-        -v previous="$name.previous" -v replaced="$name.replaced" "${1:-postgres}"
+        -v previous="$name.previous" -v interim="$name.interim" -v replaced="$name.replaced" "${1:-postgres}"
 }
 
 has_database() { # name|previous
@@ -64,7 +67,9 @@ list() {
     sql <<'SQL'
 SELECT replace(substr(datname, 5), '_', '-') || E'\t' || pg_size_pretty(pg_database_size(d.oid)) ||
     coalesce((SELECT ' + ' || pg_size_pretty(pg_database_size(oid)) || ' for undo' FROM pg_database
-              WHERE datname = d.datname || '.previous'), '')
+              WHERE datname = d.datname || '.previous'), '') ||
+    coalesce((SELECT ' + ' || pg_size_pretty(pg_database_size(oid)) || ' interim' FROM pg_database
+              WHERE datname = d.datname || '.interim'), '')
 FROM pg_database AS d JOIN pg_auth_members ON member = datdba AND roleid = to_regrole('covey_apps')
 WHERE datname = pg_get_userbyid(datdba) ORDER BY 1
 SQL
@@ -126,21 +131,23 @@ load_text() {
 
 # A rename keeps new sessions out, and waits five seconds for the others, which this ends meanwhile.
 # The nightly dump leaves out NAME.previous, because it accepts no connections.
-replace_by() { # import|previous
+replace_by() { # import|previous, where the present one goes (previous|interim), COMMENT
+    trap '' HUP INT TERM # the result must be reported as it is
     sql <<SQL &
 BEGIN;
 ALTER DATABASE :"name" RENAME TO :"replaced";
 ALTER DATABASE :"$1" RENAME TO :"name";
-SELECT format('ALTER DATABASE %I RENAME TO %I', datname, :'import') FROM pg_database WHERE datname = :'previous' \\gexec
-ALTER DATABASE :"replaced" RENAME TO :"previous";
+SELECT format('ALTER DATABASE %I RENAME TO %I', datname, :'import') FROM pg_database WHERE datname = :'$2' \\gexec
+ALTER DATABASE :"replaced" RENAME TO :"$2";
 ALTER DATABASE :"name" ALLOW_CONNECTIONS true;
 ALTER DATABASE :"previous" ALLOW_CONNECTIONS false;
+COMMENT ON ROLE :"name" IS '$3';
 COMMIT;
 SQL
     renamer=$!
     while kill -0 $renamer 2>/dev/null; do
         sql >/dev/null <<'SQL'
-SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname IN (:'name', :'import');
+SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname IN (:'name', :'import', :'interim');
 SELECT pg_sleep(0.1);
 SQL
     done
@@ -153,6 +160,11 @@ clean_up() {
     $is_loaded || echo "Nothing was imported: the database of $app is as it was." >&2
 }
 
+is_typed_again() { # CHECKSUM
+    last=$(echo "SELECT shobj_description(:'name'::regrole, 'pg_authid')" | sql) || exit 1
+    [ "${last% *}" = "imported $1" ] && [ $(($(date +%s) - ${last##* })) -lt $REPEAT_S ] && has_database previous
+}
+
 import() {
     if [ "$consent" != --yes ] && has_database previous; then
         fail "Nothing was changed. This would delete the database that \"db undo $app\" brings back. To do that, add --yes"
@@ -162,26 +174,38 @@ import() {
     trap 'exit 1' HUP INT TERM
     mkdir -p "$work"
     receive
+    checksum=$(sha256sum <"$work/dump" | cut -d' ' -f1)
     create_empty
     if begins_with 5047444d50; then load_archive; else load_text; fi # "PGDMP"
     as_app "$bin/psql" -qXw -c 'SET client_min_messages = error' -c ANALYZE "$name.import"
     is_loaded=true
-    replace_by import
-    echo "The database of $app is replaced. To get the one before it back: db undo $app"
+    if is_typed_again "$checksum"; then
+        replace_by import interim "$last"
+        echo "The database of $app is replaced by the same dump again. To get the one before the first time: db undo $app"
+        echo "What was written in between is kept until the next import: db open $app -- -d $name.interim"
+    else
+        replace_by import previous "imported $checksum $(date +%s)"
+        echo 'DROP DATABASE IF EXISTS :"interim" WITH (FORCE)' | sql || :
+        echo "The database of $app is replaced. To get the one before it back: db undo $app"
+    fi
 }
 
 undo() {
     has_database previous || fail "no import or restore has replaced the database of $app"
-    replace_by previous
+    replace_by previous previous ""
     echo "$app has its previous database again. A second undo takes that back."
 }
 
 delete() {
     [ ! -e "$CONFIG_DIR/links/$app" ] || fail "$app still uses its database. First run: db unlink $app"
-    sql <<'SQL'
+    trap '' HUP INT TERM
+    sql >/dev/null <<'SQL'
+SELECT pg_advisory_lock(hashtext('covey_apps')); -- that of links.sh
+COMMENT ON ROLE :"name" IS 'deleted';
 DROP DATABASE IF EXISTS :"import" WITH (FORCE);
+DROP DATABASE IF EXISTS :"interim" WITH (FORCE);
 DROP DATABASE IF EXISTS :"previous";
-DROP DATABASE :"name" WITH (FORCE);
+DROP DATABASE IF EXISTS :"name" WITH (FORCE);
 DROP OWNED BY :"name";
 DROP ROLE :"name";
 SQL

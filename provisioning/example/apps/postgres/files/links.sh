@@ -48,7 +48,8 @@ apply() {
 BEGIN;
 UPDATE links SET name = 'app_' || replace(name, '-', '_');
 SELECT 'CREATE ROLE covey_apps' WHERE to_regrole('covey_apps') IS NULL \gexec
-CREATE TEMPORARY VIEW managed AS SELECT rolname::text AS name, rolcanlogin AS can_log_in FROM pg_roles
+CREATE TEMPORARY VIEW managed AS SELECT rolname::text AS name, rolcanlogin AS can_log_in,
+    shobj_description(oid, 'pg_authid') = 'deleted' AS is_deleted FROM pg_roles
     WHERE oid IN (SELECT member FROM pg_auth_members WHERE roleid = to_regrole('covey_apps'));
 DO $$ DECLARE taken text; BEGIN
     SELECT name INTO taken FROM links WHERE name NOT IN (SELECT name FROM managed)
@@ -62,12 +63,18 @@ SELECT format('ALTER ROLE %I LOGIN PASSWORD %L', name, password) FROM links \gex
 SELECT format('ALTER ROLE %I SET client_connection_check_interval = 1000', name) FROM links \gexec
 SELECT format('ALTER ROLE %I NOLOGIN PASSWORD NULL', name) FROM managed
     WHERE can_log_in AND name NOT IN (SELECT name FROM links) \gexec
+SELECT format('COMMENT ON ROLE %I IS NULL', name) FROM managed JOIN links USING (name) WHERE is_deleted \gexec
 COMMIT;
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN managed ON usename = name WHERE NOT can_log_in;
 SELECT format('CREATE DATABASE %I OWNER %1$I TEMPLATE template0', name) FROM links
     WHERE name NOT IN (SELECT datname FROM pg_database) \gexec
 SELECT format('REVOKE ALL ON DATABASE %I FROM PUBLIC', name) FROM links JOIN pg_database ON datname = name
     WHERE datacl IS NULL \gexec
+-- This finishes a "db delete" that a power cut has interrupted. Its failure must not fail the links.
+\set ON_ERROR_STOP off
+SELECT format('DROP DATABASE %I WITH (FORCE)', datname) FROM managed JOIN pg_database
+    ON datname IN (name, name || '.import', name || '.interim', name || '.previous') WHERE is_deleted \gexec
+SELECT format('DROP OWNED BY %1$I; DROP ROLE %1$I', name) FROM managed WHERE is_deleted \gexec
 SQL
     } | sql >/dev/null
 }
