@@ -166,12 +166,18 @@ restart() {
     done
 }
 
-# After a restart ssh answers before the agent does.
+# After a restart ssh answers before the agent does. A lost connection takes the forwarded key with it, so
+# this Pi's agent is asked if the login fails.
 undrain() {
     local node=$drained
     [[ -n $node ]] || return 0
+    if on "$node" agentctl -q --timeout 120 wait members=1 && on "$node" agentctl undrain; then
+        drained=""
+        return
+    fi
     drained=""
-    if ! on "$node" agentctl -q --timeout 120 wait members=1 || ! on "$node" agentctl undrain; then
+    agentctl -q --timeout 120 wait "members=${#nodes[@]}" 2>/dev/null || true
+    if ! agentctl undrain "$node"; then
         die "$node is still drained. When it answers: agentctl undrain $node"
     fi
 }
@@ -239,7 +245,7 @@ if [[ -n $check ]]; then
     say "nothing was installed, because of --check"
     exit
 fi
-trap undrain EXIT # also after Ctrl-C
+trap 'trap "" HUP PIPE; undrain' EXIT # also after Ctrl-C or a lost connection
 paired=$(count_paired)
 healthy=(healthy)
 agentctl -q --timeout 2 wait healthy 2>/dev/null || {

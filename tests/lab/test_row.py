@@ -80,6 +80,23 @@ class Row(flock.FlockTest):
         self.flock.must(self.pi2, "undrain")
         self.flock.settle()
 
+    def test_1_system_without_its_connection(self) -> None:
+        """The connection, and with it the forwarded key, is lost while apt runs on pi2."""
+        folder = self.flock.folder / "lost"
+        folder.mkdir()
+        for name, text in {
+            "apt-get": f'[ $1 = update ] || {{ touch {folder}/gone; kill -HUP 0; }}',
+            "login": f'[ ! -e {folder}/gone ] && exec {self.environment["COVEY_SSH"]} "$@"',
+        }.items():
+            (folder / name).write_text(f"#!/bin/sh\n{text}\n")
+            (folder / name).chmod(0o755)
+        result = self.pi1.ctl("upgrade", "--all", "--system", start_new_session=True, env={
+            **self.environment, "COVEY_SSH": str(folder / "login"),
+            "PATH": f"{folder}:{self.environment['PATH']}"})
+        self.assertNotEqual(result.status, 0)
+        self.assertTrue((folder / "gone").exists(), result.stderr)
+        self.assertFalse(self.pi2.member("pi2")["draining"])
+
     def test_2_stops_at_one_that_fails(self) -> None:
         program = self.own_program(self.pi2)
         before = self.upgrades(self.pi1)
