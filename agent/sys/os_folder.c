@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -224,6 +225,25 @@ int os_folder_glob(const char *dir, const char *pattern, int flags, glob_t *foun
 }
 
 /* ---- the file system ---- */
+
+int os_folder_lock(const char *path, int *lock, struct err *err)
+{
+    int error;
+
+    *lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (*lock >= 0 && flock(*lock, LOCK_EX | LOCK_NB) == 0)
+        return ERR_NONE;
+    error = errno;
+    if (*lock >= 0)
+        close(*lock);
+    *lock = -1;
+    if (error == EWOULDBLOCK)
+        return err_set(err, ERR_BUSY, "another command is changing %s. Try again when it has ended",
+                       path);
+    if (error == EACCES)
+        return err_errno(err, ERR_DENIED, error, "lock %s", path);
+    return err_errno(err, error == ENOENT ? ERR_NOTFOUND : ERR_IO, error, "lock %s", path);
+}
 
 int os_folder_sync(const char *path, struct err *err)
 {

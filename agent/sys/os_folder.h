@@ -64,6 +64,10 @@ int os_folder_remove(const char *path, struct err *err);
  * after a failure too. Errors: ERR_NOMEM. */
 int os_folder_glob(const char *dir, const char *pattern, int flags, glob_t *found, struct err *err);
 
+/* Locks the folder @path against other callers until *@lock is closed. That is -1 after an error:
+ * ERR_BUSY, ERR_DENIED, ERR_NOTFOUND, ERR_IO. */
+int os_folder_lock(const char *path, int *lock, struct err *err);
+
 /* Syncs the file system that holds @path. Errors: ERR_IO, ERR_NOSPACE. */
 int os_folder_sync(const char *path, struct err *err);
 

@@ -23,6 +23,10 @@ if [[ ${words[0]} == add ]]; then
 fi
 for node in "${nodes[@]}"; do on "$node" true </dev/null || die "$(refusal "$node")"; done
 
+# Output that nobody reads after a lost connection must not leave the Pis with different keys.
+trap '' HUP PIPE
+set +e
+
 # A Pi that lacks a key must not keep it from being removed on the others.
 failed=() absent=0
 for node in "${nodes[@]}"; do

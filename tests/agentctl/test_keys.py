@@ -3,6 +3,8 @@
 test_keys.py AGENTCTL, as root
 """
 
+import fcntl
+import os
 import subprocess
 import sys
 import tempfile
@@ -65,6 +67,14 @@ class Keys(unittest.TestCase):
                  "--socket", self.home / "none", "ssh-key", *words],
                 cwd=self.home, capture_output=True, text=True, check=False)
             self.assertIn("with sudo", done.stderr)
+
+    def test_the_second_of_two_commands_is_refused(self):
+        self.ctl("ssh-key", "add", "ed25519.pub")
+        lock = os.open(self.stored.parent, os.O_RDONLY)
+        self.addCleanup(os.close, lock)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        self.assertIn("another command", self.ctl("ssh-key", "remove", "bob@pc"))
+        self.assertIn(self.key, self.stored.read_text())
 
     def test_each_key_of_a_list_is_added(self):
         data = f"# ours\n{self.key}\r\ufeff{self.make_key('ecdsa')}\r".encode()

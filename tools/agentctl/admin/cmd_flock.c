@@ -8,6 +8,7 @@
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/lib/agentctl.h"
+#include "tools/agentctl/lib/os_hangup.h"
 
 #define TYPED_MAX 2048
 #define VOTERS_WAIT_MS 4000 /* a new node has heard of every live voter by then */
@@ -208,6 +209,7 @@ static int cmd_join(const struct context *context, int argc, char **argv)
     if (host != NULL && token_at(host, token, moved, &err) != ERR_NONE)
         return fail(&err);
     body = json_pack("{s:s, s:b}", "token", host != NULL ? moved : token, "newKey", (int)new_key);
+    os_hangup_ignore(); /* a new key must also be activated */
     status = post(&patient, "/v1/join", body, "message");
     fflush(stdout);
     if (status == 0 && new_key)

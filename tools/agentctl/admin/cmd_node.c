@@ -4,6 +4,7 @@
 
 #include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/os_hangup.h"
 
 static void print_nodes(const struct context *context, const json_t *document)
 {
@@ -47,6 +48,7 @@ static int revoke_node(const struct context *context, const char *node)
 
     if (!confirm_revocation(context, node, false))
         return err_exit_status(ERR_CONFLICT);
+    os_hangup_ignore();
     if (new_key_create_if_lost(context, node, &err) != ERR_NONE)
         return fail(&err);
     return post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", node), "message");

@@ -4,6 +4,7 @@
 
 #include "tools/agentctl/admin/new_key.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/os_hangup.h"
 
 #define TOKEN_S 86400 /* one day: writing a card takes a while */
 
@@ -33,6 +34,7 @@ int node_replace(const struct context *context, const char *node)
 
     if (!confirm_revocation(context, node, true))
         return err_exit_status(ERR_CONFLICT);
+    os_hangup_ignore();
     body = json_pack("{s:i, s:i, s:s}", "ttlSeconds", TOKEN_S, "uses", 1, "replaces", node);
     status = client_get(context, "/v1/status", NULL);
     rc = new_key_create_if_lost(context, node, &err);

@@ -14,6 +14,7 @@
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/deploy/secret_file.h"
+#include "tools/agentctl/lib/os_hangup.h"
 
 #define PATH_SIZE 4096
 #define STATE_DIR "/var/lib/covey"
@@ -216,17 +217,36 @@ static int begin_job(const struct context *context, struct restore_job *r, struc
     return ERR_NONE;
 }
 
+/* Two commands would share the staged files. The other one may also have finished meanwhile. */
+static int lock_new_card(const struct restore_job *r, int *lock, struct err *err)
+{
+    if (mkdir(r->state_dir, 0711) != 0 && errno != EEXIST)
+        return err_errno(err, errno == EACCES ? ERR_DENIED : ERR_IO, errno, "create %s",
+                         r->state_dir);
+    if (os_folder_lock(r->state_dir, lock, err) != ERR_NONE)
+        return err->code;
+    if (faccessat(*lock, r->flock.name, F_OK, 0) != 0)
+        return ERR_NONE;
+    close(*lock);
+    return err_set(err, ERR_CONFLICT,
+                   "another command has just restored %s, so this one has changed nothing",
+                   r->state_dir);
+}
+
 static int restore_archive(struct restore_job *r, FILE *in, const char *passphrase, size_t len,
                            struct err *err)
 {
     struct archive_reader reader = {
         .file = on_archive_file, .content = on_archive_content, .context = r};
     char stage[PATH_SIZE + 16];
-    int rc = ERR_NONE;
+    int lock = -1;
+    int rc = r->member ? ERR_NONE : lock_new_card(r, &lock, err);
 
+    if (rc != ERR_NONE)
+        return rc;
+    os_hangup_ignore(); /* a backup that is cut off is not read to its end */
     snprintf(stage, sizeof stage, "%s/" STAGE, r->state_dir);
     if (!r->member) {
-        (void)mkdir(r->state_dir, 0711);
         remove_tree(r->state_dir, STAGE);
         if (mkdir(stage, 0700) != 0)
             rc = err_errno(err, errno == EACCES ? ERR_DENIED : ERR_IO, errno, "create %s", stage);
@@ -239,8 +259,10 @@ static int restore_archive(struct restore_job *r, FILE *in, const char *passphra
         rc = err_set(err, ERR_INVALID, "this backup is of a node that was not in a cluster");
     if (rc == ERR_NONE)
         rc = r->member ? restore_cluster_key(r, err) : move_all_staged(r, err);
-    if (!r->member)
+    if (!r->member) {
         remove_tree(r->state_dir, STAGE);
+        close(lock);
+    }
     return rc;
 }
 

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sys/os_folder.h"
 #include "tools/agentctl/admin/ssh_keys.h"
 #include "tools/agentctl/shell/access.h"
 #include "tools/agentctl/manifest/manifest.h"
@@ -48,6 +49,21 @@ static int check_permission(const char *path, int mode, struct err *err)
         return ERR_NONE;
     return err_set(err, ERR_IO, "you may not %s %s. Run the command with sudo",
                    mode == W_OK ? "change" : "read", path);
+}
+
+/* Otherwise the second of two commands would write the first one's keys back. */
+static int lock_authorized_keys(const char *path, int *lock, struct err *err)
+{
+    char copy[PATH_SIZE];
+    const char *folder;
+    int rc;
+
+    snprintf(copy, sizeof copy, "%s", path);
+    folder = dirname(copy);
+    rc = check_permission(folder, R_OK, err);
+    if (rc == ERR_NONE)
+        rc = os_folder_lock(folder, lock, err);
+    return rc == ERR_NOTFOUND ? ERR_NONE : rc; /* then there is no key to remove */
 }
 
 static int write_authorized_keys(const char *path, const char *text, struct err *err)
@@ -243,10 +259,13 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
     unsigned count = 0;
     size_t size = 0;
     struct err err;
+    int lock = -1;
     int rc = find_file(path, adds, &err);
 
     if (rc == ERR_NONE && adds)
         rc = secret_file_read_text(argument, FILE_MAX / 8, &added, &size, NULL, &err);
+    if (rc == ERR_NONE)
+        rc = lock_authorized_keys(path, &lock, &err);
     if (rc == ERR_NONE)
         rc = read_authorized_keys(path, &known, &err);
     if (rc == ERR_NONE && adds) {
@@ -264,6 +283,8 @@ static int edit_keys(const struct context *context, bool adds, const char *argum
         rc = write_authorized_keys(path, out.size > 0 ? out.data : "", &err);
     if (rc == ERR_NONE && !context->quiet)
         printf("%u %s\n", count, adds ? "added" : "removed");
+    if (lock >= 0)
+        close(lock);
     free(known);
     free(added);
     text_free(&out);

@@ -7,6 +7,7 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/encoding.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/os_hangup.h"
 
 struct call {
     const struct context *context;
@@ -154,6 +155,7 @@ static int run_restore(const struct call *call, struct err *err)
         data_warn_failed(source);
         return restore_from(call, source, err);
     }
+    os_hangup_ignore(); /* an archive that is cut off does not unpack */
     rc = data_import(call->context, call->item, data_unpack_archive, (void *)call->context, from,
                      &imported, err);
     if (rc == ERR_NONE)
@@ -327,6 +329,7 @@ static int remove_entries(const struct call *call, const struct listing_entry *o
 
     if (!confirm_removal(call, only, err))
         return err->code;
+    os_hangup_ignore();
     for (const struct listing_entry *entry = listing_next(call->item, NULL); entry != NULL;
          entry = listing_next(call->item, entry)) {
         if (only == NULL || entry == only)

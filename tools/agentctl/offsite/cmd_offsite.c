@@ -5,6 +5,7 @@
 #include "agent/data/os_offsite.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/admin/backup_file.h"
+#include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/offsite/offsite.h"
 
 static void add_row(struct table *table, const json_t *snapshot)
@@ -112,6 +113,8 @@ static int cmd_offsite(const struct context *context, int argc, char **argv)
                 "agentctl: warning: offsite %s ignores --password-file and --ssh-key. To change "
                 "the credentials, seal the new ones and push\n",
                 verb);
+    if (strcmp(verb, "list") != 0)
+        os_hangup_ignore();
     if (strcmp(verb, "list") == 0 && argc <= 2) {
         rc = argument != NULL ? offsite_open_bare(&offsite, context, argument, &err)
                               : offsite_open_to_read(&offsite, context, &err);
