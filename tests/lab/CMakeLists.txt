@@ -73,6 +73,7 @@ set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
 set_tests_properties(lab.previous_release lab.app_upgrade PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
 set_tests_properties(lab.revisions_upgrade lab.older_cluster lab.going_back lab.findings
+                     lab.links_older
                      PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70 lab.older_cluster=150)
 covey_schedule(SLOTS 1 TESTS lab.findings=90)
@@ -99,7 +100,8 @@ covey_short_form(languages Languages.test_a_static_site)
 covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)
 covey_short_form(report Report)
-covey_short_form(whole_commands Table config_set.refused config_set.disconnected)
+covey_short_form(whole_commands Table config_set.refused config_set.disconnected
+  db_restore.disconnected db_undo.unanswered restart.disconnected)
 covey_short_form(isolation Isolation.test_1_a_process_a_release_step_and_a_command_see_only_their_app)
 covey_short_form(lock Lock.test_3_networks_and_how_often)
 covey_short_form(data_verify Verify.test_1_the_first_copy_is_verified_and_damage_is_reported

@@ -1,37 +1,39 @@
-"""A command that changes something happens wholly or not at all. Each row of whole_commits.py and
-whole_operations.py goes through each case below. To choose rows, or one case of a row:
+"""A command that changes something happens wholly or not at all. Each row of the MODULES goes
+through each of the CASES. To choose rows, or one case of a row:
 
     test_whole_commands.py BIN db_import config_set.power_cut Table
 
-"commits" and "operations" stand for all rows of a module."""
+The name of a module stands for all its rows."""
 
 import os
 import re
+import signal
 import sys
 import unittest
 from collections.abc import Callable
 
 import flock
 import whole_commits
+import whole_databases
 import whole_operations
 from flock import eventually, run
 from whole_lab import LONG_S, Lab, Point, Row
 
-MODULES = {"commits": whole_commits, "operations": whole_operations}
+MODULES = {"commits": whole_commits, "databases": whole_databases, "operations": whole_operations}
 ROWS = [row for module in MODULES.values() for row in module.ROWS]
-EXCLUDED = {**whole_commits.EXCLUDED, **whole_operations.EXCLUDED}
+EXCLUDED = {name: why for module in MODULES.values() for name, why in module.EXCLUDED.items()}
 # They change nothing in the cluster. Some write a file of the user's.
 READ_ONLY = """status, apps, logs, releases, data list, data export, db list, db export, describe,
-    events, top, alerts test, members, net, routes, names, wait, validate, diff, builds, history, get,
-    explain, secret seal, secret rotate, secret keys, file list, file get, offsite list, token list,
-    node list, backup, ssh-key list, keys status, kubeconfig, doctor, bugreport, version,
-    completion bash, completion zsh, completion fish"""
+    events, top, alerts test, members, net, routes, names, wait, validate, diff, builds, history,
+    get, explain, secret seal, secret rotate, secret keys, file list, file get, offsite list,
+    token list, node list, backup, ssh-key list, keys status, kubeconfig, doctor, bugreport,
+    version, completion bash, completion zsh, completion fish"""
 CASES = ("refused", "unanswered", "typed_again", "two_at_once", "disconnected", "power_cut")
 
 
 class Table(unittest.TestCase):
     def list_commands(self) -> set[str]:
-        """With their subcommands, which are the lower-case words that begin a choice of the usage."""
+        """With their subcommands: the lower-case words that begin a choice of the usage."""
         def ask(*words: str) -> str:
             return run(flock.programs / "agentctl", *words,
                        env={**os.environ, "COVEY_SOCKET": os.devnull}).stdout
@@ -45,7 +47,8 @@ class Table(unittest.TestCase):
 
     def test_each_command_is_read_only_or_a_row_or_excluded(self) -> None:
         rows = {row.name.partition(",")[0] for row in ROWS}
-        self.assertCountEqual([*rows, *re.split(r",\s+", READ_ONLY), *EXCLUDED], self.list_commands())
+        self.assertCountEqual([*rows, *re.split(r",\s+", READ_ONLY), *EXCLUDED],
+                              self.list_commands())
         self.assertTrue(all(EXCLUDED.values()), "an exclusion needs a reason")
 
 
@@ -121,7 +124,8 @@ class Whole(Lab):
         succeeded = [status == 0 for status, _ in results]
         self.assertTrue(any(succeeded), results)
         if row.rival is None:
-            self.expect_state(row, [row.after, *(row.twice if all(succeeded) else ())], str(results))
+            self.expect_state(row, [row.after, *(row.twice if all(succeeded) else ())],
+                              str(results))
             return
         for each, has_succeeded in zip(rows, succeeded, strict=True):
             self.expect_state(each, [each.after if has_succeeded else each.before], str(results))
@@ -132,9 +136,20 @@ class Whole(Lab):
             self.interrupt(row, point, self.hang_up)
             self.type_again(row, self.expect_state(row, outcomes[point.takes_effect], point.name))
 
-    def check_power_cut(self, row: Row) -> None:
+    def check_cancelled(self, row: Row) -> None:
         for point in row.points:
-            self.interrupt(row, point, self.cut_power)
+            self.interrupt(row, point, lambda _, command: command.send_signal(signal.SIGINT))
+            self.expect_state(row, [row.before], point.name)
+
+    def check_power_cut(self, row: Row) -> None:
+        self.check_failure(row, self.cut_power)
+
+    def check_agent_killed(self, row: Row) -> None:
+        self.check_failure(row, self.kill_agent)
+
+    def check_failure(self, row: Row, how: Callable) -> None:
+        for point in row.points:
+            self.interrupt(row, point, how)
             states = [row.before] if point.takes_effect is False else [row.before, row.after]
             self.type_again(row, self.expect_state(row, states, point.name))
 
@@ -145,7 +160,7 @@ def add_tests() -> dict[str, list[str]]:
     for group, module in MODULES.items():
         for row in module.ROWS:
             name = re.sub(r"\W+", "_", row.name)
-            for case in (case for case in CASES if case not in row.without):
+            for case in (case for case in CASES + row.also if case not in row.without):
                 check = getattr(Whole, f"check_{case}")
                 setattr(Whole, f"test_{name}_{case}", lambda self, c=check, r=row: c(self, r))
                 for word in (group, name, f"{name}.{case}"):

@@ -58,6 +58,7 @@ class Row:
     rival: "Row | None" = None  # runs at the same time; by default the command itself does
     as_covey: bool = True  # False: the owner's own login, with a terminal
     pi: str = "pi1"  # where it is typed, and where the power is cut
+    also: tuple[str, ...] = ()  # cases beyond the usual ones
     without: dict[str, str] = field(default_factory=dict)  # cases that do not apply, and why
 
 
@@ -127,6 +128,10 @@ class Lab(LinkTest):
         """What "agentctl LINE" prints on pi1."""
         return self.flock.must(self.pi1, *shlex.split(line), **{"input": "", **options}).stdout
 
+    def await_answer(self, ask: Callable[[], Any]) -> Any:
+        """Its first result that is not NoAnswer."""
+        return eventually(lambda: [ask()], self.pi1.headline, LONG_S)[0]
+
     def rest(self) -> None:
         """Until the Pis see each other, and have no pending work."""
         def rests(pi: flock.Pi) -> bool:
@@ -171,6 +176,21 @@ class Lab(LinkTest):
         if not row.as_covey:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(command.pid, signal.SIGHUP)
+
+    def kill_agent(self, row: Row, _command: subprocess.Popen) -> None:
+        """The next agent would stop a command that has half of its input, so it waits for that."""
+        pi = getattr(self, row.pi)
+
+        def runs_script() -> bool:
+            paths = [f"/proc/{pid}/cmdline" for _, pid in pi.processes()]
+            return "db.sh" in flock.run("cat", os.devnull, *paths, check=False).stdout
+
+        if self.relay.point.input is not None:
+            eventually(runs_script, pi.processes)
+        pi.kill()
+        if self.relay.point.input is not None:
+            eventually(lambda: not runs_script(), pi.processes)
+        pi.start()
 
     def cut_power(self, row: Row, _command: subprocess.Popen) -> None:
         self.flock.power_off(getattr(self, row.pi))

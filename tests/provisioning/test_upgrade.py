@@ -31,7 +31,7 @@ class Upgrade(unittest.TestCase):
         for name in packages:
             (folder / name).touch()
         (folder / "pi").write_text(PI.format(fault=fault))
-        (folder / "agentctl").write_text('#!/bin/sh\n[ "$1" != undrain ]\n')  # it does not reach pi2
+        (folder / "agentctl").write_text('#!/bin/sh\n[ "$1" != undrain ]\n')  # cannot reach pi2
         (folder / "agentctl").chmod(0o755)
         result = subprocess.run(
             ["bash", "agent-upgrade", "--system", *packages, "--", "pi2=there", "pi3=there"],
