@@ -18,6 +18,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(said.encode())
 http.server.ThreadingHTTPServer(("", int(os.environ["PORT"])), Handler).serve_forever()
 """
+SETTINGS = "apiVersion: covey.dev/v1\nkind: Settings\nspec:\n  workloads:\n    postgres: %s\n"
 PLAIN: Files = {"serve": SERVER, "Procfile": "web: python3 serve\n"}
 MIGRATES: Files = {
     "serve": SERVER,
@@ -56,3 +57,25 @@ class LinkTest(AppTest):
     def pids(self, *workloads: str) -> set[int]:
         return {instance["pid"] for pi in self.flock.pis for name in workloads
                 for instance in pi.app(name)["instances"]}
+
+    def configure_server(self, settings: str) -> None:
+        self.pull()
+        self.flock.write({"apps/postgres/settings.yaml": SETTINGS % settings})
+        self.flock.git("push", "covey@pi1:flock.git", "HEAD:main")
+
+    def link_to_failing_server(self) -> None:
+        """Ends with the app shop linked to a repaired PostgreSQL."""
+        self.push("shop", PLAIN)
+        self.shell("add", "postgres", "--node", "pi2")
+        self.configure_server("{command: [/bin/false]}")
+        before = self.pids("shop")
+        for _ in range(2):
+            head = self.in_cluster("rev-parse", "main")
+            done = self.shell("add", "postgres", "--for", "shop", check=False)
+            self.assertEqual(done.returncode, 3, done.stderr)
+            self.assertIn("run again: add postgres --for shop", done.stderr)
+            self.assertEqual(self.in_cluster("rev-parse", "main~1"), head)
+            self.assertEqual(self.pids("shop"), before)
+        self.configure_server("")
+        self.shell("add", "postgres", "--for", "shop")
+        self.assertEqual(self.sql("shop", "SELECT 1"), "1")

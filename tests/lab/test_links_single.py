@@ -5,18 +5,12 @@ import flock
 from flock import eventually
 from link_lab import MIGRATES, LinkTest
 
-SETTINGS = "apiVersion: covey.dev/v1\nkind: Settings\nspec:\n  workloads:\n    postgres: %s\n"
 SINGLE = '{pair: null, replicas: 1, command: [/bin/sh, "${file:postgres.sh}", run]}'
 
 
 class Single(LinkTest):
     def expect_note(self) -> None:
         eventually(lambda: self.sql("shop", "TABLE notes") == "a", self.pi1.headline, 180)
-
-    def configure_server(self, settings: str) -> None:
-        self.pull()
-        self.flock.write({"apps/postgres/settings.yaml": SETTINGS % settings})
-        self.flock.git("push", "covey@pi1:flock.git", "HEAD:main")
 
     def test_1_a_first_push_may_fail_after_the_link(self) -> None:
         self.shell("add", "postgres", "--for", "shop", "--node", "pi2")

@@ -1,26 +1,184 @@
-"""The rows of test_whole_commands.py for the commands that make a commit."""
+"""The rows of test_whole_commands.py for the commands that make a commit. test_commit_faults.py has
+the push of an app, and the faults that only a commit can meet."""
+
+import itertools
+import re
+from collections.abc import Callable
+from dataclasses import replace
 
 from app_lab import server
+from link_lab import PLAIN
 from whole_lab import COMMITTED, Lab, Row
+
+POOLS = ("10.77.0.240-10.77.0.247", "10.77.0.240-10.77.0.248")
+numbers = itertools.count()
+
+
+def commit_row(name: str, command: str, refused: str, prepare: Callable[[Lab], object],
+               observe: Callable[[Lab], object], **more: object) -> Row:
+    return Row(name, command, refused, prepare, observe, points=(COMMITTED,), **more)
 
 
 def push_site(lab: Lab) -> None:
     lab.push("site", {**server("v1"), "Procfile": "web: python3 serve\n"})
 
 
-def set_variable(name: str, rival: Row | None = None) -> Row:
+def on_site(line: str) -> Callable[[Lab], None]:
     def prepare(lab: Lab) -> None:
         lab.need(push_site)
-        lab.config("site", "set", f"{name}=old")
+        lab.must(line)
 
-    return Row("config set", f"config site set {name}=new", f"config site set {name}=new 1=2",
-               prepare, lambda lab: lab.get("site", f"/{name}"), before="v1 old", after="v1 new",
-               points=(COMMITTED,), rival=rival)
+    return prepare
 
 
-ROWS = [set_variable("COLOR", rival=set_variable("SIZE"))]
+def read(lab: Lab, path: str) -> str:
+    return lab.in_cluster("show", f"main:{path}")
 
-EXCLUDED = dict.fromkeys(
-    ["config unset", "config seal", "config convert", "rollback", "add", "db unlink", "domain add",
-     "domain remove", "domain set", "password set", "password remove", "destroy", "run", "push",
-     "bootstrap", "import", "rebuild", "pool", "protect"], "it has no row yet")
+
+def has_file(lab: Lab, path: str) -> bool:
+    return lab.in_cluster("ls-tree", "main", path) != ""
+
+
+def exists(app: str) -> Callable[[Lab], object]:
+    """In the repository, and on each Pi."""
+    return lambda lab: {has_file(lab, f"apps/{app}"), *(bool(pi.app(app)) for pi in lab.flock.pis)}
+
+
+def remove(app: str) -> Callable[[Lab], object]:
+    return lambda lab: has_file(lab, f"apps/{app}") and lab.must(f"destroy {app} --yes")
+
+
+def write(lab: Lab, files: dict[str, str | None]) -> None:
+    lab.pull()
+    lab.flock.apply({**files, "README.md": str(next(numbers))})
+
+
+# ---- settings ----
+
+def variable(verb: str, word: str, after: str, **more: object) -> Row:
+    name = word.partition("=")[0]
+    return commit_row(f"config {verb}", f"config site {verb} {word}", f"config site {verb} {word} 1=2",
+                      on_site(f"config site set {name}=old"), lambda lab: lab.get("site", f"/{name}"),
+                      before="v1 old", after=f"v1 {after}", **more)
+
+
+def fail_push(lab: Lab) -> None:
+    on_site("config site set COLOR=old")(lab)
+    lab.push("site", {"serve": f"exit({next(numbers)})"}, succeeds=False)
+
+
+def hosts(verb: str, names: str, before: list[str], after: list[str]) -> Row:
+    return commit_row(f"domain {verb}", f"domain site {verb} {names}", f"domain site {verb} {names} a_b",
+                      on_site(f"domain site set {' '.join(before)}"),
+                      lambda lab: sorted(set(re.findall(r"site\d?\.local", lab.must("routes --json")))),
+                      before=before, after=after)
+
+
+def password(verb: str, words: str, undo: str, before: bool) -> Row:
+    def prepare(lab: Lab) -> None:
+        lab.need(push_vault)
+        lab.must(f"password vault {undo}")
+
+    return commit_row(f"password {verb}", f"password vault {verb} {words}", f"password vault {verb} a:b",
+                      prepare, lambda lab: lab.get("vault", "/", "-w", "%{http_code}").endswith("401"),
+                      before=before, after=not before)
+
+
+def push_vault(lab: Lab) -> None:
+    lab.push("vault", {"index.html": "open"})
+
+
+def note_settings(lab: Lab) -> None:
+    on_site("config site set COLOR=built")(lab)
+    lab.noted["settings"] = read(lab, "apps/site/settings.yaml")
+
+
+def own_manifest(lab: Lab) -> None:
+    remove("mine")(lab)
+    lab.push("mine", {"index.html": str(next(numbers))})
+    manifest = re.sub(r"(?m)^#.*\n", "", read(lab, "apps/mine/mine.yaml"))
+    write(lab, {"apps/mine/mine.yaml": manifest, "apps/mine/settings.yaml": None})
+
+
+# ---- releases and links ----
+
+def push_twice(lab: Lab) -> None:
+    for text in ("first", "second"):
+        lab.push("page", {"index.html": text, "number": str(next(numbers))})
+        lab.noted[text] = lab.head().strip()
+
+
+def push_client(lab: Lab) -> None:
+    lab.push("client", PLAIN)
+
+
+def observe_link(lab: Lab) -> set[bool]:
+    return {has_file(lab, "apps/postgres/files/links/client"),
+            lab.inside("client", "echo $DATABASE_URL") != "", lab.sql("client", "SELECT 1") == "1"}
+
+
+def link(lab: Lab) -> None:
+    lab.need(push_client)
+    lab.must("add postgres --for client")
+
+
+def unlink(lab: Lab) -> None:
+    lab.need(push_client)
+    if has_file(lab, "apps/postgres/files/links/client"):
+        lab.must("db unlink client")
+
+
+def add_guest(lab: Lab) -> None:
+    lab.must("add postgres --for guest")
+    lab.push("guest", {**PLAIN, "number": str(next(numbers))})
+
+
+SET = variable("set", "COLOR=new", "new", rival=variable("set", "SIZE=new", "new"))
+ROLLBACK = commit_row("rollback", "rollback page", "rollback page 0000", push_twice,
+                      lambda lab: lab.get("page"), before="second", after="first", twice=("second",),
+                      rival=SET.rival)
+ONE, BOTH = ["site.local"], ["site.local", "site2.local"]
+APPEARS, GOES = {"before": {False}, "after": {True}}, {"before": {True}, "after": {False}}
+
+ROWS = [
+    SET,
+    replace(SET, name="config set, on both Pis", pi="pi2"),
+    replace(SET, name="config set, after a failed push", prepare=fail_push, rival=None,
+            refused="config site set COLOR=${{secret:none/value}}"),
+    variable("unset", "COLOR", "None"),
+    variable("seal", "COLOR", "sealed", input="sealed"),
+    commit_row("config convert", "config mine convert", "config none convert", own_manifest,
+               lambda lab: has_file(lab, "apps/mine/settings.yaml")),
+    hosts("add", "site2.local", ONE, BOTH),
+    hosts("remove", "site2.local", BOTH, ONE),
+    hosts("set", "site.local site2.local", ONE, BOTH),
+    password("set", "ann", "remove", before=False),
+    password("remove", "", "set ann", before=True),
+    commit_row("rebuild", "rebuild site", "rebuild none", note_settings,
+               lambda lab: read(lab, "apps/site/settings.yaml") != lab.noted["settings"]),
+    ROLLBACK,
+    replace(ROLLBACK, name="rollback, of the cluster", command="rollback {first}",
+            refused="rollback 0000", twice=(), rival=None, as_covey=False),
+    commit_row("add", "add redis", "add redis none", remove("redis"), exists("redis"), **APPEARS),
+    commit_row("add, for an app", "add postgres --for client", "add postgres --for client --as DYNO",
+               unlink, observe_link, **APPEARS),
+    commit_row("db unlink", "db unlink client", "db unlink client --in mqtt", link, observe_link, **GOES),
+    commit_row("destroy", "destroy guest --yes", "destroy guest", add_guest,
+               lambda lab: exists("guest")(lab) | {has_file(lab, "apps/postgres/files/links/guest")},
+               **GOES),
+    commit_row("run", "run idle --yes -- sleep 1d", "run welcome --yes -- sleep 1d", remove("idle"),
+               exists("idle"), as_covey=False, **APPEARS,
+               without={"unanswered": "a --timeout at the end would belong to the workload"}),
+    commit_row("pool", f"pool {POOLS[1]}", "pool 10.1.0.1-10.1.0.9",
+               lambda lab: lab.must(f"pool {POOLS[0]}"),
+               lambda lab: POOLS[1] in read(lab, "cluster.yaml"), as_covey=False),
+    commit_row("protect", "protect --yes", "protect none --yes",
+               lambda lab: write(lab, {"cluster.yaml": re.sub(r"(?m)^ *updateOrder:.*\n", "", read(lab, "cluster.yaml"))}),
+               lambda lab: "updateOrder:" in read(lab, "cluster.yaml"), as_covey=False),
+]
+
+EXCLUDED = {
+    "bootstrap": "it needs a cluster without a commit: test_commit_faults.py",
+    "import": "it commits only to the user's clone",
+    "push": "it is git push, which does not use the agent's socket: test_commit_faults.py",
+}
