@@ -59,14 +59,20 @@ static int cmd_trust(const struct context *context, int argc, char **argv)
     return 0;
 }
 
-static void warn_of_opening(const struct context *context, const char *to)
+/* Warns of what @to opens up. Errors: ERR_CONFLICT (it is not valid). */
+static int check_target(const struct context *context, const char *to, struct err *err)
 {
     struct desired *before = fetch_desired(context, "/v1/files?rev=branch", NULL, NULL), *next;
     struct text lines = {0};
     char path[128];
+    struct err why;
+    int rc = ERR_NONE;
 
     snprintf(path, sizeof path, "/v1/files?rev=%.64s", to);
-    next = fetch_desired(context, path, NULL, NULL);
+    next = fetch_desired(context, path, NULL, &why);
+    if (next == NULL && why.code == ERR_INVALID)
+        rc = err_set(err, ERR_CONFLICT, "%.10s is not valid, so nothing was changed: %s", to,
+                     why.text);
     if (next != NULL) {
         protection_report(before, next, &lines);
         protection_report_earlier_users(before, next, &lines);
@@ -78,6 +84,7 @@ static void warn_of_opening(const struct context *context, const char *to)
     text_free(&lines);
     desired_free(before);
     desired_free(next);
+    return rc;
 }
 
 static int cmd_rollback(const struct context *context, int argc, char **argv)
@@ -113,11 +120,10 @@ static int cmd_rollback(const struct context *context, int argc, char **argv)
                      "%.10s has failed here (%s), so nothing was changed. Add --again to try "
                      "it once more",
                      member_string(document, "to"), why);
-    if (rc == ERR_NONE) {
-        warn_of_opening(context, member_string(document, "to"));
-        /* There is no second try, which would also undo the commit that came first. */
+    if (rc == ERR_NONE)
+        rc = check_target(context, member_string(document, "to"), &err);
+    if (rc == ERR_NONE) /* a second try would also undo the commit that came first */
         rc = branch_move(context, document, &done, &err);
-    }
     if (rc == ERR_NONE)
         rc = branch_await_start(context, member_string(done, "commit"), &err);
     if (rc == ERR_NONE && context->json)
