@@ -155,7 +155,7 @@ ROWS = [
     password("set", "ann", "remove", before=False),
     password("remove", "", "set ann", before=True),
     commit_row("rebuild", "rebuild site", "rebuild none", note_settings,
-               lambda lab: read(lab, "apps/site/settings.yaml") != lab.noted["settings"]),
+               lambda lab: read(lab, "apps/site/settings.yaml") != lab.noted["settings"], as_covey=False),
     ROLLBACK,
     replace(ROLLBACK, name="rollback, of the cluster", command="rollback {first}",
             refused="rollback 0000", twice=(), rival=None, as_covey=False),
