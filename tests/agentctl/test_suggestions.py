@@ -79,7 +79,7 @@ class Suggestions(unittest.TestCase):
             return [] if words[0] in ("inspects", "talks", "there", "to", "in") else words
         keywords = re.findall(r"[a-z]+", command["usage"] or "")
         for i, word in enumerate(words[1:], 1):
-            if PROSE.fullmatch(word) and word not in keywords:
+            if PROSE.fullmatch(word) and word not in (*keywords, "postgres", "redis"):
                 return words[:i]
         return words
 

@@ -195,14 +195,20 @@ class Packages(PackagesTest):
         self.assertEqual(self.pi2.state_of("plugin"), "")
 
     def test_a_push_shows_the_installation_on_one_line(self):
-        self.publish("shown")
-        self.pi1.sh("touch /run/pause-shown-postinst")
-        self.flock.write({"apps/a/shown.yaml": workload("shown", ["shown"], packages=["shown"],
-                                                        **ON_PI1)})
+        self.expect_one_line("shown", packages=["shown"], **ON_PI1)
+
+    def test_a_push_shows_the_packages_of_a_build_on_one_line(self):
+        self.expect_one_line("tool", build={"command": ["true"], "packages": ["tool"]})
+
+    def expect_one_line(self, name: str, **spec: object):
+        self.publish(name)
+        self.pi1.sh(f"touch /run/pause-{name}-postinst")
+        self.flock.write({f"apps/{name}/a.yaml": workload(name, [name], **spec),
+                          f"apps/{name}/src/source": "text"})
         with subprocess.Popen(["git", "-C", self.flock.desired, "push", self.pi1.repository,
                                "HEAD:main"], stderr=subprocess.PIPE) as push:
             said = b""
-            while b"unpacking" not in said and (more := push.stderr.read1()):
+            while b"pi1: unpacking" not in said and (more := push.stderr.read1()):
                 said += more
             self.pi1.sh("rm -f /run/pause*")
             said += push.stderr.read()

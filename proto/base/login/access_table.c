@@ -98,14 +98,9 @@ static const struct access_row rows[] = {
 static const struct {
     const char *name;
     const char *arguments; /* a part of them; "": with any */
-    const char *unless;    /* an option with which it logs in to the Pis instead, or NULL */
 } root_commands[] = {
-    {"backup", "", NULL},       {"data", "data export ", NULL},
-    {"data", " --from", NULL},  {"exec", "", NULL},
-    {"file", "", NULL},         {"k3s", "", NULL},
-    {"offsite", "", NULL},      {"restore", "", NULL},
-    {"software", "", " --app"},
-};
+    {"backup", ""}, {"data", "data export "}, {"data", " --from"}, {"exec", ""}, {"file", ""},
+    {"k3s", ""},    {"offsite", ""},          {"restore", ""}};
 
 const struct access_row *access_row_at(size_t index)
 {
@@ -151,8 +146,7 @@ static bool needs_root(const char *name, const char *arguments)
     for (size_t i = 0; i < sizeof root_commands / sizeof root_commands[0]; i++)
         if (strcmp(root_commands[i].name, name) == 0 &&
             strstr(arguments, root_commands[i].arguments) != NULL)
-            return root_commands[i].unless == NULL ||
-                   strstr(arguments, root_commands[i].unless) == NULL;
+            return true;
     return false;
 }
 
