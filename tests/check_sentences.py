@@ -1,7 +1,8 @@
 """No decision reads Covey's own sentences (docs/design/findings.md).
 
-Finds each search or comparison for a phrase, given as a string or as a named constant of one. Outside
-proto/base/earlier.c, that is a fault if a message of Covey has the phrase too, unless it is listed here.
+Finds each search or comparison for a phrase, given as a string or as a named constant of one.
+Outside proto/base/earlier.c, that is a fault if a message of Covey has the phrase too, unless it
+is listed here.
 """
 
 import re
@@ -79,7 +80,7 @@ def check(files):
 
 def main():
     writer = ("a.c", 'puts("the disk is " "full: make room");')
-    for reader in ('strstr(f(a, "b"), " is full:")', '#define A "the disk"\ntext_starts_with(a, A)'):
+    for reader in ('strstr(f("b"), " is full:")', '#define A "the disk"\ntext_starts_with(a, A)'):
         assert check([writer, ("b.c", reader)]), f"this check misses {reader}"
     faults = check(sources())
     print("\n".join(faults) or "no decision reads a sentence of Covey")

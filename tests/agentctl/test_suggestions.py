@@ -66,7 +66,7 @@ def read_forms(usage):
 class Suggestions(unittest.TestCase):
     def setUp(self):
         self.parser = self.enterContext(
-            subprocess.Popen([sys.argv[1]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            subprocess.Popen(sys.argv[1:], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         )
 
     def parse(self, words):
