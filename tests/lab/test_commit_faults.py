@@ -82,7 +82,8 @@ class Faults(Lab):
             status, said = self.finish(command)
         self.assertEqual(status, 0, said + push.result())
         self.assertIn("nothing was changed", refused.stderr)
-        self.assertEqual([self.get("site", path) for path in ("/COLOR", "/SIZE")], ["v2 new", "v2 None"])
+        self.assertEqual([self.get("site", path) for path in ("/COLOR", "/SIZE")],
+                         ["v2 new", "v2 None"])
         self.assertEqual(self.in_cluster("rev-list", "--merges", "main"), "")
 
     def test_6_without_an_answer_no_password_is_shown(self) -> None:

@@ -57,8 +57,10 @@ def write(lab: Lab, files: dict[str, str | None]) -> None:
 
 def variable(verb: str, word: str, after: str, **more: object) -> Row:
     name = word.partition("=")[0]
-    return commit_row(f"config {verb}", f"config site {verb} {word}", f"config site {verb} {word} 1=2",
-                      on_site(f"config site set {name}=old"), lambda lab: lab.get("site", f"/{name}"),
+    return commit_row(f"config {verb}", f"config site {verb} {word}",
+                      f"config site {verb} {word} 1=2",
+                      on_site(f"config site set {name}=old"),
+                      lambda lab: lab.get("site", f"/{name}"),
                       before="v1 old", after=f"v1 {after}", **more)
 
 
@@ -67,11 +69,15 @@ def fail_push(lab: Lab) -> None:
     lab.push("site", {"serve": f"exit({next(numbers)})"}, succeeds=False)
 
 
+def list_hosts(lab: Lab) -> list[str]:
+    return sorted(set(re.findall(r"site\d?\.local", lab.must("routes --json"))))
+
+
 def hosts(verb: str, names: str, before: list[str], after: list[str]) -> Row:
-    return commit_row(f"domain {verb}", f"domain site {verb} {names}", f"domain site {verb} {names} a_b",
+    return commit_row(f"domain {verb}", f"domain site {verb} {names}",
+                      f"domain site {verb} {names} a_b",
                       on_site(f"domain site set {' '.join(before)}"),
-                      lambda lab: sorted(set(re.findall(r"site\d?\.local", lab.must("routes --json")))),
-                      before=before, after=after)
+                      list_hosts, before=before, after=after)
 
 
 def password(verb: str, words: str, undo: str, before: bool) -> Row:
@@ -79,8 +85,9 @@ def password(verb: str, words: str, undo: str, before: bool) -> Row:
         lab.need(push_vault)
         lab.must(f"password vault {undo}")
 
-    return commit_row(f"password {verb}", f"password vault {verb} {words}", f"password vault {verb} a:b",
-                      prepare, lambda lab: lab.get("vault", "/", "-w", "%{http_code}").endswith("401"),
+    return commit_row(f"password {verb}", f"password vault {verb} {words}",
+                      f"password vault {verb} a:b", prepare,
+                      lambda lab: lab.get("vault", "/", "-w", "%{http_code}").endswith("401"),
                       before=before, after=not before)
 
 
@@ -98,6 +105,10 @@ def own_manifest(lab: Lab) -> None:
     lab.push("mine", {"index.html": str(next(numbers))})
     manifest = re.sub(r"(?m)^#.*\n", "", read(lab, "apps/mine/mine.yaml"))
     write(lab, {"apps/mine/mine.yaml": manifest, "apps/mine/settings.yaml": None})
+
+
+def drop_protection(lab: Lab) -> None:
+    write(lab, {"cluster.yaml": re.sub(r"(?m)^ *updateOrder:.*\n", "", read(lab, "cluster.yaml"))})
 
 
 # ---- releases and links ----
@@ -133,10 +144,14 @@ def add_guest(lab: Lab) -> None:
     lab.push("guest", {**PLAIN, "number": str(next(numbers))})
 
 
+def observe_guest(lab: Lab) -> set[bool]:
+    return exists("guest")(lab) | {has_file(lab, "apps/postgres/files/links/guest")}
+
+
 SET = variable("set", "COLOR=new", "new", rival=variable("set", "SIZE=new", "new"))
 ROLLBACK = commit_row("rollback", "rollback page", "rollback page 0000", push_twice,
-                      lambda lab: lab.get("page"), before="second", after="first", twice=("second",),
-                      rival=SET.rival)
+                      lambda lab: lab.get("page"), before="second", after="first",
+                      twice=("second",), rival=SET.rival)
 ONE, BOTH = ["site.local"], ["site.local", "site2.local"]
 APPEARS, GOES = {"before": {False}, "after": {True}}, {"before": {True}, "after": {False}}
 
@@ -155,25 +170,26 @@ ROWS = [
     password("set", "ann", "remove", before=False),
     password("remove", "", "set ann", before=True),
     commit_row("rebuild", "rebuild site", "rebuild none", note_settings,
-               lambda lab: read(lab, "apps/site/settings.yaml") != lab.noted["settings"], as_covey=False),
+               lambda lab: read(lab, "apps/site/settings.yaml") != lab.noted["settings"],
+               as_covey=False),
     ROLLBACK,
     replace(ROLLBACK, name="rollback, of the cluster", command="rollback {first}",
             refused="rollback 0000", twice=(), rival=None, as_covey=False),
     commit_row("add", "add redis", "add redis none", remove("redis"), exists("redis"), **APPEARS),
-    commit_row("add, for an app", "add postgres --for client", "add postgres --for client --as DYNO",
+    commit_row("add, for an app", "add postgres --for client",
+               "add postgres --for client --as DYNO",
                unlink, observe_link, **APPEARS),
-    commit_row("db unlink", "db unlink client", "db unlink client --in mqtt", link, observe_link, **GOES),
-    commit_row("destroy", "destroy guest --yes", "destroy guest", add_guest,
-               lambda lab: exists("guest")(lab) | {has_file(lab, "apps/postgres/files/links/guest")},
+    commit_row("db unlink", "db unlink client", "db unlink client --in mqtt", link, observe_link,
                **GOES),
+    commit_row("destroy", "destroy guest --yes", "destroy guest", add_guest,
+               observe_guest, **GOES),
     commit_row("run", "run idle --yes -- sleep 1d", "run welcome --yes -- sleep 1d", remove("idle"),
                exists("idle"), as_covey=False, **APPEARS,
                without={"unanswered": "a --timeout at the end would belong to the workload"}),
     commit_row("pool", f"pool {POOLS[1]}", "pool 10.1.0.1-10.1.0.9",
                lambda lab: lab.must(f"pool {POOLS[0]}"),
                lambda lab: POOLS[1] in read(lab, "cluster.yaml"), as_covey=False),
-    commit_row("protect", "protect --yes", "protect none --yes",
-               lambda lab: write(lab, {"cluster.yaml": re.sub(r"(?m)^ *updateOrder:.*\n", "", read(lab, "cluster.yaml"))}),
+    commit_row("protect", "protect --yes", "protect none --yes", drop_protection,
                lambda lab: "updateOrder:" in read(lab, "cluster.yaml"), as_covey=False),
 ]
 
