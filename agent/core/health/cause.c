@@ -64,7 +64,7 @@ const struct status_app *cause_find(const struct status *status, const struct st
         return app;
     for (size_t i = 0; i < status->app_count; i++) {
         next = &status->apps[i];
-        if (is_down(status, next) && cause_crash_reason(status, next) != NULL &&
+        if (cause_crash_reason(status, next) != NULL && is_down(status, next) &&
             strcmp(next->app, app->app) == 0)
             return next;
     }

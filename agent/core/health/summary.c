@@ -106,7 +106,7 @@ static void add_sentence(struct names *names, const char *one, const char *sever
                   names->count == 1 ? one : several);
 }
 
-static void add_harmed(const struct status *status, enum harm harm, struct summary *out)
+static void add_harmed(struct names *names, enum harm harm, struct summary *out)
 {
     static const struct {
         const char *one, *several;
@@ -121,12 +121,8 @@ static void add_harmed(const struct status *status, enum harm harm, struct summa
         [HARM_OUTDATED] = {"still runs its previous release", "still run their previous releases"},
         [HARM_ABSENT] = {"is not deployed", "are not deployed"},
     };
-    struct names names = {0};
 
-    for (size_t i = 0; i < status->revision_count; i++)
-        if (find_harm(status, &status->revisions[i], out->state) == harm)
-            add_name(&names, status->revisions[i].app);
-    add_sentence(&names, phrases[harm].one, phrases[harm].several, out);
+    add_sentence(names, phrases[harm].one, phrases[harm].several, out);
 }
 
 /* The next step has the command for @effect alone, which must not pass for all that waits. */
@@ -165,9 +161,15 @@ static void describe_affected(const struct status *status, bool is_failed_push,
 {
     bool are_all_ready = status->app_count > 0;
     enum harm last = is_failed_push ? HARM_ABSENT : HARM_STARTING;
+    struct names harmed[HARM_NONE + 1] = {0};
 
+    for (size_t i = 0; i < status->revision_count; i++) {
+        const struct status_revision *revision = &status->revisions[i];
+
+        add_name(&harmed[find_harm(status, revision, out->state)], revision->app);
+    }
     for (enum harm harm = HARM_UNKNOWN; harm <= last; harm++) {
-        add_harmed(status, harm, out);
+        add_harmed(&harmed[harm], harm, out);
         if (effect != NULL &&
             harm == (effect->health == STATUS_FAILED ? HARM_DOWN : HARM_PARTIAL)) {
             add_effect(effect, out);
