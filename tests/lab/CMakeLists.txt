@@ -102,7 +102,7 @@ covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)
 covey_short_form(report Report)
 covey_short_form(whole_commands Table config_set.refused config_set.disconnected
-  db_restore.disconnected db_undo.unanswered restart.disconnected)
+  db_restore.disconnected db_undo.unanswered)
 covey_short_form(isolation Isolation.test_1_a_process_a_release_step_and_a_command_see_only_their_app)
 covey_short_form(lock Lock.test_3_networks_and_how_often)
 covey_short_form(data_verify Verify.test_1_the_first_copy_is_verified_and_damage_is_reported

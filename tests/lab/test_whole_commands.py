@@ -158,13 +158,15 @@ def add_tests() -> dict[str, list[str]]:
     """Returns the tests that each word of the command line stands for."""
     choices: dict[str, list[str]] = {}
     for group, module in MODULES.items():
+        # A class, and so a cluster, for each module: they set the same servers up differently.
+        tests = globals()[group.title()] = type(group.title(), (Whole,), {"made": set()})
         for row in module.ROWS:
             name = re.sub(r"\W+", "_", row.name)
             for case in (case for case in CASES + row.also if case not in row.without):
                 check = getattr(Whole, f"check_{case}")
-                setattr(Whole, f"test_{name}_{case}", lambda self, c=check, r=row: c(self, r))
+                setattr(tests, f"test_{name}_{case}", lambda self, c=check, r=row: c(self, r))
                 for word in (group, name, f"{name}.{case}"):
-                    choices.setdefault(word, []).append(f"Whole.test_{name}_{case}")
+                    choices.setdefault(word, []).append(f"{tests.__name__}.test_{name}_{case}")
     return choices
 
 
