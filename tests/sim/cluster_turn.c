@@ -46,10 +46,22 @@ static uint64_t hash_process(uint64_t hash, const struct process *process)
     return hash64_mix(hash64_mix(hash, process->machine.permitted), process->dismissed);
 }
 
+/* Without their versions: an update may change a record and change it back. */
+static uint64_t hash_own_records(const struct node *node)
+{
+    struct records_walk walk = records_walk(node->flock.records, node->core.config.self, "");
+    uint64_t hash = 0;
+
+    while (records_next(&walk))
+        hash += hash64_mix(hash64_string(walk.record.key),
+                           hash64(walk.record.value, walk.record.value_len));
+    return hash;
+}
+
 /* What the node has decided, whether or not it has published that. */
 static uint64_t hash_decisions(const struct node *node)
 {
-    uint64_t hash = hash64_mix(records_root(node->flock.records), node->outbox.count);
+    uint64_t hash = hash64_mix(hash_own_records(node), node->outbox.count);
 
     hash = hash64_mix(hash64_mix(hash, node->commits.revisions.number), node->data.known);
     for (size_t i = 0; i < node->work.instance_count; i++) {
