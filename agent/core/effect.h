@@ -93,6 +93,7 @@ enum effect_type {
     EFFECT_SUSPENDED,     /* suspensions: make them durable */
     EFFECT_STANDINGS,     /* standings: make them durable */
     EFFECT_REVISIONS,     /* revisions: make them durable, the summary last */
+    EFFECT_APP_RELEASE,   /* app_release: make it durable; delete it if it is open */
     EFFECT_FOLLOW,        /* follow */
     EFFECT_MIX,           /* recipe: parse it; answered by NODE_DESIRED or NODE_COMMIT */
     EFFECT_APPLIER,       /* until: so long this server of the K3s document applies to k3s, and no
@@ -326,6 +327,7 @@ struct effect {
         const struct suspensions *suspensions;
         const struct standings *standings;
         const struct revisions *revisions;
+        const struct stored_app_release *app_release;
         const struct recipe *recipe;
         struct effect_follow follow;
         const struct pool *pool;

@@ -105,9 +105,10 @@ struct node_config {
     const struct rollout_marks *marks;   /* as stored; borrowed for node_create; NULL: none yet */
     const struct suspension *suspended;  /* as stored; borrowed for node_create */
     size_t suspended_count;
-    const struct standings *standings; /* as stored; borrowed for node_create; NULL: none */
-    const struct revisions *revisions; /* likewise */
-    const struct pool *pool;           /* as stored; borrowed for node_create; NULL: nothing */
+    const struct standings *standings;      /* as stored; borrowed for node_create; NULL: none */
+    const struct revisions *revisions;      /* likewise */
+    const struct release_log *app_releases; /* likewise */
+    const struct pool *pool;                /* as stored; borrowed for node_create; NULL: nothing */
     const struct services *services; /* EFFECT_SERVICES of an earlier run in this boot; borrowed for
                                         node_create; NULL: none */
     const struct node_cron *crons;   /* as stored; borrowed for node_create */

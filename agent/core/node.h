@@ -111,6 +111,7 @@ bool node_held(const struct node *node, const char **commit, const char **canary
 
 /* From which commits the running state is mixed; NULL: none runs. Valid until the next step. */
 const struct recipe *node_recipe(const struct node *node);
+const struct commits *node_commits(const struct node *node); /* for commit/release_view.h */
 
 /* Whether the member @id fits the nodeSelector of @workload and can open its secrets. */
 bool node_may_run(const struct node *node, const struct desired_workload *workload, node_id id);

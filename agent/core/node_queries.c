@@ -167,6 +167,11 @@ const struct recipe *node_recipe(const struct node *node)
     return node->commits.running != NULL ? node->commits.running->recipe : NULL;
 }
 
+const struct commits *node_commits(const struct node *node)
+{
+    return &node->commits;
+}
+
 const struct desired *node_desired(const struct node *node)
 {
     return node->desired;

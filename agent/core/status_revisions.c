@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/core/commit/exchange.h"
+#include "agent/core/commit/commits.h"
 #include "agent/core/status_parts.h"
 
 static const char *name_state(const struct app *app, const struct candidate *c)
@@ -35,20 +35,6 @@ static void fill_candidate(const struct commits *commits, const struct app *app,
         memcpy(out->cause, group->unready.failure.cause, sizeof out->cause);
 }
 
-/* A present node that has yet to come to this node's last verdict on @app, or NULL. */
-static const char *find_behind(const struct commits *commits, const struct app *app)
-{
-    for (size_t i = 0; i < commits->flock->peer_count; i++) {
-        const struct peer *peer = &commits->flock->peers[i];
-
-        if (peer->self ? commits_is_switching(commits)
-                       : peer_applies_commits(peer) && flock_present(peer) &&
-                             exchange_is_behind(commits, peer, app))
-            return peer->head.name;
-    }
-    return NULL;
-}
-
 static void fill_app(const struct commits *commits, const struct app *app,
                      struct status_revision *out)
 {
@@ -58,7 +44,7 @@ static void fill_app(const struct commits *commits, const struct app *app,
                                     .revision = app_choose(app),
                                     .good = app->value.good,
                                     .passed_with = app->passed_with,
-                                    .behind = find_behind(commits, app),
+                                    .behind = commits_find_behind(commits, app),
                                     .count = app->value.count};
     out->is_app = strcmp(app->name, PART_CLUSTER) != 0 && strcmp(app->name, PART_K3S) != 0 &&
                   strcmp(app->name, PART_OTHER) != 0;

@@ -41,6 +41,7 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
                                    .suspended_count = known->suspended_count,
                                    .standings = &known->standings,
                                    .revisions = &known->revisions,
+                                   .app_releases = &known->app_releases,
                                    .pool = &known->pool,
                                    .crons = known->crons,
                                    .cron_count = known->cron_count,
@@ -127,6 +128,8 @@ int agent_enter(void *context, struct err *err)
         config.claims_unsynced = !folders_load_claims(&agent->folders, &claims);
         config.claims = &claims;
         rc = node_create(&config, &agent->self.node, err);
+        if (rc == ERR_NONE)
+            release_log_free(&agent->persist.known.app_releases);
         claims_free(&claims);
     }
     if (rc != ERR_NONE) {

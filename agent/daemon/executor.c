@@ -163,6 +163,9 @@ static void execute_effect(struct executor *executor, const struct effect *effec
     case EFFECT_REVISIONS:
         persist_revisions(executor->persist, effect->revisions);
         break;
+    case EFFECT_APP_RELEASE:
+        persist_fact(executor->persist, FACT_APP_RELEASE, effect->app_release, 1);
+        break;
     case EFFECT_MARKS:
         persist_marks(executor->persist, effect->marks);
         break;

@@ -76,6 +76,28 @@ static int encode_revision(const void *value, uint8_t *bytes, size_t *len)
                          len);
 }
 
+static int load_app_release(struct known *known, const char *name, const struct store_meta *meta)
+{
+    struct value_app_release value;
+
+    (void)name; /* the value contains it */
+    if (fields_decode(value_app_release_codec.fields, NULL, meta->value, meta->size, &value,
+                      sizeof value) != ERR_NONE)
+        return ERR_INVALID;
+    return release_log_add(&known->app_releases, &value) != NULL ? ERR_NONE : ERR_NOMEM;
+}
+
+static int encode_app_release(const void *value, uint8_t *bytes, size_t *len)
+{
+    const struct stored_app_release *release = value;
+
+    *len = 0;
+    if (release->value.result == APP_RELEASE_OPEN)
+        return ERR_NONE;
+    return fields_encode(value_app_release_codec.fields, NULL, &release->value, bytes,
+                         RECORD_VALUE_MAX, len);
+}
+
 static int load_head(struct known *known, const char *name, const struct store_meta *meta)
 {
     struct value_revisions value;
@@ -254,6 +276,9 @@ static const struct {
                        .encode = encode_standing},
     [FACT_REVISION] = {"revision/", sizeof(struct app), .name = offsetof(struct app, name),
                        .whole = true, .load = load_revision, .encode = encode_revision},
+    [FACT_APP_RELEASE] = {"app-release/", sizeof(struct stored_app_release),
+                          .name = offsetof(struct stored_app_release, name),
+                          .load = load_app_release, .encode = encode_app_release},
     [FACT_HEAD] = {"rollout/head", sizeof(struct value_revisions), .load = load_head,
                    .encode = encode_head},
     [FACT_COPY_BEFORE] = {"copy-before/", sizeof(struct node_copy_before),
@@ -306,7 +331,8 @@ static const char *name_of(enum fact fact, const void *values, size_t i)
 
 const char *fact_subject(enum fact fact, const void *value)
 {
-    bool is_written_singly = fact == FACT_CRON || fact == FACT_RELEASE || fact == FACT_COPY_BEFORE;
+    bool is_written_singly = fact == FACT_CRON || fact == FACT_RELEASE ||
+                             fact == FACT_COPY_BEFORE || fact == FACT_APP_RELEASE;
 
     return is_written_singly ? name_of(fact, value, 0) : "";
 }

@@ -6,7 +6,7 @@
 #include "agent/core/commit/migration.h"
 #include "agent/core/machine/suspend.h"
 #include "agent/core/node.h"
-#include "agent/core/revision/revisions.h"
+#include "agent/core/revision/release_log.h"
 #include "store/store.h"
 
 enum fact {                /* each with the type of its value */
@@ -25,6 +25,7 @@ enum fact {                /* each with the type of its value */
             FACT_REVISION,    /* struct app, one for each app; others are deleted */
             FACT_HEAD,        /* struct value_revisions */
             FACT_COPY_BEFORE, /* struct node_copy_before, one for each data folder */
+            FACT_APP_RELEASE, /* struct stored_app_release, one for each app and commit */
             FACTS
 };
 
@@ -42,6 +43,7 @@ struct known { /* the state that was loaded at the start */
     size_t suspended_count;
     struct standings standings;
     struct revisions revisions;
+    struct release_log app_releases; /* until the node has them */
     struct pool pool;
     struct node_cron *crons; /* malloc */
     size_t cron_count;

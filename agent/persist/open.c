@@ -250,6 +250,7 @@ void persist_free(struct persist *persist)
     free(persist->known.peers);
     standings_free(&persist->known.standings);
     revisions_free(&persist->known.revisions);
+    release_log_free(&persist->known.app_releases);
     free(persist->known.crons);
     free(persist->known.releases);
     free(persist->known.copies_before);

@@ -8,6 +8,8 @@
 
 #include "proto/record/fields.h"
 
+#define VALUE_COPY_BEFORE_KEY "copy-before/%.100s" /* a format for the name of the folder */
+
 struct value_copy_before {
     uint64_t good;  /* the last version that has passed on the folder; 0: unknown */
     uint64_t tried; /* the last other version that has run on it since; 0: none */

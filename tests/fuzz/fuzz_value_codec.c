@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/earlier.h"
+#include "proto/record/value_app_release.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_codec.h"
 #include "proto/record/value_copy_before.h"
@@ -54,6 +55,8 @@ static union {
     struct value_revision revision;
     struct value_revisions revisions;
     struct value_copy_before copy_before;
+    struct value_app_release app_release;
+    struct value_release_question release_question;
     struct value_holdup holdup;
     struct value_culprit culprit;
     struct value_certificates certificates;
@@ -250,6 +253,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 52:
         try_codec(&value_copy_before_codec, data, size);
+        break;
+    case 70:
+        try_codec(&value_app_release_codec, data, size);
+        break;
+    case 71:
+        try_codec(&value_release_question_codec, data, size);
         break;
     default:
         break;

@@ -78,6 +78,7 @@ set_tests_properties(lab.revisions_upgrade lab.older_cluster lab.going_back lab.
                      PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70 lab.older_cluster=150)
 covey_schedule(SLOTS 1 TESTS lab.findings=90)
+covey_schedule(SLOTS 1 TESTS lab.release_records=100)
 covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800)
 set_tests_properties(lab.whole_commands PROPERTIES TIMEOUT 3600)
 

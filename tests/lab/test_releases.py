@@ -96,7 +96,7 @@ class Releases(AppTest):
             for i in range(3):
                 self.config("wiki", "set", f"A={i}")
         for push in pushes:
-            self.assertNotIn("but expected", push.result())
+            self.assertNotRegex(push.result(), "but expected|rejected")
         self.expect("wiki", "/A", "v1 2")
 
     def test_a_rollback_waits_for_the_step_that_has_stopped_the_app(self) -> None:

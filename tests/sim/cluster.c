@@ -283,6 +283,7 @@ void cluster_destroy(struct cluster *c)
         agent_end(m);
         card_free(m);
         revisions_free(&m->revisions);
+        release_log_free(&m->app_releases);
         free(m->sync.recipe);
         free(m->known);
         free(m->heads);

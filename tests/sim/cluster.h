@@ -212,6 +212,8 @@ int cluster_common_revision(const struct cluster *c, const char *name);
 bool cluster_runs_as_expected(const struct cluster *c, size_t node); /* by cluster_expect */
 /* From now on, a revision that has never worked must not be called good. */
 void cluster_check_good_revisions(struct cluster *c);
+/* Whether the nodes have the same verdict and cause for each release that they all know. */
+bool cluster_agrees_on_releases(struct cluster *c);
 
 /* Workloads. */
 void cluster_crash_process(struct cluster *c, size_t node); /* a random one ends */

@@ -52,6 +52,7 @@ void agent_begin(struct machine *m)
     config.services = m->saved_valid ? &m->services : NULL;
     config.marks = &m->marks;
     config.revisions = &m->revisions;
+    config.app_releases = &m->app_releases;
     config.suspended = m->suspended;
     config.suspended_count = m->suspended_count;
     config.pool = &m->pool;
@@ -362,10 +363,9 @@ static void carry_out(struct machine *m, const struct effect *effect)
     case EFFECT_COPY_BEFORE: /* as if the store were lost; lab.recreate checks that it is kept */
         break;
     case EFFECT_STORE:
-        git_store(m, effect->store.desired->commit);
-        break;
     case EFFECT_STANDINGS: /* only release 0.4 makes them */
     case EFFECT_REVISIONS:
+    case EFFECT_APP_RELEASE:
     case EFFECT_FOLLOW:
     case EFFECT_MIX:
     case EFFECT_LOAD:

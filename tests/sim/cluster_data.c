@@ -270,6 +270,7 @@ static void give_new_identity(struct machine *m)
     m->voters = (struct voters_state){0};
     m->marks = (struct rollout_marks){0};
     revisions_free(&m->revisions);
+    release_log_free(&m->app_releases);
     m->head = -1;
     m->builds.result_count = 0;
     m->builds.release = (struct node_release){0};

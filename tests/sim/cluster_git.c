@@ -236,6 +236,10 @@ void git_take_effect(struct machine *m, const struct effect *effect)
 {
     if (effect->type == EFFECT_REVISIONS)
         revisions_store(m, effect->revisions);
+    else if (effect->type == EFFECT_APP_RELEASE)
+        revisions_store_release(m, &effect->app_release->value);
+    else if (effect->type == EFFECT_STORE)
+        git_store(m, effect->store.desired->commit);
     else if (effect->type == EFFECT_FOLLOW)
         follow_branch(m, &effect->follow);
     else if (effect->type == EFFECT_MIX)

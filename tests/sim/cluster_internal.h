@@ -211,6 +211,7 @@ struct machine {
     bool repo[COMMITS_MAX];
     struct rollout_marks marks;
     struct revisions revisions;
+    struct release_log app_releases;
     bool has_failed[COMMITS_MAX][CLUSTER_FOLDERS];
     struct suspension suspended[CLUSTER_APPS];
     size_t suspended_count;
@@ -504,6 +505,7 @@ void apps_store_suspensions(struct machine *m, const struct suspensions *all);
 uint32_t revisions_place(const struct cluster *c, int commit);
 struct changes *revisions_list_changes(struct cluster *c, int since, const struct desired *head);
 struct desired *revisions_mix(struct cluster *c, const struct recipe *recipe); /* NULL: invalid */
+void revisions_store_release(struct machine *m, const struct value_app_release *value);
 void revisions_store(struct machine *m, const struct revisions *all);
 #define APP_DOCUMENT_MAX 512
 

@@ -1,10 +1,12 @@
 /* What agent/git reads for the revisions of apps, and the invariants of their verdicts:
  *
  * - No node calls a revision good before each of its workloads has worked somewhere.
- * - No node runs a candidate that it has called failed, unless that is good on another node. */
+ * - No node runs a candidate that it has called failed, unless that is good on another node.
+ * - A release that a node has recorded as ready stays so. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/older.h"
 #include "tests/sim/cluster_internal.h"
 
 /* ---- Git ---- */
@@ -182,6 +184,49 @@ void revisions_store(struct machine *m, const struct revisions *all)
         }
     }
     revisions_free(&before);
+}
+
+void revisions_store_release(struct machine *m, const struct value_app_release *value)
+{
+    struct app_release *stored = world_must(release_log_add(&m->app_releases, value));
+
+    stored->is_current = true; /* only the node deletes a record */
+    stored->is_withdrawn = value->result == APP_RELEASE_OPEN;
+    if (stored->value.result == APP_RELEASE_READY && value->result != APP_RELEASE_READY &&
+        !stored->is_withdrawn)
+        cluster_break(m->cluster, "pi%zu takes back that commit %d of %s was ready", m->index + 1,
+                      git_find(m->cluster, value->commit), value->app);
+    stored->value = *value;
+    free(release_log_take_excess(&m->app_releases));
+}
+
+static bool has_same_releases(struct cluster *c, const struct machine *a, const struct machine *b)
+{
+    if (a->node == NULL || older_lacks_progress(&a->node->commits)) /* 0.5 is not asked */
+        return true;
+    for (size_t i = 0; i < a->app_releases.count; i++) {
+        const struct value_app_release *own = &a->app_releases.items[i]->value;
+        const struct app_release *other = release_log_find(&b->app_releases, own->app, own->commit);
+
+        if (other == NULL || own->result < APP_RELEASE_FAILED)
+            continue;
+        if (other->value.result != own->result || other->value.cause.code != own->cause.code) {
+            world_trace(c, "commit %d of %s has the result %u/%u on pi%zu, and %u/%u on pi%zu",
+                        git_find(c, own->commit), own->app, own->result, own->cause.code,
+                        a->index + 1, other->value.result, other->value.cause.code, b->index + 1);
+            return false;
+        }
+    }
+    return true;
+}
+
+bool cluster_agrees_on_releases(struct cluster *c)
+{
+    for (const struct machine *a = c->machines; a < c->machines + c->options.nodes; a++)
+        for (const struct machine *b = c->machines; b < c->machines + c->options.nodes; b++)
+            if (!has_same_releases(c, a, b))
+                return false;
+    return true;
 }
 
 void cluster_check_good_revisions(struct cluster *c)

@@ -6,7 +6,8 @@
  * 2. In a calm cluster, a good push that needs no build serves soon, whatever the other apps do.
  * 3. In the end each app whose last push was good serves that push, and no app has gone back behind
  *    the revision that it had before.
- * 4. In the end all nodes, and all processes of an app, have one revision.
+ * 4. In the end all nodes, and all processes of an app, have one revision. The nodes have stored
+ *    the same verdict and cause for each release.
  * 5. In a calm cluster, two apps of one commit pass or fail together. A fix brings both back.
  * 6. An app that is deployed later runs nowhere until the app that it needs has passed. It follows
  *    when that is repaired, and its own failure does not take the other back. */
@@ -100,6 +101,8 @@ static bool is_settled(const struct story *s)
     const struct cluster *c = s->cluster;
 
     if (!cluster_has_one_head(c) || cluster_common_commit(c) < 0 || !cluster_all_good(c))
+        return false;
+    if (!cluster_agrees_on_releases(s->cluster))
         return false;
     for (size_t i = 0; i < CLUSTER_APPS; i++) {
         int revision = cluster_common_revision(c, names[cluster_folder_of(i)]);

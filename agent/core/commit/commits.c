@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/core/commit/app_releases.h"
 #include "agent/core/commit/failure.h"
 #include "agent/core/commit/gates.h"
 #include "agent/core/commit/older.h"
@@ -75,6 +76,7 @@ static void refresh(struct commits *commits)
 {
     if (commits_are_stale(commits)) {
         revisions_settle_head(&commits->revisions);
+        app_releases_follow(commits);
         groups_update(commits);
         find_states(commits);
         commits->followed = commits->revisions.number;
@@ -187,11 +189,14 @@ static void follow_changes(struct commits *commits, const struct node_event_desi
         commits->head_is_empty = changes->items[changes->count - 1].is_empty;
     if (is_first) {
         migration_run(commits, event, changes);
+        app_releases_add_past(commits, changes);
         return;
     }
     follow_suspensions(commits);
-    for (size_t i = 0; i < changes->count; i++)
+    for (size_t i = 0; i < changes->count; i++) {
         revisions_follow(all, &changes->items[i], event->desired, as_whole);
+        app_releases_follow(commits);
+    }
     if (as_whole && changes->count > 0)
         migration_follow(commits, event->desired);
     revisions_forget_removed(all, event->desired);
@@ -477,6 +482,7 @@ void commits_settle(struct commits *commits)
     if (commits->suspend_dirty)
         outbox_add(commits->outbox, EFFECT_SUSPENDED)->suspensions = &commits->suspensions;
     commits->suspend_dirty = false;
+    app_releases_settle(commits);
     publish_to_store(commits);
     request_states(commits);
     fetch_request(commits);
@@ -542,6 +548,7 @@ void commits_create(struct commits *commits, const struct core *core, struct out
     (void)report_commit(commits);
     publish_to_peers(commits, true);
     commits_suspend_create(commits);
+    app_releases_create(commits);
     migration_create(commits);
     tell_known_head(commits, false);
 }
@@ -552,6 +559,7 @@ void commits_free(struct commits *commits)
     states_sweep(&commits->states);
     assert(commits->states.first == NULL);
     revisions_free(&commits->revisions);
+    release_log_free(&commits->releases.log);
     standings_free(&commits->standings);
     suspend_free(&commits->suspensions);
 }

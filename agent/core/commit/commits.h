@@ -8,6 +8,7 @@
 #include "agent/core/commit/migration.h"
 #include "agent/core/flock/flock.h"
 #include "agent/core/machine/suspend.h"
+#include "agent/core/revision/release_log.h"
 
 #define COMMITS_LISTEN_MS 3000 /* after a boot, nothing starts so long while a peer is unheard */
 #define FETCHES_MAX 24
@@ -68,6 +69,13 @@ struct commits {
         bool has_failed;
     } store;
 
+    struct {
+        struct release_log log;
+        uint64_t followed, stored, asked; /* identify what was last so */
+        bool has_new_failure;             /* in .marks */
+        bool has_answers;                 /* that are published */
+    } releases;
+
     /* Derived from the revisions. */
     struct rollout_marks marks;         /* as stored */
     struct value_commit own;            /* as published */
@@ -122,6 +130,8 @@ bool commits_is_busy(const struct commits *commits);      /* a group is at a gat
 bool commits_is_bad(const struct commits *commits, const char *commit);
 bool commits_is_back(const struct commits *commits); /* a later commit than .own's has failed */
 bool commits_runs_on_peer(const struct commits *commits, const struct group *group);
+/* A present node that has yet to come to this node's last verdict on @app, or NULL. */
+const char *commits_find_behind(const struct commits *commits, const struct app *app);
 /* The newest group that has had to wait at a gate, or NULL. */
 const struct group *commits_next(const struct commits *commits);
 void commits_describe_gate(const struct group *group, char text[VALUE_REASON_MAX]);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/commit/app_releases.h"
 #include "agent/core/commit/exchange.h"
 
 #define KEY "failure"
@@ -22,6 +23,7 @@ static bool adopt(struct commits *commits, const struct value_failure *failure)
     if (!value_failure_outranks(failure, &commits->marks.failure))
         return false;
     commits->marks.failure = *failure;
+    commits->releases.has_new_failure = true;
     failure_publish(commits);
     return true;
 }
@@ -29,6 +31,7 @@ static bool adopt(struct commits *commits, const struct value_failure *failure)
 struct blame failure_describe(const struct group *group, const struct evidence *cause)
 {
     struct blame found = {
+        .code = app_releases_find_code(cause),
         .failure.since = cause->log_since > 0 ? cause->log_since : 0,
         .culprit = {.stage = cause->stage, .applied = group->phase != GROUP_AT_GATE}};
 
@@ -178,6 +181,7 @@ void failure_reject(struct commits *commits, struct group *group, const struct e
     for (struct app *app = all->apps; app < all->apps + all->count; app++)
         if (group_candidate(group, app) != NULL)
             fail_member(all, app, group_candidate(group, app), fault);
+    app_releases_reject(commits, group, &blame);
     failure_offer(commits, blame);
     announce(commits, group->commit, cause->text);
 }

@@ -36,6 +36,11 @@ bool older_is_peer(const struct commits *commits, const struct peer *peer)
     return is_before(commits, peer, SCHEMA_0_5);
 }
 
+bool older_lacks_releases(const struct commits *commits, const struct peer *peer)
+{
+    return is_before(commits, peer, SCHEMA_0_6);
+}
+
 bool older_is_member(const struct commits *commits)
 {
     return has_member_before(commits, SCHEMA_0_5);

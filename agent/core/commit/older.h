@@ -11,6 +11,8 @@ bool older_is_member(const struct commits *commits); /* any */
 bool older_has_proven(const struct peer *peer);      /* the commit that it runs */
 /* Whether a member is before 0.6, and so cannot read the record "progress". */
 bool older_lacks_progress(const struct commits *commits);
+/* A member before 0.6 answers no question about a release. */
+bool older_lacks_releases(const struct commits *commits, const struct peer *peer);
 
 void older_merge(struct commits *commits);
 struct peer_progress older_progress(const struct commits *commits, const struct peer *peer,

@@ -33,6 +33,19 @@ bool commits_is_back(const struct commits *commits)
     return c != NULL && strcmp(c->commit, commits->failed_on_canary) != 0;
 }
 
+const char *commits_find_behind(const struct commits *commits, const struct app *app)
+{
+    for (size_t i = 0; i < commits->flock->peer_count; i++) {
+        const struct peer *peer = &commits->flock->peers[i];
+
+        if (peer->self ? commits_is_switching(commits)
+                       : peer_applies_commits(peer) && flock_present(peer) &&
+                             exchange_is_behind(commits, peer, app))
+            return peer->head.name;
+    }
+    return NULL;
+}
+
 const struct group *commits_next(const struct commits *commits)
 {
     const struct group *next = NULL;

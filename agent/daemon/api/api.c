@@ -275,7 +275,9 @@ static const struct route {
     {"POST", "/v1/trust", .handle = api_post_trust, .without_cluster = true},
     /* Prepares a commit that restores an earlier one, for /v1/commit. Query: rev. */
     {"GET", "/v1/rollback", .handle = api_get_rollback},
-    /* The commits that changed one app. Query: app; running, a commit whose release is marked. */
+    /* What has become of a commit, by the records of its releases. Query: commit. */
+    {"GET", "/v1/verdict", .handle = api_get_verdict},
+    /* One app's releases, with their results. Query: app; running, a commit to mark instead. */
     {"GET", "/v1/releases", .handle = api_get_releases},
     /* Prepares a commit that restores a release, for /v1/commit. Query: app, to, settings=1. */
     {"GET", "/v1/releases/rollback", .handle = api_get_app_rollback},

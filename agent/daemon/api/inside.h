@@ -105,6 +105,8 @@ api_handler api_get_upgrade, api_post_upgrade;
  * restart.c: {"name": "rest-api"[, "node": "pi2"]} */
 api_handler api_post_drain, api_post_restart, api_post_run, api_post_one_off;
 
+/* verdict.c */
+api_handler api_get_verdict;
 /* certificates.c */
 api_handler api_post_renew;
 /* data.c: GET /v1/data[?all=1], GET /v1/data/operations?node=NODE&id=ID, and the POST requests of

@@ -4,21 +4,56 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/daemon/api/deploy/deployments.h"
+#include "agent/daemon/api/deploy/release_json.h"
+#include "agent/daemon/api/deploy/release_results.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/git/releases/os_git_releases.h"
+#include "agent/git/releases/os_git_undone.h"
+#include "agent/persist/good_revisions.h"
+#include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "agent/web/status_json.h"
 
 #define ROLLBACK_TEXT_MAX 1024
 
-struct releases_query {
+/* Answers @request and returns false if @app or @commit, which may be NULL, is malformed. */
+static bool check_query(struct http_request *request, const char *app, const char *commit)
+{
+    if (app != NULL && name_valid(app) && (commit == NULL || strlen(commit) < COMMIT_TEXT))
+        return true;
+    uv_http_text(request, 400, "name an app, as in ?app=shop, and a commit by its full id\n");
+    return false;
+}
+
+/* The caller frees the result. *@named is the release of @commit, which may be ""; or NULL. */
+static struct git_releases *read_releases(const struct git_repo *repo, const char *app,
+                                          const char *commit, const struct git_release **named,
+                                          struct err *err)
+{
+    struct git_releases *releases = calloc(1, sizeof *releases);
+    int rc = releases != NULL ? git_list_releases(repo, app, releases, err)
+                              : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+
+    *named = NULL;
+    if (rc == ERR_NONE && commit[0] != '\0')
+        rc = git_find_release(repo, releases, commit, named, err);
+    if (rc == ERR_NONE)
+        return releases;
+    free(releases);
+    return NULL;
+}
+
+/* ---- the list: the node has the records, the store older results, and Git the commits ---- */
+
+struct list_task {
+    struct api *api;
+    struct http_request *request;
     char app[NODE_NAME_MAX + 1];
-    char commit[COMMIT_TEXT]; /* "": none was given */
-    bool with_settings;
-    json_t *(*answer)(const struct git_repo *repo, const struct releases_query *query,
-                      const struct git_releases *releases, const struct git_release *named,
-                      struct err *err);
-    char manifest[]; /* "": none was given */
+    char running[COMMIT_TEXT];
+    json_t *records, *earlier; /* as release_results_add takes them */
+    json_t *document;
+    struct err err;
 };
 
 static bool is_dropped(const struct git_releases *releases, const struct git_release *release)
@@ -29,14 +64,12 @@ static bool is_dropped(const struct git_releases *releases, const struct git_rel
     return false;
 }
 
-static json_t *list_releases(const struct git_repo *repo, const struct releases_query *query,
-                             const struct git_releases *releases, const struct git_release *running,
-                             struct err *err)
+static json_t *list_releases(const struct git_repo *repo, const struct git_releases *releases,
+                             const struct git_release *running, struct err *err)
 {
     const struct git_release *wanted;
     json_t *items;
 
-    (void)query;
     if (git_find_release(repo, releases, releases->head, &wanted, err) != ERR_NONE)
         return NULL;
     if (wanted != NULL && wanted->code == releases->items[0].code)
@@ -58,6 +91,118 @@ static json_t *list_releases(const struct git_repo *repo, const struct releases_
     }
     return status_json_list("ReleaseList", items);
 }
+
+static void read_earlier_results(void *value, struct store *store)
+{
+    struct list_task *task = value;
+    struct store_history *steps;
+    struct good_revisions good;
+    size_t count;
+
+    if (good_revisions_read(store, task->app, &good, &task->err) != ERR_NONE ||
+        store_history(store, STORE_HISTORY_MAX, &steps, &count, &task->err) != ERR_NONE)
+        return;
+    task->err.code = ERR_NONE; /* the app may have had no good revision */
+    task->earlier =
+        deployments_list(steps, count, &(struct value_commit){0}, &(struct status_held){0}, count);
+    for (size_t i = 0; i < good.count; i++)
+        json_array_insert_new(
+            task->earlier, 0,
+            json_pack("{s:s, s:s}", "commit", good.commits[i], "result", "ready"));
+    free(steps);
+}
+
+static void mark_undone(const struct git_repo *repo, const char *app, json_t *record)
+{
+    bool is_undone = false;
+
+    if (strcmp(release_json_string(record, "state"), "replaced") == 0)
+        (void)git_is_undone(repo, app, release_json_string(record, "revision"),
+                            release_json_string(record, "replacedBy"), &is_undone, NULL);
+    if (is_undone)
+        json_object_set_new(record, "state", json_string("undone"));
+}
+
+static void read_commits(void *value, struct store *store)
+{
+    struct list_task *task = value;
+    const struct git_repo *repo = &task->api->repository->repo;
+    const struct git_release *running;
+    struct git_releases *releases =
+        read_releases(repo, task->app, task->running, &running, &task->err);
+
+    (void)store;
+    if (releases == NULL)
+        return;
+    task->document = list_releases(repo, releases, running, &task->err);
+    for (size_t i = 0; i < json_array_size(task->records); i++)
+        mark_undone(repo, task->app, json_array_get(task->records, i));
+    release_results_add(json_object_get(task->document, "items"), task->records, task->earlier);
+    free(releases);
+}
+
+static void reply_list(void *value)
+{
+    struct list_task *task = value;
+
+    if (task->document == NULL && task->err.code != ERR_NONE)
+        api_reply_error(task->request, &task->err);
+    else
+        api_reply_json(task->request, task->document);
+    json_decref(task->records);
+    json_decref(task->earlier);
+}
+
+static void start_reading_commits(void *value)
+{
+    struct list_task *task = value;
+
+    if (task->earlier == NULL || task_start(task->api->repository->git, read_commits, reply_list,
+                                            task, sizeof *task, &task->err) != ERR_NONE)
+        reply_list(task);
+}
+
+/* The record says only that it waits for another node, whose instances say why. */
+static void explain_wait(const struct status *status, const char *app, json_t *record)
+{
+    json_t *wait = json_object_get(record, "waitsFor");
+    const char *node = release_json_string(wait, "node");
+    const char *reason = release_results_find_wait(status, app, node);
+
+    if (reason != NULL &&
+        strcmp(release_json_string(wait, "code"), release_cause_name(CAUSE_NODE)) == 0)
+        json_object_set_new(wait, "message", json_sprintf("on %s: %s", node, reason));
+}
+
+void api_get_releases(struct api *api, struct http_request *request)
+{
+    const char *app = http_query(request, "app"), *running = http_query(request, "running");
+    struct list_task task = {.api = api, .request = request};
+    struct status *status =
+        check_query(request, app, running) ? api_take_status(api, request) : NULL;
+
+    if (status == NULL)
+        return;
+    snprintf(task.app, sizeof task.app, "%s", app);
+    snprintf(task.running, sizeof task.running, "%s",
+             running != NULL ? running : release_results_find_serving(status, app));
+    task.records = release_json_list(node_commits(api->self->node), app);
+    explain_wait(status, app, json_array_get(task.records, 0));
+    status_free(status);
+    if (task.records == NULL ||
+        task_start(api->persist->store, read_earlier_results, start_reading_commits, &task,
+                   sizeof task, &task.err) != ERR_NONE)
+        reply_list(&task);
+}
+
+/* ---- the rollback ---- */
+
+struct releases_query {
+    char app[NODE_NAME_MAX + 1];
+    char commit[COMMIT_TEXT]; /* "": none was given */
+    bool with_settings;
+    char manifest[]; /* "": none was given */
+};
 
 static json_t *propose_rollback(const struct git_repo *repo, const struct releases_query *query,
                                 const struct git_releases *releases, const struct git_release *to,
@@ -86,62 +231,36 @@ static json_t *run_query(struct api *api, void *value, struct store *store, stru
 {
     const struct git_repo *repo = &api->repository->repo;
     const struct releases_query *query = value;
-    struct git_releases *releases = calloc(1, sizeof *releases);
-    const struct git_release *named = NULL;
-    json_t *document = NULL;
-    int rc;
+    const struct git_release *named;
+    struct git_releases *releases = read_releases(repo, query->app, query->commit, &named, err);
+    json_t *document =
+        releases != NULL ? propose_rollback(repo, query, releases, named, err) : NULL;
 
     (void)store;
-    if (releases == NULL)
-        return NULL;
-    rc = git_list_releases(repo, query->app, releases, err);
-    if (rc == ERR_NONE && query->commit[0] != '\0')
-        rc = git_find_release(repo, releases, query->commit, &named, err);
-    if (rc == ERR_NONE)
-        document = query->answer(repo, query, releases, named, err);
     free(releases);
     return document;
 }
 
-/* @commit may be NULL. */
-static void start_query(struct api *api, struct http_request *request,
-                        const struct releases_query *base, const char *commit, const char *manifest)
+static void start_rollback(struct api *api, struct http_request *request, const char *manifest)
 {
-    const char *app = http_query(request, "app");
+    const char *app = http_query(request, "app"), *commit = http_query(request, "to");
     size_t manifest_size = strlen(manifest) + 1;
     struct releases_query *query;
 
-    if (app == NULL || !name_valid(app) || (commit != NULL && strlen(commit) >= COMMIT_TEXT)) {
-        uv_http_text(request, 400, "name an app, as in ?app=shop, and a commit by its full id\n");
+    if (!check_query(request, app, commit))
         return;
-    }
     query = malloc(sizeof *query + manifest_size);
     if (query == NULL) {
         api_reply_nomem(request);
         return;
     }
-    *query = *base;
+    query->with_settings = api_query_number(request, "settings", 0) != 0;
     memcpy(query->manifest, manifest, manifest_size);
     snprintf(query->app, sizeof query->app, "%s", app);
     snprintf(query->commit, sizeof query->commit, "%s", commit != NULL ? commit : "");
     api_run(api, request, api->repository->git, run_query, NULL, query,
             sizeof *query + manifest_size);
     free(query);
-}
-
-void api_get_releases(struct api *api, struct http_request *request)
-{
-    struct releases_query query = {.answer = list_releases};
-
-    start_query(api, request, &query, http_query(request, "running"), "");
-}
-
-static void start_rollback(struct api *api, struct http_request *request, const char *manifest)
-{
-    struct releases_query query = {.answer = propose_rollback,
-                                   .with_settings = api_query_number(request, "settings", 0) != 0};
-
-    start_query(api, request, &query, http_query(request, "to"), manifest);
 }
 
 void api_get_app_rollback(struct api *api, struct http_request *request)

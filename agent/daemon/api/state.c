@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/daemon/api/deploy/deployments.h"
+#include "agent/daemon/api/deploy/release_json.h"
 #include "agent/daemon/api/inside.h"
 #include "agent/daemon/api/deploy/state_json.h"
 #include "agent/runtime/task.h"
@@ -184,7 +185,7 @@ struct history_query {
     size_t limit;
     struct value_commit own; /* this node's record */
     struct status_held held;
-    struct deployments_known known;
+    json_t *deployments;         /* borrowed from the answer */
     char app[NODE_NAME_MAX + 1]; /* whose good revisions are wanted too, or "" */
 };
 
@@ -196,10 +197,8 @@ static struct history_query make_query(struct api *api, size_t limit)
     for (size_t i = 0; status != NULL && i < status->node_count; i++)
         if (status->nodes[i].self)
             query.own = status->nodes[i].commit;
-    if (status != NULL) {
+    if (status != NULL)
         query.held = status->held;
-        deployments_read_revisions(&query.known, status);
-    }
     status_free(status);
     return query;
 }
@@ -215,7 +214,7 @@ static json_t *list_good_revisions(const struct good_revisions *good)
 
 static json_t *run_history(struct api *api, void *value, struct store *store, struct err *err)
 {
-    const struct history_query *query = value;
+    struct history_query *query = value;
     bool ready =
         query->own.health != VALUE_HEALTH_TRYING && query->own.health != VALUE_HEALTH_UNHEALTHY;
     struct store_commit applied = {0};
@@ -236,11 +235,19 @@ static json_t *run_history(struct api *api, void *value, struct store *store, st
                                           applied.commit, ready));
     json_object_set_new(document, "deployments",
                         deployments_list(list, count, &query->own, &query->held, query->limit));
-    deployments_correct(json_object_get(document, "deployments"), &query->known);
+    query->deployments = json_object_get(document, "deployments");
     if (query->app[0] != '\0')
         json_object_set_new(document, "goodRevisions", list_good_revisions(&good));
     free(list);
     return document;
+}
+
+static void add_verdicts(struct api *api, void *value)
+{
+    const struct history_query *query = value;
+
+    if (api->self->node != NULL && !api->self->stopping)
+        release_json_set_results(node_commits(api->self->node), query->deployments);
 }
 
 void api_get_history(struct api *api, struct http_request *request)
@@ -252,7 +259,7 @@ void api_get_history(struct api *api, struct http_request *request)
 
     if (app != NULL && name_valid(app))
         snprintf(query.app, sizeof query.app, "%s", app);
-    api_run(api, request, api->persist->store, run_history, NULL, &query, sizeof query);
+    api_run(api, request, api->persist->store, run_history, add_verdicts, &query, sizeof query);
 }
 
 struct deployments_task { /* for the status page */
@@ -275,6 +282,7 @@ static void cache_deployments(void *value)
     struct deployments_task *task = value;
     struct api *api = task->api;
 
+    add_verdicts(api, &task->query);
     json_decref(api->deployments);
     api->deployments =
         api->self->stopping ? NULL : json_incref(json_object_get(task->history, "deployments"));

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "agent/daemon/api/deploy/release_results.h"
 #include "tools/agentctl/apps/releases.h"
 
 #define RELEASES_MAX 5
@@ -103,16 +104,16 @@ static void a_setting_or_a_rollback_has_the_code_of_a_push(void **state)
 static void a_failed_merge_goes_back_to_the_version_that_runs(void **state)
 {
     json_t *releases = make_releases((const char *[]){" c ", " c ", "*b ", " a ", NULL});
-    json_t *record = json_pack("{s:s, s:s, s:{s:s, s:s}}", "good", "abcd2", "revision", "abcd2",
-                               "candidate", "commit", "abcd0", "state", "failed");
-    json_t *history = json_pack("{s:[{s:s, s:s}, {s:s, s:s}]}", "deployments", "commit", "abcd1",
-                                "result", "replaced", "commit", "abcd3", "result", "ready");
+    json_t *record =
+        json_pack("[{s:s, s:s}, {s:s, s:s}, {s:s, s:s}]", "commit", "abcd0", "state", "failed",
+                  "commit", "abcd1", "state", "replaced", "commit", "abcd2", "state", "ready");
+    json_t *history = json_pack("[{s:s, s:s}]", "commit", "abcd3", "result", "ready");
     struct release_choice choice;
 
     (void)state;
     json_object_set_new(json_array_get(releases, 0), "merge", json_true());
     json_object_set_new(json_array_get(releases, 2), "setAside", json_true());
-    releases_add_results(releases, record, history);
+    release_results_add(releases, record, history);
     assert_string_equal(json_string_value(json_object_get(json_array_get(releases, 1), "result")),
                         "failed");
     assert_int_equal(releases_choose(releases, "shop", &choice, NULL), ERR_NONE);

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "agent/core/revision/revisions.h"
+#include "agent/core/revision/release_log.h"
 #include "proto/base/rng.h"
 
 #define APPS "bsau" /* blog, shop, api and ui of docs/design/commits.md */
@@ -282,9 +282,110 @@ static void a_node_that_ignores_the_trailer_takes_the_groups_over(void **state)
     revisions_free(&older);
 }
 
+/* ---- the records of releases ---- */
+
+/* The results of @app, the newest first: Open, Dropped, Unknown, rePlaced, Failed or Ready. */
+static const char *list_results(struct release_log *log, const struct revisions *all,
+                                const char *app)
+{
+    static char text[RELEASES_PAST_MAX];
+    struct app_release *release;
+    size_t count = 0;
+
+    release_log_follow(log, all);
+    while ((release = release_log_take_excess(log)) != NULL)
+        free(release);
+    while ((release = release_log_at(log, app, release_log_first(log, app) + count)) != NULL)
+        text[count++] = "ODUPFR"[release->value.result];
+    text[count] = '\0';
+    return text;
+}
+
+static void each_release_keeps_its_result(void **state)
+{
+    struct revisions all = begin();
+    struct release_log log = {0};
+
+    (void)state;
+    push(&all, "b");
+    assert_string_equal(list_results(&log, &all, "b"), "OR");
+    push_and_run(&all, "b");
+    assert_string_equal(list_results(&log, &all, "b"), "ODR");
+    push_and_run(&all, "b");
+    step(&all, 3, FAILS, "b");
+    assert_string_equal(list_results(&log, &all, "b"), "FPDR");
+    push_and_run(&all, "b");
+    assert_string_equal(list_results(&log, &all, "b"), "OFPDR");
+    push_and_run(&all, ""); /* takes it along */
+    assert_string_equal(list_results(&log, &all, "b"), "OPFPDR");
+    step(&all, 5, PASSES, "");
+    assert_string_equal(list_results(&log, &all, "b"), "RRFPDR");
+    assert_string_equal(release_log_find(&log, "b", id_of(3))->value.cause.detail.cause, "why");
+    assert_string_equal(list_results(&log, &all, "s"), "R");
+    release_log_free(&log);
+    revisions_free(&all);
+}
+
+static void the_limits_spare_current_releases(void **state)
+{
+    static const char apps[] = "bcdefghijklmnop";
+    struct revisions all = begin();
+    struct release_log log = {0};
+    size_t past = 0;
+
+    (void)state;
+    for (int i = 0; i < 2 * RELEASES_PER_APP_MAX; i++) {
+        push(&all, "b");
+        assert_true(strlen(list_results(&log, &all, "b")) <= RELEASES_PER_APP_MAX + 1);
+    }
+    for (int i = 0; i < RELEASES_PER_APP_MAX; i++) {
+        push(&all, apps);
+        assert_non_null(strchr(list_results(&log, &all, "b"), 'R'));
+    }
+    for (size_t i = 0; i < log.count; i++)
+        past += !log.items[i]->is_current;
+    assert_int_equal(past, RELEASES_PAST_MAX);
+    assert_true(strlen(list_results(&log, &all, "p")) >= RELEASES_PAST_MAX / strlen(apps));
+    release_log_free(&log);
+    revisions_free(&all);
+}
+
+static void records_merge_alike_in_any_order(void **state)
+{
+    static const struct value_app_release values[] = {
+        {.result = APP_RELEASE_DROPPED},
+        {.result = APP_RELEASE_FAILED,
+         .folders = "b.1 ",
+         .cause = {CAUSE_DEPENDENCY, .detail = {.waited = true, .node = "pi1"}}},
+        {.result = APP_RELEASE_FAILED, .cause.detail.node = "pi2"},
+        {.result = APP_RELEASE_FAILED,
+         .folders = "b.0 b.2 ",
+         .cause = {CAUSE_EXITED, .detail.node = "pi2"}},
+    };
+    const size_t count = sizeof values / sizeof values[0];
+
+    (void)state;
+    for (size_t first = 0; first < count; first++) {
+        struct release_log log = {0};
+        struct app_release release = {.value = values[first]};
+
+        for (size_t i = 0; i < count; i++)
+            release_log_merge(&log, &release, &values[(first + i) % count]);
+        assert_int_equal(release.value.result, APP_RELEASE_FAILED);
+        assert_int_equal(release.value.cause.code, CAUSE_EXITED);
+        assert_string_equal(release.value.folders, "b.0 b.1 b.2 ");
+        for (unsigned i = 0; i < APP_RELEASE_FOLDERS_MAX / COMMIT_TEXT + 1; i++)
+            release_log_add_folder(&log, &release, id_of(i));
+        assert_true(release.value.has_more_folders);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_release_keeps_its_result),
+        cmocka_unit_test(the_limits_spare_current_releases),
+        cmocka_unit_test(records_merge_alike_in_any_order),
         cmocka_unit_test(the_five_pushes_of_the_design_page),
         cmocka_unit_test(an_empty_commit_tries_each_failed_group_by_itself),
         cmocka_unit_test(a_node_that_has_missed_a_failure_does_not_take_the_app_along),

@@ -81,8 +81,7 @@ static int read_pushed(const struct git_repo *repo, struct import *import, struc
     return rc;
 }
 
-/* From now on Git reads the objects of both repositories, and writes to the push's quarantine. The
- * variables of push options stay, for the cluster's hook. */
+/* From now on Git reads the objects of both repositories, and writes to the push's quarantine. */
 static int add_cluster_objects(const struct git_repo *cluster, const char *own, struct err *err)
 {
     char folders[PATH_MAX];
@@ -243,17 +242,18 @@ static void print_conflicts(const struct context *context, const char *app, int6
     json_decref(events);
 }
 
-/* Errors: ERR_DEGRADED (the cluster's hook has said why), and others with a message. */
+/* Errors: ERR_DEGRADED (the reason has been printed), and others with a message. */
 static int deploy(const struct context *context, const struct git_repo *cluster,
                   struct import *import, struct text *leftovers, struct err *err)
 {
     char head[COMMIT_TEXT], before[COMMIT_TEXT] = "", commit[COMMIT_TEXT];
     char refspec[COMMIT_TEXT + GIT_BRANCH_MAX + 16];
-    struct push_result result = {0};
+    enum verdict verdict = VERDICT_PENDING;
     int64_t began_ms = os_clock_wall_ms();
-    bool is_first = false;
+    long seconds;
+    bool follows = os_push_read_options(&seconds), is_accepted = false, is_first = false;
 
-    for (int tries = 0; !result.accepted; tries++) {
+    for (int tries = 0; !is_accepted; tries++) {
         int rc = git_head(cluster, head, err);
 
         if (rc == ERR_NOTFOUND)
@@ -261,7 +261,7 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
                            "the cluster has no commit yet, and so no virtual IP. Run agentctl "
                            "bootstrap on a Pi, and push again");
         if (rc == ERR_NONE && strcmp(head, before) == 0)
-            break;
+            return ERR_DEGRADED;
         if (tries == APP_COMMIT_TRIES_MAX)
             return err_set(err, ERR_CONFLICT, "too many pushes have arrived at once: push again");
         if (rc == ERR_NONE)
@@ -273,25 +273,26 @@ static int deploy(const struct context *context, const struct git_repo *cluster,
         memcpy(before, head, COMMIT_TEXT);
         snprintf(refspec, sizeof refspec, "%s:refs/heads/%s", commit, cluster->branch);
         if (strcmp(commit, head) != 0) {
-            os_push_relay(cluster->path, refspec, &result);
+            is_accepted = os_push_relay(cluster->path, refspec);
         } else {
             fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "%s runs these files already\n",
                     import->name);
-            result.accepted = result.ready = true;
+            is_accepted = true;
+            verdict = VERDICT_GOOD;
         }
     }
-    if (result.accepted)
-        print_prefixed(VERDICT_PREFIX, leftovers->data);
-    if (result.accepted)
-        print_conflicts(context, import->name, began_ms);
-    if (result.ready) {
+    if (follows && verdict == VERDICT_PENDING)
+        verdict = progress_follow_app(context, commit, import->name, seconds);
+    print_prefixed(VERDICT_PREFIX, leftovers->data);
+    print_conflicts(context, import->name, began_ms);
+    if (verdict == VERDICT_GOOD) {
         struct desired *desired = git_load_desired(cluster, commit);
 
         print_summary(context, desired, import->name);
         apps_print_urls(context, desired, import->name, is_first);
         desired_free(desired);
     }
-    return result.accepted && !result.failed ? ERR_NONE : ERR_DEGRADED;
+    return verdict_has_failed(verdict) ? ERR_DEGRADED : ERR_NONE;
 }
 
 /* Git stores the push in the app's repository after this hook. That repository is only a cache. */

@@ -8,38 +8,26 @@
 #include "tools/agentctl/apps/releases.h"
 #include "tools/agentctl/apps/rollback_manifest.h"
 #include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/deploy/progress/earlier_agent.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 
 #define PATH_SIZE 256
 #define INSTEAD "Revert the app's change in a clone of the cluster's repository, and push that."
 
-/* The commit that has deployed what runs. It is later than the revision if it changed no file. */
-static const char *find_running(const json_t *record)
-{
-    const char *revision = member_string(record, "revision");
-    const char *passed_with = member_string(record, "passedWith");
-
-    return member_is(record, "good", revision) && passed_with[0] != '\0' ? passed_with : revision;
-}
-
 static json_t *fetch_releases(const struct context *context, const char *app, struct err *err)
 {
-    json_t *status = client_get(context, "/v1/status", err);
-    const json_t *record = app_revisions_find(status, app);
-    json_t *history = NULL, *document = NULL;
     char path[PATH_SIZE];
+    const json_t *newest;
+    json_t *document;
 
-    snprintf(path, sizeof path, "/v1/history?limit=1000&app=%s", app);
-    if (status != NULL)
-        history = client_get(context, path, err);
-    snprintf(path, sizeof path, "/v1/releases?app=%s&running=%.40s", app, find_running(record));
-    if (history != NULL)
-        document = client_get(context, path, err);
-    releases_add_results(json_object_get(document, "items"), record, history);
-    json_decref(history);
-    json_decref(status);
-    return document;
+    snprintf(path, sizeof path, "/v1/releases?app=%s", app);
+    document = client_get(context, path, err);
+    newest = json_array_get(json_object_get(document, "items"), 0);
+    if (newest == NULL || json_object_get(newest, "result") != NULL)
+        return document;
+    json_decref(document);
+    return earlier_agent_fetch_releases(context, app, err);
 }
 
 static void print_releases(const struct context *context, const json_t *releases)
@@ -350,7 +338,7 @@ const struct command releases_command = {
     .arguments = "APP",
     .summary = "list the commits that changed one app",
     .help = "* marks the release that runs. SOURCE is the commit of the app's own repository.\n"
-            "The result is unknown if this node did not try the release itself.\n\n"
+            "The result is unknown if no Pi that this one has asked has a record of it.\n\n"
             "A key that may push can run this as: ssh covey@PI releases APP\n",
     .examples = "  agentctl releases shop\n",
     .run = cmd_releases,

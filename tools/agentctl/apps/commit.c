@@ -150,26 +150,6 @@ void apps_print_urls(const struct context *context, const struct desired *desire
     }
 }
 
-static bool is_held_back(const json_t *status, const char *app)
-{
-    char held[NODE_NAME_MAX + 8];
-
-    snprintf(held, sizeof held, "held/%s", app);
-    return member_find(json_object_get(status, "troubles"), "subject", held) != NULL;
-}
-
-/* A commit in which @app is held back has failed for that app. */
-static enum verdict get_verdict(const struct context *context, const char *commit, const char *app)
-{
-    json_t *status = client_get(context, "/v1/status", NULL);
-    enum verdict verdict = verdict_of(status, commit);
-
-    if (verdict == VERDICT_GOOD && is_held_back(status, app))
-        verdict = VERDICT_ROLLED_BACK;
-    json_decref(status);
-    return verdict;
-}
-
 bool apps_find_running(const struct context *context, const char *app, char commit[COMMIT_TEXT])
 {
     json_t *status = client_get(context, "/v1/status", NULL);
@@ -192,7 +172,7 @@ bool apps_find_running(const struct context *context, const char *app, char comm
                  (member_is(item, "kind", "CronWorkload") ||
                   member_integer(item, "ready") >= member_integer(item, "desired"));
     }
-    runs = own > 0 && ready == own && !is_held_back(status, app);
+    runs = own > 0 && ready == own;
     json_decref(status);
     return runs;
 }
@@ -269,10 +249,9 @@ int apps_follow_commit(const struct context *context, const char *commit,
     (void)branch_await_load(context, NULL); /* the wait below reports an agent that is silent */
     if (option_given(context, "--no-wait"))
         return 0;
-    progress_follow(context, commit, 0);
-    verdict = get_verdict(context, commit, app);
-    if (verdict != VERDICT_GOOD)
-        return err_exit_status(verdict == VERDICT_PENDING ? ERR_TIMEOUT : ERR_DEGRADED);
+    verdict = progress_follow_app(context, commit, app, 0);
+    if (verdict_exit_status(verdict) != 0)
+        return verdict_exit_status(verdict);
     apps_print_urls(context, desired, app, is_first);
     return 0;
 }

@@ -23,64 +23,11 @@ static bool has_same_code(const json_t *release, const json_t *other)
     return other != NULL && member_is(release, "code", member_string(other, "code"));
 }
 
-/* The app's record in the status knows its latest releases, and the history the earlier ones. */
-static void add_result(json_t *release, const json_t *record, const json_t *history)
-{
-    const char *commit = member_string(release, "commit");
-    const json_t *deployments = json_object_get(history, "deployments");
-    const json_t *deployment = member_find(deployments, "commit", commit);
-    const json_t *candidate = json_object_get(record, "candidate");
-    const char *result = member_string(deployment, "result");
-    const char *reason = member_string(deployment, "reason");
-    bool runs_proven = member_true(release, "running") &&
-                       member_is(record, "good", member_string(record, "revision"));
-    bool was_good =
-        member_is(record, "good", commit) ||
-        member_find(json_object_get(history, "goodRevisions"), "commit", commit) != NULL;
-
-    if (member_true(release, "setAside") && !member_true(release, "running")) {
-        result = "set aside";
-    } else if (member_is(candidate, "commit", commit)) {
-        result = member_string(candidate, "state");
-        reason = member_string(candidate, "cause");
-    } else if (runs_proven || was_good) {
-        result = "ready";
-        reason = "";
-    } else if (deployment == NULL && member_true(release, "dropped")) {
-        result = "dropped";
-    } else if (deployment == NULL || strcmp(result, "applied") == 0) {
-        result = RELEASE_UNKNOWN;
-    }
-    json_object_set_new(release, "result", json_string(result));
-    json_object_set_new(release, "reason", json_string(reason));
-}
-
 /* It may have run and served, but nobody has seen the end of its health check. */
 static bool lacks_verdict(const json_t *release)
 {
     return member_is(release, "result", "replaced") || member_is(release, "result", "undone") ||
            member_is(release, "result", RELEASE_UNKNOWN);
-}
-
-void releases_add_results(json_t *releases, const json_t *record, const json_t *history)
-{
-    const json_t *merge = NULL; /* whose taken version is still to come */
-
-    for (size_t i = 0; i < json_array_size(releases); i++) {
-        json_t *release = json_array_get(releases, i);
-
-        add_result(release, record, history);
-        if (has_same_code(release, merge) && !member_true(release, "setAside")) {
-            bool merge_has_verdict =
-                member_is(merge, "result", "ready") || member_is(merge, "result", "failed");
-
-            if (lacks_verdict(release) && merge_has_verdict)
-                json_object_set(release, "result", json_object_get(merge, "result"));
-            merge = NULL;
-        }
-        if (member_true(release, "merge"))
-            merge = release;
-    }
 }
 
 const char *releases_find_unbuilt(const json_t *status, const char *app)

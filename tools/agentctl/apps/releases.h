@@ -8,7 +8,7 @@
 
 #include "proto/base/err.h"
 
-#define RELEASE_UNKNOWN "unknown" /* the result of a release that this node has not tried */
+#define RELEASE_UNKNOWN "unknown" /* the result of a release of which this node has no record */
 
 struct release_choice {
     const json_t *release;
@@ -19,10 +19,6 @@ struct release_choice {
     bool has_same_code;  /* as the branch */
     bool is_for_setting; /* a new setting follows, which is meant for the code that runs */
 };
-
-/* Sets "result" and "reason" of each release, from the app's @record in the status and its
- * @history. A version that a merge has taken before its verdict gets that of the merge. */
-void releases_add_results(json_t *releases, const json_t *record, const json_t *history);
 
 /* The commit of @app whose build every node waits for, and that a newer one drops; or NULL. */
 const char *releases_find_unbuilt(const json_t *status, const char *app);

@@ -14,6 +14,7 @@
 #include "agent/git/os_git.h"
 #include "tools/agentctl/branch/branch.h"
 #include "tools/agentctl/deploy/kube_check.h"
+#include "tools/agentctl/deploy/os_push.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/commit_files.h"
 #include "tools/agentctl/lib/downloads.h"
@@ -273,37 +274,6 @@ static int pre_receive(const struct context *context)
     return err_exit_status(rc);
 }
 
-/* Reads the options of git push -o. False: the push is not followed. *@seconds 0: the default. */
-static bool read_push_options(long *seconds)
-{
-    bool follow = true;
-
-    *seconds = 0;
-    for (unsigned i = 0;; i++) {
-        char name[32], *end = NULL;
-        const char *option;
-        long value;
-
-        snprintf(name, sizeof name, "GIT_PUSH_OPTION_%u", i);
-        option = getenv(name);
-        if (option == NULL)
-            return follow;
-        value = strncmp(option, "wait=", 5) == 0 ? strtol(option + 5, &end, 10) : -1;
-        if (strcmp(option, "no-wait") == 0) {
-            follow = false;
-        } else if (value >= 0 && value <= PROGRESS_WAIT_MAX_S && end != option + 5 &&
-                   *end == '\0') {
-            follow = value > 0;
-            *seconds = value;
-        } else {
-            fprintf(stderr,
-                    "covey: warning: the push option \"%.60s\" is ignored. Use no-wait, or "
-                    "wait=SECONDS with at most %d\n",
-                    option, PROGRESS_WAIT_MAX_S);
-        }
-    }
-}
-
 /* Reads the commits of the branch from the lines "<old> <new> <reference>" of standard input. */
 static bool read_pushed_commit(char before[COMMIT_TEXT], char commit[COMMIT_TEXT])
 {
@@ -347,7 +317,7 @@ static int post_receive(const struct context *context)
 {
     char before[COMMIT_TEXT] = "", commit[COMMIT_TEXT] = "";
     long seconds;
-    bool follow = read_push_options(&seconds), has_commit = read_pushed_commit(before, commit);
+    bool follow = os_push_read_options(&seconds), has_commit = read_pushed_commit(before, commit);
     json_t *document = NULL;
     char unsupported[2 + KUBE_CHECK_COUNT_TEXT] = "; ";
     struct context patient = *context;
@@ -371,6 +341,8 @@ static int post_receive(const struct context *context)
                 unsupported);
     if (follow && member_string(document, "commit")[0] != '\0' && has_commit)
         follow_push(context, before, commit, seconds);
+    else if (follow && has_commit)
+        progress_print_pending(commit, "the agent has not taken up this commit");
     json_decref(document);
     return 0;
 }

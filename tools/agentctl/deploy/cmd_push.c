@@ -91,12 +91,8 @@ static bool waits_by_default(void)
 /* The exit status of a push that was accepted and waited for. */
 static int judge_push(const struct context *context, const struct push_result *result)
 {
-    if (result->ready)
-        return 0;
-    if (result->failed || result->unhealthy)
-        return err_exit_status(ERR_DEGRADED);
-    if (result->pending)
-        return err_exit_status(ERR_TIMEOUT);
+    if (result->was_followed)
+        return verdict_exit_status(result->verdict);
     fprintf(stderr,
             "agentctl: the repository gave no verdict: nothing was new, or it is not on a Pi "
             "with release 0.3. To get one: agentctl sync --wait\n");

@@ -74,30 +74,40 @@ static void relay_line(const struct reader *reader, bool whole)
 {
     size_t start = begins(reader, REMOTE) ? strlen(REMOTE) : 0, end = reader->size;
 
-    if (begins(reader, "To ") || begins(reader, " ! [remote rejected]") ||
+    if (begins(reader, "To ") || begins(reader, " ! [") ||
         begins(reader, "error: failed to push") || begins(reader, "hint: ") ||
         reports_lost_race(reader) || end == 0)
         return;
-    if (end > start && reader->line[end - 1] == '\r') { /* the next line replaces this progress */
-        (void)os_write_all(STDERR_FILENO, reader->line + start, end - start);
-        return;
-    }
     while (whole && end > start && strchr(" \r\n", reader->line[end - 1]) != NULL)
         end--;
     fprintf(stderr, "%.*s%s", (int)(end - start), reader->line + start, whole ? "\n" : "");
 }
 
+/* Git gives a hook no other way to another computer than its messages, so their tags are fixed. */
+static void read_tag(const struct reader *reader, struct push_result *result)
+{
+    static const struct {
+        const char *tag;
+        enum verdict verdict;
+    } tags[] = {{HOOK_LINE VERDICT_READY_TEXT, VERDICT_GOOD},
+                {HOOK_LINE VERDICT_FAILED_TEXT, VERDICT_ROLLED_BACK},
+                {HOOK_LINE VERDICT_PENDING_TEXT, VERDICT_PENDING},
+                {HOOK_LINE VERDICT_UNHEALTHY_TEXT, VERDICT_UNHEALTHY}};
+
+    result->accepted |= begins(reader, HOOK_LINE VERDICT_ACCEPTED_TEXT);
+    for (size_t i = 0; i < sizeof tags / sizeof tags[0]; i++)
+        if (begins(reader, tags[i].tag)) {
+            result->was_followed = true;
+            result->verdict = tags[i].verdict;
+        }
+}
+
 /* Git's own bytes pass unfiltered, as they would without this program. */
 static void end_line(struct reader *reader, bool whole)
 {
-    struct push_result *result = reader->result;
-
     reader->no_options |= begins(reader, NO_OPTIONS);
-    result->accepted |= begins(reader, HOOK_LINE VERDICT_ACCEPTED_TEXT);
-    result->ready |= begins(reader, HOOK_LINE VERDICT_READY_TEXT);
-    result->failed |= begins(reader, HOOK_LINE VERDICT_FAILED_TEXT);
-    result->pending |= begins(reader, HOOK_LINE VERDICT_PENDING_TEXT);
-    result->unhealthy |= begins(reader, HOOK_LINE VERDICT_UNHEALTHY_TEXT);
+    if (!reader->relay)
+        read_tag(reader, reader->result);
     if (reader->relay)
         relay_line(reader, whole);
     else if (!reader->no_options)
@@ -135,8 +145,8 @@ static void run_push(const char *const *argv, struct reader *reader)
     close(ends[0]);
     if (started && await_git(child) == 0)
         result->accepted = true;
-    else if (result->accepted && !result->ready && !result->failed)
-        result->pending = true; /* the connection broke while the hook followed the commit */
+    else if (result->accepted)
+        result->was_followed = true; /* the connection broke while the hook followed the commit */
 }
 
 /* False: the repository takes no push options, and nothing was pushed. */
@@ -156,14 +166,18 @@ static bool try_push(const char *repository, const char *option, struct push_res
     return !reader.no_options;
 }
 
-void os_push_relay(const char *repository, const char *refspec, struct push_result *result)
+bool os_push_relay(const char *repository, const char *refspec)
 {
     const char *const argv[] = {"git",     "--git-dir", repository, "push",
                                 "--quiet", repository,  refspec,    NULL};
-    struct reader reader = {.result = result, .relay = true};
+    struct push_result result = {0};
+    struct reader reader = {.result = &result, .relay = true};
 
-    *result = (struct push_result){0};
+    /* Its hooks inherit the options of the push that this hook serves. */
+    (void)setenv("GIT_PUSH_OPTION_0", "no-wait", 1);
+    (void)unsetenv("GIT_PUSH_OPTION_1");
     run_push(argv, &reader);
+    return result.accepted;
 }
 
 void os_push(const char *repository, const char *option, struct push_result *result)
@@ -173,4 +187,34 @@ void os_push(const char *repository, const char *option, struct push_result *res
         (void)setenv("LANGUAGE", "C", 1); /* NO_OPTIONS must not be translated */
     if (!try_push(repository, option, result))
         (void)try_push(repository, NULL, result);
+}
+
+bool os_push_read_options(long *seconds)
+{
+    bool follow = true;
+
+    *seconds = 0;
+    for (unsigned i = 0;; i++) {
+        char name[32], *end = NULL;
+        const char *option;
+        long value;
+
+        snprintf(name, sizeof name, "GIT_PUSH_OPTION_%u", i);
+        option = getenv(name);
+        if (option == NULL)
+            return follow;
+        value = strncmp(option, "wait=", 5) == 0 ? strtol(option + 5, &end, 10) : -1;
+        if (strcmp(option, "no-wait") == 0) {
+            follow = false;
+        } else if (value >= 0 && value <= PROGRESS_WAIT_MAX_S && end != option + 5 &&
+                   *end == '\0') {
+            follow = value > 0;
+            *seconds = value;
+        } else {
+            fprintf(stderr,
+                    "covey: warning: the push option \"%.60s\" is ignored. Use no-wait, or "
+                    "wait=SECONDS with at most %d\n",
+                    option, PROGRESS_WAIT_MAX_S);
+        }
+    }
 }

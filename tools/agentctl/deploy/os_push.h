@@ -3,12 +3,12 @@
 #ifndef COVEY_AGENTCTL_DEPLOY_OS_PUSH_H
 #define COVEY_AGENTCTL_DEPLOY_OS_PUSH_H
 
-#include <stdbool.h>
+#include "tools/agentctl/deploy/verdict.h"
 
 struct push_result {
     bool accepted;
-    bool ready, failed, pending; /* the hook's verdict; none: it does not follow pushes */
-    bool unhealthy;              /* it is pending after its timeout, and cannot be rolled back */
+    bool was_followed;    /* by a hook; another repository, or an old Pi, does not do that */
+    enum verdict verdict; /* of that hook */
 };
 
 /* Runs @argv, which begins with "git"; its output is the user's. Returns its status, or 127. */
@@ -18,7 +18,12 @@ int os_push_git(const char *const argv[]);
 void os_push(const char *repository, const char *option, struct push_result *result);
 
 /* For a hook: pushes @refspec to the local @repository, from the objects that the environment adds
- * to it. What its hooks print is printed as this program's own. */
-void os_push_relay(const char *repository, const char *refspec, struct push_result *result);
+ * to it. What its hooks print is printed as this program's own. They do not wait for a verdict.
+ * Returns whether the push was accepted. */
+bool os_push_relay(const char *repository, const char *refspec);
+
+/* For a hook: reads the options of git push -o. False: the push is not to be followed. *@seconds 0:
+ * the default. */
+bool os_push_read_options(long *seconds);
 
 #endif

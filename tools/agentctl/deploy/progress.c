@@ -1,5 +1,5 @@
 /* What git push shows after the commit was accepted: each change of its instances, and the outcome.
- * It only reads the status, so ending it changes nothing. */
+ * It only reads the commit's record and the status, so ending it changes nothing. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,29 +10,29 @@
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/progress/build_output.h"
 #include "tools/agentctl/deploy/progress/package_line.h"
+#include "tools/agentctl/deploy/progress/passed.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/status_poll.h"
 
 #define SILENCE_MS 15000 /* a line at least so often, which also detects a client that has gone */
 #define AWAY_MS 10000    /* the agent may be unreachable so long, as during its restart */
-#define REPLACED_MS 3000 /* this node runs another commit so long: a later push has replaced it */
 #define AWAITED_LOOKS 10 /* a commit that waits for no node is good before so many looks */
 #define LINE_SIZE 512
-#define HELD "held/" /* begins the subject of the trouble of an app that is held back */
 
 struct progress {
     const struct context *context;
-    json_t *last_status;          /* for status_poll */
-    const char *commit;           /* the one that is followed now */
-    const char *last, *earlier;   /* of the push, as given to progress_follow_all */
-    char unfinished[COMMIT_TEXT]; /* .commit, if that is one of .earlier */
-    char app[NODE_NAME_MAX + 1];  /* one that .last has changed; "": not known */
-    char successor[COMMIT_TEXT];  /* .last, once a later push has taken this one along */
-    json_t *seen;                 /* subject: its text at the previous look */
-    json_t *printed;              /* the lines that were printed, as keys */
-    json_t *changed; /* the names of the workloads that the commit has changed, as keys */
-    mono_t start, printed_at, applied_at;
+    json_t *last_status;      /* for status_poll */
+    char commit[COMMIT_TEXT]; /* the one that is followed now */
+    json_t *record;           /* of that commit, at the last look */
+    json_t *passed;           /* that of the push's last commit, once it has passed */
+    const char *earlier;      /* the push's other commits that are still to be followed */
+    const char *app;          /* NULL: the push is one to the cluster's repository */
+    enum verdict verdict;     /* of the whole push */
+    json_t *seen;             /* subject: its text at the previous look */
+    json_t *printed;          /* the lines that were printed, as keys */
+    json_t *changed;          /* the names of the workloads that the commit has changed, as keys */
+    mono_t start, printed_at;
     unsigned awaited_looks; /* in a row at which find_awaited had a reason */
     struct build_output *builds;
     struct package_line packages;
@@ -54,7 +54,7 @@ static void report_builds(struct progress *p, const json_t *status)
 {
     struct text lines = {0};
 
-    build_output_poll(p->builds, status, p->commit, &lines);
+    build_output_poll(p->builds, status, p->record, &lines);
     if (lines.size > 0) {
         update_packages(p, package_line_erase);
         fputs(lines.data, stderr);
@@ -156,10 +156,12 @@ static void report_object(struct progress *p, const json_t *app)
 /* Whether the workload @item belongs to another push, which is checked at the same time. */
 static bool is_of_other_push(const struct progress *p, const json_t *status, const json_t *item)
 {
-    const json_t *app = app_revisions_find(status, member_string(item, "app"));
+    const char *app = member_string(item, "app");
 
-    return json_is_object(json_object_get(app, "candidate")) &&
-           app_revisions_judge_app(app, p->commit).result == CHANGE_UNKNOWN;
+    if (verdict_has_app(p->record, app))
+        return false;
+    return p->app != NULL ||
+           json_is_object(json_object_get(app_revisions_find(status, app), "candidate"));
 }
 
 static void report_apps(struct progress *p, const json_t *status, const char *running)
@@ -214,124 +216,13 @@ static const json_t *report_held(struct progress *p, const json_t *status)
     return holder;
 }
 
-/* Lists the live nodes: all if the commit has @passed, or else those on which it has not. */
-static void list_nodes(const struct progress *p, const json_t *status, bool passed,
-                       char text[LINE_SIZE])
-{
-    const json_t *node;
-    size_t i;
-
-    text[0] = '\0';
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
-    {
-        const json_t *state = verdict_state(node);
-        bool is_good =
-            verdict_names(state, "commit", p->commit) && member_is(state, "health", "good");
-
-        if (state != NULL && (passed || !is_good))
-            text_join(text, LINE_SIZE, ", ", "%s", member_string(node, "name"));
-    }
-}
-
-/* Names what the commit holds but does not run, and what runs but has passed no health check. */
-static void print_exceptions(const json_t *status)
-{
-    const char *self = member_string(json_object_get(status, "self"), "name");
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach(json_object_get(status, "troubles"), i, item)
-    {
-        if (member_is(item, "node", self) &&
-            strncmp(member_string(item, "subject"), HELD, strlen(HELD)) == 0)
-            fprintf(stderr,
-                    VERDICT_PREFIX "%s\n" VERDICT_PREFIX
-                                   "  push a fix for it, or an empty commit to try it again\n",
-                    member_string(item, "what"));
-    }
-    json_array_foreach(json_object_get(status, "apps"), i, item)
-    {
-        const char *name = member_string(item, "name"), *pending = member_string(item, "pending");
-
-        if (json_is_object(json_object_get(item, "suspended")))
-            fprintf(stderr,
-                    VERDICT_PREFIX "untried: %s gets no change while its app is suspended\n", name);
-        else if (member_true(item, "untried"))
-            fprintf(stderr, VERDICT_PREFIX "untried: %s is judged when it next starts: %s\n", name,
-                    pending[0] != '\0'
-                        ? pending
-                        : "no process has started with this version and become ready");
-    }
-}
-
-/* Those about certificates, and about data on an excluded node, may leave the health as it is, or
- * be hidden by a worse one. */
-static void print_warnings(const json_t *status)
-{
-    const char *self = member_string(json_object_get(status, "self"), "name");
-    const char *headline =
-        member_is(status, "health", "ok") ? "" : member_string(status, "headline");
-    const json_t *item;
-    size_t i;
-
-    if (headline[0] != '\0')
-        fprintf(stderr, VERDICT_PREFIX "warning: %s\n", headline);
-    json_array_foreach(json_object_get(status, "troubles"), i, item)
-    {
-        if (member_is(item, "node", self) &&
-            strstr(headline, member_string(item, "what")) == NULL &&
-            (member_is(item, "subject", "certificate") || member_is(item, "subject", "https") ||
-             member_is(item, "subject", "renewal")))
-            fprintf(stderr, VERDICT_PREFIX "warning: %s\n", member_string(item, "what"));
-    }
-    json_array_foreach(json_object_get(status, "data"), i, item)
-    {
-        if (member_is(item, "problem", "misplaced") &&
-            strstr(headline, member_string(item, "message")) == NULL)
-            fprintf(stderr, VERDICT_PREFIX "warning: %s\n", member_string(item, "message"));
-    }
-}
-
-static void print_pending(const struct progress *p, const char *why)
+void progress_print_pending(const char *commit, const char *why)
 {
     fprintf(stderr,
             VERDICT_PREFIX VERDICT_PENDING_TEXT
             "%s\n" VERDICT_PREFIX
             "the push is pending; to wait for it: agentctl wait healthy commit=%.10s\n",
-            why, p->commit);
-}
-
-/* A replica that no node can run does not fail the health check, but the push is not ready. */
-static void print_passed(const struct progress *p, const json_t *status)
-{
-    struct change_outcome outcome = app_revisions_judge(status, p->commit);
-    char nodes[LINE_SIZE], why[LINE_SIZE];
-    const json_t *app;
-    size_t i;
-
-    print_exceptions(status);
-    if (outcome.result == CHANGE_SUSPENDED) {
-        snprintf(why, sizeof why, "%s is suspended, and gets this change when it is resumed",
-                 member_string(outcome.app, "app"));
-        print_pending(p, why);
-        return;
-    }
-    json_array_foreach(json_object_get(status, "apps"), i, app)
-    {
-        const char *name = member_string(app, "name");
-        if (json_object_get(p->changed, name) == NULL || member_string(app, "pending")[0] == '\0')
-            continue;
-        snprintf(why, sizeof why,
-                 "commit %.10s is applied, but %s has %lld of %lld replicas ready: %s", p->commit,
-                 name, member_integer(app, "ready"), member_integer(app, "desired"),
-                 member_string(app, "pending"));
-        print_pending(p, why);
-        return;
-    }
-    list_nodes(p, status, true, nodes);
-    fprintf(stderr, VERDICT_PREFIX VERDICT_READY_TEXT "commit %.10s runs on %s\n", p->commit,
-            nodes);
-    print_warnings(status);
+            why, commit);
 }
 
 /* Why a changed workload runs nowhere, if a node is away and the live ones have done their part.
@@ -339,17 +230,9 @@ static void print_passed(const struct progress *p, const json_t *status)
 static const char *find_awaited(const struct progress *p, const json_t *status)
 {
     const json_t *item;
-    bool away = false;
+    bool away = member_is(json_object_get(p->record, "waitsFor"), "code", "NodeAway");
     size_t i;
 
-    json_array_foreach(json_object_get(status, "nodes"), i, item)
-    {
-        const json_t *state = verdict_state(item);
-        if (state == NULL)
-            away = away || !member_is(item, "role", "witness");
-        else if (!member_is(state, "health", "ready") && !member_is(state, "health", "good"))
-            return NULL;
-    }
     json_array_foreach(json_object_get(status, "apps"), i, item)
     {
         bool is_changed = member_true(item, "changed") && !is_of_other_push(p, status, item);
@@ -361,124 +244,141 @@ static const char *find_awaited(const struct progress *p, const json_t *status)
     return NULL;
 }
 
-/* Follows the last commit of the push, and then each earlier one that has not passed. */
-static void choose_commit(struct progress *p, const json_t *status)
+static void print_set_aside(const struct progress *p, const json_t *status)
 {
-    struct change_outcome outcome = app_revisions_judge(status, p->last);
-
-    if (outcome.app != NULL)
-        snprintf(p->app, sizeof p->app, "%s", member_string(outcome.app, "app"));
-    p->commit = p->last;
-    if (verdict_of(status, p->last) != VERDICT_GOOD)
-        return;
-    for (const char *id = p->earlier; strnlen(id, COMMIT_TEXT) == COMMIT_TEXT; id += COMMIT_TEXT) {
-        memcpy(p->unfinished, id, COMMIT_TEXT - 1);
-        if (app_revisions_judge(status, p->unfinished).result > CHANGE_SUSPENDED) {
-            p->commit = p->unfinished;
-            return;
-        }
-    }
-}
-
-/* Returns whether there was a verdict to print. */
-static bool print_verdict(struct progress *p, const json_t *status)
-{
-    enum verdict verdict = verdict_of(status, p->commit);
-    const json_t *blocked = verdict_find_blocked(status, p->commit);
-    char why[LINE_SIZE];
-
-    if (verdict != VERDICT_PENDING)
-        update_packages(p, package_line_erase);
-    if (verdict == VERDICT_GOOD) {
-        print_passed(p, status);
-    } else if (verdict == VERDICT_REFUSED && blocked != NULL) { /* it may still go live */
-        snprintf(why, sizeof why, "%s has not applied commit %s", member_string(blocked, "name"),
-                 member_string(verdict_state(blocked), "reason"));
-        print_pending(p, why);
-    } else if (verdict != VERDICT_PENDING) {
-        verdict_print_failure(p->context, status, p->commit, VERDICT_PREFIX);
-    }
-    return verdict != VERDICT_PENDING;
-}
-
-/* A later commit has replaced this one. False: it is not followed, and that was the last line. */
-static bool follow_successor(struct progress *p, const json_t *status)
-{
-    const char *next = app_revisions_last_commit(app_revisions_find(status, p->app));
+    const char *app = member_string(p->record, "app");
     char subject[LINE_SIZE];
     const json_t *conflict;
 
-    snprintf(subject, sizeof subject, "conflict/%s", p->app);
+    snprintf(subject, sizeof subject, "conflict/%s", app);
     conflict = member_find(json_object_get(status, "troubles"), "subject", subject);
-    if (conflict != NULL) {
+    if (conflict != NULL)
         fprintf(stderr, VERDICT_PREFIX VERDICT_PENDING_TEXT "%s\n",
                 member_string(conflict, "what"));
-        return false;
+    else
+        fprintf(stderr,
+                VERDICT_PREFIX VERDICT_PENDING_TEXT
+                "another Pi got a push to %s at the same time, and this one is set aside. "
+                "See agentctl status\n",
+                app);
+}
+
+static void print_verdict(struct progress *p, const json_t *status)
+{
+    const json_t *cause = json_object_get(p->record, "cause");
+    char why[LINE_SIZE];
+
+    if (p->verdict == VERDICT_GOOD || p->verdict == VERDICT_DEFERRED) {
+        /* The verdict may have come after that status. */
+        json_t *newer = status_poll(p->context, &p->last_status, NULL);
+
+        p->verdict = passed_print(&(struct passed_push){p->record, p->app, p->changed},
+                                  newer != NULL ? newer : status);
+        json_decref(newer);
+    } else if (p->verdict == VERDICT_BLOCKED) { /* it may still go live */
+        snprintf(why, sizeof why, "%s has not applied commit %s", member_string(cause, "node"),
+                 member_string(cause, "message"));
+        progress_print_pending(p->commit, why);
+    } else if (p->verdict == VERDICT_SET_ASIDE) {
+        print_set_aside(p, status);
+    } else {
+        verdict_print_failure(p->context, p->record, VERDICT_PREFIX);
     }
-    if (next[0] != '\0') {
-        snprintf(p->successor, sizeof p->successor, "%s", next);
-    } else if (!verdict_find_successor(p->context, p->commit, p->successor)) {
-        fprintf(stderr, VERDICT_PREFIX VERDICT_PENDING_TEXT
-                "a later commit has replaced this one. To wait for it: agentctl wait healthy\n");
-        return false;
+}
+
+/* Follows the last commit of the push or its successor, and then each earlier commit that is still
+ * open or has failed. False: the agent does not answer. */
+static bool fetch_record(struct progress *p, const json_t *status, struct err *err)
+{
+    for (;;) {
+        enum verdict verdict;
+        bool has_passed, is_over;
+
+        json_decref(p->record);
+        p->record = verdict_fetch(p->context, status, p->commit, err);
+        verdict = verdict_read(p->record);
+        has_passed = verdict == VERDICT_GOOD || verdict == VERDICT_DEFERRED;
+        is_over = p->passed != NULL && !member_true(p->record, "current");
+        if (p->record == NULL || !(has_passed || is_over))
+            return p->record != NULL;
+        if (p->passed == NULL)
+            p->passed = json_incref(p->record);
+        if (strnlen(p->earlier, COMMIT_TEXT) < COMMIT_TEXT)
+            break;
+        memcpy(p->commit, p->earlier, COMMIT_TEXT - 1);
+        p->earlier += COMMIT_TEXT;
     }
-    p->last = p->successor;
-    p->applied_at = os_clock_now();
-    fprintf(stderr,
-            VERDICT_PREFIX "a later push, %.10s, contains this one: they pass or fail together\n",
-            p->last);
+    json_decref(p->record);
+    p->record = json_incref(p->passed);
     return true;
+}
+
+static void break_silence(struct progress *p)
+{
+    const char *why = member_string(json_object_get(p->record, "waitsFor"), "message");
+
+    update_packages(p, package_line_draw);
+    if (mono_diff(os_clock_now(), p->printed_at) < SILENCE_MS)
+        return;
+    if (p->packages.shown[0] != '\0') {
+        update_packages(p, package_line_erase); /* the next look draws it again */
+        return;
+    }
+    p->printed_at = os_clock_now();
+    fprintf(stderr, VERDICT_PREFIX "  still waiting after %lld s%s%s\n",
+            (long long)mono_diff(p->printed_at, p->start) / 1000, why[0] != '\0' ? ": " : "", why);
+}
+
+/* Reports a commit without a verdict. Returns why it may get none for a long time, or NULL. */
+static const char *report_open(struct progress *p, const json_t *status, bool *held)
+{
+    const char *self = member_string(json_object_get(status, "self"), "name");
+    const json_t *wait = json_object_get(p->record, "waitsFor"), *holder = report_held(p, status);
+    bool is_at_gate =
+        member_is(p->record, "state", "waiting") || member_is(p->record, "state", "building");
+    const char *reason = find_awaited(p, status);
+
+    *held = holder != NULL || is_at_gate;
+    if (holder == NULL && is_at_gate && wait != NULL)
+        report_node(p, status, self, member_string(wait, "message"));
+    if (member_is(wait, "code", "CanaryAway"))
+        return member_string(wait, "message");
+    if (holder != NULL && misses_canary(holder))
+        return member_string(holder, "reason");
+    p->awaited_looks = reason != NULL ? p->awaited_looks + 1 : 0;
+    if (p->awaited_looks >= AWAITED_LOOKS)
+        return reason;
+    if (member_is(p->record, "state", "checking"))
+        report_apps(p, status, member_string(verdict_find_state(status, self), "commit"));
+    break_silence(p);
+    return NULL;
 }
 
 /* Reports @status. True: that was the last line. *@held: the commit waits at a gate on a node. */
 static bool look(struct progress *p, const json_t *status, bool *held)
 {
-    const char *self = member_string(json_object_get(status, "self"), "name");
-    const json_t *own = verdict_find_state(status, self), *holder;
-    struct change_outcome outcome;
-    char nodes[LINE_SIZE];
-    const char *reason;
-    bool runs;
+    enum verdict verdict = verdict_read(p->record);
 
-    choose_commit(p, status);
     report_builds(p, status);
-    if (print_verdict(p, status))
-        return true;
-    outcome = app_revisions_judge(status, p->commit);
-    holder = report_held(p, status);
-    *held = holder != NULL || outcome.result == CHANGE_WAITING;
-    if (holder == NULL && member_string(outcome.candidate, "cause")[0] != '\0')
-        report_node(p, status, self, member_string(outcome.candidate, "cause"));
-    if (holder != NULL && misses_canary(holder)) {
-        print_pending(p, member_string(holder, "reason"));
-        return true;
+    if (verdict == VERDICT_PENDING) {
+        const char *reason = report_open(p, status, held);
+
+        if (reason != NULL)
+            progress_print_pending(p->commit, reason);
+        return reason != NULL;
     }
-    runs = outcome.result == CHANGE_CHECKING || verdict_names(own, "commit", p->commit);
-    reason = runs && !*held ? find_awaited(p, status) : NULL;
-    p->awaited_looks = reason != NULL ? p->awaited_looks + 1 : 0;
-    if (p->awaited_looks >= AWAITED_LOOKS) {
-        print_pending(p, reason);
-        return true;
-    }
-    if (runs)
-        report_apps(p, status, member_string(own, "commit"));
-    if (runs || *held || outcome.result != CHANGE_UNKNOWN ||
-        member_string(own, "commit")[0] == '\0')
-        p->applied_at = os_clock_now();
-    if (mono_diff(os_clock_now(), p->applied_at) >= REPLACED_MS)
-        return !follow_successor(p, status);
-    update_packages(p, package_line_draw);
-    if (mono_diff(os_clock_now(), p->printed_at) < SILENCE_MS)
+    update_packages(p, package_line_erase);
+    if (verdict == VERDICT_REPLACED) {
+        snprintf(p->commit, sizeof p->commit, "%s", member_string(p->record, "replacedBy"));
+        fprintf(stderr,
+                VERDICT_PREFIX
+                "a later push, %.10s, contains this one: they pass or fail together\n",
+                p->commit);
         return false;
-    if (p->packages.shown[0] != '\0') {
-        update_packages(p, package_line_erase); /* the next look draws it again */
-    } else {
-        list_nodes(p, status, false, nodes);
-        p->printed_at = os_clock_now();
-        fprintf(stderr, VERDICT_PREFIX "  still waiting for %s after %lld s\n", nodes,
-                (long long)mono_diff(p->printed_at, p->start) / 1000);
     }
-    return false;
+    p->verdict = verdict;
+    print_verdict(p, status);
+    return true;
 }
 
 static void follow(struct progress *p, long seconds)
@@ -492,50 +392,59 @@ static void follow(struct progress *p, long seconds)
         json_t *status = status_poll(p->context, &p->last_status, &err);
         bool held = false, done = false;
 
-        if (status != NULL) {
+        if (status != NULL && fetch_record(p, status, &err)) {
             answered = os_clock_now();
             done = look(p, status, &held);
-            json_decref(status);
         } else if (mono_diff(os_clock_now(), answered) >= AWAY_MS) {
-            print_pending(p, err.text);
+            progress_print_pending(p->commit, err.text);
             done = true;
         }
+        json_decref(status);
         if (done)
             return;
         if (held && seconds == 0)
             end = mono_add(os_clock_now(), VERDICT_WAIT_S * 1000LL);
         os_clock_sleep(VERDICT_POLL_MS);
     }
-    print_pending(p, "the health check continues without this push");
+    progress_print_pending(p->commit, "the health check continues without this push");
 }
 
-void progress_follow(const struct context *context, const char *commit, long seconds)
-{
-    progress_follow_all(context, commit, "", seconds);
-}
-
-void progress_follow_all(const struct context *context, const char *commit, const char *earlier,
-                         long seconds)
+static enum verdict follow_push(const struct context *context, const char *commit,
+                                const char *earlier, const char *app, long seconds)
 {
     mono_t now = os_clock_now();
     struct progress p = {.context = context,
-                         .commit = commit,
-                         .last = commit,
                          .earlier = earlier,
+                         .app = app,
                          .seen = json_object(),
                          .printed = json_object(),
                          .changed = json_object(),
                          .builds = build_output_new(context),
                          .start = now,
-                         .printed_at = now,
-                         .applied_at = now};
+                         .printed_at = now};
 
+    snprintf(p.commit, sizeof p.commit, "%s", commit);
     fprintf(stderr, VERDICT_PREFIX "waiting for its health check. Ctrl-C ends only the waiting\n");
     follow(&p, seconds);
     json_decref(p.last_status);
+    json_decref(p.record);
+    json_decref(p.passed);
     build_output_free(p.builds);
     json_decref(p.packages.steps);
     json_decref(p.seen);
     json_decref(p.printed);
     json_decref(p.changed);
+    return p.verdict;
+}
+
+enum verdict progress_follow_app(const struct context *context, const char *commit, const char *app,
+                                 long seconds)
+{
+    return follow_push(context, commit, "", app, seconds);
+}
+
+void progress_follow_all(const struct context *context, const char *commit, const char *earlier,
+                         long seconds)
+{
+    (void)follow_push(context, commit, earlier, NULL, seconds);
 }

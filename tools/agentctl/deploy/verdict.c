@@ -4,12 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/git/os_git.h"
 #include "agent/sys/os_clock.h"
-#include "proto/base/earlier.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/deploy/builds.h"
-#include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/deploy/progress/earlier_agent.h"
 #include "tools/agentctl/lib/failed_data.h"
 #include "tools/agentctl/lib/limited_key.h"
 #include "tools/agentctl/lib/repeats.h"
@@ -17,7 +15,7 @@
 #define LOG_LINES 15      /* of the version that failed */
 #define LOG_COMPARED 300  /* lines among which repeated ones are looked for */
 #define LOG_SEARCHED 2000 /* lines from the end; the restored version may have written the last */
-#define RETURN_POLLS 50   /* looks at the status until all nodes have left a failed commit */
+#define RETURN_POLLS 50   /* requests until all nodes have left a failed or replaced commit */
 
 const json_t *verdict_state(const json_t *node)
 {
@@ -36,81 +34,78 @@ bool verdict_names(const json_t *state, const char *name, const char *commit)
     return strncmp(member_string(state, name), commit, strlen(commit)) == 0;
 }
 
-static bool has_refused(const json_t *state, const char *commit)
+enum verdict verdict_read(const json_t *record)
 {
-    const json_t *holdup = json_object_get(state, "holdup");
+    static const struct {
+        const char *state;
+        enum verdict verdict;
+    } verdicts[] = {{"ready", VERDICT_GOOD},         {"untried", VERDICT_GOOD},
+                    {"suspended", VERDICT_DEFERRED}, {"replaced", VERDICT_REPLACED},
+                    {"dropped", VERDICT_REPLACED},   {"set aside", VERDICT_SET_ASIDE},
+                    {"blocked", VERDICT_BLOCKED},    {"unhealthy", VERDICT_UNHEALTHY},
+                    {"failed", VERDICT_ROLLED_BACK}, {"undone", VERDICT_UNDONE},
+                    {"diverged", VERDICT_REFUSED}};
 
-    if (holdup != NULL)
-        return member_is(holdup, "why", "Refused") && verdict_names(holdup, "commit", commit);
-    return (member_is(state, "state", "failed") || member_is(state, "state", "diverged")) &&
-           earlier_has_refused(member_string(state, "reason"), commit);
-}
-
-static enum verdict judge_node(const json_t *state, const char *commit)
-{
-    if (verdict_names(state, "givenUp", commit))
-        return VERDICT_ROLLED_BACK;
-    if (!verdict_names(state, "commit", commit))
-        return has_refused(state, commit) ? VERDICT_REFUSED : VERDICT_PENDING;
-    if (member_is(state, "health", "unhealthy"))
-        return VERDICT_UNHEALTHY;
-    return member_is(state, "health", "good") ? VERDICT_GOOD : VERDICT_PENDING;
-}
-
-/* The first live node with @verdict, or NULL. */
-static const json_t *find_node(const json_t *status, const char *commit, enum verdict verdict)
-{
-    const json_t *node;
-    size_t i;
-
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
-    {
-        if (verdict_state(node) != NULL && judge_node(verdict_state(node), commit) == verdict)
-            return node;
-    }
-    return NULL;
-}
-
-/* By the records "commit" alone, which speak only of each node's newest commit. */
-static enum verdict judge_nodes(const json_t *status, const char *commit)
-{
-    static const enum verdict order[] = {VERDICT_ROLLED_BACK, VERDICT_REFUSED, VERDICT_UNHEALTHY,
-                                         VERDICT_PENDING, VERDICT_GOOD};
-
-    for (size_t i = 0; i < sizeof order / sizeof order[0]; i++)
-        if (find_node(status, commit, order[i]) != NULL)
-            return order[i];
+    for (size_t i = 0; i < sizeof verdicts / sizeof verdicts[0]; i++)
+        if (member_is(record, "state", verdicts[i].state))
+            return verdicts[i].verdict;
     return VERDICT_PENDING;
 }
 
-enum verdict verdict_of(const json_t *status, const char *commit)
+bool verdict_has_app(const json_t *record, const char *app)
 {
-    enum verdict of_nodes = judge_nodes(status, commit);
-
-    switch (app_revisions_judge(status, commit).result) {
-    case CHANGE_UNKNOWN:
-        return of_nodes;
-    case CHANGE_FAILED:
-        return VERDICT_ROLLED_BACK;
-    case CHANGE_UNHEALTHY:
-        return VERDICT_UNHEALTHY;
-    case CHANGE_PASSED:
-    case CHANGE_SUSPENDED:
-        return VERDICT_GOOD;
-    default:
-        /* Another node's health may be that of another app, unless it names this commit. */
-        if (of_nodes == VERDICT_UNHEALTHY &&
-            verdict_names(json_object_get(status, "failure"), "commit", commit))
-            return of_nodes;
-        return of_nodes == VERDICT_REFUSED ? of_nodes : VERDICT_PENDING;
-    }
+    return listing_has_name(json_object_get(record, "apps"), app);
 }
 
-const json_t *verdict_find_blocked(const json_t *status, const char *commit)
+bool verdict_has_failed(enum verdict verdict)
 {
-    const json_t *node = find_node(status, commit, VERDICT_REFUSED);
+    return verdict == VERDICT_ROLLED_BACK || verdict == VERDICT_UNDONE ||
+           verdict == VERDICT_REFUSED;
+}
 
-    return node != NULL && member_is(verdict_state(node), "state", "failed") ? node : NULL;
+int verdict_exit_status(enum verdict verdict)
+{
+    if (verdict == VERDICT_GOOD || verdict == VERDICT_DEFERRED)
+        return 0;
+    if (verdict_has_failed(verdict) || verdict == VERDICT_UNHEALTHY || verdict == VERDICT_BLOCKED)
+        return err_exit_status(ERR_DEGRADED);
+    return err_exit_status(ERR_TIMEOUT);
+}
+
+/* The commit is over, but a node has yet to leave it, or to say what it knows of it. */
+static bool is_settling(const json_t *record)
+{
+    enum verdict verdict = verdict_read(record);
+
+    return (verdict == VERDICT_ROLLED_BACK || verdict == VERDICT_REPLACED) &&
+           json_object_get(record, "waitsFor") != NULL;
+}
+
+json_t *verdict_fetch(const struct context *context, const json_t *status, const char *commit,
+                      struct err *err)
+{
+    char path[32 + COMMIT_TEXT];
+    json_t *record;
+
+    snprintf(path, sizeof path, "/v1/verdict?commit=%.40s", commit);
+    record = client_get(context, path, err);
+    if (record == NULL && err->code != ERR_NOTFOUND && err->code != ERR_VERSION)
+        return NULL;
+    if (!member_is(record, "kind", "Verdict")) {
+        json_decref(record);
+        return earlier_agent_make_verdict(status, commit, err);
+    }
+    for (int i = 0; i < RETURN_POLLS && is_settling(record); i++) {
+        json_t *next;
+
+        os_clock_sleep(VERDICT_POLL_MS);
+        next = client_get(context, path, NULL);
+        if (next == NULL)
+            break;
+        json_decref(record);
+        record = next;
+    }
+    return record;
 }
 
 const char *verdict_on_probation(const json_t *status)
@@ -213,30 +208,6 @@ bool verdict_print_log(const struct context *context, const char *log, const cha
     return i > 0;
 }
 
-static bool has_failed_to_start(const json_t *failure)
-{
-    const json_t *culprit = json_object_get(failure, "culprit");
-
-    return culprit != NULL ? member_is(culprit, "stage", "Start")
-                           : earlier_has_failed_to_start(member_string(failure, "cause"));
-}
-
-static bool has_failed_to_build(const json_t *failure)
-{
-    const json_t *culprit = json_object_get(failure, "culprit");
-
-    return culprit != NULL ? member_is(culprit, "stage", "Build")
-                           : member_string(failure, "log")[0] == '\0' &&
-                                 earlier_has_failed_to_build(member_string(failure, "cause"));
-}
-
-static bool was_applied(const json_t *failure)
-{
-    const json_t *culprit = json_object_get(failure, "culprit");
-
-    return culprit != NULL ? member_true(culprit, "applied") : !has_failed_to_build(failure);
-}
-
 static void print_log(const struct context *context, const json_t *failure, const char *prefix)
 {
     const char *log = member_string(failure, "log");
@@ -244,7 +215,7 @@ static void print_log(const struct context *context, const json_t *failure, cons
     bool is_step = text_ends_with(log, ".release");
     int64_t until = is_step ? INT64_MAX : member_time(failure, "until");
 
-    if (log[0] != '\0' && !has_failed_to_start(failure) &&
+    if (log[0] != '\0' && !member_is(failure, "code", "Start") &&
         !verdict_print_log(context, log, member_string(failure, "node"),
                            member_time(failure, "since"), until, prefix) &&
         !is_step)
@@ -254,185 +225,58 @@ static void print_log(const struct context *context, const json_t *failure, cons
                 prefix);
 }
 
-/* A new reference to the recent commits with their results; NULL: they are not known. */
-static json_t *read_deployments(const struct context *context)
+/* Names the pushes that the rollback has undone too. If the same workload failed in the push
+ * before, its fault may still be in the repository. */
+static void print_earlier(const struct context *context, const json_t *record, const char *prefix)
 {
-    json_t *history = client_get(context, "/v1/history", NULL);
-    json_t *deployments = json_incref(json_object_get(history, "deployments"));
-
-    json_decref(history);
-    return deployments;
-}
-
-/* The index of @commit, or the size of @deployments. */
-static size_t find_deployment(const json_t *deployments, const char *commit)
-{
-    size_t i = 0;
-
-    while (i < json_array_size(deployments) &&
-           !verdict_names(json_array_get(deployments, i), "commit", commit))
-        i++;
-    return i;
-}
-
-bool verdict_is_undone(const struct context *context, const char *commit)
-{
-    json_t *deployments = read_deployments(context);
-    bool undone = member_is(json_array_get(deployments, find_deployment(deployments, commit)),
-                            "result", "undone");
-
-    json_decref(deployments);
-    return undone;
-}
-
-bool verdict_find_successor(const struct context *context, const char *commit,
-                            char successor[COMMIT_TEXT])
-{
-    json_t *deployments = read_deployments(context), *repository = NULL;
-    /* The history lacks a commit that was overtaken at a gate. */
-    const json_t *entry = json_array_get(deployments, find_deployment(deployments, commit));
-    char head[COMMIT_TEXT];
-    bool found = false;
-
-    if (!member_is(entry, "result", "ready") && !member_is(entry, "result", "failed"))
-        repository = client_get(context, "/v1/repository", NULL);
-    if (repository != NULL) {
-        const struct git_repo repo = {.path = member_string(repository, "path"),
-                                      .branch = member_string(repository, "branch")};
-
-        if (git_head(&repo, head, NULL) == ERR_NONE && strcmp(head, commit) != 0)
-            (void)git_is_ancestor(&repo, commit, head, &found, NULL);
-    }
-    if (found)
-        memcpy(successor, head, COMMIT_TEXT);
-    json_decref(deployments);
-    json_decref(repository);
-    return found;
-}
-
-/* Names the pushes before @commit that the rollback has undone too. If the same workload failed in
- * the push before, its fault may still be in the repository. */
-static void print_earlier(const struct context *context, const char *commit, const json_t *culprit,
-                          const char *prefix)
-{
-    json_t *deployments = read_deployments(context);
-    size_t i = find_deployment(deployments, commit) + 1;
-    const json_t *entry = json_array_get(deployments, i);
-
-    if (member_is(entry, "result", "failed") &&
-        member_is(entry, "commit", member_string(culprit, "failedBefore")))
-        fprintf(stderr, "%sthat workload also failed in the commit before, %.10s (%s)\n", prefix,
-                member_string(entry, "commit"), member_string(entry, "subject"));
-    for (; member_is(entry, "result", "undone"); entry = json_array_get(deployments, ++i))
-        fprintf(stderr, "%salso undone: %.10s (%s)\n", prefix, member_string(entry, "commit"),
-                member_string(entry, "subject"));
-    json_decref(deployments);
-}
-
-/* The state of a live node if all of them run one commit, which is not @failed; else NULL. */
-static const json_t *find_restored(const json_t *status, const char *failed)
-{
-    const json_t *node, *restored = NULL;
+    json_t *history = client_get(context, "/v1/history", NULL); /* for the subjects */
+    const json_t *entry;
     size_t i;
 
-    json_array_foreach(json_object_get(status, "nodes"), i, node)
+    json_array_foreach(json_object_get(history, "deployments"), i, entry)
     {
-        const json_t *state = verdict_state(node);
-        if (state == NULL)
-            continue;
-        if (verdict_names(state, "commit", failed) ||
-            (restored != NULL && !member_is(state, "commit", member_string(restored, "commit"))))
-            return NULL;
-        if (restored == NULL || member_true(node, "self"))
-            restored = state;
+        const char *commit = member_string(entry, "commit");
+
+        if (member_is(record, "failedBefore", commit))
+            fprintf(stderr, "%sthat workload also failed in the commit before, %.10s (%s)\n",
+                    prefix, commit, member_string(entry, "subject"));
+        if (listing_has_name(json_object_get(record, "alsoUndone"), commit))
+            fprintf(stderr, "%salso undone: %.10s (%s)\n", prefix, commit,
+                    member_string(entry, "subject"));
     }
-    return restored;
+    json_decref(history);
 }
 
-static bool has_returned(const json_t *status, const char *commit)
+static void print_outcome(const json_t *status, const json_t *record, const char *prefix)
 {
-    const json_t *app = app_revisions_judge(status, commit).app;
-
-    return json_object_get(app, "waitsFor") == NULL && find_restored(status, commit) != NULL;
-}
-
-/* Returns a new reference to a status in which the rollback of @commit is complete, or else to the
- * last one that was read. */
-static json_t *await_return(const struct context *context, const json_t *first, const char *commit)
-{
-    json_t *status = json_incref((json_t *)first);
-    json_t *next;
-
-    for (int i = 0; i < RETURN_POLLS && !has_returned(status, commit); i++) {
-        os_clock_sleep(VERDICT_POLL_MS);
-        next = client_get(context, "/v1/status", NULL);
-        if (next == NULL)
-            break;
-        json_decref(status);
-        status = next;
-    }
-    return status;
-}
-
-/* Once a later commit runs, only the apps of the failed one are older. False: none is. */
-static bool print_held_back(const json_t *status, const char *commit, const char *prefix)
-{
-    const json_t *apps = json_object_get(status, "revisions");
-    char subject[NODE_NAME_MAX + sizeof "held/"];
-    bool found = false;
-
-    for (size_t i = 0; i < json_array_size(apps); i++) {
-        const json_t *app = json_array_get(apps, i);
-        const char *runs = member_string(app, "revision");
-
-        snprintf(subject, sizeof subject, "held/%s", member_string(app, "app"));
-        if (app_revisions_judge_app(app, commit).result != CHANGE_FAILED ||
-            member_find(json_object_get(status, "troubles"), "subject", subject) == NULL)
-            continue;
-        fprintf(stderr, "%scommit %.10s was rolled back, and %s %s%.10s. Push a fix on top of it\n",
-                prefix, commit, member_string(app, "app"),
-                runs[0] != '\0' ? "stays at " : "does not run", runs);
-        found = true;
-    }
-    return found;
-}
-
-static void print_outcome(const json_t *status, const char *commit, enum verdict verdict,
-                          const char *prefix)
-{
-    const json_t *restored = find_restored(status, commit);
-    const json_t *failure = json_object_get(status, "failure");
-    const json_t *app = app_revisions_judge(status, commit).app;
+    const json_t *own =
+        verdict_find_state(status, member_string(json_object_get(status, "self"), "name"));
+    const char *commit = member_string(record, "commit"), *app = member_string(record, "app");
+    const char *runs =
+        name_valid(app) ? member_string(record, "runs") : member_string(own, "commit");
+    bool was_applied = member_true(record, "applied");
     /* While a commit waits at a gate, the reason is about that one. */
-    const char *undone =
-        member_string(restored, "next")[0] == '\0' ? member_string(restored, "reason") : "";
-    const char *runs = member_string(restored, "commit"), *own = member_string(app, "revision");
-    char subject[GIT_SUBJECT_MAX];
+    bool has_note = was_applied && verdict_names(own, "givenUp", commit) &&
+                    member_is(own, "next", "") && !member_is(own, "reason", "");
+    char rest[ERR_TEXT_MAX];
 
-    snprintf(subject, sizeof subject, "%s", member_string(restored, "subject"));
-    /* The newest commit that runs may be a push to another app. */
-    if (name_valid(member_string(app, "app")) && own[0] != '\0' && strcmp(own, runs) != 0) {
-        runs = own;
-        snprintf(subject, sizeof subject, "the previous revision of %s", member_string(app, "app"));
-    }
-    if (verdict == VERDICT_UNHEALTHY)
-        fprintf(stderr,
-                "%scommit %.10s stays applied, and may still become ready. See agentctl status, "
-                "and push a fix\n",
-                prefix, commit);
-    else if (restored == NULL || member_string(restored, "commit")[0] == '\0')
+    if (json_object_get(record, "waitsFor") != NULL) {
         fprintf(stderr, "%scommit %.10s is being rolled back: see agentctl status\n", prefix,
                 commit);
-    else if (verdict_names(failure, "commit", commit) && !was_applied(failure))
-        fprintf(stderr,
-                "%scommit %.10s was not applied, and %.10s (%s) keeps running. Push a fix on top "
-                "of it\n",
-                prefix, commit, runs, subject);
+        return;
+    }
+    if (runs[0] == '\0')
+        snprintf(rest, sizeof rest, "%s does not run", name_valid(app) ? app : "it");
+    else if (member_is(own, "commit", runs))
+        snprintf(rest, sizeof rest, "%.10s (%s)", runs, member_string(own, "subject"));
     else
-        fprintf(stderr,
-                "%scommit %.10s was rolled back, and %.10s (%s) runs again. %s%sPush a fix on top "
-                "of it\n",
-                prefix, commit, runs, subject, undone, undone[0] != '\0' ? ". " : "");
+        snprintf(rest, sizeof rest, "%.10s (the previous revision of %s)", runs, app);
+    if (runs[0] != '\0')
+        text_join(rest, sizeof rest, " ", "%s", was_applied ? "runs again" : "keeps running");
+    if (has_note)
+        text_join(rest, sizeof rest, ". ", "%s", member_string(own, "reason"));
+    fprintf(stderr, "%scommit %.10s was %s, and %s. Push a fix on top of it\n", prefix, commit,
+            was_applied ? "rolled back" : "not applied", rest);
 }
 
 /* Somebody who pushes only an app has no clone of the cluster's repository. */
@@ -466,48 +310,55 @@ static void warn_of_silent_nodes(const json_t *status, const char *commit, const
     }
 }
 
-void verdict_print_failure(const struct context *context, const json_t *status, const char *commit,
-                           const char *prefix)
+static void print_cause(const struct context *context, const json_t *record, const char *label,
+                        const char *prefix)
 {
-    enum verdict verdict = verdict_of(status, commit);
-    const json_t *node = find_node(status, commit, verdict);
-    const char *cause = member_string(app_revisions_judge(status, commit).candidate, "cause");
-    const char *label = verdict == VERDICT_UNHEALTHY ? VERDICT_UNHEALTHY_TEXT : VERDICT_FAILED_TEXT;
-    const json_t *failure;
-    json_t *last;
+    const json_t *cause = json_object_get(record, "cause");
 
-    if (verdict == VERDICT_REFUSED) {
-        fprintf(stderr, "%s" VERDICT_FAILED_TEXT "%s has not applied commit %s\n", prefix,
-                member_string(node, "name"), member_string(verdict_state(node), "reason"));
-        if (member_is(verdict_state(node), "state", "diverged"))
-            print_merge(status, member_string(node, "name"), prefix);
-        return;
-    }
-    last = verdict == VERDICT_ROLLED_BACK ? await_return(context, status, commit)
-                                          : json_incref((json_t *)status);
-    failure = json_object_get(last, "failure");
-    if (!verdict_names(failure, "commit", commit))
-        failure = json_object_get(status, "failure");
-    if (verdict_names(failure, "commit", commit)) {
-        const json_t *culprit = json_object_get(failure, "culprit");
-
-        fprintf(stderr, "%s%s%s\n", prefix, label, member_string(failure, "cause"));
-        print_log(context, failure, prefix);
-        if (has_failed_to_build(failure))
-            builds_print_failure(context, member_string(failure, "node"),
-                                 member_string(culprit, "workload"), prefix);
-        print_earlier(context, commit, culprit, prefix);
-        failed_data_print(context, failure, prefix);
-    } else if (cause[0] != '\0') { /* another app has failed since */
-        fprintf(stderr, "%s%s%s\n", prefix, label, cause);
-    } else {
+    if (member_string(cause, "message")[0] != '\0')
+        fprintf(stderr, "%s%s%s\n", prefix, label, member_string(cause, "message"));
+    else
         fprintf(stderr,
                 "%s%sthe changes of commit %.10s were not ready in time: see agentctl events\n",
-                prefix, label, commit);
+                prefix, label, member_string(record, "commit"));
+    print_log(context, cause, prefix);
+    if (member_is(cause, "code", "Build"))
+        builds_print_failure(context, member_string(cause, "node"),
+                             member_string(cause, "workload"), prefix);
+    print_earlier(context, record, prefix);
+    failed_data_print(context, record, prefix);
+}
+
+void verdict_print_failure(const struct context *context, const json_t *record, const char *prefix)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const json_t *cause = json_object_get(record, "cause");
+    const char *commit = member_string(record, "commit");
+
+    switch (verdict_read(record)) {
+    case VERDICT_REFUSED:
+        fprintf(stderr, "%s" VERDICT_FAILED_TEXT "%s has not applied commit %s\n", prefix,
+                member_string(cause, "node"), member_string(cause, "message"));
+        print_merge(status, member_string(cause, "node"), prefix);
+        break;
+    case VERDICT_UNDONE:
+        fprintf(stderr,
+                "%s" VERDICT_FAILED_TEXT "commit %.10s was undone before its verdict: %.10s "
+                "has taken back its change of %s. To try it, make that change again\n",
+                prefix, commit, member_string(record, "replacedBy"), member_string(record, "app"));
+        break;
+    case VERDICT_UNHEALTHY:
+        print_cause(context, record, VERDICT_UNHEALTHY_TEXT, prefix);
+        fprintf(stderr,
+                "%scommit %.10s stays applied, and may still become ready. See agentctl status, "
+                "and push a fix\n",
+                prefix, commit);
+        break;
+    default:
+        print_cause(context, record, VERDICT_FAILED_TEXT, prefix);
+        if (member_true(record, "current"))
+            print_outcome(status, record, prefix);
+        warn_of_silent_nodes(status, commit, prefix);
     }
-    if (!print_held_back(last, commit, prefix))
-        print_outcome(last, commit, verdict, prefix);
-    if (verdict == VERDICT_ROLLED_BACK)
-        warn_of_silent_nodes(last, commit, prefix);
-    json_decref(last);
+    json_decref(status);
 }

@@ -1,5 +1,5 @@
-/* What has become of a commit, read from the answer to GET /v1/status. git push, agentctl push,
- * sync --wait and wait all decide by this. A commit may be given by a prefix of its id. */
+/* Prints what has become of a commit. The agent decides that, and answers GET /v1/verdict with a
+ * record. A commit may be given by a prefix of its id. */
 #ifndef COVEY_AGENTCTL_DEPLOY_VERDICT_H
 #define COVEY_AGENTCTL_DEPLOY_VERDICT_H
 
@@ -11,15 +11,25 @@
 
 enum verdict {
     VERDICT_PENDING,
-    VERDICT_GOOD,        /* it has passed its health check on every live node */
-    VERDICT_ROLLED_BACK, /* final */
-    VERDICT_UNHEALTHY,   /* it has failed and stays applied; it may recover */
-    VERDICT_REFUSED,     /* a node cannot apply it; that may be retried */
+    VERDICT_GOOD,      /* it has passed its health check on every live node */
+    VERDICT_DEFERRED,  /* it has passed, but an app is suspended or a replica has no node */
+    VERDICT_REPLACED,  /* by a later commit that contains it, and whose verdict counts */
+    VERDICT_SET_ASIDE, /* by a merge that has taken another version */
+    VERDICT_BLOCKED,   /* a node cannot apply it for now, as with a full card */
+    VERDICT_UNHEALTHY, /* it has failed and stays applied; it may recover */
+    VERDICT_ROLLED_BACK,
+    VERDICT_UNDONE,  /* a later commit has taken it back before its verdict */
+    VERDICT_REFUSED, /* a node has another history */
 };
 
-enum verdict verdict_of(const json_t *status, const char *commit);
-/* A live node that cannot apply @commit for now, as with a full card; or NULL. */
-const json_t *verdict_find_blocked(const json_t *status, const char *commit);
+/* Returns the record of @commit, which the caller releases; or NULL and @err. Only an agent before
+ * 0.6 needs the @status. */
+json_t *verdict_fetch(const struct context *context, const json_t *status, const char *commit,
+                      struct err *err);
+enum verdict verdict_read(const json_t *record);             /* VERDICT_PENDING for NULL */
+bool verdict_has_app(const json_t *record, const char *app); /* the commit has a release of it */
+bool verdict_has_failed(enum verdict verdict);               /* for good */
+int verdict_exit_status(enum verdict verdict);
 
 /* The member "commit" of @node if that node is live and applies commits; else NULL. */
 const json_t *verdict_state(const json_t *node);
@@ -32,14 +42,6 @@ const char *verdict_on_probation(const json_t *status);
 /* The rolled back commit in whose place a live node runs @commit, or NULL. Likewise borrowed. */
 const char *verdict_replaced(const json_t *status, const char *commit);
 
-/* Whether the rollback of a later commit has undone @commit. It asks for the history. */
-bool verdict_is_undone(const struct context *context, const char *commit);
-
-/* Sets @successor, which may share @commit's buffer, to the head of the branch. False: no later
- * commit contains @commit, or @commit has had a verdict of its own. */
-bool verdict_find_successor(const struct context *context, const char *commit,
-                            char successor[COMMIT_TEXT]);
-
 /* Appends the text from @at to @end as a quoted line. Leaves out colours and cursor movements, of
  * which the terminal's filter would show the rest. */
 void verdict_put_log_line(const char *prefix, const char *at, const char *end, struct text *out);
@@ -49,11 +51,10 @@ void verdict_put_log_line(const char *prefix, const char *at, const char *end, s
 bool verdict_print_log(const struct context *context, const char *log, const char *node,
                        int64_t since, int64_t until, const char *prefix);
 
-/* Prints to standard error why @commit has failed, the last log lines of what failed, and what
+/* Prints to standard error why the commit has failed, the last log lines of what failed, and what
  * runs now. Each line begins with @prefix, and the first goes on with VERDICT_FAILED_TEXT, or with
  * VERDICT_UNHEALTHY_TEXT if the commit stays applied. */
-void verdict_print_failure(const struct context *context, const json_t *status, const char *commit,
-                           const char *prefix);
+void verdict_print_failure(const struct context *context, const json_t *record, const char *prefix);
 
 /* ---- the output of a push: progress.c ---- */
 
@@ -67,11 +68,15 @@ void verdict_print_failure(const struct context *context, const json_t *status, 
 
 #define PROGRESS_WAIT_MAX_S 3600 /* the longest time for which a push is followed */
 
-/* Prints the progress of @commit to standard error, and then its outcome. It ends after @seconds.
- * 0: after VERDICT_WAIT_S, not counting the time for which a node holds the commit back. */
-void progress_follow(const struct context *context, const char *commit, long seconds);
-/* The same for a push of several commits. @earlier has the ids of the others, one a line. */
+/* Prints the progress of @commit to standard error, and then its outcome, which it returns. It ends
+ * after @seconds. 0: after VERDICT_WAIT_S, not counting the time for which a node holds the commit
+ * back. It speaks only of @app and of the apps that the commit changes. */
+enum verdict progress_follow_app(const struct context *context, const char *commit, const char *app,
+                                 long seconds);
+/* The same for a push to the cluster's repository, which is also told what else in it does not run.
+ * @earlier has the ids of its other commits, one a line. */
 void progress_follow_all(const struct context *context, const char *commit, const char *earlier,
                          long seconds);
+void progress_print_pending(const char *commit, const char *why);
 
 #endif

@@ -66,14 +66,15 @@ static bool is_drained(const struct context *context, const json_t *status)
 
 /* The record of an app that runs something older than Git has because its change failed, if that
  * keeps @c from holding; else NULL. Until the commit is here, it may bring the fix. */
-static const json_t *find_held_back(const struct condition *c, const json_t *status)
+static const json_t *find_held_back(const struct condition *c, const json_t *status,
+                                    const json_t *record)
 {
     const char *self = member_string(json_object_get(status, "self"), "name");
 
     if (!c->healthy || c->commit == NULL)
         return NULL;
     if (!verdict_names(verdict_find_state(status, self), "commit", c->commit) &&
-        verdict_of(status, c->commit) != VERDICT_GOOD)
+        verdict_exit_status(verdict_read(record)) != 0)
         return NULL;
     return app_revisions_find_state(status, "failed");
 }
@@ -89,13 +90,12 @@ static int fail_held_back(const json_t *app)
         member_string(candidate, "cause"));
 }
 
-static bool holds(const struct condition *c, const json_t *status)
+static bool holds(const struct condition *c, const json_t *status, const json_t *record)
 {
     const json_t *nodes = json_object_get(status, "nodes");
     const json_t *node;
     /* A push to another app may have overtaken it. */
-    bool has_passed =
-        c->commit != NULL && app_revisions_judge(status, c->commit).result == CHANGE_PASSED;
+    bool has_passed = verdict_read(record) == VERDICT_GOOD && member_true(record, "current");
     long alive = 0;
     size_t i;
 
@@ -110,7 +110,7 @@ static bool holds(const struct condition *c, const json_t *status)
             strncmp(member_string(commit, "commit"), c->commit, strlen(c->commit)) != 0)
             return false;
     }
-    if (find_held_back(c, status) != NULL || (c->healthy && app_revisions_are_open(status)))
+    if (find_held_back(c, status, record) != NULL || (c->healthy && app_revisions_are_open(status)))
         return false;
     if ((c->members > 0 && alive < c->members) ||
         (c->healthy && verdict_on_probation(status) != NULL))
@@ -118,22 +118,48 @@ static bool holds(const struct condition *c, const json_t *status)
     return !c->healthy || strcmp(member_string(status, "health"), "ok") == 0;
 }
 
-/* The commit whose rollback means that @c will not hold; NULL: none. @tried was last seen on
- * probation. An earlier rollback does not count, because its fix may be on the way. */
-static const char *find_rolled_back(const struct context *context, const struct condition *c,
-                                    const json_t *status, const char *tried)
+/* Reads the status, and the record of the commit @followed unless that is "". A commit that a later
+ * one contains gets the verdict of that one, which is followed from then on. */
+static int fetch_state(const struct context *context, char followed[COMMIT_TEXT], json_t **status,
+                       json_t **record, struct err *err)
 {
-    const char *commit = c->commit != NULL ? c->commit : tried;
-    const char *failed = member_string(json_object_get(status, "failure"), "commit");
+    int rc = client_request(context, "GET", "/v1/status", NULL, status, NULL, err);
 
-    if (commit[0] == '\0' || (c->commit == NULL && !c->healthy))
-        return NULL;
-    if (verdict_of(status, commit) == VERDICT_ROLLED_BACK &&
-        (c->commit != NULL || verdict_on_probation(status) == NULL))
-        return commit;
-    if (c->commit != NULL && failed[0] != '\0' && verdict_is_undone(context, commit))
-        return failed;
-    return c->healthy ? verdict_replaced(status, commit) : NULL;
+    if (rc != ERR_NONE || followed[0] == '\0')
+        return rc;
+    *record = verdict_fetch(context, *status, followed, err);
+    if (verdict_read(*record) == VERDICT_REPLACED)
+        snprintf(followed, COMMIT_TEXT, "%s", member_string(*record, "replacedBy"));
+    return *record != NULL ? ERR_NONE : err->code;
+}
+
+/* If @c, which does not hold, never will, says why and returns the exit status; else 0. */
+static int report_failure(const struct context *context, const struct condition *c,
+                          const json_t *status, const json_t *record)
+{
+    enum verdict verdict = verdict_read(record);
+    bool is_checking = verdict_on_probation(status) != NULL;
+    bool has_failed = c->commit != NULL
+                          ? verdict == VERDICT_ROLLED_BACK || verdict == VERDICT_UNDONE
+                          : verdict == VERDICT_ROLLED_BACK && !is_checking;
+    const json_t *held = is_checking ? NULL : find_held_back(c, status, record);
+    const char *later = NULL;
+    json_t *failed = NULL;
+    struct err err;
+
+    if (c->healthy && record != NULL)
+        later = verdict_replaced(status, member_string(record, "commit"));
+    if (has_failed)
+        failed = json_incref((json_t *)record);
+    else if (later != NULL)
+        failed = verdict_fetch(context, status, later, &err);
+    has_failed = verdict_has_failed(verdict_read(failed));
+    if (has_failed)
+        verdict_print_failure(context, failed, "agentctl: ");
+    json_decref(failed);
+    if (has_failed)
+        return err_exit_status(ERR_DEGRADED);
+    return held != NULL ? fail_held_back(held) : 0;
 }
 
 /* Polls until @c holds, or its commit is rolled back; says on a terminal what is still missing. */
@@ -142,14 +168,15 @@ static int await(const struct context *context, const struct condition *c)
     bool progress = !context->quiet && isatty(STDERR_FILENO);
     mono_t start = os_clock_now();
     mono_t end = mono_add(start, context->timeout_s * 1000LL);
-    char headline[ERR_TEXT_MAX] = "", tried[COMMIT_TEXT] = "";
+    char headline[ERR_TEXT_MAX] = "", followed[COMMIT_TEXT];
     struct err err;
 
+    snprintf(followed, sizeof followed, "%s", c->commit != NULL ? c->commit : "");
     for (;;) {
-        json_t *status = NULL;
-        int rc = client_request(context, "GET", "/v1/status", NULL, &status, NULL, &err);
-        bool met =
-            rc == ERR_NONE && holds(c, status) && (!c->drained || is_drained(context, status));
+        json_t *status = NULL, *record = NULL;
+        int rc = fetch_state(context, followed, &status, &record, &err);
+        bool met = rc == ERR_NONE && holds(c, status, record) &&
+                   (!c->drained || is_drained(context, status));
 
         if (met && c->settled) {
             rc = check_settled(context, &err);
@@ -157,20 +184,16 @@ static int await(const struct context *context, const struct condition *c)
         }
         const char *now = rc == ERR_NONE ? member_string(status, "headline") : err.text;
         const char *probation = c->healthy ? verdict_on_probation(status) : NULL;
-        const char *failed = met ? NULL : find_rolled_back(context, c, status, tried);
+        int failure = met ? 0 : report_failure(context, c, status, record);
 
-        if (failed != NULL) {
-            verdict_print_failure(context, status, failed, "agentctl: ");
+        json_decref(record);
+        if (failure != 0) {
             json_decref(status);
-            return err_exit_status(ERR_DEGRADED);
+            return failure;
         }
-        if (probation == NULL && find_held_back(c, status) != NULL) {
-            rc = fail_held_back(find_held_back(c, status));
-            json_decref(status);
-            return rc;
-        }
-        if (probation != NULL)
-            snprintf(tried, sizeof tried, "%s", probation);
+        /* A rollback from before this command does not count, because its fix may be on the way. */
+        if (probation != NULL && c->commit == NULL)
+            snprintf(followed, sizeof followed, "%s", probation);
         /* The default timeout is shorter than a health check, so it starts when that ends. */
         if (probation != NULL && !context->timeout_given)
             end = mono_min(mono_add(os_clock_now(), context->timeout_s * 1000LL),

@@ -4,104 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/desired/desired.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/lib/app_revisions.h"
-
-struct versions { /* of a failed commit and of the good one before; NULL: unknown */
-    struct desired *failed, *good;
-};
-
-static struct desired *fetch_commit(const struct context *context, const char *commit,
-                                    json_t **document)
-{
-    char path[32 + COMMIT_TEXT];
-    struct err err;
-
-    snprintf(path, sizeof path, "/v1/files?rev=%s", commit);
-    return fetch_desired(context, path, document, &err);
-}
-
-static struct versions fetch_versions(const struct context *context, const json_t *deployments,
-                                      const char *commit)
-{
-    json_t *failed = NULL, *good = NULL;
-    struct versions versions = {0};
-    const json_t *entry;
-    size_t i = 0;
-
-    while (i < json_array_size(deployments) &&
-           !member_is(json_array_get(deployments, i), "commit", commit))
-        i++;
-    do
-        entry = json_array_get(deployments, ++i);
-    while (member_is(entry, "result", "failed") || member_is(entry, "result", "undone"));
-    if (!member_is(entry, "result", "ready"))
-        return versions;
-    versions.failed = fetch_commit(context, commit, &failed);
-    versions.good = fetch_commit(context, member_string(entry, "commit"), &good);
-    /* An empty commit tries the versions that the good one contains but has held back. */
-    if (json_equal(json_object_get(failed, "files"), json_object_get(good, "files"))) {
-        desired_free(versions.good);
-        versions.good = NULL;
-    }
-    json_decref(failed);
-    json_decref(good);
-    return versions;
-}
-
-static bool may_differ(const struct versions *versions, const char *workload)
-{
-    const struct desired_workload *failed, *good;
-
-    if (versions->failed == NULL || versions->good == NULL)
-        return true;
-    failed = desired_workload(versions->failed, workload);
-    good = desired_workload(versions->good, workload);
-    return failed != NULL && (good == NULL || good->digest != failed->digest);
-}
 
 static bool has_failed(const json_t *record)
 {
     return member_is(json_object_get(record, "candidate"), "state", "failed");
-}
-
-/* Whether a restart of @workload was for a change of its own app, beside the one that failed. */
-static bool is_of_other_change(const json_t *status, const char *workload)
-{
-    const json_t *item = member_find(json_object_get(status, "apps"), "name", workload);
-    const json_t *record = app_revisions_find(status, member_string(item, "app"));
-
-    return record != NULL && !has_failed(record) &&
-           !has_failed(app_revisions_find(status, "cluster.yaml"));
-}
-
-/* Whether the node @name has run one other commit all the time, as one that waits for a canary. */
-static bool has_stayed(const json_t *status, const char *name, const json_t *failure)
-{
-    const json_t *node = member_find(json_object_get(status, "nodes"), "name", name);
-    const json_t *state = json_object_get(node, "commit");
-    int64_t applied = member_time(state, "applied");
-
-    return !member_is(state, "commit", member_string(failure, "commit")) && applied != 0 &&
-           applied < member_time(failure, "since");
-}
-
-/* Whether the instance of @folder has been started or stopped since @time. */
-static bool has_restarted(const json_t *status, const struct listing_item *folder, int64_t time)
-{
-    const json_t *app, *instance;
-    size_t i, k;
-
-    json_array_foreach(json_object_get(status, "apps"), i, app)
-    {
-        json_array_foreach(json_object_get(app, "instances"), k, instance)
-        {
-            if (member_is(instance, "name", folder->name) && member_time(instance, "since") >= time)
-                return true;
-        }
-    }
-    return false;
 }
 
 /* The newest usable copy of @folder up to @time, in Unix seconds; or NULL. */
@@ -138,55 +46,23 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
                 prefix, first->node, name, first->id);
 }
 
-/* Writes the name of the folder on which the process or release step @log has run. */
-static void name_folder(const struct versions *versions, const char *log, char name[INSTANCE_MAX])
+void failed_data_print(const struct context *context, const json_t *record, const char *prefix)
 {
-    size_t length = strcspn(log, ".");
-    const struct desired_workload *w;
-
-    snprintf(name, INSTANCE_MAX, "%.*s", (int)length, log);
-    w = desired_workload(versions->failed, name);
-    if (log[length] == '.')
-        length += 1 + strspn(log + length + 1, "0123456789");
-    if (w != NULL && w->data_from != NULL)
-        snprintf(name, INSTANCE_MAX, "%s.0", w->data_from);
-    else
-        snprintf(name, INSTANCE_MAX, "%.*s", (int)length, log);
-}
-
-void failed_data_print(const struct context *context, const json_t *failure, const char *prefix)
-{
-    const char *log = member_string(failure, "log"), *commit = member_string(failure, "commit");
+    const json_t *folders = json_object_get(record, "ranOnData");
     struct listing list = {0};
-    struct versions versions;
-    json_t *status, *history, *deployments;
-    char failed[INSTANCE_MAX];
-    int64_t applied;
 
-    if (log[0] == '\0') /* the version has not run */
-        return;
-    history = client_get(context, "/v1/history", NULL);
-    status = client_get(context, "/v1/status", NULL);
-    (void)client_get_data(context, "/v1/data", &list, NULL);
-    deployments = json_object_get(history, "deployments");
-    applied = member_time(member_find(deployments, "commit", commit), "time");
-    versions = fetch_versions(context, deployments, commit);
-    name_folder(&versions, log, failed);
+    if (json_array_size(folders) > 0)
+        (void)client_get_data(context, "/v1/data", &list, NULL);
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
 
-        if (folder->data != LISTING_KEEP || !folder->claim.exists)
-            continue;
-        if (strcmp(folder->name, failed) == 0 ||
-            (applied != 0 && has_restarted(status, folder, applied) &&
-             !is_of_other_change(status, folder->workload) &&
-             may_differ(&versions, folder->workload) && !has_stayed(status, folder->node, failure)))
+        if (folder->data == LISTING_KEEP && folder->claim.exists &&
+            listing_has_name(folders, folder->name))
             print_folder(stderr, folder, prefix);
     }
-    desired_free(versions.failed);
-    desired_free(versions.good);
-    json_decref(history);
-    json_decref(status);
+    if (member_true(record, "ranOnMoreData"))
+        fprintf(stderr, "%sit has run on more folders than its record holds: see agentctl data\n",
+                prefix);
     listing_free(&list);
 }
 

@@ -4,8 +4,8 @@
 #include "tools/agentctl/lib/agentctl.h"
 
 /* Prints to standard error, after @prefix, each kept folder on which a version of the failed commit
- * has run, with its newest copy from before. @failure is that member of the status. */
-void failed_data_print(const struct context *context, const json_t *failure, const char *prefix);
+ * has run, with its newest copy from before. @record is an answer to GET /v1/verdict. */
+void failed_data_print(const struct context *context, const json_t *record, const char *prefix);
 
 /* Prints the same to standard output for each workload of @status that is down after a failed
  * update. It asks the agent only if there may be one. */

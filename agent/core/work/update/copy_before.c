@@ -3,34 +3,24 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/core/commit/app_releases.h"
 #include "agent/core/work/update/recreate.h"
 #include "agent/core/work/update/update_copy.h"
-#include "agent/desired/results.h"
 
-#define KEY_FORMAT "copy-before/%.100s"
-
-/* Identifies all programs that @desired runs on the folder @name. Never 0. */
 static uint64_t find_version(const struct desired *desired, const char *name)
 {
     char owner[NODE_NAME_MAX + 1] = "";
     uint32_t replica;
-    uint64_t version = 0;
 
     (void)data_instance_parse(name, owner, &replica);
-    for (size_t i = 0; i < desired->workload_count; i++) {
-        const struct desired_workload *w = &desired->workloads[i];
-
-        if (strcmp(w->data_from != NULL ? w->data_from : w->name, owner) == 0)
-            version = hash64_mix(hash64_mix(version, w->generation), result_release_version(w));
-    }
-    return version | 1U;
+    return app_releases_folder_version(desired, owner);
 }
 
 static void publish(struct work *work, const char *name, const struct value_copy_before *value)
 {
     char key[RECORD_KEY_MAX];
 
-    snprintf(key, sizeof key, KEY_FORMAT, name);
+    snprintf(key, sizeof key, VALUE_COPY_BEFORE_KEY, name);
     if (value->good != 0)
         flock_publish_value(work->flock, key, &value_copy_before_codec, value);
     else
@@ -63,7 +53,7 @@ struct value_copy_before copy_before_read(const struct work *work, const char *n
     struct value_copy_before value;
     char key[RECORD_KEY_MAX];
 
-    snprintf(key, sizeof key, KEY_FORMAT, name);
+    snprintf(key, sizeof key, VALUE_COPY_BEFORE_KEY, name);
     (void)flock_read(work->flock, claim != NULL ? claim->node : work->core->config.self, key,
                      &value_copy_before_codec, &value);
     /* A restore raises the epoch, and has undone what the failed versions wrote. */
@@ -173,7 +163,7 @@ void copy_before_forget(struct work *work, const struct instance *removed)
 
     if (data_is_held(work->data, removed->name)) /* it returns after the hold */
         return;
-    snprintf(key, sizeof key, KEY_FORMAT, removed->name);
+    snprintf(key, sizeof key, VALUE_COPY_BEFORE_KEY, removed->name);
     if (flock_read(work->flock, work->core->config.self, key, &value_copy_before_codec, &own))
         record(work, removed->name, &(struct value_copy_before){0});
 }

@@ -23,19 +23,4 @@ json_t *deployments_list(const struct store_history *steps, size_t count,
                          const struct value_commit *own, const struct status_held *held,
                          size_t limit);
 
-#define DEPLOYMENTS_KNOWN_MAX 32
-
-struct deployments_known { /* the commits with candidates, whose results the revisions know better
-                            */
-    size_t count;
-    bool is_complete; /* no other commit is being checked */
-    struct deployment_known {
-        char commit[COMMIT_TEXT], reason[VALUE_REASON_MAX];
-        const char *result; /* a literal */
-    } items[DEPLOYMENTS_KNOWN_MAX];
-};
-
-void deployments_read_revisions(struct deployments_known *known, const struct status *status);
-void deployments_correct(json_t *list, const struct deployments_known *known);
-
 #endif

@@ -7,7 +7,6 @@
 #include "agent/desired/desired.h"
 #include "agent/sys/os_clock.h"
 #include "tools/agentctl/deploy/verdict.h"
-#include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/lib/limited_key.h"
 
 #define POLL_MS 500
@@ -41,8 +40,7 @@ void build_output_free(struct build_output *output)
     free(output);
 }
 
-static bool is_of_commit(struct build_output *output, const json_t *status, const char *commit,
-                         const json_t *build)
+static bool is_of_commit(struct build_output *output, const json_t *record, const json_t *build)
 {
     const char *only = getenv(LIMITED_KEY_VARIABLE);
     const struct desired_workload *w;
@@ -50,15 +48,14 @@ static bool is_of_commit(struct build_output *output, const json_t *status, cons
     struct err err;
 
     if (!output->is_loaded) {
-        snprintf(path, sizeof path, "/v1/files?rev=%.40s", commit);
+        snprintf(path, sizeof path, "/v1/files?rev=%.40s", member_string(record, "commit"));
         output->desired = fetch_desired(output->context, path, NULL, &err);
         output->is_loaded = true;
     }
     w = desired_workload(output->desired, member_string(build, "workload"));
     if (w == NULL || (only != NULL && strcmp(w->app, only) != 0))
         return false;
-    return app_revisions_judge_app(app_revisions_find(status, w->app), commit).result !=
-           CHANGE_UNKNOWN;
+    return verdict_has_app(record, w->app);
 }
 
 /* A progress bar draws its line again after each carriage return: only the last version counts. */
@@ -123,9 +120,9 @@ static bool has_news(const struct build_output *output, const json_t *build)
            json_object_get(output->followed, member_string(build, "id")) != NULL;
 }
 
-/* Returns whether @node has a build of @commit that is shown, or will be. */
-static bool poll_node(struct build_output *output, const json_t *status, const char *commit,
-                      const char *node, struct text *out)
+/* Returns whether @node has a build of the commit that is shown, or will be. */
+static bool poll_node(struct build_output *output, const json_t *record, const char *node,
+                      struct text *out)
 {
     char path[PATH_SIZE];
     const json_t *build;
@@ -140,7 +137,7 @@ static bool poll_node(struct build_output *output, const json_t *status, const c
         bool is_shown = has_news(output, build);
 
         if ((!is_shown && !member_is(build, "state", "queued")) ||
-            !is_of_commit(output, status, commit, build))
+            !is_of_commit(output, record, build))
             continue;
         has_build = true;
         if (is_shown)
@@ -150,26 +147,27 @@ static bool poll_node(struct build_output *output, const json_t *status, const c
     return has_build;
 }
 
-void build_output_poll(struct build_output *output, const json_t *status, const char *commit,
+void build_output_poll(struct build_output *output, const json_t *status, const json_t *record,
                        struct text *out)
 {
     const char *self = member_string(json_object_get(status, "self"), "name");
-    bool is_last = verdict_of(status, commit) != VERDICT_PENDING;
+    bool is_last = verdict_read(record) != VERDICT_PENDING;
     const json_t *node;
     size_t i;
 
     if (output == NULL || (!is_last && !mono_reached(os_clock_now(), output->due)))
         return;
     output->due = mono_add(os_clock_now(), POLL_MS);
-    if (poll_node(output, status, commit, output->node[0] != '\0' ? output->node : self, out) ||
+    if (poll_node(output, record, output->node[0] != '\0' ? output->node : self, out) ||
         output->node[0] != '\0')
         return;
     json_array_foreach(json_object_get(status, "nodes"), i, node)
     {
-        bool is_at_gate = verdict_names(verdict_state(node), "next", commit);
+        bool is_at_gate =
+            verdict_names(verdict_state(node), "next", member_string(record, "commit"));
 
         if (is_at_gate && !member_is(node, "name", self) &&
-            poll_node(output, status, commit, member_string(node, "name"), out))
+            poll_node(output, record, member_string(node, "name"), out))
             return;
     }
 }

@@ -12,9 +12,9 @@ struct build_output;
 struct build_output *build_output_new(const struct context *context);
 void build_output_free(struct build_output *output);
 
-/* Appends the new lines of the builds of those apps that @commit changes and that the user's key
- * may read. Call it at each look at the @status, the one with the verdict too. */
-void build_output_poll(struct build_output *output, const json_t *status, const char *commit,
+/* Appends the new lines of the builds of those apps that @record's commit changes and that the
+ * user's key may read. Call it at each look at the @status, the one with the verdict too. */
+void build_output_poll(struct build_output *output, const json_t *status, const json_t *record,
                        struct text *out);
 
 #endif

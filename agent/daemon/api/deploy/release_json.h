@@ -1,0 +1,24 @@
+/* The records of releases as JSON; docs/design/commits.md lists the members. NULL: out of memory.
+ */
+#ifndef COVEY_DAEMON_RELEASE_JSON_H
+#define COVEY_DAEMON_RELEASE_JSON_H
+
+#include <jansson.h>
+
+#include "agent/core/commit/release_view.h"
+
+json_t *release_json_list(const struct commits *commits, const char *app); /* the newest first */
+/* The record of @view, which decides the commit @prefix, with what its other releases add. */
+json_t *release_json_verdict(const struct commits *commits, const struct release_view *view,
+                             const char *prefix);
+/* Gives each entry of deployments_list the result of its commit's records, if they have one. */
+void release_json_set_results(const struct commits *commits, json_t *deployments);
+
+static inline const char *release_json_string(const json_t *object, const char *member)
+{
+    const char *text = json_string_value(json_object_get(object, member));
+
+    return text != NULL ? text : "";
+}
+
+#endif

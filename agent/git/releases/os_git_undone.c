@@ -1,0 +1,83 @@
+#include "agent/git/releases/os_git_undone.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/core/revision/changes.h"
+#include "agent/desired/lifecycle/earlier_steps.h"
+#include "agent/git/os_git_run.h"
+#include "agent/git/releases/os_git_releases.h"
+
+#define WHAT "compare a release with its successor"
+
+enum { OF_REVISION, OF_LATER, OF_EARLIER }; /* indexes of the versions of a path */
+
+/* Sets *@is_back if @later has an earlier version of @path, or has removed what is @required. */
+static int check_path(const struct git_repo *repo, const char *path, bool required,
+                      const char *revision, const char *later, bool *is_back, struct err *err)
+{
+    char limit[32], parents[COMMIT_TEXT + 2];
+    const struct git_call call = {
+        .args = {"rev-list", limit, "--full-history", parents, "--", path[0] != '\0' ? path : NULL},
+        .commits = {revision, later},
+        .output_max = (size_t)(GIT_RELEASES_MAX + 1) * COMMIT_TEXT};
+    uint64_t versions[OF_EARLIER + GIT_RELEASES_MAX];
+    struct child_result earlier;
+    struct text names = {0};
+    size_t count = OF_EARLIER;
+    int rc;
+
+    snprintf(limit, sizeof limit, "--max-count=%d", GIT_RELEASES_MAX);
+    snprintf(parents, sizeof parents, "%.40s^@", later);
+    rc = git_read(repo, &call, &earlier, err, WHAT);
+    if (rc != ERR_NONE)
+        return rc;
+    text_put(&names, "%s:%s\n%s:%s\n", revision, path, later, path);
+    for (size_t i = 0; i < earlier.output_size / COMMIT_TEXT && i < GIT_RELEASES_MAX; i++, count++)
+        text_put(&names, "%.40s:%s\n", earlier.output + i * COMMIT_TEXT, path);
+    child_result_free(&earlier);
+    rc = git_identify_objects(repo, &names, versions, count, err);
+    text_free(&names);
+    if (rc != ERR_NONE || versions[OF_LATER] == versions[OF_REVISION])
+        return rc;
+    *is_back = required && versions[OF_LATER] == 0;
+    for (size_t i = OF_EARLIER; i < count; i++)
+        *is_back = *is_back || versions[i] == versions[OF_LATER];
+    return ERR_NONE;
+}
+
+/* The file of release steps is left out, because a rollback writes a new one. */
+static bool has_same_files(const struct git_repo *repo, const char *app, const char *folder,
+                           const char *a, const char *b)
+{
+    char steps[2 + DESIRED_PATH_MAX] = ":!";
+    const struct git_call call = {
+        .args = {"diff-tree", "-r", "--quiet", a, b, "--", folder, steps}};
+
+    earlier_steps_path(app, steps + 2);
+    return git_do(repo, &call, ERR_IO, NULL, WHAT) == ERR_NONE;
+}
+
+int git_is_undone(const struct git_repo *repo, const char *app, const char *revision,
+                  const char *later, bool *is_undone, struct err *err)
+{
+    char folder[DESIRED_PATH_MAX], code[DESIRED_PATH_MAX], parent[COMMIT_TEXT + 1];
+    int rc;
+
+    *is_undone = false;
+    /* The whole tree stands for the objects of k3s, and for sources outside the app's folder. */
+    rc = check_path(repo, strcmp(app, PART_CLUSTER) == 0 ? PART_CLUSTER : "", false, revision,
+                    later, is_undone, err);
+    if (rc != ERR_NONE || *is_undone || !name_valid(app))
+        return rc;
+    snprintf(folder, sizeof folder, "apps/%s", app);
+    snprintf(code, sizeof code, "apps/%s/src", app);
+    snprintf(parent, sizeof parent, "%.40s^", revision);
+    rc = check_path(repo, folder, true, revision, later, is_undone, err);
+    if (rc == ERR_NONE && !*is_undone)
+        rc = check_path(repo, code, false, revision, later, is_undone, err);
+    if (rc == ERR_NONE && !*is_undone)
+        *is_undone = has_same_files(repo, app, folder, parent, later) &&
+                     !has_same_files(repo, app, folder, revision, later);
+    return rc;
+}
