@@ -86,6 +86,25 @@ class Records(RevisionTest):
         (self.pi1.state / "instances/db.0/ill").unlink()
         self.assertIn("covey: ready: ", push.result()[1])
 
+    def test_3_the_old_release_serves_while_a_linked_app_is_away(self):
+        def client(version):
+            return app("desk", version, "exec sleep 1d # ${service:mail/smtp}")
+
+        on_pi2 = {"nodeSelector": {"covey.dev/node": "pi2"}, "ports": [{"name": "smtp"}]}
+        self.deploy({"cluster.yaml": flock.CLUSTER, **app("mail", 1, **on_pi2), **client(1)})
+        self.deploy(client(2))
+        self.pi2.kill()
+        eventually(lambda: self.pi1.member("pi2")["state"] == "dead", self.pi1.headline)
+        rollback = self.pool.submit(self.flock.must, self.pi1, "rollback", "desk")
+        eventually(lambda: "not ready yet" in self.releases("desk", self.pi1)[0]["reason"],
+                   lambda: self.releases("desk", self.pi1))
+        self.assertIn("waits for", self.pi1.instances("desk")["desk.0"]["reason"])
+        self.assertEqual(self.results("desk", self.pi1), ["checking", "ready*", "ready"])
+        self.assertEqual(self.versions("desk"), {2})
+        self.pi2.start()
+        self.assertIn("covey: ready: ", rollback.result().stderr)
+        self.pull()
+
     def test_4_a_pi_that_was_off_gets_the_records_and_keeps_them(self):
         def records(pi):
             return [(item["result"], item.get("record", {}).get("cause"))

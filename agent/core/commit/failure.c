@@ -32,6 +32,7 @@ struct blame failure_describe(const struct group *group, const struct evidence *
 {
     struct blame found = {
         .code = app_releases_find_code(cause),
+        .detail_at = cause->detail_at,
         .failure.since = cause->log_since > 0 ? cause->log_since : 0,
         .culprit = {.stage = cause->stage, .applied = group->phase != GROUP_AT_GATE}};
 

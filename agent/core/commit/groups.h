@@ -12,7 +12,8 @@ struct commits;
 struct blame { /* a failure, as the records "failure" and "culprit" say it */
     struct value_failure failure;
     struct value_culprit culprit;
-    uint8_t code; /* enum app_release_cause */
+    uint8_t code;      /* enum app_release_cause */
+    uint8_t detail_at; /* as in struct evidence */
 };
 
 enum group_phase { GROUP_AT_GATE, GROUP_ON_TRIAL, GROUP_UNTRIED };

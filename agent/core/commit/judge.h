@@ -44,6 +44,7 @@ struct evidence {
     mono_t since;                /* TRYING: when its time began; 0 ms: with the commit */
     mono_t at;                   /* see the codes; 0 ms: none */
     char text[VALUE_REASON_MAX]; /* for people */
+    uint8_t detail_at;           /* where .text has passed its verdict, and says why; or 0 */
     char log[INSTANCE_MAX];      /* the process whose log explains it; "": none */
     int64_t log_since;           /* Unix seconds: its first start with this commit */
 };

@@ -6,6 +6,7 @@
 #include "agent/core/commit/app_releases.h"
 #include "agent/core/commit/exchange.h"
 #include "proto/base/earlier.h"
+#include "proto/base/shorten.h"
 #include "proto/base/text.h"
 
 const char *release_state_name(enum release_state state)
@@ -93,6 +94,11 @@ static void view_trial(const struct commits *commits, const struct group *group,
         view->cause = view->wait;
         return;
     }
+    if (group->unready.detail_at != 0) /* its text is written for the time when it fails */
+        shorten_format(view->wait.detail.cause, sizeof view->wait.detail.cause,
+                       "%s on %s is not ready yet%s", group->unready.culprit.workload,
+                       commits->core->config.head.name,
+                       group->unready.failure.cause + group->unready.detail_at);
     for (size_t i = 0; i < commits->flock->peer_count; i++) {
         const struct peer *peer = &commits->flock->peers[i];
         struct peer_progress progress;

@@ -118,12 +118,14 @@ void instance_publish(struct work *work, struct instance *instance)
     memcpy(value.ports, process->ports, sizeof value.ports);
     format_reason(process, value.reason);
     work->endpoints_number += changes_endpoints(&instance->published, &value);
+    if (value.reason[0] == '\0' && !instance->unprovided && trial_is_stalled(work, instance))
+        snprintf(value.reason, sizeof value.reason, TRIAL_UNRENDERED_TEXT);
     instance->published = value;
     snprintf(key, sizeof key, "instance/%.100s", instance->name);
     /* In this order, no peer takes an old version for the new one. */
     instance->is_outdated = process->reason[0] == '\0' && (instance->next_reason[0] != '\0' ||
                                                            trial_describe_next(instance) != NULL);
-    instance->is_outdated |= reload_awaits_hook(work, process);
+    instance->is_outdated |= reload_awaits_hook(work, process) || trial_is_stalled(work, instance);
     if (instance->is_outdated && !was_outdated)
         outdated_publish(work);
     waits_set(work->flock, instance->name, find_wait(work, instance));

@@ -21,6 +21,18 @@ const char *trial_describe_start(const struct process *process)
                                                    : "is starting";
 }
 
+bool trial_is_stalled(const struct work *work, const struct instance *instance)
+{
+    const struct process *process = instance->process;
+    const struct desired_workload *w = instance->workload;
+
+    if (w == NULL || w->cron || w->pair != NULL || !supervise_alive(&process->machine))
+        return false;
+    if (process->document == 0 || process->document == w->generation)
+        return false;
+    return instance->unprovided || process->rendered != work->core->desired;
+}
+
 const char *trial_describe_next(const struct instance *instance)
 {
     const struct process *newest = instance_newest(instance);

@@ -389,7 +389,7 @@ static void describe_unready(const struct work *work, const struct instance *ins
     if (reason[0] == '\0')
         reason = trial_describe_standby(work, instance, standby);
     if (reason[0] == '\0' && !instance->unprovided && is_unrendered(work, instance))
-        reason = "its new version waits for a service that it names";
+        reason = TRIAL_UNRENDERED_TEXT;
     if (reason[0] == '\0' && has_run &&
         process->before_generation == process->machine.run_generation)
         reason = process->before;
@@ -405,6 +405,7 @@ static void describe_unready(const struct work *work, const struct instance *ins
         snprintf(item->text, sizeof item->text, "%.60s on %.30s is not ready after %lld s",
                  instance->name, node, (long long)work->core->desired->sync.health_timeout_s);
     used = strlen(item->text);
+    item->detail_at = (uint8_t)used;
     snprintf(item->text + used, sizeof item->text - used, " (%s)",
              reason[0] != '\0' ? reason : "no reason known");
     snprintf(item->log, sizeof item->log, "%s", has_run ? process->name : "");

@@ -37,6 +37,9 @@ const char *trial_describe_standby(const struct work *work, const struct instanc
                                    char text[VALUE_REASON_MAX]);
 /* What the next version of @instance is doing while the old one runs; NULL: there is none. */
 const char *trial_describe_next(const struct instance *instance);
+/* Whether the old version runs on, because the next lacks a prerequisite or a service's address. */
+bool trial_is_stalled(const struct work *work, const struct instance *instance);
+#define TRIAL_UNRENDERED_TEXT "its new version waits for a service that it names"
 /* Writes what an instance that is starting or being replaced is doing; "": neither is the case. */
 void trial_describe(const struct instance *instance, char text[VALUE_REASON_MAX]);
 
