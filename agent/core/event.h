@@ -340,6 +340,7 @@ struct prerequisite { /* a list of packages, or a mount */
     char reason[VALUE_REASON_MAX];     /* why it is not met */
     char package_step[VALUE_STEP_MAX]; /* how far apt is with it; "": it is not being installed */
     bool is_queued;                    /* behind another job */
+    mono_t delayed_at; /* when it last waited for an installation; the node sets it */
 };
 
 struct node_event_probe {

@@ -234,6 +234,7 @@ struct desired_workload {
     uint32_t stop_grace_s; /* terminationGracePeriodSeconds, 0..3600 */
     struct desired_map node_selector;
     const char *const *depends_on;      /* NULL-terminated names of workloads; acyclic */
+    const char *const *needs;           /* the same with those that its references name */
     const char *const *depends_objects; /* likewise "Kind/name" of the other kinds */
     const char *const *sealed_for; /* NULL-terminated names of the nodes that can open every secret
                                       that it names; NULL: it names none */

@@ -10,6 +10,7 @@
 #include "proto/record/value_data.h"
 #include "proto/record/value_failure.h"
 #include "proto/record/value_finding.h"
+#include "proto/record/deploy/value_installing.h"
 #include "proto/record/value_pair.h"
 #include "proto/record/value_release.h"
 #include "proto/record/value_revision.h"
@@ -55,6 +56,7 @@ static union {
     struct value_revision revision;
     struct value_revisions revisions;
     struct value_copy_before copy_before;
+    struct value_installing installing;
     struct value_app_release app_release;
     struct value_release_question release_question;
     struct value_holdup holdup;
@@ -259,6 +261,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 71:
         try_codec(&value_release_question_codec, data, size);
+        break;
+    case 72:
+        try_codec(&value_installing_codec, data, size);
         break;
     default:
         break;

@@ -10,8 +10,12 @@
 #include "agent/core/work/release/release.h"
 #include "agent/desired/offsite.h"
 #include "proto/base/filler.h"
+#include "proto/record/deploy/value_installing.h"
 
 #define INSTALLING_KEY "installing" /* this record exists while its author installs packages */
+#define INSTALLING_FOR_KEY "installing-for"
+#define PREREQUISITES_AWAITED_MAX                                                                  \
+    64 /* with so many unready dependencies, any installation counts */
 
 static uint64_t packages_key(const char *const *packages)
 {
@@ -149,11 +153,36 @@ static const char *find_package_step(const struct work *work)
     return step;
 }
 
+/* False: they do not fit. */
+static bool list_delayed(const struct work *work, struct value_installing *value)
+{
+    const struct desired *desired = work->core->desired;
+    char discarded[VALUE_REASON_MAX];
+
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+        enum prerequisite_state state =
+            prerequisites_check_node(work, w, discarded, sizeof discarded);
+
+        if (state == PREREQUISITE_MET || state == PREREQUISITE_FAILED || !may_run_here(work, w))
+            continue;
+        if (value->count == VALUE_INSTALLING_MAX)
+            return false;
+        value->workloads[value->count++] = (uint32_t)hash64_string(w->name);
+    }
+    return true;
+}
+
 static void publish_installing(struct work *work)
 {
     static const uint8_t yes[] = {0xc3}; /* msgpack's true; only the record's existence matters */
+    struct value_installing delayed = {0};
 
     waits_set_package_step(work->flock, find_package_step(work));
+    if (is_installing(work) && list_delayed(work, &delayed))
+        flock_publish_value(work->flock, INSTALLING_FOR_KEY, &value_installing_codec, &delayed);
+    else
+        flock_unpublish(work->flock, INSTALLING_FOR_KEY);
     if (is_installing(work))
         flock_publish(work->flock, INSTALLING_KEY, yes, sizeof yes);
     else
@@ -200,12 +229,18 @@ void prerequisites_update(struct work *work)
 void work_prerequisite(struct work *work, const struct prerequisite *event)
 {
     struct prerequisite *known = find_prerequisite(work, event->key);
+    mono_t delayed_at;
 
     if (known == NULL)
         return;
     if (is_delayed(known->state))
         work->installed_at = work->core->now;
+    /* A first check comes after the installation that was under way. */
+    delayed_at = known->delayed_at;
+    if (is_delayed(known->state) || known->state == PREREQUISITE_UNKNOWN)
+        delayed_at = work->installed_at;
     *known = *event;
+    known->delayed_at = delayed_at;
     publish_installing(work);
     work->dirty = true;
 }
@@ -340,6 +375,73 @@ bool prerequisites_peer_installs(const struct work *work, const struct peer *pee
     return flock_present(peer) && flock_has_record(work->flock, peer->id, INSTALLING_KEY);
 }
 
+static bool installs_for(const struct work *work, const struct peer *peer,
+                         const struct desired_workload *w)
+{
+    struct value_installing delayed;
+
+    if ((w->packages == NULL && w->mounts == NULL && w->result_count == 0) ||
+        !prerequisites_peer_installs(work, peer))
+        return false;
+    if (!flock_read(work->flock, peer->id, INSTALLING_FOR_KEY, &value_installing_codec, &delayed))
+        return true; /* a member before 0.6 does not say for which workloads */
+    for (size_t i = 0; i < delayed.count; i++)
+        if (delayed.workloads[i] == (uint32_t)hash64_string(w->name))
+            return true;
+    return false;
+}
+
+bool prerequisites_any_installs_for(const struct work *work, const struct desired_workload *w)
+{
+    for (size_t i = 0; i < work->flock->peer_count; i++)
+        if (installs_for(work, &work->flock->peers[i], w))
+            return true;
+    return false;
+}
+
+struct awaited { /* a workload, and the unready ones that it waits for in the end */
+    const struct desired_workload *items[PREREQUISITES_AWAITED_MAX];
+    size_t count;
+};
+
+static void add_awaited(const struct work *work, struct awaited *awaited, const char *const *names)
+{
+    for (; names != NULL && *names != NULL && awaited->count < PREREQUISITES_AWAITED_MAX; names++) {
+        const struct desired_workload *w = desired_workload(work->core->desired, *names);
+        size_t at = 0;
+
+        while (at < awaited->count && awaited->items[at] != w)
+            at++;
+        if (w != NULL && at == awaited->count && !work_ready(work, w->name))
+            awaited->items[awaited->count++] = w;
+    }
+}
+
+bool prerequisites_peer_delays(const struct work *work, const struct peer *peer,
+                               const struct desired_workload *w)
+{
+    struct awaited awaited = {{w}, 1};
+
+    if (!prerequisites_peer_installs(work, peer))
+        return false;
+    for (size_t i = 0; i < awaited.count; i++) {
+        if (installs_for(work, peer, awaited.items[i]))
+            return true;
+        add_awaited(work, &awaited, awaited.items[i]->needs);
+    }
+    return awaited.count == PREREQUISITES_AWAITED_MAX;
+}
+
+mono_t prerequisites_delayed_at(const struct work *work, const struct desired_workload *w)
+{
+    const struct prerequisite *known =
+        w->packages != NULL ? find_prerequisite(work, packages_key(w->packages)) : NULL;
+
+    if (known == NULL)
+        return MONO_ZERO;
+    return known->state == PREREQUISITE_UNKNOWN ? work->installed_at : known->delayed_at;
+}
+
 bool prerequisites_delay(const struct work *work, const struct instance *instance)
 {
     char discarded[VALUE_REASON_MAX];
@@ -354,7 +456,7 @@ bool prerequisites_delay(const struct work *work, const struct instance *instanc
         return false;
     /* What it waits for may be a workload whose packages are being installed. */
     for (size_t i = 0; i < work->flock->peer_count; i++)
-        if (prerequisites_peer_installs(work, &work->flock->peers[i]))
+        if (prerequisites_peer_delays(work, &work->flock->peers[i], instance->workload))
             return true;
     return false;
 }

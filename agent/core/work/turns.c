@@ -464,17 +464,13 @@ bool turn_come(const struct work *work, const struct instance *instance)
            names(&turn->value, (uint32_t)strtoul(dot + 1, NULL, 10));
 }
 
-bool turn_awaited(const struct work *work, const struct peer *peer)
+bool turn_awaited(const struct work *work, const struct peer *peer,
+                  const struct desired_workload *w)
 {
-    for (size_t i = 0; work->core->desired != NULL && i < work->core->desired->workload_count;
-         i++) {
-        const struct desired_workload *w = &work->core->desired->workloads[i];
-        struct value_turn theirs;
-        if (turn_needed(w) && record_of(work, peer, w->name, &theirs) && theirs.number != 0 &&
-            !theirs.inside)
-            return true;
-    }
-    return false;
+    struct value_turn theirs;
+
+    return turn_needed(w) && record_of(work, peer, w->name, &theirs) && theirs.number != 0 &&
+           !theirs.inside;
 }
 
 /* Whether a changed replica is down here. It may have been replaced without a turn. */

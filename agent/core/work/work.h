@@ -398,6 +398,12 @@ bool prerequisites_lost_disk(const struct work *work, const struct desired_workl
 bool prerequisites_awaits_tools(const struct work *work, const struct desired_workload *w);
 bool prerequisites_awaits_packages(const struct work *work, const struct desired_workload *w);
 bool prerequisites_peer_installs(const struct work *work, const struct peer *peer);
+bool prerequisites_any_installs_for(const struct work *work, const struct desired_workload *w);
+/* Whether @peer installs or builds for @w, or for an unready workload that @w waits for. */
+bool prerequisites_peer_delays(const struct work *work, const struct peer *peer,
+                               const struct desired_workload *w);
+/* When @w last waited for its packages here; 0 ms: never. */
+mono_t prerequisites_delayed_at(const struct work *work, const struct desired_workload *w);
 /* Whether @instance waits for an installation, so that the health timeout must not run. */
 bool prerequisites_delay(const struct work *work, const struct instance *instance);
 
@@ -440,7 +446,9 @@ bool depends_ready(const struct work *work, const char *object, char *reason, si
 /* ---- rollout slots ("turns") for replacing replicas: turns.c ---- */
 bool turn_needed(const struct desired_workload *w); /* false: replicas are replaced at once */
 bool turn_come(const struct work *work, const struct instance *instance);
-bool turn_awaited(const struct work *work, const struct peer *peer); /* it waits for any slot */
+/* Whether @peer waits for a slot of @w. */
+bool turn_awaited(const struct work *work, const struct peer *peer,
+                  const struct desired_workload *w);
 void turns_update(struct work *work,
                   const struct concern *concern); /* after every update of the instances */
 

@@ -15,7 +15,6 @@ struct desired_pair_hooks { /* spec.pair: docs/postgresql-failover.md */
 
 struct desired_release {      /* spec.lifecycle.preUpdate */
     struct desired_hook hook; /* its command is NULL if the workload has no step */
-    const char *const *needs; /* NULL-terminated: the other workloads that the step may talk to */
     const char *owner; /* the workload whose step comes before this one's versions; or NULL */
     const struct earlier_steps *earlier; /* that may make this one needless; or NULL */
 };

@@ -411,24 +411,30 @@ static bool has_same_build(const struct desired_workload *a, const struct desire
            strcmp(a->app, b->app) == 0;
 }
 
-static int link_release(struct build *build, struct workload_item *owner)
+static int link_needs(struct build *build, struct workload_item *owner)
 {
-    struct desired_workload *w = &owner->workload;
     const char **needs = arena_array(build->arena, owner->needs.count + 1, sizeof *needs);
 
     if (needs == NULL)
         return report_no_memory(&build->report);
-    w->release.needs = needs;
+    owner->workload.needs = needs;
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)
+        if (item != owner && names_workload(owner, item->workload.name))
+            *needs++ = item->workload.name;
+    return 0;
+}
+
+static void link_release(struct build *build, struct workload_item *owner)
+{
+    struct desired_workload *w = &owner->workload;
+
     w->release.owner = w->name;
     mark_needed(build, owner);
     for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
-        if (item != owner && names_workload(owner, item->workload.name))
-            *needs++ = item->workload.name;
         if (!item->is_needed && item->workload.release.owner == NULL &&
             item->workload.apart_from == NULL && has_same_build(w, &item->workload))
             item->workload.release.owner = w->name;
     }
-    return 0;
 }
 
 /* ---- interface ---- */
@@ -535,8 +541,11 @@ int results_finish(struct build *build)
             mix_writable(w);
         first_rc = first_rc != 0 ? first_rc : rc;
     }
-    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next)
+    for (struct workload_item *item = build->workload_items; item != NULL; item = item->next) {
+        if (first_rc == 0)
+            first_rc = link_needs(build, item);
         if (first_rc == 0 && item->workload.release.hook.command != NULL)
-            first_rc = link_release(build, item);
+            link_release(build, item);
+    }
     return first_rc;
 }

@@ -171,6 +171,32 @@ static void an_installation_does_not_cover_another_workload(void **state)
     assert_true(seen.rollbacks > 0);
 }
 
+static void an_installation_does_not_cover_the_wait_for_another_workload(void **state)
+{
+    (void)state;
+    push(WEB("one") "---\n" WORKLOAD_HEAD("db") "  command: [db]\n  replicas: 0\n");
+    wait_s(20);
+    tell(NODE_EXITED); /* web stays down */
+    push(WEB("one") "---\n" WORKLOAD_HEAD("db") "  command: [db]\n" PACKAGES "---\n" WORKLOAD_HEAD(
+        "api") "  command: [api]\n  dependsOn: [web]\n");
+    report(PREREQUISITE_INSTALLING);
+    wait_s(2 * TIMEOUT_S + 1);
+    assert_true(seen.rollbacks > 0);
+}
+
+static void a_wait_for_packages_reaches_through_dependencies(void **state)
+{
+    (void)state;
+    push(WEB("one") "---\n" WORKLOAD_HEAD(
+        "db") "  command: [db]\n  ports: [{name: sql}]\n" PACKAGES
+              "---\n" WORKLOAD_HEAD("api") "  command: [api, "
+                                           "'${service:db/sql}']\n---\n" WORKLOAD_HEAD(
+                                               "ui") "  command: [ui]\n  dependsOn: [api]\n");
+    report(PREREQUISITE_INSTALLING);
+    wait_s(3 * TIMEOUT_S);
+    assert_int_equal(seen.rollbacks, 0);
+}
+
 static void a_first_pre_start_hook_has_its_own_timeout(void **state)
 {
     (void)state;
@@ -242,6 +268,8 @@ int main(void)
         TEST(an_unknown_package_is_rolled_back),
         TEST(a_dependent_waits_without_using_the_timeout),
         TEST(an_installation_does_not_cover_another_workload),
+        TEST(an_installation_does_not_cover_the_wait_for_another_workload),
+        TEST(a_wait_for_packages_reaches_through_dependencies),
         TEST(a_first_pre_start_hook_has_its_own_timeout),
         TEST(only_a_node_that_may_run_it_installs),
         TEST(a_workload_stops_while_its_mount_is_gone),

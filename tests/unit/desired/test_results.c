@@ -142,8 +142,8 @@ static void those_who_share_the_build_wait_for_a_step_unless_it_needs_them(void 
     /* clang-format on */
 
     (void)state;
-    assert_string_equal(desired_workload(desired, "web")->release.needs[0], "db");
-    assert_null(desired_workload(desired, "web")->release.needs[1]);
+    assert_string_equal(desired_workload(desired, "web")->needs[0], "db");
+    assert_null(desired_workload(desired, "web")->needs[1]);
     assert_string_equal(desired_workload(desired, "worker")->release.owner, "web");
     assert_null(desired_workload(desired, "queue")->release.owner);
     assert_null(desired_workload(desired, "db")->release.owner);

@@ -224,7 +224,7 @@ static bool is_provided(const struct work *work, const struct desired *desired,
     for (const char *const *object = w->depends_objects; *object != NULL; object++)
         if (!depends_ready(work, *object, reason, VALUE_REASON_MAX))
             return false;
-    for (const char *const *name = w->release.needs; *name != NULL; name++) {
+    for (const char *const *name = w->needs; *name != NULL; name++) {
         const struct desired_workload *now = desired_workload(work->core->desired, *name);
 
         snprintf(reason, VALUE_REASON_MAX, "waits for %s to be ready", *name);

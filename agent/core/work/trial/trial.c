@@ -119,21 +119,17 @@ static bool lacks_dependency(const struct work *work, const struct process *proc
 static bool is_app_starting(const struct work *work, const struct desired_workload *w)
 {
     const struct desired_workload *other = w->next_in_app;
-    bool installing = false;
 
     if (other == NULL || other == w)
         return false;
-    for (size_t i = 0; i < work->flock->peer_count; i++)
-        installing = installing || prerequisites_peer_installs(work, &work->flock->peers[i]);
     for (; other != w; other = other->next_in_app) {
-        bool may_install = installing && (other->packages != NULL || other->result_count > 0);
         struct survey survey;
 
         if (other->cron || other->replicas == 0 || work_ready(work, other->name))
             continue;
         survey = survey_workload(work, other->name);
         /* If it has run, the installation is for another app. */
-        if (survey.starting || (may_install && !survey.placed))
+        if (survey.starting || (!survey.placed && prerequisites_any_installs_for(work, other)))
             return true;
     }
     return false;
@@ -349,6 +345,19 @@ static bool is_blocked(const struct work *work, const struct instance *instance)
            instance->placement == PLACEMENT_WAITING;
 }
 
+static bool is_peer_delayed(const struct work *work, const struct peer *peer,
+                            const struct group *group)
+{
+    for (size_t i = 0; i < work->core->desired->workload_count; i++) {
+        const struct desired_workload *w = &work->core->desired->workloads[i];
+        bool waits = turn_awaited(work, peer, w) || prerequisites_peer_delays(work, peer, w);
+
+        if (waits && commits_find_trial(work->commits, w) == group)
+            return true;
+    }
+    return false;
+}
+
 /* Finds the peers with the same commit that wait for a turn or for packages, and those whose health
  * timeout is running. */
 static void view_peer_timeouts(const struct work *work, const struct group *group,
@@ -362,7 +371,7 @@ static void view_peer_timeouts(const struct work *work, const struct group *grou
             state = exchange_progress(work->commits, peer, group).state;
         if (!candidate_runs(state))
             continue;
-        if (turn_awaited(work, peer) || prerequisites_peer_installs(work, peer))
+        if (is_peer_delayed(work, peer, group))
             seen->peers_wait = true;
         else if (state == CANDIDATE_TRYING)
             seen->peers_timed |= UINT64_C(1) << (i % 64);
@@ -454,9 +463,7 @@ static struct evidence examine_instance(const struct work *work, const struct in
         item.why = installing ? WHY_DEPENDENCY_INSTALLS : WHY_DEPENDENCY;
     else
         item.why = installing ? WHY_INSTALLING : WHY_STARTING;
-    item.since = instance->placed_at;
-    if (instance->workload->packages != NULL)
-        item.since = mono_max(item.since, work->installed_at);
+    item.since = mono_max(instance->placed_at, prerequisites_delayed_at(work, instance->workload));
     describe_unready(work, instance, &item);
     if (item.why == WHY_STARTING)
         serving_examine_listener(work, instance, &item);

@@ -148,7 +148,7 @@ bool recreate_needs_stop(struct work *work, struct instance *instance)
 static bool needs_user(const struct desired *desired, const struct desired_workload *w,
                        const char *owner)
 {
-    for (const char *const *name = w->release.needs; *name != NULL; name++) {
+    for (const char *const *name = w->needs; *name != NULL; name++) {
         const char *shared = desired_workload(desired, *name)->data_from;
 
         if (strcmp(shared != NULL ? shared : *name, owner) == 0)
