@@ -336,6 +336,7 @@ static const char *report_open(struct progress *p, const json_t *status, bool *h
     const json_t *wait = json_object_get(p->record, "waitsFor"), *holder = report_held(p, status);
     bool is_at_gate =
         member_is(p->record, "state", "waiting") || member_is(p->record, "state", "building");
+    const char *running = member_string(verdict_find_state(status, self), "commit");
     const char *reason = find_awaited(p, status);
 
     *held = holder != NULL || is_at_gate;
@@ -348,8 +349,9 @@ static const char *report_open(struct progress *p, const json_t *status, bool *h
     p->awaited_looks = reason != NULL ? p->awaited_looks + 1 : 0;
     if (p->awaited_looks >= AWAITED_LOOKS)
         return reason;
-    if (member_is(p->record, "state", "checking"))
-        report_apps(p, status, member_string(verdict_find_state(status, self), "commit"));
+    /* One app of the commit may wait for another that is being checked. */
+    if (member_is(p->record, "state", "checking") || strcmp(running, p->commit) == 0)
+        report_apps(p, status, running);
     break_silence(p);
     return NULL;
 }
