@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "proto/base/earlier.h"
-#include "proto/record/value_app_release.h"
+#include "proto/record/deploy/value_app_release.h"
 #include "proto/record/value_certificates.h"
 #include "proto/record/value_codec.h"
 #include "proto/record/value_copy_before.h"

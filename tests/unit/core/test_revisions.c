@@ -380,9 +380,38 @@ static void records_merge_alike_in_any_order(void **state)
     }
 }
 
+static void the_largest_release_fits(void **state)
+{
+    struct value_app_release back;
+    static struct value_app_release value = {
+        .place = UINT32_MAX,
+        .result = APP_RELEASE_FAILED,
+        .was_applied = true,
+        .is_agreed = true,
+        .cause = {UINT8_MAX, .detail = {.since = INT64_MAX, .until = INT64_MAX, .waited = true}},
+        .has_more_folders = true};
+    const struct fields fields = value_app_release_codec.fields;
+    uint8_t bytes[RECORD_VALUE_MAX];
+    size_t len;
+
+    (void)state;
+    memset(value.app, 'a', NODE_NAME_MAX);
+    memset(value.commit, 'b', COMMIT_TEXT - 1);
+    memset(value.revision, 'c', COMMIT_TEXT - 1);
+    memset(value.cause.workload, 'd', NODE_NAME_MAX);
+    memset(value.cause.detail.node, 'e', NODE_NAME_MAX);
+    memset(value.cause.detail.log, 'f', NODE_NAME_MAX + strlen(".release"));
+    memset(value.cause.detail.cause, 'g', VALUE_REASON_MAX - 1);
+    memset(value.folders, 'h', APP_RELEASE_FOLDERS_MAX - 1);
+    assert_int_equal(fields_encode(fields, NULL, &value, bytes, sizeof bytes, &len), ERR_NONE);
+    assert_int_equal(fields_decode(fields, NULL, bytes, len, &back, sizeof back), ERR_NONE);
+    assert_memory_equal(&value, &back, sizeof value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_largest_release_fits),
         cmocka_unit_test(each_release_keeps_its_result),
         cmocka_unit_test(the_limits_spare_current_releases),
         cmocka_unit_test(records_merge_alike_in_any_order),

@@ -6,7 +6,7 @@
 
 #include "proto/record/value_failure.h"
 
-#define APP_RELEASE_FOLDERS_MAX 256 /* bytes of the names of data folders */
+#define APP_RELEASE_FOLDERS_MAX 128 /* bytes of the names of data folders */
 #define APP_RELEASE_ASKED_MAX 2     /* peers that one question names */
 
 /* Of two nodes' results, the higher one holds. */
