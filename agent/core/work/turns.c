@@ -473,6 +473,18 @@ bool turn_awaited(const struct work *work, const struct peer *peer,
            !theirs.inside;
 }
 
+bool turns_peer_waits(const struct work *work, const struct peer *peer, const struct group *group)
+{
+    for (size_t i = 0; i < work->core->desired->workload_count; i++) {
+        const struct desired_workload *w = &work->core->desired->workloads[i];
+        bool waits = turn_awaited(work, peer, w) || prerequisites_peer_delays(work, peer, w);
+
+        if (waits && commits_find_trial(work->commits, w) == group)
+            return true;
+    }
+    return false;
+}
+
 /* Whether a changed replica is down here. It may have been replaced without a turn. */
 static bool has_unready_replica(const struct work *work, const struct group *group)
 {

@@ -345,19 +345,6 @@ static bool is_blocked(const struct work *work, const struct instance *instance)
            instance->placement == PLACEMENT_WAITING;
 }
 
-static bool is_peer_delayed(const struct work *work, const struct peer *peer,
-                            const struct group *group)
-{
-    for (size_t i = 0; i < work->core->desired->workload_count; i++) {
-        const struct desired_workload *w = &work->core->desired->workloads[i];
-        bool waits = turn_awaited(work, peer, w) || prerequisites_peer_delays(work, peer, w);
-
-        if (waits && commits_find_trial(work->commits, w) == group)
-            return true;
-    }
-    return false;
-}
-
 /* Finds the peers with the same commit that wait for a turn or for packages, and those whose health
  * timeout is running. */
 static void view_peer_timeouts(const struct work *work, const struct group *group,
@@ -371,7 +358,7 @@ static void view_peer_timeouts(const struct work *work, const struct group *grou
             state = exchange_progress(work->commits, peer, group).state;
         if (!candidate_runs(state))
             continue;
-        if (is_peer_delayed(work, peer, group))
+        if (turns_peer_waits(work, peer, group))
             seen->peers_wait = true;
         else if (state == CANDIDATE_TRYING)
             seen->peers_timed |= UINT64_C(1) << (i % 64);
