@@ -74,6 +74,7 @@ class LinkTest(AppTest):
             done = self.shell("add", "postgres", "--for", "shop", check=False)
             self.assertEqual(done.returncode, 3, done.stderr)
             self.assertIn("run again: add postgres --for shop", done.stderr)
+            self.assertNotIn("Push a fix", done.stderr)
             self.assertEqual(self.in_cluster("rev-parse", "main~1"), head)
             self.assertEqual(self.pids("shop"), before)
         self.configure_server("")

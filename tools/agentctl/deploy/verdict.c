@@ -247,7 +247,8 @@ static void print_earlier(const struct context *context, const json_t *record, c
     json_decref(history);
 }
 
-static void print_outcome(const json_t *status, const json_t *record, const char *prefix)
+static void print_outcome(const struct context *context, const json_t *status, const json_t *record,
+                          const char *prefix)
 {
     const json_t *own =
         verdict_find_state(status, member_string(json_object_get(status, "self"), "name"));
@@ -258,6 +259,8 @@ static void print_outcome(const json_t *status, const json_t *record, const char
     /* While a commit waits at a gate, the reason is about that one. */
     bool has_note = was_applied && verdict_names(own, "givenUp", commit) &&
                     member_is(own, "next", "") && !member_is(own, "reason", "");
+    /* Nobody pushes an entry of the catalogue, and add says itself what to do next. */
+    bool is_add = context->line != NULL && text_equals(context->line->name, "add");
     char rest[ERR_TEXT_MAX];
 
     if (json_object_get(record, "waitsFor") != NULL) {
@@ -275,8 +278,9 @@ static void print_outcome(const json_t *status, const json_t *record, const char
         text_join(rest, sizeof rest, " ", "%s", was_applied ? "runs again" : "keeps running");
     if (has_note)
         text_join(rest, sizeof rest, ". ", "%s", member_string(own, "reason"));
-    fprintf(stderr, "%scommit %.10s was %s, and %s. Push a fix on top of it\n", prefix, commit,
-            was_applied ? "rolled back" : "not applied", rest);
+    fprintf(stderr, "%scommit %.10s was %s, and %s%s\n", prefix, commit,
+            was_applied ? "rolled back" : "not applied", rest,
+            is_add ? "" : ". Push a fix on top of it");
 }
 
 /* Somebody who pushes only an app has no clone of the cluster's repository. */
@@ -357,7 +361,7 @@ void verdict_print_failure(const struct context *context, const json_t *record, 
     default:
         print_cause(context, record, VERDICT_FAILED_TEXT, prefix);
         if (member_true(record, "current"))
-            print_outcome(status, record, prefix);
+            print_outcome(context, status, record, prefix);
         warn_of_silent_nodes(status, commit, prefix);
     }
     json_decref(status);
