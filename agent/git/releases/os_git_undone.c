@@ -1,6 +1,7 @@
 #include "agent/git/releases/os_git_undone.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/core/revision/changes.h"
@@ -9,6 +10,7 @@
 #include "agent/git/releases/os_git_releases.h"
 
 #define WHAT "compare a release with its successor"
+#define COUNTS_MAX ((size_t)64 << 10) /* bytes that list the changed files */
 
 enum { OF_REVISION, OF_LATER, OF_EARLIER }; /* indexes of the versions of a path */
 
@@ -58,6 +60,38 @@ static bool has_same_files(const struct git_repo *repo, const char *app, const c
     return git_do(repo, &call, ERR_IO, NULL, WHAT) == ERR_NONE;
 }
 
+/* The lines that @b adds to and removes from the files of @a that remain. 0: none, or not known. */
+static long count_changed_lines(const struct git_repo *repo, const char *folder, const char *a,
+                                const char *b)
+{
+    const struct git_call call = {
+        .args = {"diff-tree", "-r", "-z", "--numstat", "--diff-filter=d", a, b, "--", folder},
+        .output_max = COUNTS_MAX};
+    struct child_result files;
+    long count = 0;
+
+    if (git_read(repo, &call, &files, NULL, WHAT) != ERR_NONE)
+        return 0;
+    for (char *at = files.output; at < files.output + files.output_size; at += strlen(at) + 1) {
+        count += strtol(at, &at, 10);
+        count += strtol(at, &at, 10);
+    }
+    child_result_free(&files);
+    return count;
+}
+
+/* Whether @later changes only other lines than @revision has. Two settings may together give files
+ * that the app has had before, and yet the second keeps the first. */
+static bool builds_on(const struct git_repo *repo, const char *folder, const char *parent,
+                      const char *revision, const char *later)
+{
+    long first = count_changed_lines(repo, folder, parent, revision);
+    long second = count_changed_lines(repo, folder, revision, later);
+
+    return first > 0 && second > 0 &&
+           count_changed_lines(repo, folder, parent, later) == first + second;
+}
+
 int git_is_undone(const struct git_repo *repo, const char *app, const char *revision,
                   const char *later, bool *is_undone, struct err *err)
 {
@@ -65,14 +99,16 @@ int git_is_undone(const struct git_repo *repo, const char *app, const char *revi
     int rc;
 
     *is_undone = false;
+    snprintf(folder, sizeof folder, "apps/%s", app);
+    snprintf(code, sizeof code, "apps/%s/src", app);
+    snprintf(parent, sizeof parent, "%.40s^", revision);
+    if (name_valid(app) && builds_on(repo, folder, parent, revision, later))
+        return check_path(repo, code, false, revision, later, is_undone, err);
     /* The whole tree stands for the objects of k3s, and for sources outside the app's folder. */
     rc = check_path(repo, strcmp(app, PART_CLUSTER) == 0 ? PART_CLUSTER : "", false, revision,
                     later, is_undone, err);
     if (rc != ERR_NONE || *is_undone || !name_valid(app))
         return rc;
-    snprintf(folder, sizeof folder, "apps/%s", app);
-    snprintf(code, sizeof code, "apps/%s/src", app);
-    snprintf(parent, sizeof parent, "%.40s^", revision);
     rc = check_path(repo, folder, true, revision, later, is_undone, err);
     if (rc == ERR_NONE && !*is_undone)
         rc = check_path(repo, code, false, revision, later, is_undone, err);
