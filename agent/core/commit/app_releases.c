@@ -62,6 +62,8 @@ struct release_cause app_releases_latest_cause(const struct commits *commits)
         memcpy(cause.workload, culprit.workload, sizeof cause.workload);
     } else if (cause.detail.log[0] == '\0' && earlier_has_failed_to_build(cause.detail.cause)) {
         cause.code = CAUSE_BUILD;
+    } else if (earlier_has_failed_to_start(cause.detail.cause)) {
+        cause.code = CAUSE_START;
     }
     return cause;
 }

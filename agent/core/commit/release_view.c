@@ -136,7 +136,7 @@ static enum release_state find_state(const struct app_release *release, const st
         [CANDIDATE_FAILED] = RELEASE_STATE_FAILED};
     const struct candidate *c = release_find_candidate(release, app);
 
-    if (c == NULL)
+    if (app == NULL || c == NULL)
         return of_result[release->value.result];
     if (app->is_suspended && candidate_is_at_gate(c->state))
         return RELEASE_STATE_SUSPENDED;
