@@ -72,7 +72,7 @@ static void describe_kept(const struct data *data, const struct status *status,
 
     if (find_running(status, claim->instance, NODE_NONE) == NULL &&
         data_find_wait(data, claim, &wait)) {
-        problem_set(&out->details, "%s %s", claim->instance, wait.what);
+        problem_describe(&out->details, "%s %s", claim->instance, wait.what);
         out->details.next = wait.next;
         out->problem = holder != NULL && flock_present(holder) && flag == DATA_FLAG_HELD
                            ? STATUS_DATA_HELD
@@ -80,36 +80,38 @@ static void describe_kept(const struct data *data, const struct status *status,
     } else if (claim->state == DATA_KEPT &&
                (flag == DATA_FLAG_MISSING || flag == DATA_FLAG_EMPTIED)) {
         out->problem = STATUS_DATA_GONE;
-        problem_set(&out->details,
-                    "%s still runs, but its data folder on %s %s, so it will not be started again",
-                    claim->instance, claim->node_name,
-                    flag == DATA_FLAG_MISSING ? "is missing" : "was emptied");
+        problem_describe(
+            &out->details,
+            "%s still runs, but its data folder on %s %s, so it will not be started again",
+            claim->instance, claim->node_name,
+            flag == DATA_FLAG_MISSING ? "is missing" : "was emptied");
         advice_set(&out->details.next, "See {}");
         advice_add_command(&out->details.next, "agentctl data");
     } else if (unused != NULL) {
         out->problem = STATUS_DATA_UNUSED;
-        problem_set(&out->details, "%s uses its folder on %s, and %s has another one",
-                    claim->instance, claim->node_name, unused->head.name);
+        problem_describe(&out->details, "%s uses its folder on %s, and %s has another one",
+                         claim->instance, claim->node_name, unused->head.name);
         advice_set(&out->details.next, "Both are kept: {} lists them for you to choose");
         advice_add_command(&out->details.next, "agentctl data");
     } else if (holder != NULL && !is_selected(holder, w)) {
         out->problem = STATUS_DATA_MISPLACED;
-        problem_set(&out->details, "%s stays with its data on %s, which its manifest excludes",
-                    claim->instance, claim->node_name);
+        problem_describe(&out->details, "%s stays with its data on %s, which its manifest excludes",
+                         claim->instance, claim->node_name);
         advice_set(&out->details.next, "To move both: {}");
         advice_add_command(&out->details.next, "agentctl data move %s NODE", claim->instance);
     } else if (w->backup.schedule != NULL && has_only_local_copies(data, claim)) {
         out->problem = STATUS_DATA_SAME_CARD;
-        problem_set(&out->details, "The copies of %s are only on %s, the same SD card as the data",
-                    claim->instance, claim->node_name);
+        problem_describe(&out->details,
+                         "The copies of %s are only on %s, the same SD card as the data",
+                         claim->instance, claim->node_name);
         advice_set(&out->details.next, "Keep one elsewhere: {}");
         advice_add_command(&out->details.next, "sudo agentctl data export %s --to data.tar.gz",
                            claim->instance);
     } else if (lacks_backup(data, w)) {
         out->problem = STATUS_DATA_NO_BACKUP;
-        problem_set(&out->details,
-                    "%s has no backup, so its data would be lost with the SD card of %s",
-                    claim->instance, claim->node_name);
+        problem_describe(&out->details,
+                         "%s has no backup, so its data would be lost with the SD card of %s",
+                         claim->instance, claim->node_name);
         advice_set(&out->details.next, "To add one, run: {}");
         advice_add_command(&out->details.next, "agentctl protect");
     }
@@ -138,9 +140,10 @@ static void describe_unset(const struct data *data, const struct status *status,
         data_describe_left_behind(data, &other, claim->node_name, &out->details);
     } else if (claim->state == DATA_NOTED) {
         out->problem = STATUS_DATA_UNSET;
-        problem_set(&out->details,
-                    "%s has files on %s and no data setting, so it may be started without them",
-                    w->name, claim->node_name);
+        problem_describe(
+            &out->details,
+            "%s has files on %s and no data setting, so it may be started without them", w->name,
+            claim->node_name);
         advice_set(&out->details.next,
                    "Add \"data: keep\" or \"data: scratch\" to its spec in %.100s", w->file);
     }
@@ -180,8 +183,9 @@ int status_fill_data(const struct work *work, struct status *status)
         out->kept = data_binds(data, claim, w);
         if (w == NULL) {
             out->problem = STATUS_DATA_ORPHAN;
-            problem_set(&out->details, "%s has a data folder on %s, and its workload was removed",
-                        claim->instance, claim->node_name);
+            problem_describe(&out->details,
+                             "%s has a data folder on %s, and its workload was removed",
+                             claim->instance, claim->node_name);
             advice_set(&out->details.next, "The folder stays until {}");
             advice_add_command(&out->details.next, "agentctl data remove %s", claim->instance);
         } else if (replica < w->replicas && out->kept) {

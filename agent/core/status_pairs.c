@@ -61,10 +61,10 @@ static void describe_waiting(const struct side *own, const struct peer *other, b
         return;
     }
     if (!own->value.filled)
-        problem_set(problem, "%s waits: %s has no complete copy yet", out->name, name);
+        problem_describe(problem, "%s waits: %s has no complete copy yet", out->name, name);
     else
-        problem_set(problem, "%s waits: the copy on %s may lack what %s has accepted alone",
-                    out->name, name, other != NULL ? other->head.name : "the other node");
+        problem_describe(problem, "%s waits: the copy on %s may lack what %s has accepted alone",
+                         out->name, name, other != NULL ? other->head.name : "the other node");
     if (is_off)
         text_join(problem->what, sizeof problem->what, ". ", "Start %s, or check its network",
                   other->head.name);
@@ -86,7 +86,7 @@ static void describe_alone(const struct side *other, struct status_pair *out)
 
     if (other->peer != NULL && !flock_present(other->peer)) {
         /* The absent Pi is a finding of its own, so the details leave it out. */
-        problem_set(&out->details, "%s", out->text);
+        problem_describe(&out->details, "%s", out->text);
         snprintf(out->text, sizeof out->text, "%s is not responding, and %s",
                  other->peer->head.name, out->details.what);
         return;
@@ -110,10 +110,10 @@ static void describe_pair(const struct status *status, const struct side *own,
     case PAIR_PAIRED:
         if (out->automatic)
             break;
-        problem_set(&out->details,
-                    "%s does not fail over by itself: two Pis need a router that works as "
-                    "tie-breaker, or a witness",
-                    out->name);
+        problem_describe(&out->details,
+                         "%s does not fail over by itself: two Pis need a router that works as "
+                         "tie-breaker, or a witness",
+                         out->name);
         advice_set(&out->details.next, "Run {}");
         advice_add_command(&out->details.next, "agentctl doctor");
         problem_write(&out->details, out->text, sizeof out->text);
@@ -129,7 +129,8 @@ static void describe_pair(const struct status *status, const struct side *own,
         describe_waiting(own, other->peer, is_any_defended(status), out);
         break;
     case PAIR_SPLIT:
-        problem_set(&out->details, "%s is stopped: two of its copies have run alone", out->name);
+        problem_describe(&out->details, "%s is stopped: two of its copies have run alone",
+                         out->name);
         advice_set(&out->details.next, "Choose one; the other is set aside: {}");
         advice_add_command(&out->details.next, "agentctl data promote %s --accept-loss --node NODE",
                            out->name);

@@ -87,8 +87,8 @@ static void check_paths(const struct status *status, const struct status_app *ap
     }
     if (cut_off == NULL)
         return;
-    problem_set(&vip->unreached_details, "its holder %.30s cannot reach %.40s on %.30s",
-                vip->owner_name, cut_off->name, cut_off->node_name);
+    problem_describe(&vip->unreached_details, "its holder %.30s cannot reach %.40s on %.30s",
+                     vip->owner_name, cut_off->name, cut_off->node_name);
     advice_set(&vip->unreached_details.next, "See {}");
     advice_add_command(&vip->unreached_details.next, "agentctl net");
     problem_write(&vip->unreached_details, vip->unreached, sizeof vip->unreached);

@@ -112,22 +112,24 @@ static void describe_unheld(const struct work *work, const char *key, struct sta
         return;
     }
     if (out->is_pair && is_pair_served_elsewhere(work, out->name)) {
-        problem_set(why, "held by nobody: its primary serves on another address, and does not fail "
+        problem_describe(why,
+                         "held by nobody: its primary serves on another address, and does not fail "
                          "over, until the nodes run the same commit");
     } else if (out->is_pair) {
-        problem_set(why, "held by nobody: its pair has no primary");
+        problem_describe(why, "held by nobody: its pair has no primary");
         advice_set(&why->next, "{} says what the pair waits for");
         advice_add_command(&why->next, "agentctl status");
     } else if (is_all_drained(work->flock)) {
-        problem_set(why, "held by nobody: every node that responds is drained or is a witness");
+        problem_describe(why,
+                         "held by nobody: every node that responds is drained or is a witness");
         advice_set(&why->next, "Run {}");
         advice_add_command(&why->next, "agentctl undrain NODE");
     } else if (vip != NULL && vip->unfenced) {
-        problem_set(why, "held by nobody: this node cannot set it up");
+        problem_describe(why, "held by nobody: this node cannot set it up");
         advice_set(&why->next, "{} has the error");
         advice_add_command(&why->next, "agentctl events");
     } else if (!voting_waits(work->addresses, why)) {
-        problem_set(why, "held by nobody: no node has its lease yet");
+        problem_describe(why, "held by nobody: no node has its lease yet");
         advice_set(&why->next, "If this lasts more than 20 s, run {} on each node");
         advice_add_command(&why->next, "agentctl doctor");
     }
@@ -217,7 +219,7 @@ static void describe_requested_address(const struct work *work, const struct ser
 
 static void describe_no_pod(struct status_vip *vip)
 {
-    problem_set(&vip->unreached_details, "the Service has no ready pod");
+    problem_describe(&vip->unreached_details, "the Service has no ready pod");
     advice_set(&vip->unreached_details.next, "; {} shows them");
     advice_add_command(&vip->unreached_details.next, "agentctl apps");
     problem_write(&vip->unreached_details, vip->unreached, sizeof vip->unreached);

@@ -29,13 +29,13 @@ static void report_disk(struct disk_watch *watch)
     if (watch->self->node == NULL || watch->self->stopping || (!wrong && !watch->reported))
         return;
     if (watch->failure != NULL) {
-        problem_set(
+        problem_describe(
             &problem,
             "the disk of %.40s %s: its SD card may be failing. See dmesg, and copy its data "
             "off now",
             dir, watch->failure);
     } else if (watch->full) {
-        problem_set(
+        problem_describe(
             &problem,
             "the disk of %.40s is full: commits, events and log lines are lost until you free "
             "some space",

@@ -78,12 +78,12 @@ static void report_stop(struct space_guard *guard, const char *name, uint64_t by
     if (bytes > 0)
         snprintf(size, sizeof size, ", at %" PRIu64 " MiB", bytes >> 20);
     if (app != NULL) {
-        problem_set(&problem, "%s is stopped because its database was filling the disk%s", app,
-                    size);
+        problem_describe(&problem, "%s is stopped because its database was filling the disk%s", app,
+                         size);
         advice_set(&problem.next, "Delete rows, then restart it: {}");
         advice_add_command(&problem.next, "ssh covey@%s.local db open %s", guard->self->name, app);
     } else {
-        problem_set(&problem, "%s " FILLER_REASON ". Its data is kept", name);
+        problem_describe(&problem, "%s " FILLER_REASON ". Its data is kept", name);
         advice_set(&problem.next, "To find large files: {}");
         advice_add_command(&problem.next, "ssh covey@%s.local run %s du -aht 10M ../",
                            guard->self->name, name);

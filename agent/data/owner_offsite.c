@@ -51,7 +51,7 @@ static void check_secrets(const struct desired *desired, const char *node, struc
 
         if (is_sealed_to(secret, node))
             continue;
-        problem_set(flaw, "off-site backups cannot open the secret %.28s", secret->name);
+        problem_describe(flaw, "off-site backups cannot open the secret %.28s", secret->name);
         advice_set(&flaw->next, ": {}");
         advice_add_command(&flaw->next, "agentctl secret rotate %s --all --keep-values",
                            secret->file);
@@ -78,10 +78,10 @@ static bool check_setup(const struct self *self, const struct desired *desired,
     if (is_here) {
         check_secrets(desired, self->name, flaw);
     } else if (!is_anywhere) {
-        problem_set(flaw,
-                    "no off-site backup is made, because no member%s%.40s holds the cluster key",
-                    desired->offsite->node != NULL ? " named " : "",
-                    desired->offsite->node != NULL ? desired->offsite->node : "");
+        problem_describe(
+            flaw, "no off-site backup is made, because no member%s%.40s holds the cluster key",
+            desired->offsite->node != NULL ? " named " : "",
+            desired->offsite->node != NULL ? desired->offsite->node : "");
         advice_set(&flaw->next, ": see {}");
         advice_add_command(&flaw->next, "agentctl node list");
     }
@@ -114,7 +114,7 @@ static void set_problem(struct offsite_runner *runner, const char *problem)
     if (text[0] == '\0')
         return;
     runner->schedule.proven = 0;
-    problem_set(&failure, "%s", text);
+    problem_describe(&failure, "%s", text);
     publish_trouble(runner, TROUBLE_BACKUP, &failure);
 }
 

@@ -52,9 +52,9 @@ static void report_app(const struct uv_sync *sync, const char *app)
         if (strcmp(conflict->app, app) != 0)
             continue;
         text_join(set_aside, sizeof set_aside, " and ", "%.10s", conflict->set_aside);
-        problem_set(&problem,
-                    "%.63s was pushed to different Pis: %.10s was taken, and %s set aside", app,
-                    conflict->taken, set_aside);
+        problem_describe(&problem,
+                         "%.63s was pushed to different Pis: %.10s was taken, and %s set aside",
+                         app, conflict->taken, set_aside);
         advice_set(&problem.next, "Its next push settles that; see {}");
         advice_add_command(&problem.next, "agentctl releases %s", app);
     }

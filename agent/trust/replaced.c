@@ -26,7 +26,8 @@ void trust_set_replaced(struct trust *trust, const char *signer)
     trust->may_be_replaced = false;
     trust->self->replaced = signer != NULL;
     if (signer != NULL) {
-        problem_set(&problem, "%.20s says that this card was replaced, so it runs nothing", signer);
+        problem_describe(&problem, "%.20s says that this card was replaced, so it runs nothing",
+                         signer);
         advice_set(&problem.next, "Before you switch it off, save what you need: {}");
         advice_add_command(&problem.next, "sudo agentctl data export NAME --to FILE");
     }

@@ -97,7 +97,7 @@ void advice_append(const struct advice *advice, const char *ssh_node, const char
     text_join(text, size, advice_is_clause(advice) ? "" : separator, "%s", written);
 }
 
-void problem_set(struct problem *problem, const char *format, ...)
+void problem_describe(struct problem *problem, const char *format, ...)
 {
     va_list args;
 

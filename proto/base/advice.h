@@ -61,7 +61,7 @@ void advice_append(const struct advice *advice, const char *ssh_node, const char
                    char *text, size_t size);
 
 /* Makes @problem a general one without advice. */
-void problem_set(struct problem *problem, const char *format, ...)
+void problem_describe(struct problem *problem, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Writes what is wrong and what to do, for a reader on a Pi. It is shortened as in shorten.h. */

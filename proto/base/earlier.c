@@ -181,7 +181,7 @@ void earlier_read_trouble(const char *subject, const char *what, struct problem 
     size_t length;
     const char *command = find_command(what, &length);
 
-    problem_set(problem, "%s", what);
+    problem_describe(problem, "%s", what);
     if (strcmp(subject, "disk") == 0 && strstr(what, " is full:") != NULL)
         problem->code = PROBLEM_DISK_FULL;
     if (strcmp(subject, "certificate") == 0 && strstr(what, " expires on ") != NULL)

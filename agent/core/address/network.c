@@ -68,17 +68,18 @@ static void describe_outside(const struct addresses *addresses, const struct hel
     suggest_pool(desired, subnet, from, to);
     if (!network_excludes(addresses, &desired->pool_first) &&
         !network_excludes(addresses, &desired->pool_last)) {
-        problem_set(problem,
-                    "%s asks for an address outside the Pis' network %s/%u. Change its manifest",
-                    vip->name, network, (unsigned)subnet->prefix);
+        problem_describe(
+            problem, "%s asks for an address outside the Pis' network %s/%u. Change its manifest",
+            vip->name, network, (unsigned)subnet->prefix);
     } else if (elsewhere != NULL) {
-        problem_set(problem,
-                    "the pool %s-%s is outside its network %s/%u, and so is %s. Connect all Pis "
-                    "to the same network",
-                    first, last, network, (unsigned)subnet->prefix, elsewhere->head.name);
+        problem_describe(
+            problem,
+            "the pool %s-%s is outside its network %s/%u, and so is %s. Connect all Pis "
+            "to the same network",
+            first, last, network, (unsigned)subnet->prefix, elsewhere->head.name);
     } else {
-        problem_set(problem, "the pool %s-%s is outside the Pis' network %s/%u", first, last,
-                    network, (unsigned)subnet->prefix);
+        problem_describe(problem, "the pool %s-%s is outside the Pis' network %s/%u", first, last,
+                         network, (unsigned)subnet->prefix);
         advice_set(&problem->next, "%s: {}", all_present ? "Run" : "When all Pis are in it");
         advice_add_command(&problem->next, "agentctl pool %s-%s", from, to);
     }
@@ -94,8 +95,8 @@ void network_report(struct addresses *addresses)
         if (!addresses->vips[i].desired)
             continue;
         if (addresses->lacks_address)
-            problem_set(&problem,
-                        "it has no IPv4 address. Check its WiFi or cable, and the router");
+            problem_describe(&problem,
+                             "it has no IPv4 address. Check its WiFi or cable, and the router");
         else if (network_excludes(addresses, &addresses->vips[i].address))
             describe_outside(addresses, &addresses->vips[i], &problem);
     }

@@ -219,8 +219,8 @@ static void stand_in(struct addresses *addresses)
         lease_run(addresses, &(struct leases_event){.type = LEASES_STAND_IN, .from = former});
     addresses->stands_in_for = former;
     if (!node_id_none(former) && late != NULL && !flock_present(late)) {
-        problem_set(&problem, "%s can hold no virtual IP until it is upgraded or %s is back",
-                    flock_name(addresses->flock, former), late->head.name);
+        problem_describe(&problem, "%s can hold no virtual IP until it is upgraded or %s is back",
+                         flock_name(addresses->flock, former), late->head.name);
         advice_set(&problem.next, "Only if that node is off for good: {}");
         advice_add_command(&problem.next, "agentctl node revoke %s", late->head.name);
     }
@@ -392,32 +392,34 @@ bool voting_waits(const struct addresses *addresses, struct problem *why)
         (turnout.absent_voter == NULL || node_id_none(find_late_voter(addresses))))
         return false;
     if (turnout.unread != NULL && !turnout.has_key_holder) { /* it may have the key */
-        problem_set(why, "held by nobody until %.30s has sent its records",
-                    turnout.unread->head.name);
+        problem_describe(why, "held by nobody until %.30s has sent its records",
+                         turnout.unread->head.name);
     } else if (awaited != NULL && turnout.has_key_holder) {
         /* It may be cut off, and hold the address. */
-        problem_set(why, "held by nobody that this node reaches. If %.12s runs, read its status",
-                    awaited->head.name);
+        problem_describe(why,
+                         "held by nobody that this node reaches. If %.12s runs, read its status",
+                         awaited->head.name);
         advice_set(&why->next, "Only if it is gone for good: {}");
         advice_add_command(&why->next, "agentctl node revoke %s", awaited->head.name);
     } else if (awaited != NULL) {
-        problem_set(why, "held by nobody that this node reaches. Check the network to %.25s",
-                    awaited->head.name);
+        problem_describe(why, "held by nobody that this node reaches. Check the network to %.25s",
+                         awaited->head.name);
         advice_set(&why->next, "Only if its card died: {}");
         advice_add_command(&why->next, "sudo agentctl node replace %s", awaited->head.name);
     } else if (turnout.is_set_missing && turnout.with_set != NULL) {
-        problem_set(
+        problem_describe(
             why,
             "held by nobody until %.30s has sent the list of voters. If this lasts, upgrade "
             "Covey on that node",
             turnout.with_set->head.name);
     } else if (!turnout.has_key_holder) {
-        problem_set(why, "held by nobody: too few voters are left, and no node has the cluster key "
+        problem_describe(why,
+                         "held by nobody: too few voters are left, and no node has the cluster key "
                          "to choose new ones");
         advice_set(&why->next, "Run {}");
         advice_add_command(&why->next, "sudo agentctl restore BACKUP");
     } else {
-        problem_set(why, "held by nobody until the voters are chosen, which takes up to 20 s");
+        problem_describe(why, "held by nobody until the voters are chosen, which takes up to 20 s");
     }
     return true;
 }

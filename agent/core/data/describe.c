@@ -100,7 +100,7 @@ static void describe_rename(const struct data *data, const struct data_claim *cl
     char id[DATA_FOLDER_TEXT];
 
     data_folder_format(claim->folder, id);
-    problem_set(why, "may be %s renamed", source != NULL ? source->instance : "a workload");
+    problem_describe(why, "may be %s renamed", source != NULL ? source->instance : "a workload");
     advice_set(&why->next, "Use that data: {}, or begin empty: {}");
     advice_add_command(&why->next, "agentctl data restore %s %s", name, id);
     advice_add_command(&why->next, "agentctl data new %s", name);
@@ -112,11 +112,11 @@ static bool describe_proposal(const struct data *data, const struct data_claim *
     const struct peer *peer = data_find_lagging(data);
 
     if (peer == NULL || claim->state == DATA_NOTED) {
-        problem_set(why, "waits for %s to take its data folder", claim->node_name);
+        problem_describe(why, "waits for %s to take its data folder", claim->node_name);
     } else if (flock_present(peer)) {
-        problem_set(why, "waits for %s to store where its data is", peer->head.name);
+        problem_describe(why, "waits for %s to store where its data is", peer->head.name);
     } else {
-        problem_set(why, "waits for %s, which may have data of it", peer->head.name);
+        problem_describe(why, "waits for %s, which may have data of it", peer->head.name);
         advice_set(&why->next, "If %s is off for good, begin empty: {}", peer->head.name);
         advice_add_command(&why->next, "agentctl data new %s", find_name(data, claim));
     }
@@ -134,29 +134,30 @@ bool data_find_wait(const struct data *data, const struct data_claim *claim, str
         return true;
     }
     if (peer == NULL) {
-        problem_set(why, "waits for its data, which was on the previous SD card of %s", node);
+        problem_describe(why, "waits for its data, which was on the previous SD card of %s", node);
     } else if (!flock_present(peer) && data->holds_all) {
-        problem_set(why, "has its data on %s, and does not run on a card that was replaced", node);
+        problem_describe(why, "has its data on %s, and does not run on a card that was replaced",
+                         node);
         return true;
     } else if (!flock_present(peer)) {
-        problem_set(why, "waits for %s, which has its data", node);
+        problem_describe(why, "waits for %s, which has its data", node);
         snprintf(condition, sizeof condition, "If %s is off for good,", node);
     } else {
         switch (data_flag_of(data, peer, claim)) {
         case DATA_FLAG_MISSING:
-            problem_set(why, "waits for its data folder, which is missing on %s", node);
+            problem_describe(why, "waits for its data folder, which is missing on %s", node);
             break;
         case DATA_FLAG_EMPTIED:
-            problem_set(why, "waits for its data: its folder on %s was emptied", node);
+            problem_describe(why, "waits for its data: its folder on %s was emptied", node);
             break;
         case DATA_FLAG_HELD:
             if (peer->self && data->holds_all) {
-                problem_set(why, "is stopped, because this card was replaced");
+                problem_describe(why, "is stopped, because this card was replaced");
                 advice_set(&why->next, "To save its data: {}");
                 advice_add_command(&why->next, "sudo agentctl data export %s --to FILE",
                                    find_name(data, claim));
             } else {
-                problem_set(why, "is stopped on %s while its data is copied", node);
+                problem_describe(why, "is stopped on %s while its data is copied", node);
             }
             return true;
         default:
@@ -185,9 +186,9 @@ void data_describe_left_behind(const struct data *data, const struct data_claim 
         claim->state == DATA_RENAMED ? data_find_source(data, claim) : NULL;
     bool is_gone = flock_find(data->flock, claim->node) == NULL;
 
-    problem_set(why, "%s was started on %s without the files that %s left on %s%s", claim->instance,
-                node, source != NULL ? source->instance : "it",
-                is_gone ? "the previous SD card of " : "", claim->node_name);
+    problem_describe(why, "%s was started on %s without the files that %s left on %s%s",
+                     claim->instance, node, source != NULL ? source->instance : "it",
+                     is_gone ? "the previous SD card of " : "", claim->node_name);
     advice_set(&why->next, "See {}, and add \"data: keep\" or \"data: scratch\" to its spec");
     advice_add_command(&why->next, "agentctl data");
 }

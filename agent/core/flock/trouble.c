@@ -20,7 +20,7 @@ static void publish_finding(struct flock *flock, const char *subject, const stru
 
 static void read_problem(const struct node_event_trouble *event, struct problem *problem)
 {
-    problem_set(problem, "%s", event->what);
+    problem_describe(problem, "%s", event->what);
     problem->code = (uint8_t)event->code;
     if (event->advice != NULL)
         advice_set(&problem->next, "%s", event->advice);

@@ -95,15 +95,16 @@ bool sealed_describe_problem(const struct work *work, struct problem *problem)
             if (!sealed_unreadable(work, secret, peer->id))
                 continue;
             if (secret->spec->scope == SECRET_SCOPE_CLUSTER) {
-                problem_set(problem,
-                            "%s cannot open the secret %s until a Pi that can has sent it the key. "
-                            "If no such Pi is left, seal the value in %s again",
-                            peer->head.name, secret->name, secret->file);
+                problem_describe(
+                    problem,
+                    "%s cannot open the secret %s until a Pi that can has sent it the key. "
+                    "If no such Pi is left, seal the value in %s again",
+                    peer->head.name, secret->name, secret->file);
                 return true;
             }
-            problem_set(problem,
-                        "%s cannot open the secret %s, sealed before its SD card was replaced",
-                        peer->head.name, secret->name);
+            problem_describe(problem,
+                             "%s cannot open the secret %s, sealed before its SD card was replaced",
+                             peer->head.name, secret->name);
             advice_set(&problem->next, ": {}, then commit and push");
             advice_add_command(&problem->next, "agentctl secret rotate %s --keep-values",
                                secret->file);

@@ -112,12 +112,13 @@ bool door_certificates_problem(const struct door_certificates *all, int64_t now,
     if (all->expiring[0] == '\0')
         return false;
     if (!expired && (all->mismatch[0] != '\0' || all->from > now)) {
-        problem_set(problem, "%s", all->from > now ? all->early : all->mismatch);
+        problem_describe(problem, "%s", all->from > now ? all->early : all->mismatch);
         return true;
     }
     rfc3339_format(all->expires * RFC3339_SECOND, 0, day);
-    problem_set(problem, "the certificate of the Route %.40s %s on %.10s: seal a new one for %s",
-                all->expiring, expired ? "expired" : "expires", day, all->host);
+    problem_describe(problem,
+                     "the certificate of the Route %.40s %s on %.10s: seal a new one for %s",
+                     all->expiring, expired ? "expired" : "expires", day, all->host);
     if (!expired)
         problem->code = PROBLEM_CERTIFICATE_EXPIRES;
     return all->expires - now <= DOOR_CERTIFICATE_NOTICE_DAYS * DAY_S;

@@ -172,7 +172,7 @@ static const struct alert *run_example(struct example e)
     if (e.app.database != NULL)
         status.desired = linked_app(apps[0].name, e.app.database, NULL);
     if (e.secret_problem != NULL)
-        problem_set(&status.secret_problem, "%s", e.secret_problem);
+        problem_describe(&status.secret_problem, "%s", e.secret_problem);
     headline_evaluate(&status);
     alerts.count = 0;
     for (int64_t ms = 0; ms < HOUR_MS; ms += ALERTS_INTERVAL_MS)

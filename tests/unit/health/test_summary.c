@@ -88,7 +88,7 @@ static struct status_data make_waiting(const struct data_claim *claim)
 {
     struct status_data data = {.claim = claim, .kept = true, .problem = STATUS_DATA_WAITS};
 
-    problem_set(&data.details, "%s waits", claim->instance);
+    problem_describe(&data.details, "%s waits", claim->instance);
     advice_set(&data.details.next, "Or run: {}");
     advice_add_command(&data.details.next, "agentctl data restore %s", claim->instance);
     problem_write(&data.details, data.text, sizeof data.text);

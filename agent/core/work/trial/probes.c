@@ -82,18 +82,18 @@ static void describe_refusal(const struct process *process, struct problem *prob
     unsigned status = process->trial->visit.refusal;
 
     if (status < 400) {
-        problem_set(problem,
-                    "%s redirects %s%s to itself. Make it trust the header X-Forwarded-Proto "
-                    "(Django: SECURE_PROXY_SSL_HEADER)",
-                    name, probe->origin, probe->path);
+        problem_describe(problem,
+                         "%s redirects %s%s to itself. Make it trust the header X-Forwarded-Proto "
+                         "(Django: SECURE_PROXY_SSL_HEADER)",
+                         name, probe->origin, probe->path);
     } else if (status < 500) {
-        problem_set(problem,
-                    "%s answers %s%s with status %u. Allow that host (Django: ALLOWED_HOSTS), "
-                    "or give readinessProbe another path",
-                    name, probe->origin, probe->path, status);
+        problem_describe(problem,
+                         "%s answers %s%s with status %u. Allow that host (Django: ALLOWED_HOSTS), "
+                         "or give readinessProbe another path",
+                         name, probe->origin, probe->path, status);
     } else {
-        problem_set(problem, "%s answers %s%s with status %u", name, probe->origin, probe->path,
-                    status);
+        problem_describe(problem, "%s answers %s%s with status %u", name, probe->origin,
+                         probe->path, status);
         advice_set(&problem->next, "; see {}");
         advice_add_command(&problem->next, "agentctl logs %s", name);
     }
@@ -274,7 +274,7 @@ bool probes_describe_trouble(const struct work *work, const struct instance *ins
     }
     if (restarts->count < PROBES_RESTARTS || !is_recent(work, restarts))
         return false;
-    problem_set(problem, "the liveness probe keeps restarting %s", instance->name);
+    problem_describe(problem, "the liveness probe keeps restarting %s", instance->name);
     advice_set(&problem->next, "; see {}");
     advice_add_command(&problem->next, "agentctl logs -p %s", instance->name);
     return true;

@@ -58,7 +58,7 @@ static void report_failing(struct work *work, const struct desired_workload *w)
     struct problem problem = {0};
 
     if (w != NULL) {
-        problem_set(&problem, "most requests to %.63s fail with a server error", w->name);
+        problem_describe(&problem, "most requests to %.63s fail with a server error", w->name);
         advice_set(&problem.next, "; see {}");
         advice_add_command(&problem.next, "agentctl routes");
     }

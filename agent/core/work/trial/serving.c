@@ -162,14 +162,14 @@ static bool describe_trouble(const struct work *work, const struct instance *ins
     struct evidence item;
 
     if (reload_examine_check(work, instance->process, &item) && item.why == WHY_REFUSED) {
-        problem_set(problem, "%s", item.text);
+        problem_describe(problem, "%s", item.text);
         return true;
     }
     if (probes_describe_trouble(work, instance, problem))
         return true;
     if (!keeps_crashing(work, instance))
         return false;
-    problem_set(problem, "%.45s keeps crashing", instance->name);
+    problem_describe(problem, "%.45s keeps crashing", instance->name);
     advice_set(&problem->next, "; see {}");
     advice_add_command(&problem->next, "agentctl logs -p %s", instance->name);
     return true;
