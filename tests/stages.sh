@@ -57,7 +57,7 @@ cross_build() {
 
 build_sanitized() {
     step "Building with AddressSanitizer and UBSan"
-    configure asan && build asan {agent,tools}/all tests/{unit,fuzz,sim}/all
+    configure asan && build asan {agent,tools}/all tests/{unit,agentctl,fuzz,sim}/all
 }
 
 has_i386() {
