@@ -139,7 +139,11 @@ class Unsupported(unittest.TestCase):
             if supported:
                 self.assertNotIn("not supported", output)
             else:
-                self.check_output(output)
+                # No agent runs here, so the push ends by saying that it has no verdict.
+                *accepted, no_verdict, pending = output.splitlines()
+                self.check_output("\n".join(accepted))
+                self.assertIn("the agent has not taken up this commit", no_verdict)
+                self.assertIn("the push is pending", pending)
 
 
 if __name__ == "__main__":
