@@ -25,7 +25,10 @@ while True:
     except OSError:
         time.sleep(0.05)
 """]
-FILLER = ["/bin/sh", "-c", "dd if=/dev/zero of=big bs=1M 2>/dev/null; exec sleep 1000"]
+# It also takes what agentd frees of its reserve to store the verdict, until its file is removed.
+FILLER = ["/bin/sh", "-c", """: >big; while [ -e big ]; do
+dd if=/dev/zero of=big bs=1M oflag=append conv=nocreat,notrunc 2>/dev/null; sleep 0.1
+done; exec sleep 1000"""]
 TALKER = ["/usr/bin/python3", "-u", "-c", """
 import time
 while True:
