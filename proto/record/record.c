@@ -168,8 +168,6 @@ static int set_own(struct records *r, const char *key, const void *value, size_t
                            .floor = a->floor};
     int rc;
 
-    if (r->config.sign != NULL)
-        r->config.sign(r->config.ctx, r->config.self, &m);
     rc = table_store(r, a, &m);
     if (rc == ERR_NONE)
         a->version = m.version;
@@ -197,6 +195,12 @@ int records_set(struct records *r, const char *key, const void *value, size_t le
     return rc;
 }
 
+/* A compaction sends all live records again, so it waits for as many deletions. */
+static bool is_compaction_due(const struct author *a)
+{
+    return a->tombstones > RECORDS_TOMBSTONES_MAX && a->tombstones > a->count - a->tombstones;
+}
+
 int records_delete(struct records *r, const char *key)
 {
     struct record *old = table_record(r->self, key, strlen(key));
@@ -207,7 +211,7 @@ int records_delete(struct records *r, const char *key)
     if (old == NULL || old->value_len == 0)
         return ERR_NOTFOUND;
     rc = set_own(r, key, "", 0);
-    if (rc == ERR_NONE && r->self->tombstones > RECORDS_TOMBSTONES_MAX)
+    if (rc == ERR_NONE && is_compaction_due(r->self))
         table_compact(r);
     return rc;
 }

@@ -28,7 +28,7 @@
 #define RECORDS_AUTHORS_MAX FLOCK_NODES_MAX /* default, this node included */
 #define RECORDS_PER_AUTHOR_MAX 512          /* tombstones included */
 #define RECORDS_BYTES_PER_AUTHOR 262144     /* default: keys and values of one author */
-#define RECORDS_TOMBSTONES_MAX 32           /* own; one more starts a compaction */
+#define RECORDS_TOMBSTONES_MAX 32           /* own; so many never start a compaction */
 #define RECORDS_EAGER_MAX 16   /* nodes up to which pushes are acknowledged, not paced */
 #define RECORDS_SENDS_MAX 16   /* messages out of one step */
 #define RECORDS_CHANGES_MAX 48 /* changes out of one step */

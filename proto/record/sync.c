@@ -40,6 +40,8 @@ uint64_t sync_send_delta(struct records *r, node_id to, const struct author *a, 
         return from;
     msg = send_to(r, to);
     delta_fill(a, from, msg);
+    if (a == r->self)
+        table_sign(r, &msg->delta);
     return msg->delta.to;
 }
 
@@ -49,6 +51,8 @@ static void send_head(struct records *r, node_id to, const struct author *a)
 
     if (!delta_head(a, msg))
         r->out->send_count--;
+    else if (a == r->self)
+        table_sign(r, &msg->delta);
 }
 
 /* Jobs */

@@ -200,6 +200,7 @@ int table_store(struct records *r, struct author *a, const struct msg_record *re
     x = copy_of(record);
     if (x == NULL)
         return ERR_NOMEM;
+    x->is_unsigned = a == r->self;
 
     r->root ^= author_hash(a);
     if (replace) {
@@ -251,26 +252,26 @@ bool table_raise_floor(struct records *r, struct author *a, uint64_t floor)
     return live;
 }
 
-void table_sign(struct records *r, struct record *record)
+void table_sign(struct records *r, struct msg_delta *delta)
 {
-    struct msg_record m = {.key = record->data,
-                           .key_len = record->key_len,
-                           .value = (const uint8_t *)record->data + record->key_len + 1,
-                           .value_len = record->value_len,
-                           .version = record->version,
-                           .floor = record->floor};
+    assert(node_id_equal(delta->author, r->config.self));
+    for (struct msg_record *m = delta->records; m < delta->records + delta->count; m++) {
+        struct record *record = table_record(r->self, m->key, m->key_len);
 
-    if (r->config.sign != NULL)
-        r->config.sign(r->config.ctx, r->config.self, &m);
-    memcpy(record->signature, m.signature, sizeof record->signature);
+        if (!record->is_unsigned || r->config.sign == NULL)
+            continue;
+        r->config.sign(r->config.ctx, r->config.self, m);
+        memcpy(record->signature, m->signature, sizeof record->signature);
+        record->is_unsigned = false;
+    }
 }
 
-static void renew(struct records *r, struct author *a, struct record *x)
+static void renew(struct author *a, struct record *x)
 {
     a->hash ^= record_hash(a, x);
     x->version = ++a->version;
     x->floor = a->floor;
-    table_sign(r, x);
+    x->is_unsigned = true;
     a->hash ^= record_hash(a, x);
 }
 
@@ -285,9 +286,9 @@ void table_compact(struct records *r)
     r->root ^= author_hash(a);
     for (uint16_t i = 0; i < a->count; i++)
         if (a->records[i]->value_len > 0 && a->records[i]->key_len > 0)
-            renew(r, a, a->records[i]);
+            renew(a, a->records[i]);
     a->floor = floor;
-    renew(r, a, a->records[0]);
+    renew(a, a->records[0]);
     drop_void(a);
     r->root ^= author_hash(a);
     assert(has_head(a) && a->tombstones == 0);
@@ -302,6 +303,6 @@ void table_jump(struct records *r, uint64_t version)
     a->floor = ((version >> 32) + BOOTS_SKIPPED) << 32;
     a->version = a->floor;
     for (uint16_t i = 0; i < a->count; i++) /* the head first */
-        renew(r, a, a->records[i]);
+        renew(a, a->records[i]);
     r->root ^= author_hash(a);
 }

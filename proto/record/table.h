@@ -15,6 +15,7 @@ struct record {
     uint64_t floor;
     uint16_t value_len; /* 0: tombstone */
     uint8_t key_len;
+    bool is_unsigned; /* an own record is signed when it is first sent */
     uint8_t signature[MSG_SIGNATURE];
     char data[]; /* the key, a zero, the value */
 };
@@ -107,7 +108,8 @@ size_t table_key_lower_bound(const struct author *a, const char *key, size_t key
 int table_store(struct records *r, struct author *a, const struct msg_record *record);
 /* Drops all records at or below @floor; true when there were any that were live. */
 bool table_raise_floor(struct records *r, struct author *a, uint64_t floor);
-void table_sign(struct records *r, struct record *record);
+/* Adds the missing signatures to @delta, which has own records. */
+void table_sign(struct records *r, struct msg_delta *delta);
 /* Gives the own records new versions and drops tombstones. */
 void table_compact(struct records *r);
 /* Starts well above @version, which an own record of another life has. */

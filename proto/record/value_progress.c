@@ -7,6 +7,7 @@
 #include "proto/base/encoding.h"
 #include "proto/wire/msg.h"
 
+#define HEX_DIGITS "0123456789abcdef"
 #define ID_BYTES ((COMMIT_TEXT - 1) / 2)
 #define NODE_COMMITS 5 /* head, passed, applied, bad and next */
 #define APP_COMMITS 3  /* good, revision and commit */
@@ -86,7 +87,7 @@ static bool has_valid_positions(const void *value)
 
 static bool parse_id(const char *commit, uint8_t id[ID_BYTES])
 {
-    if (strspn(commit, "0123456789abcdef") != COMMIT_TEXT - 1)
+    if (strspn(commit, HEX_DIGITS) != COMMIT_TEXT - 1)
         return false;
     for (size_t i = 0; i < ID_BYTES; i++)
         id[i] = (uint8_t)(hex_digit(commit[2 * i]) * 16 + hex_digit(commit[2 * i + 1]));
@@ -160,8 +161,10 @@ static uint32_t take_commit(const struct sent *sent, uint8_t position, char comm
     if (position == 0)
         return 0;
     from = &sent->commits[position - 1];
-    for (size_t i = 0; i < ID_BYTES; i++)
-        snprintf(commit + 2 * i, 3, "%02x", from->id[i]);
+    for (size_t i = 0; i < ID_BYTES; i++) {
+        commit[2 * i] = HEX_DIGITS[from->id[i] / 16];
+        commit[2 * i + 1] = HEX_DIGITS[from->id[i] % 16];
+    }
     return from->place;
 }
 

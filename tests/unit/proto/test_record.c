@@ -31,7 +31,8 @@ struct node {
     size_t changes[RECORDS_FUTURE + 1];
     struct records_change last[RECORDS_FUTURE + 1]; /* keys and values are stale */
     bool refuse;                                    /* what verify says */
-    size_t verified;
+    bool needs_signature;
+    size_t verified, signatures;
 };
 
 struct fixture {
@@ -48,9 +49,17 @@ static bool verify(void *ctx, node_id author, const struct msg_record *r)
     struct node *n = ctx;
 
     (void)author;
-    (void)r;
     n->verified++;
-    return !n->refuse;
+    return !n->refuse && (!n->needs_signature || r->signature[0] == (uint8_t)r->version);
+}
+
+static void sign(void *ctx, node_id author, struct msg_record *r)
+{
+    struct node *n = ctx;
+
+    (void)author;
+    n->signatures++;
+    r->signature[0] = (uint8_t)r->version;
 }
 
 static void copy(struct packet *p, const struct msg *msg)
@@ -153,8 +162,12 @@ static void run(struct fixture *f, int64_t ms)
 
 static void start(struct fixture *f, size_t n, uint64_t boot)
 {
-    struct records_config c = {
-        .self = f->nodes[n].id, .boot = boot, .seed = n + 1, .verify = verify, .ctx = &f->nodes[n]};
+    struct records_config c = {.self = f->nodes[n].id,
+                               .boot = boot,
+                               .seed = n + 1,
+                               .verify = verify,
+                               .sign = sign,
+                               .ctx = &f->nodes[n]};
 
     records_destroy(f->nodes[n].r);
     f->nodes[n].r = NULL;
@@ -451,6 +464,35 @@ static void nothing_deleted_comes_back(void **state)
     assert_true(equal(f));
 }
 
+static void signatures_grow_only_with_the_changes_that_are_sent(void **state)
+{
+    struct fixture *f = *state;
+    const size_t count = 400;
+    char key[16];
+
+    f->nodes[0].needs_signature = true;
+    meet(f, 0, 1);
+    run(f, 3000);
+    f->nodes[1].signatures = 0;
+    for (unsigned i = 0; i < count; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        set(f, 1, key, "starting");
+        set(f, 1, key, "ready");
+    }
+    run(f, 3000);
+    assert_true(equal(f));
+    assert_int_equal(f->nodes[1].signatures, count);
+
+    f->nodes[1].signatures = 0;
+    for (unsigned i = 0; i < count; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        assert_int_equal(records_delete(f->nodes[1].r, key), ERR_NONE);
+        run(f, 10);
+    }
+    assert_true(equal(f));
+    assert_in_range(f->nodes[1].signatures, count, 2 * count); /* the rest is for compactions */
+}
+
 /* A peer that was away while the author deleted and compacted. */
 static void compaction_reaches_who_was_away(void **state)
 {
@@ -687,6 +729,7 @@ int main(void)
         TEST(a_joining_node_asks_no_second_peer_at_once),
         TEST(a_gap_is_not_papered_over),
         TEST(nothing_deleted_comes_back),
+        TEST(signatures_grow_only_with_the_changes_that_are_sent),
         TEST(compaction_reaches_who_was_away),
         TEST(a_new_life_voids_the_one_before),
         TEST(a_lost_store_is_noticed_and_overcome),
