@@ -1,5 +1,6 @@
 /* Sends and receives datagrams, and runs the timer of the node's state machine. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 
 #define UDP_OVERHEAD 28   /* IPv4 and UDP headers: counted as sent */
 #define DATAGRAMS_MAX 128 /* read per wakeup, so that other work does not starve */
+#define RECORDS_MS 3      /* for peers' records per wakeup; the rest waits in the backlog */
 #define ROUNDS_MAX 8      /* steps of the channel per wakeup */
 
 static bool is_lease(uint8_t type)
@@ -83,28 +85,23 @@ void wire_send(struct wire *wire, const struct effect_send *send)
     wire_send_sealed(wire, &out, is_lease(send->msg.type));
 }
 
-static void handle_datagram(struct wire *wire, const struct os_udp_datagram *datagram)
+/* A message about records goes to the backlog if it @must_wait. */
+static void submit_message(struct wire *wire, const struct channel_in *in, bool must_wait)
 {
-    struct node_event event = {.type = NODE_HEARD};
-    struct channel_out out;
-    struct channel_in in = {0};
+    struct node_event event = {
+        .type = NODE_HEARD,
+        .message = {.from = in->from, .addr = in->addr, .restarted = in->restarted}};
     struct msg msg;
-    enum wire_reason reason;
 
-    out.count = 0;
-    reason = channel_open(wire->channel, os_clock_now(), &datagram->from, datagram->data,
-                          datagram->len, &in, &out);
-    wire_send_sealed(wire, &out, false);
-    wire->watcher.opened(wire->watcher.context, datagram, reason, &in);
-    if (reason != WIRE_OK || node_id_none(in.from) || wire->self->revoked)
-        return;
-    event.message.from = in.from;
-    event.message.addr = in.addr;
-    event.message.restarted = in.restarted;
-    if (in.body != NULL && !in.keys) {
-        reason = codec_decode(in.body, in.len, &msg);
+    if (in->body != NULL && !in->keys) {
+        enum wire_reason reason = codec_decode(in->body, in->len, &msg);
+
         if (reason != WIRE_OK) {
             channel_count(wire->channel, reason);
+            return;
+        }
+        if (must_wait && (msg.type == MSG_DELTA || msg.type == MSG_DIGEST)) {
+            (void)backlog_add(&wire->backlog, in); /* else it counts as lost */
             return;
         }
         event.type = NODE_MESSAGE;
@@ -113,8 +110,49 @@ static void handle_datagram(struct wire *wire, const struct os_udp_datagram *dat
     queue_submit(wire->queue, &event);
 }
 
+static void on_backlog_turn(uv_idle_t *idle)
+{
+    struct wire *wire = idle->data;
+    mono_t end = mono_add(os_clock_now(), RECORDS_MS);
+    struct backlog_entry *entry;
+
+    while ((entry = backlog_take(&wire->backlog)) != NULL) {
+        struct channel_peer peer;
+        bool is_member = channel_find_peer(wire->channel, entry->in.from, &peer) == ERR_NONE;
+
+        if (is_member && !wire->self->revoked)
+            submit_message(wire, &entry->in, false);
+        free(entry);
+        if (mono_reached(os_clock_now(), end))
+            return;
+    }
+    uv_idle_stop(idle);
+}
+
+static void handle_datagram(struct wire *wire, const struct os_udp_datagram *datagram, mono_t end)
+{
+    mono_t now = os_clock_now();
+    bool is_behind = wire->backlog.count > 0 || mono_reached(now, end);
+    struct channel_out out;
+    struct channel_in in = {0};
+    enum wire_reason reason;
+
+    out.count = 0;
+    reason =
+        channel_open(wire->channel, now, &datagram->from, datagram->data, datagram->len, &in, &out);
+    wire_send_sealed(wire, &out, false);
+    wire->watcher.opened(wire->watcher.context, datagram, reason, &in);
+    if (reason != WIRE_OK || node_id_none(in.from) || wire->self->revoked)
+        return;
+    /* Only this message tells of the peer's restart, which the leases must know first. */
+    submit_message(wire, &in, is_behind && !in.restarted);
+    if (wire->backlog.count > 0)
+        uv_idle_start(&wire->backlog_turn, on_backlog_turn);
+}
+
 static void receive_datagrams(struct wire *wire)
 {
+    mono_t end = mono_add(os_clock_now(), RECORDS_MS);
     struct os_udp_datagram datagram;
 
     for (int i = 0; i < DATAGRAMS_MAX && os_udp_receive(wire->udp, &datagram); i++) {
@@ -129,7 +167,7 @@ static void receive_datagrams(struct wire *wire)
             break;
         default:
             if (wire->self->node != NULL && !wire->self->revoked)
-                handle_datagram(wire, &datagram);
+                handle_datagram(wire, &datagram, end);
         }
     }
 }
@@ -227,6 +265,8 @@ void wire_open(struct wire *wire)
 {
     uv_timer_init(wire->self->loop, &wire->timer);
     wire->timer.data = wire;
+    uv_idle_init(wire->self->loop, &wire->backlog_turn);
+    wire->backlog_turn.data = wire;
     wire_retry_listen(wire);
 }
 
@@ -255,6 +295,7 @@ void wire_leave(struct wire *wire)
 {
     uv_link_close(wire->link, self_closed, NULL);
     wire->link = NULL;
+    backlog_clear(&wire->backlog);
     channel_destroy(wire->channel);
     wire->channel = NULL;
 }
@@ -263,8 +304,11 @@ void wire_close(struct wire *wire)
 {
     uv_link_close(wire->link, self_closed, NULL);
     wire->link = NULL;
-    if (uv_handle_get_type((uv_handle_t *)&wire->timer) == UV_TIMER)
+    backlog_clear(&wire->backlog);
+    if (uv_handle_get_type((uv_handle_t *)&wire->timer) == UV_TIMER) {
         uv_close((uv_handle_t *)&wire->timer, NULL);
+        uv_close((uv_handle_t *)&wire->backlog_turn, NULL);
+    }
     if (wire->udp >= 0)
         uv_close((uv_handle_t *)&wire->poll, udp_closed);
 }

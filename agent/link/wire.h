@@ -8,6 +8,7 @@
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
 #include "agent/git/os_git.h"
+#include "agent/link/backlog.h"
 #include "agent/link/os_udp.h"
 #include "agent/link/uv_link.h"
 #include "agent/runtime/uv_worker.h"
@@ -57,6 +58,8 @@ struct wire {
     struct channel *channel;    /* NULL until this node is in a cluster, as are ring and link */
     const struct keyring *ring; /* owned by the watcher */
     struct uv_link *link;
+    struct backlog backlog;
+    uv_idle_t backlog_turn;         /* active while the backlog has messages */
     bool listens;                   /* the TCP link accepts connections */
     char problem[VALUE_REASON_MAX]; /* why peers cannot reach this node, or "" */
     bool arms_later;                /* the running callback calls wire_arm once, at its end */
