@@ -61,7 +61,7 @@ uid_t os_users_find(const struct os_users *users, const char *name)
     return 0;
 }
 
-static int append(const char *path, const char *workload, uid_t uid, struct err *err)
+static int append(const char *path, const char *workload, uid_t uid, bool syncs, struct err *err)
 {
     FILE *file = fopen(path, "ae");
     bool failed;
@@ -69,7 +69,7 @@ static int append(const char *path, const char *workload, uid_t uid, struct err 
     if (file == NULL)
         return err_errno(err, ERR_IO, errno, "open %s", path);
     failed = fprintf(file, "%s %lu\n", workload, (unsigned long)uid) < 0 || fflush(file) != 0 ||
-             fsync(fileno(file)) != 0;
+             (syncs && fsync(fileno(file)) != 0);
     if (fclose(file) != 0 || failed)
         return err_errno(err, ERR_IO, errno, "write %s", path);
     return ERR_NONE;
@@ -100,7 +100,9 @@ int os_users_get(const char *state_dir, const char *workload, uid_t *uid, struct
         if ((taken[n / 8] & 1u << n % 8) != 0)
             continue;
         *uid = (uid_t)(OS_USERS_FIRST + n);
-        return append(path, workload, *uid, err);
+        /* A sync stops the event loop for as long as the card takes. A lost line needs none if the
+         * name alone gives that number again. */
+        return append(path, workload, *uid, n != first, err);
     }
     return err_set(err, ERR_FULL, "%s has no user left for %s", path, workload);
 }
