@@ -486,6 +486,28 @@ static struct evidence examine_workload(const struct work *work, const struct gr
     return item;
 }
 
+/* A version that has passed before needs no trial. But if a later one has stopped its process, as
+ * before a rollback, the app is not ready until that process is back. Returns how long to wait for
+ * such first starts in the apps of @group; 0 ms: there is none. */
+static mono_t find_return_time(const struct work *work, const struct group *group)
+{
+    mono_t until = {0};
+
+    for (size_t i = 0; i < work->instance_count; i++) {
+        const struct instance *instance = work->instances[i];
+        const struct desired_workload *w = instance->workload;
+        const struct supervise *m = &instance_newest(instance)->machine;
+        mono_t changed_at = mono_max(m->since, instance->placed_at);
+        bool is_first_start = m->failures == 0 && !mono_before(changed_at, group->since);
+
+        if (w == NULL || w->cron || !placement_is_here(instance->placement) || !is_first_start)
+            continue;
+        if (!is_ready(work, instance) && group_has(work->commits, group, w->app))
+            until = mono_max(until, mono_add(changed_at, group->rollout.timeout_ms));
+    }
+    return until;
+}
+
 static void view_workloads(struct work *work, struct commit_view *view)
 {
     const struct desired *desired = work->core->desired;
@@ -522,8 +544,10 @@ static void view_workloads(struct work *work, struct commit_view *view)
         item = examine_workload(work, group, w);
         commits_add_evidence(work->commits, view, &item);
     }
-    if (ready)
+    if (ready) {
         seen->stable_at = mono_max(find_failover_time(work, group), find_known_time(work, group));
+        seen->stable_at = mono_max(seen->stable_at, find_return_time(work, group));
+    }
     seen->waits = turns_restart_timeout(work, group);
     seen->peers_trying = is_peer_trying(work, group);
     seen->peers_wait = seen->peers_trying;
@@ -568,8 +592,10 @@ static bool is_concerned(const struct work *work, const struct group *group)
     for (size_t i = 0; !work->unjudged.has_all && i < work->instance_count; i++) {
         const struct instance *instance = work->instances[i];
 
-        if (instance->workload != NULL && concern_has_instance(&work->unjudged, instance) &&
-            commits_find_group(work->commits, instance->workload) == group)
+        if (instance->workload == NULL || !concern_has_instance(&work->unjudged, instance))
+            continue;
+        if (commits_find_group(work->commits, instance->workload) == group ||
+            group_has(work->commits, group, instance->workload->app))
             return true;
     }
     return work->unjudged.has_all;
