@@ -162,7 +162,7 @@ int branch_await_start(const struct context *context, const char *commit, struct
                        "%.10s is committed, but the agent has not read it yet. See agentctl status",
                        commit);
     if (branch_has_failed(context, commit, why, sizeof why))
-        return err_set(err, ERR_DEGRADED, "%.10s is committed, but is not applied: %s", commit,
+        return err_set(err, ERR_CONFLICT, "%.10s is committed, but is not applied: %s", commit,
                        why);
     return ERR_NONE;
 }

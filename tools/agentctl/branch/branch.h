@@ -37,7 +37,7 @@ int branch_move(const struct context *context, const json_t *proposal, json_t **
 int branch_await_load(const struct context *context, struct err *err);
 
 /* The same for a command that does not follow the health check of its @commit. Errors:
- * ERR_TIMEOUT, ERR_DEGRADED (it has failed at once). */
+ * ERR_TIMEOUT, ERR_CONFLICT (it has failed at once). */
 int branch_await_start(const struct context *context, const char *commit, struct err *err);
 
 /* Whether this Pi's history has @commit as failed, and @why. */

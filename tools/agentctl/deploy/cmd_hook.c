@@ -40,7 +40,7 @@ static int this_repository(char path[PATH_SIZE], char branch[GIT_BRANCH_MAX], st
     line[strcspn(line, "\n")] = '\0';
     if (strncmp(line, "ref: refs/heads/", 16) != 0 || strlen(line + 16) >= GIT_BRANCH_MAX)
         return err_set(err, ERR_INVALID, "HEAD of %.200s names no branch", path);
-    snprintf(branch, GIT_BRANCH_MAX, "%s", line + 16);
+    memcpy(branch, line + 16, strlen(line + 16) + 1);
     return ERR_NONE;
 }
 
