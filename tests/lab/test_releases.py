@@ -100,24 +100,45 @@ class Releases(AppTest):
         self.expect("wiki", "/A", "v1 2")
 
     def test_a_rollback_waits_for_the_step_that_has_stopped_the_app(self) -> None:
-        web = "web: echo 1 > $HOME/data; python3 serve\n"
+        web = ("web: echo 1 > $HOME/data; while [ -e $HOME/slow ]; do sleep 0.1; done; "
+               "python3 serve\n")
         self.push("till", {**server("v1"), "Procfile": web})
-        step = "release: cd; touch hangs; while [ -e hangs ]; do sleep 0.1; done\n"
+        step = "release: cd; touch slow hangs; while [ -e hangs ]; do sleep 0.1; done\n"
         self.push("till", {"Procfile": web + step}, "-o", "no-wait", "main")
         [mark] = eventually(
             lambda: list(self.flock.folder.glob("pi?/state/instances/till.0/hangs")),
             "the step has not begun")
+        obstacles = [mark, mark.with_name("slow")]  # for the step, and for the start after it
         with ThreadPoolExecutor(1) as pool:
             rollback = pool.submit(self.shell, "rollback", "till")
             try:
                 eventually(lambda: "Roll till" in self.in_cluster("log", "-1", "main"), "no commit")
-                for text in ("one", "two"):  # later commits get their verdicts meanwhile
-                    self.push("aside", {"index.html": text})
-                self.assertFalse(rollback.done())
+                for obstacle in obstacles:
+                    for text in ("one", "two"):  # later commits get their verdicts meanwhile
+                        self.push("aside", {"index.html": text})
+                    self.assertFalse(rollback.done(), obstacle)
+                    obstacle.unlink()
             finally:
-                mark.unlink()
+                for obstacle in obstacles:
+                    obstacle.unlink(missing_ok=True)
         self.assertIn("ready: ", rollback.result().stderr)
         self.assertEqual(self.get("till", "/X"), "v1 None")
+
+    def test_a_route_is_not_changed_on_top_of_a_failed_setting(self) -> None:
+        self.push("desk", {**server("v1"),
+                           "Procfile": 'web: python3 serve\nrelease: [ -z "$BAD" ]\n'})
+        [good] = self.pi1.json("releases", "desk")["items"]
+        self.push("aside", {"index.html": "a later commit"})
+        self.assertEqual(self.config("desk", "set", "BAD=1", check=False).returncode, 3)
+        eventually(lambda: f"{good['commit'][:10]} keeps running" in self.pi1.headline(),
+                   self.pi1.headline)
+        for command in ("domain desk add late.local", "password desk set ann"):
+            done = self.shell(*command.split(), check=False, input="a long password\n")
+            self.assertIn("take it back: rollback desk", done.stderr)
+        self.assertEqual(self.results(self.pi1, "desk"), ["failed", "ready*"])
+        self.shell("rollback", "desk")
+        self.shell("domain", "desk", "add", "late.local")
+        self.expect("late", "/BAD", "v1 None")
 
     def test_git_accepts_both_of_two_overlapping_pushes(self) -> None:
         def all_wait() -> bool:
@@ -145,7 +166,7 @@ class Releases(AppTest):
             eventually(lambda pi=pi: pi.member(self.flock.other(pi).name)["state"] == "dead",
                        pi.headline)
         self.push("both", server("v2"))
-        build = "cd $$TMPDIR; touch hangs; while [ -e hangs ]; do sleep 0.1; done; false"
+        build = "cd $$TMPDIR; touch slow hangs; while [ -e hangs ]; do sleep 0.1; done; false"
         self.push("both", {"a.c": "", "Makefile": f"a: a.c\n\t{build}\n"},
                   "-o", "no-wait", "main", pi="pi2")
         self.flock.heal()

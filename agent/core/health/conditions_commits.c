@@ -46,6 +46,20 @@ static void explain_failed_push(const struct status *status, const char *commit,
         advice_add_command(&out->next, "agentctl logs %s", culprit->workload);
 }
 
+/* What runs in place of the failed commit. The node's newest commit may be another app's. */
+static const char *find_kept(const struct status *status, const struct value_commit *commit)
+{
+    const char *app = "";
+
+    for (size_t i = 0; i < status->app_count; i++)
+        if (strcmp(status->apps[i].name, status->culprit.workload) == 0)
+            app = status->apps[i].app;
+    for (size_t i = 0; i < status->revision_count; i++)
+        if (strcmp(status->revisions[i].app, app) == 0 && status->revisions[i].revision[0] != '\0')
+            return status->revisions[i].revision;
+    return commit->commit;
+}
+
 bool check_commit_refused(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_node *n = &status->nodes[i];
@@ -72,10 +86,10 @@ bool check_commit_refused(const struct status *status, size_t i, struct finding 
     if (bad[0] != '\0' && strcmp(c->commit, bad) == 0)
         return describe_finding(out, n->name, "Commit %.10s is being rolled back: %s", bad, cause);
     if (status->agreed)
-        return describe_finding(out, n->name,
-                                "Commit %.10s was %s: %s. %.10s %s%s%s; see agentctl history", bad,
-                                outcome, cause, c->commit, has_run ? "runs again" : "keeps running",
-                                c->reason[0] != '\0' ? ". " : "", c->reason);
+        return describe_finding(
+            out, n->name, "Commit %.10s was %s: %s. %.10s %s%s%s; see agentctl history", bad,
+            outcome, cause, find_kept(status, c), has_run ? "runs again" : "keeps running",
+            c->reason[0] != '\0' ? ". " : "", c->reason);
     describe_finding(out, n->name,
                      "Commit %.10s was %s: %s. The nodes do not apply the same commit yet", bad,
                      outcome, cause);

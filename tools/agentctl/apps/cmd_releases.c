@@ -139,8 +139,8 @@ static json_t *describe_rollback(const struct release_choice *choice, const char
                             "runs: %.10s (%s). To try the other code with it, push that again\n",
                             app, to, subject);
     if (choice->withdraws)
-        return json_sprintf("this takes back the last change of %s, which does not run. %.10s "
-                            "(%s) keeps running; to go further back, roll back again\n",
+        return json_sprintf("this takes back the changes of %s since %.10s (%s), which "
+                            "keeps running; to go further back, roll back again\n",
                             app, to, subject);
     if (choice->push != NULL)
         return json_sprintf("rolling %s back to the code of %.7s (%s). Its settings and data "

@@ -96,7 +96,8 @@ int route_edit_commit(const struct context *context, struct route_edit *edit, co
                                  .files = edit->files,
                                  .subject = subject,
                                  .app = edit->app,
-                                 .is_setting = true};
+                                 .is_setting = true,
+                                 .is_for_routes = true};
     json_t *repository = NULL;
     struct err err;
     int status, rc = apps_get_repository(context, option_given(context, "--key"), INSTEAD,

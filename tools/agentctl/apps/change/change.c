@@ -7,6 +7,7 @@
 #include "tools/agentctl/apps/change/file_sets.h"
 #include "tools/agentctl/deploy/verdict.h"
 #include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/commit_files.h"
 
 struct attempt {
     json_t *head;       /* the files of the branch; NULL: it has no commit */
@@ -46,6 +47,32 @@ static int check_parent(const json_t *proposal, const json_t *expected, struct e
     branch_read_parent(proposal, parent);
     return text_equals(parent, member_string(expected, "commit")) ? ERR_NONE
                                                                   : branch_report_moved(err);
+}
+
+struct last_change {
+    enum { LAST_PASSED, LAST_OPEN, LAST_FAILED } state;
+    char commit[COMMIT_TEXT], good[COMMIT_TEXT];
+};
+
+static int find_last_change(const struct context *context, const char *app,
+                            struct last_change *last, struct err *err)
+{
+    json_t *status = NULL;
+    const json_t *record, *candidate;
+    int rc = branch_await_load(context, err);
+
+    if (rc == ERR_NONE)
+        rc = client_request(context, "GET", "/v1/status", NULL, &status, NULL, err);
+    record = app_revisions_find(status, app);
+    candidate = json_object_get(record, "candidate");
+    snprintf(last->commit, sizeof last->commit, "%s", member_string(candidate, "commit"));
+    snprintf(last->good, sizeof last->good, "%s", member_string(record, "good"));
+    if (!json_is_object(candidate) || member_is(candidate, "state", "untried"))
+        last->state = LAST_PASSED;
+    else
+        last->state = member_is(candidate, "state", "failed") ? LAST_FAILED : LAST_OPEN;
+    json_decref(status);
+    return rc;
 }
 
 /* ---- one tree ---- */
@@ -165,6 +192,48 @@ static int propose(const struct context *context, const struct file_change *chan
     return rc == ERR_NONE && attempt->withdrawal != NULL ? skip_withdrawal(attempt, err) : rc;
 }
 
+static bool has_same_workloads(const struct desired *a, const struct desired *b, const char *app)
+{
+    for (const struct desired_workload *w = a->workloads; w < a->workloads + a->workload_count;
+         w++) {
+        const struct desired_workload *other = desired_workload(b, w->name);
+
+        if (strcmp(w->app, app) == 0 && (other == NULL || other->digest != w->digest))
+            return false;
+    }
+    return true;
+}
+
+/* A failed setting stays in the branch, because the next one may correct it. One that changes no
+ * workload, such as a password, cannot. It would fail too, and yet its Route might stay in force.
+ */
+static int check_failed_setting(const struct context *context, const struct file_change *change,
+                                const struct attempt *attempt, struct err *err)
+{
+    struct desired *branch = NULL, *running = NULL;
+    struct last_change last;
+    int rc;
+
+    if (!change->is_for_routes || file_sets_has_already(attempt->base, attempt->files))
+        return ERR_NONE;
+    rc = find_last_change(context, change->app, &last, err);
+    if (rc != ERR_NONE || last.state != LAST_FAILED || last.good[0] == '\0')
+        return rc;
+    running = fetch_desired(context, "/v1/files", NULL, err);
+    rc = running != NULL ? parse_commit_files(attempt->head, &branch, err) : err->code;
+    if (rc == ERR_NONE && running != NULL &&
+        has_same_workloads(attempt->next, branch, change->app) &&
+        !has_same_workloads(branch, running, change->app))
+        rc =
+            err_set(err, ERR_CONFLICT,
+                    "the last change of %s has failed, and this one would fail with it, so nothing "
+                    "was changed. First correct that change, or take it back: rollback %s",
+                    change->app, change->app);
+    desired_free(branch);
+    desired_free(running);
+    return rc;
+}
+
 static int prepare(const struct context *context, const struct file_change *change, bool warns,
                    struct attempt *attempt, struct err *err)
 {
@@ -177,6 +246,8 @@ static int prepare(const struct context *context, const struct file_change *chan
         rc = keep_used_logins(context, change, attempt, err);
     if (rc == ERR_NONE)
         rc = apps_check_files(attempt->base, attempt->files, warns, &attempt->next, err);
+    if (rc == ERR_NONE && attempt->withdrawal == NULL)
+        rc = check_failed_setting(context, change, attempt, err);
     if (rc == ERR_NONE)
         rc = propose(context, change, attempt, err);
     if (rc == ERR_TIMEOUT || rc == ERR_UNREACHABLE)
@@ -219,32 +290,6 @@ int change_commit(const struct context *context, struct file_change *change, jso
 }
 
 /* ---- a command that is typed again ---- */
-
-struct last_change {
-    enum { LAST_PASSED, LAST_OPEN, LAST_FAILED } state;
-    char commit[COMMIT_TEXT], good[COMMIT_TEXT];
-};
-
-static int find_last_change(const struct context *context, const char *app,
-                            struct last_change *last, struct err *err)
-{
-    json_t *status = NULL;
-    const json_t *record, *candidate;
-    int rc = branch_await_load(context, err);
-
-    if (rc == ERR_NONE)
-        rc = client_request(context, "GET", "/v1/status", NULL, &status, NULL, err);
-    record = app_revisions_find(status, app);
-    candidate = json_object_get(record, "candidate");
-    snprintf(last->commit, sizeof last->commit, "%s", member_string(candidate, "commit"));
-    snprintf(last->good, sizeof last->good, "%s", member_string(record, "good"));
-    if (!json_is_object(candidate) || member_is(candidate, "state", "untried"))
-        last->state = LAST_PASSED;
-    else
-        last->state = member_is(candidate, "state", "failed") ? LAST_FAILED : LAST_OPEN;
-    json_decref(status);
-    return rc;
-}
 
 static int follow_last_change(const struct context *context, const char *app,
                               const struct last_change *last)

@@ -13,6 +13,7 @@ struct file_change {
     const char *notice;   /* lines that are printed between the commit and the wait; may be NULL */
     /* It is meant for the code of .app that runs, so the commit also takes a failed push back. */
     bool is_setting;
+    bool is_for_routes; /* it cannot correct a failed setting of a workload */
     /* Fills .files anew for the files of @base. Without it, the change is refused if another commit
      * has touched one of .files. */
     int (*edit)(void *editor, json_t *base, struct err *err);
