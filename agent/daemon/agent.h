@@ -9,6 +9,7 @@
  *   repository      the cluster's commits
  *   log_retention   the size limit of the logs
  *   disk_watch      notices a full or failing disk
+ *   server_watch    reports the problems that servers name themselves
  *   space_guard     stops the workload that is filling the disk
  *   space_peers     stops the app whose database is filling the disk of another node
  *   hardware_watch  notices undervoltage and I/O errors
@@ -33,6 +34,7 @@
 #include "agent/daemon/api/api.h"
 #include "agent/daemon/disk_watch.h"
 #include "agent/daemon/hardware_watch.h"
+#include "agent/daemon/server_watch.h"
 #include "agent/daemon/space_guard.h"
 #include "agent/data/owner_offsite.h"
 #include "agent/door/owner.h"
@@ -48,6 +50,7 @@ struct agent {
     struct repository repository;
     struct log_retention retention;
     struct disk_watch disk;
+    struct server_watch servers;
     struct space_guard space;
     struct hardware_watch hardware;
     struct history_recorder recorder;

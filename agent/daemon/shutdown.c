@@ -71,6 +71,7 @@ void agent_close(struct agent *agent)
     uv_jobs_close(&agent->jobs);
     executor_close(&agent->executor, !agent->released);
     folders_close(&agent->folders);
+    server_watch_close(&agent->servers);
     space_guard_close(&agent->space);
     certifier_close(&agent->certifier);
     enforcer_close(&agent->executor.enforcer);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/core/node_troubles.h"
+#include "agent/daemon/server_watch.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/filler.h"
@@ -288,12 +289,7 @@ static void run_measure(void *value, struct store *store)
         os_space_measure(dir, &guard->is_closed, &guard->space) && os_space_read(dir, &job->disk);
 }
 
-/* Other apps depend on such a server, and it must run for anybody to delete its data. */
-static bool is_exempt(const struct desired_workload *w)
-{
-    return w != NULL && (w->pair != NULL || w->oom_score_adjust < 0);
-}
-
+/* A server is exempt, because it must run for anybody to delete its data. */
 static void on_measured(void *value)
 {
     const struct measure_job *job = value;
@@ -307,7 +303,8 @@ static void on_measured(void *value)
         return;
     desired = node_desired(guard->self->node);
     for (size_t i = 0; i < space->count; i++)
-        space->users[i].is_exempt = is_exempt(desired_workload(desired, space->users[i].name));
+        space->users[i].is_exempt =
+            server_watch_is_server(desired_workload(desired, space->users[i].name));
     filler = space_judge(space, job->disk.available);
     if (filler != NULL)
         stop_filler(guard, desired, filler);

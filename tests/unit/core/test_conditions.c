@@ -93,6 +93,7 @@ static const struct example examples[] = {
     {"OffsiteSnapshotsDamaged", STATUS_OK,
      .trouble = {"offsite/damage", "pi2", .value.what = "lack files"}},
     {"BackupFailed", STATUS_OK, .trouble = {"backup/db.0", "pi2", .value.what = "has failed"}},
+    {"ServerReportsProblem", STATUS_OK, .trouble = {"server", "pi2", .value.what = "db: is bad"}},
     {"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "is bad"}},
     {"CronOverdue", STATUS_OK, .app = {.schedule = "@daily", .backup_overdue = NOON}},
     {"WorkloadCrashes", STATUS_OK, .app.count = 1,
