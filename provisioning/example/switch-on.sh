@@ -107,6 +107,14 @@ update_postgres() {
     done
 }
 
+# shellcheck disable=SC2016
+add_log_archive() {
+    [ -d apps/postgres/files/archive ] && ! grep -q 'path: archive' $postgres || return 0
+    sed -i -e 's/^  files: *\(\r\{0,1\}\)$/&\n    - {path: archive, source: archive, template: false}\1/' \
+        -e 's|postgres.sh}", verify]|postgres.sh}", verify, "${service:postgres/postgres}"]|' $postgres
+    echo "updated for the log archive: $postgres"
+}
+
 # ---- postgres --pair ----
 
 refuse() {
@@ -394,6 +402,7 @@ fi
 for app in "$@"; do
     [ -d "apps/$app" ] || { echo "switch-on.sh: there is no apps/$app here" >&2 && exit 2; }
     [ "$app" != postgres ] || update_postgres
+    [ "$app" != postgres ] || add_log_archive
     seal_for "$app"
     for document in "apps/$app"/*.yaml; do
         sed -i -e 's/\(replicas\|suspend\|listen\): [0-9a-z]* # on: \([0-9a-z]*\)/\1: \2/' \

@@ -3,6 +3,7 @@ ways in which PostgreSQL reports a commit that its synchronous standby lacks:
 
     /usr/bin/python3 tests/postgres/test_hooks.py build/debug/bin [TestCase.test_name ...]"""
 
+import contextlib
 import ctypes
 import os
 import shutil
@@ -45,6 +46,7 @@ class Server:
         self.env = {
             "PATH": f"{NEWEST}:/usr/bin:/bin",
             "HOME": str(self.home),
+            "TMPDIR": str(folder / "tmp"),
             "HOST": "127.0.0.2",
             "PORT": str(self.port),
             "CONFIG_DIR": str(folder / "files"),
@@ -123,6 +125,8 @@ class Server:
         if self.process is not None:
             self.process.send_signal(number)
             self.process.wait(WAIT_S)
+            with contextlib.suppress(ProcessLookupError):  # as the shim does
+                os.killpg(self.process.pid, signal.SIGKILL)
         self.process = None
 
     def lead(self) -> None:
@@ -169,6 +173,8 @@ class WithServers(unittest.TestCase):
         cls.folder = Path(tempfile.mkdtemp(prefix="covey-pair-"))
         cls.addClassCleanup(shutil.rmtree, cls.folder)
         cls.folder.chmod(0o755)
+        (cls.folder / "tmp").mkdir()
+        (cls.folder / "tmp").chmod(0o1777)
         shutil.copytree(ROOT / "provisioning/example/apps/postgres/files", cls.folder / "files")
 
     @classmethod
@@ -269,6 +275,8 @@ class Pair(WithServers):
             "DO $$ BEGIN FOR i IN 1..10 LOOP INSERT INTO t VALUES (0); "
             "PERFORM pg_switch_wal(); END LOOP; END $$"
         )
+        held = "SELECT pg_current_wal_lsn() - restart_lsn < 2 ^ 24 FROM pg_replication_slots"
+        eventually(lambda: self.primary.sql(held) == "t", "the archive holds the log", WAIT_S)
         self.primary.sql("CHECKPOINT")
         self.assertFalse((self.primary.home / "data/pg_wal" / first).exists())
 

@@ -104,6 +104,8 @@ class SwitchOn(flock.FlockTest):
         self.flock.push({DOCUMENT: text})
         for script in (EXAMPLE / "apps/postgres/files").glob("*.sh"):
             shutil.copy(script, self.flock.desired / "apps/postgres/files")
+        archive = "apps/postgres/files/archive"
+        shutil.copytree(EXAMPLE / archive, self.flock.desired / archive)
         result = self.flock.type_switch_on("postgres")
         self.assertEqual((result.returncode, result.stderr), (0, ""))
         before = self.flock.server_pid(self.pi2)
@@ -113,6 +115,7 @@ class SwitchOn(flock.FlockTest):
         self.assertNotIn("updated", self.flock.type_switch_on("postgres").stdout)
         self.flock.must(self.pi1, "data", "backup", "postgres")
         self.flock.must(self.pi1, "data", "verify", "postgres")
+        self.assertIn("the log archive is verified", self.pi1.ctl("logs", "postgres").stdout)
         self.flock.sql("DROP TABLE IF EXISTS t", self.pi2.address)
         self.flock.must(self.pi1, "data", "restore", "postgres")
         address = flock.ADDRESS[self.pi1.instances("postgres")["postgres.0"]["node"]]

@@ -26,6 +26,7 @@ spec:
     - {path: settings.conf, source: settings.conf, template: false}
     - {path: links.sh, source: links.sh, template: false}
     - {path: db.sh, source: db.sh, template: false}
+    - {path: archive, source: archive, template: false}
     - {path: links, source: links, onChange: Hook}
   env:
     - {name: POSTGRES_USER, value: covey}
@@ -47,7 +48,7 @@ spec:
     restore:
       exec: {command: [/bin/sh, "${file:postgres.sh}", restore]}
     verify:
-      exec: {command: [/bin/sh, "${file:postgres.sh}", verify]}
+      exec: {command: [/bin/sh, "${file:postgres.sh}", verify, "${service:postgres/postgres}"]}
   # PostgreSQL's fast shutdown: open transactions are rolled back, everything is written.
   stopSignal: SIGINT
   terminationGracePeriodSeconds: 120

@@ -3,6 +3,8 @@
 #   db.sh list                     prints each app that has a database, a tab, and the size
 #   db.sh open APP [ARGUMENT...]   psql, as the app
 #   db.sh export APP               writes a dump in pg_dump's custom format
+#   db.sh export APP --at TIME     the same as of a time in Unix seconds, from the log archive (archive/replay.sh)
+#   db.sh history                  prints the spans of such times
 #   db.sh import APP [--yes]       replaces the database by the dump on standard input
 #   db.sh undo APP                 exchanges the database with the one that the last import has replaced
 #   db.sh delete APP               deletes the database and the role of an app that is not linked
@@ -212,6 +214,14 @@ SQL
     echo "The database of $app is deleted. The nightly dumps have it until they expire."
 }
 
+ask_archive() { # ARGUMENT...
+    [ -d "$CONFIG_DIR/archive" ] || { echo "this PostgreSQL has no log archive. Run: add postgres --update" >&2 && exit 2; }
+    export PGUSER=covey_backup PGPASSWORD="$BACKUP_PASSWORD"
+    exec sh "$CONFIG_DIR/archive/replay.sh" "$@"
+}
+
+[ "$verb" != history ] || ask_archive history
+[ "$verb ${3:-}" != "export --at" ] || ask_archive export "$name" "${4:-}"
 case $verb in
 open | import | undo) require_link ;;
 export | delete) require_database ;;

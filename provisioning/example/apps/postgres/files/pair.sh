@@ -12,6 +12,7 @@ FULL_KB=1024  # a primary with less free space than this hands over to its stand
 ROOM_KB=65536 # and a standby needs this much to start
 STALL_S=4     # a standby whose replay stands still for this long could not take over
 LAG_S=30      # nor could one whose replay is this far behind, within the timeout of "alone"
+ARCHIVE_S=20  # a standby fetches the log archive for this long before it starts, and the rest afterwards
 CARRIED='postgresql.conf postgresql.auto.conf pg_hba.conf pg_ident.conf'
 # A standby stops replaying if one of these is lower than on the primary.
 LIMITS='max_connections max_worker_processes max_wal_senders max_prepared_transactions max_locks_per_transaction'
@@ -103,7 +104,7 @@ EOF
 include '$data/postgresql.conf'
 # No replication slot: this is all the log that is kept for an absent standby.
 wal_keep_size = 128MB
-# A copy in progress has a temporary slot.
+# A copy in progress and the log archive have temporary slots.
 max_slot_wal_keep_size = 1GB
 wal_sender_timeout = 6s
 wal_receiver_timeout = 6s
@@ -165,6 +166,7 @@ run() {
     [ -x "$bin/postgres" ] || exec /bin/sh "$CONFIG_DIR/postgres.sh" run # says what to install
     write_settings
     rm -f "$settings/lower" "$settings/raised"
+    [ ! -d "$CONFIG_DIR/archive" ] || /bin/sh "$CONFIG_DIR/postgres.sh" archive $$
     source=
     if [ "$PAIR_ROLE" = standby ]; then
         log_in "$(cat "$settings/login" 2>/dev/null || echo current)"
@@ -323,6 +325,9 @@ follow() {
     [ "$clean" = yes ] || copy_primary
     touch "$data/standby.signal"
     sync "$data/standby.signal" "$data" "$HOME"
+    if [ "$clean" != yes ] && [ -d "$CONFIG_DIR/archive" ]; then
+        timeout $ARCHIVE_S sh "$CONFIG_DIR/archive/exchange.sh" run || echo "the log archive is copied later"
+    fi
 }
 
 # ---- on the primary ----
@@ -355,7 +360,7 @@ SELECT coalesce(
      WHERE application_name = :'standby' ORDER BY backend_start DESC LIMIT 1),
     (SELECT pg_size_pretty(backup_streamed) || ' of ' || pg_size_pretty(backup_total) || ', ' ||
             100 * backup_streamed / nullif(backup_total, 0) || '%|'
-     FROM pg_stat_progress_basebackup LIMIT 1),
+     FROM pg_stat_progress_basebackup WHERE backup_total IS NOT NULL LIMIT 1),
     'not connected|')
 EOF
     ) || exit 2
@@ -457,6 +462,7 @@ follow) follow ;;
 keeps-up) keeps_up ;;
 pair) pair ;;
 alone) alone ;;
+admin) use_own_version && admin ;; # for archive/exchange.sh
 carry) use_own_version && carry_settings running ;;
 *) echo "usage: pair.sh init|run|follow|keeps-up|pair|alone|carry" >&2 && exit 2 ;;
 esac

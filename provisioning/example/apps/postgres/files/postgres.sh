@@ -5,7 +5,7 @@
 #   ready     the probe, which logs in; the first one after a start gives the users their sealed passwords
 #   restore   makes a data folder with the newest installed PostgreSQL, and loads the dump in $BACKUP_DIR
 #   verify    starts a restored folder and queries each of its databases
-#   prepare, session, roles, links   the parts that pair.sh and links.sh need too
+#   prepare, session, roles, links, archive   the parts that pair.sh and links.sh need too
 set -eu
 umask 077
 data=$HOME/data
@@ -121,6 +121,12 @@ links() {
     [ ! -e "$CONFIG_DIR/links.sh" ] || sh "$CONFIG_DIR/links.sh" apply || echo "the linked apps' logins were not updated" >&2
 }
 
+# The recorder must not be a child of the server, which would take its failure for a crash.
+# A background job would ignore the stop signal.
+start_archive() { # PID of the server
+    [ ! -d "$CONFIG_DIR/archive" ] || (env --default-signal sh "$CONFIG_DIR/archive/record.sh" beside "$1" &)
+}
+
 # ---- a single server ----
 
 # The users of a former pair may no longer log in.
@@ -177,7 +183,12 @@ run() {
     said=$(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 36500 -subj /CN=postgres \
         -keyout "$settings/server.key" -out "$settings/server.crt" 2>&1) ||
         fail "openssl cannot make a certificate: $(echo "$said" | tail -n 1)"
-    printf "include '%s'\n" "$data/postgresql.conf" settings.conf >"$settings/postgresql.conf"
+    {
+        # The log that waits for the archive: at least this much across a restart, and at most this much.
+        [ ! -d "$CONFIG_DIR/archive" ] || printf '%s\n' 'wal_keep_size = 128MB' 'max_slot_wal_keep_size = 1GB'
+        printf "include '%s'\n" "$data/postgresql.conf" settings.conf
+    } >"$settings/postgresql.conf"
+    start_archive $$
     touch "$settings/passwords-due"
     [ "$HOST" = 0.0.0.0 ] || HOST=$HOST,127.0.0.1 # a port is bound once
     exec "$bin/postgres" -D "$data" -c config_file="$settings/postgresql.conf" -c listen_addresses="$HOST" \
@@ -235,7 +246,8 @@ restore() {
     [ -n "${BACKUP_VERIFY:-}" ] || "$bin/vacuumdb" --all --analyze-only --quiet || :
 }
 
-verify() {
+verify() { # [HOST:PORT of the real server]
+    [ -z "$1" ] || sh "$CONFIG_DIR/archive/verify.sh" "$1"
     open_private
     start_private || fail "$(why_not_started)"
     sh "$CONFIG_DIR/backup.sh" check
@@ -246,7 +258,7 @@ init) [ -s "$data/PG_VERSION" ] || first_start ;;
 run) run ;;
 ready) ready ;;
 restore) restore ;;
-verify) verify ;;
+verify) verify "${2:-}" ;;
 prepare)
     remove_stale_locks
     take_settings_from_git
@@ -255,5 +267,6 @@ prepare)
 session) session ;;
 roles) roles ;;
 links) links ;;
+archive) start_archive "$2" ;;
 *) echo "usage: postgres.sh init|run|ready|restore|verify" >&2 && exit 2 ;;
 esac

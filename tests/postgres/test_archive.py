@@ -1,0 +1,328 @@
+"""The log archive on real PostgreSQL servers, without agents:
+
+/usr/bin/python3 tests/postgres/test_archive.py build/debug/bin [TestCase.test_name ...]"""
+
+import contextlib
+import ctypes
+import gzip
+import os
+import shutil
+import signal
+import subprocess
+import time
+import unittest
+import uuid
+from collections.abc import Callable
+from pathlib import Path
+
+from test_hooks import WAIT_S, Server, WithServers, eventually
+
+AS_SHOP = 'PGPASSWORD=secret psql -qAtXw -h 127.0.0.1 -p $PORT -U app_shop -c "$1"'
+ROWS_AT = """sh $CONFIG_DIR/db.sh export shop --at $1 >dump 2>said || { cat said; exit 1; }
+pg_restore --data-only --table=t -f - dump | sed -n '/^COPY/,/^\\\\/p' | sed '1d;$d'"""
+NOISE = """SELECT FROM pg_logical_emit_message(true, 'noise',
+    (SELECT string_agg(sha512(random()::text::bytea), '') FROM generate_series(1, %d * 16384)))"""
+CLONE_NEWNS = 0x20000
+DAY_S = 86400
+
+
+def files(server: Server, pattern: str = "*") -> list[Path]:
+    return sorted((server.home / "archive/files").glob(pattern))
+
+
+def problem(server: Server) -> str:
+    with contextlib.suppress(FileNotFoundError):
+        return (server.home / ".covey-problem").read_text().strip()
+    return "no report"
+
+
+def spans(server: Server) -> list[list[int]]:
+    lines = server.shell("sh $CONFIG_DIR/db.sh history").splitlines()
+    return [[int(word) for word in line.split()] for line in lines]
+
+
+def until(server: Server, condition: Callable[[], object]) -> None:
+    eventually(condition, lambda: f"{problem(server)}\n{files(server)}\n{server.log_tail()}", WAIT_S)
+
+
+def write(server: Server, statement: str) -> float:
+    """Returns a time after its commit."""
+    server.shell(AS_SHOP, statement)
+    return time.time()
+
+
+def add(server: Server, row: str) -> float:
+    return write(server, f"INSERT INTO t VALUES ('{row}')")
+
+
+def rows_at(server: Server, moment: float) -> str:
+    return "".join(server.shell(ROWS_AT, f"{moment:.6f}").split())
+
+
+def refusal(server: Server, moment: object, app: str = "shop") -> tuple[int, str]:
+    return server.attempt(f"export {app} --at {moment}", script="db.sh", errors="replace")
+
+
+def finish_segment(server: Server) -> Path:
+    name = server.sql("SELECT pg_walfile_name(pg_switch_wal() - 1)")
+    stored = server.home / f"archive/files/{name}.gz"
+    until(server, stored.exists)
+    return stored
+
+
+def drop_from_pg_wal(segment: Path, *servers: Server) -> None:
+    """Leaves only the archive's copy. The primary is the first of @servers."""
+
+    def is_gone() -> bool:
+        for server in servers:
+            server.sql("CHECKPOINT")
+        return not any((one.home / "data/pg_wal" / segment.stem).exists() for one in servers)
+
+    until(servers[0], is_gone)
+
+
+def verify(server: Server) -> tuple[int, str]:
+    return server.attempt(f"127.0.0.1:{server.port}", script="archive/verify.sh")
+
+
+def cut_power(server: Server) -> None:
+    os.killpg(server.process.pid, signal.SIGKILL)
+    server.stop(signal.SIGKILL)
+
+    def kill_the_rest() -> bool:
+        found = False
+        for process in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if (process / "cwd").readlink().is_relative_to(server.home):
+                    os.kill(int(process.name), signal.SIGKILL)
+                    found = True
+        return not found
+
+    until(server, kill_the_rest)
+
+
+def make_earlier_boot(server: Server, correction_s: int) -> None:
+    """Gives this boot's marks to an earlier one, whose clock was corrected at its end."""
+    this, earlier = Path("/proc/sys/kernel/random/boot_id").read_text()[:8], uuid.uuid4().hex[:8]
+    for marks in files(server, f"*.{this}.*.marks"):
+        marks.write_text(marks.read_text().replace(f" {this}\n", f" {earlier}\n"))
+        newest = marks.rename(marks.with_name(marks.name.replace(this, earlier)))
+    timeline, _, uptime, clock, _ = newest.read_text().splitlines()[-1].split()
+    high, low = server.shell("pg_controldata data | sed -n 's/^Latest checkpoint location: *//p'").split("/")
+    position, passed = (int(high, 16) << 32) + int(low, 16), int(time.time()) + 1 - int(clock)
+    with newest.open("a") as marks:
+        print(timeline, position, int(uptime) + passed, int(clock) + passed + correction_s, earlier, file=marks)
+
+
+class WithArchive(WithServers):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        (cls.folder / "files/links/shop").write_text("secret")
+        (cls.folder / "files/settings.conf").write_text("wal_keep_size = 0\n")
+
+    def new_server(self) -> Server:
+        server = Server(self.folder, uuid.uuid4().hex[:8])
+        self.addCleanup(server.stop, signal.SIGQUIT)
+        return server
+
+    def begin_history(self, server: Server) -> None:
+        until(server, lambda: spans(server) and problem(server) == "")
+        write(server, "CREATE TABLE t (a text)")
+
+
+class Single(WithArchive):
+    def start(self, card_mb: int = 0, **env: str) -> Server:
+        server = self.new_server()
+        server.env |= env
+        if card_mb:
+            self.assertEqual(ctypes.CDLL(None).unshare(CLONE_NEWNS), 0)
+            subprocess.run(["mount", "--make-rslave", "/"], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={card_mb}M", "card", server.home], check=True)
+            self.addCleanup(subprocess.run, ["umount", "--lazy", server.home], check=True)
+        server.hook("init", script="postgres.sh")
+        server.start("postgres.sh")
+        self.begin_history(server)
+        return server
+
+    def test_each_moment_comes_back(self) -> None:
+        server = self.start()
+        write(server, "CREATE UNLOGGED TABLE cache AS SELECT 1 AS a")
+        first = add(server, "a")
+        drop_from_pg_wal(finish_segment(server), server)
+        second = add(server, "b")
+        write(server, "DELETE FROM t")
+        self.assertEqual(rows_at(server, first), "a")
+        server.shell("sh $CONFIG_DIR/db.sh import shop <dump")
+        imported = add(server, "c")
+        cut_power(server)
+        server.start("postgres.sh")
+        self.assertEqual(rows_at(server, second), "ab")
+        self.assertEqual(rows_at(server, imported), "ac")
+        self.assertEqual((server.home / "said").read_text(), f"covey-moment: {int(imported)}\n")
+        last = add(server, "d")
+        self.assertEqual(rows_at(server, last + DAY_S), "acd")
+        server.sql("DROP DATABASE app_shop")
+        self.assertEqual(rows_at(server, last), "acd")
+        self.assertEqual(refusal(server, last, "wiki")[0], 4)
+        self.assertEqual(refusal(server, "noon")[0], 1)
+        ((begin, _),) = spans(server)
+        status, said = refusal(server, begin - 1)
+        self.assertEqual(status, 3)
+        self.assertIn(time.strftime("has %F %T %Z to", time.localtime(begin)), said)
+        self.assertFalse((server.home / "archive/scratch").exists())
+
+    def test_a_damaged_segment_is_a_gap_until_the_owner_accepts_it(self) -> None:
+        server = self.start()
+        self.assertEqual(verify(server)[0], 0)
+        self.assertIn("the log archive replays: 3 databases", server.log_tail())
+        add(server, "a")
+        segment = finish_segment(server)
+        drop_from_pg_wal(segment, server)
+        lost = add(server, "b")
+        whole = segment.read_bytes()
+        segment.write_bytes(whole[:-100])
+        self.assertEqual(verify(server), (1, f"only the dump does: the log archive had a damaged file, {segment.name}"))
+        until(server, lambda: "has a gap before" in problem(server) and spans(server))
+        self.assertEqual(refusal(server, lost)[0], 3)
+        self.assertIn("has a gap before", verify(server)[1])
+        self.assertEqual(rows_at(server, add(server, "c")), "abc")
+        (server.home / "archive/promised").unlink()
+        self.assertEqual(verify(server)[0], 0)
+        until(server, lambda: problem(server) == "")
+
+    def test_a_log_that_ends_early_fails_the_replay(self) -> None:
+        server = self.start()
+        add(server, "a")
+        segment = finish_segment(server)
+        moment = add(server, "b")
+        segment.write_bytes(gzip.compress(bytes(16 << 20), 1))
+        self.assertIn("does not replay", refusal(server, moment)[1])
+        until(server, lambda: "does not replay" in problem(server))
+        self.assertIn("does not replay", verify(server)[1])
+
+    def test_a_corrected_clock_moves_the_commits_and_old_history_expires(self) -> None:
+        server = self.start()
+        moment = add(server, "a")
+        add(server, "b")
+        (oldest,) = files(server, "*.tar.gz")
+        server.stop()
+        make_earlier_boot(server, -20 * DAY_S)
+        server.start("postgres.sh")
+        until(server, lambda: len(files(server, "*.tar.gz")) == 2)
+        add(server, "c")
+        self.assertEqual(rows_at(server, moment - 20 * DAY_S), "a")
+        self.assertEqual(rows_at(server, moment - 6 * DAY_S), "ab")
+        server.stop()
+        make_earlier_boot(server, -8 * DAY_S)
+        server.start("postgres.sh")
+        until(server, lambda: not oldest.exists())
+        self.assertEqual(rows_at(server, moment - 7 * DAY_S), "abc")
+        self.assertEqual(problem(server), "")
+
+    def test_the_limit_takes_the_oldest_history(self) -> None:
+        server = self.start(ARCHIVE_MAX_MB="24")
+        early = add(server, "a")
+        for _ in range(3):
+            newest = files(server, "*.tar.gz")[-1]
+            server.sql(NOISE % 6)
+            finish_segment(server)
+            until(server, lambda before=newest: files(server, "*.tar.gz")[-1] != before)
+        until(server, lambda: "reaches back only to" in problem(server))
+        self.assertEqual(verify(server)[0], 0)
+        self.assertLessEqual(sum(file.stat().st_size for file in files(server)), 24 << 20)
+        self.assertEqual(refusal(server, early)[0], 3)
+        self.assertEqual(rows_at(server, add(server, "b")), "ab")
+
+    def test_a_nearly_full_card_stops_only_the_archive(self) -> None:
+        server = self.start(card_mb=400)
+        moment = add(server, "a")
+        finish_segment(server)
+        add(server, "b")
+        before = files(server, "*.gz")
+        server.shell(f"fallocate -l {shutil.disk_usage(server.home).free - (45 << 20)} filler")
+        server.sql("SELECT pg_switch_wal()")
+        until(server, lambda: "the card is nearly full" in problem(server))
+        self.assertIn("MB more free space", refusal(server, moment)[1])
+        add(server, "c")
+        self.assertEqual(files(server, "*.gz"), before)
+        (server.home / "filler").unlink()
+        finish_segment(server)
+        until(server, lambda: problem(server) == "")
+        self.assertEqual(rows_at(server, moment), "a")
+
+    def test_an_earlier_data_folder_begins_a_new_archive(self) -> None:
+        server = self.start()
+        server.stop()
+        server.shell("cp -a data earlier")
+        server.start("postgres.sh")
+        add(server, "a")
+        finish_segment(server)
+        server.stop()
+        server.shell("rm -r data; mv earlier data")
+        server.start("postgres.sh")
+        until(server, lambda: (server.home / "archive.former").exists() and spans(server))
+        self.assertEqual(rows_at(server, add(server, "b")), "b")
+
+
+class Pair(WithArchive):
+    def start(self) -> tuple[Server, Server]:
+        one, two = self.new_server(), self.new_server()
+        one.lead()
+        self.begin_history(one)
+        two.follow(one)
+        one.hook("pair")
+        return one, two
+
+    def test_the_history_outlives_both_cards(self) -> None:
+        one, two = self.start()
+        moments = {"a": add(one, "a")}
+        cut_power(one)
+        two.hook("alone")
+        moments["ab"] = add(two, "b")
+        drop_from_pg_wal(finish_segment(two), two)
+        moments["abc"] = add(two, "c")
+        new = self.new_server()
+        new.follow(two)
+        two.hook("pair")
+        moments["abcd"] = add(two, "d")
+        cut_power(two)
+        new.hook("alone")
+        write(new, "DELETE FROM t")
+        self.assertEqual([rows_at(new, moment) for moment in moments.values()], list(moments))
+        self.assertEqual(len(spans(new)), 1)
+        self.assertEqual(verify(new)[0], 0)
+
+    def test_what_a_former_primary_wrote_alone_is_left_out(self) -> None:
+        one, two = self.start()
+        add(one, "a")
+        two.stop()
+        one.hook("alone")
+        diverged = add(one, "x")
+        finish_segment(one)
+        cut_power(one)
+        two.lead()
+        moment = add(two, "b")
+        one.follow(two)
+        two.hook("pair")
+        two.stop()
+        one.hook("alone")
+        self.assertEqual([rows_at(one, diverged), rows_at(one, moment)], ["a", "ab"])
+
+    def test_each_pi_repairs_the_other(self) -> None:
+        one, two = self.start()
+        moment = add(one, "a")
+        (base,) = files(one, "*.tar.gz")
+        whole = base.read_bytes()
+        for server in (one, two):
+            copy = server.home / "archive/files" / base.name
+            copy.write_bytes(whole[:-1])
+            self.assertEqual(verify(one)[0], int(server is one))
+            finish_segment(one)
+            until(two, lambda copy=copy: copy.exists() and copy.read_bytes() == whole)
+            self.assertEqual(rows_at(one, moment), "a")
+        until(two, lambda: problem(one) == problem(two) == "")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
