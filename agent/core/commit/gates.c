@@ -88,9 +88,53 @@ static bool follow_rest(struct commits *commits, struct group *group)
     rest = groups_find(commits, app_newest(awaited));
     if (rest == NULL || is_invalid(rest))
         return false;
-    shorten_format(text, sizeof text, "%s waits until %s is ready", app->name, awaited->name);
+    shorten_format(text, sizeof text, "%s waits for the change of %s", app->name, awaited->name);
     show(group, VALUE_HOLDUP_WAITING, text);
     return true;
+}
+
+/* Whether a workload of @group needs a secret or a workload of the app @name. */
+static bool needs_app(const struct commits *commits, const struct group *group, const char *name)
+{
+    const struct desired *head = commits->head->desired;
+
+    for (size_t i = 0; i < head->workload_count; i++) {
+        const struct desired_workload *w = &head->workloads[i];
+
+        if (!group_has(commits, group, w->app))
+            continue;
+        for (size_t k = 0; w->secrets != NULL && w->secrets[k] != NULL; k++) {
+            const struct desired_secret *secret = desired_secret(head, w->secrets[k]);
+
+            if (secret != NULL && strcmp(secret->app, name) == 0)
+                return true;
+        }
+        for (size_t k = 0; w->needs != NULL && w->needs[k] != NULL; k++) {
+            const struct desired_workload *needed = desired_workload(head, w->needs[k]);
+
+            if (needed != NULL && strcmp(needed->app, name) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The error of the invalid @group is not shown, because the repository does not have it. */
+static void show_needed_change(const struct commits *commits, struct group *group)
+{
+    const struct revisions *all = &commits->revisions;
+    char text[VALUE_REASON_MAX] = "it needs another change, and waits for the open releases";
+
+    for (const struct app *app = all->apps; app < all->apps + all->count; app++) {
+        const struct group *other = groups_find(commits, app_newest(app));
+        bool is_open = other != NULL && other != group && other->phase != GROUP_UNTRIED;
+
+        if (is_open && needs_app(commits, group, app->name)) {
+            shorten_format(text, sizeof text, "it waits for the change of %s", app->name);
+            break;
+        }
+    }
+    show(group, VALUE_HOLDUP_WAITING, text);
 }
 
 /* The head is valid, so @group needs the change of another group. It waits for their verdicts. If
@@ -104,9 +148,7 @@ static void handle_invalid(struct commits *commits, struct group *group)
         if (other == group || other->phase == GROUP_UNTRIED)
             continue;
         if (!is_invalid(other)) {
-            shorten_format(item.text, sizeof item.text, "it waits for the verdict on %.10s: %s",
-                           other->commit, group->gate.wanted->error);
-            show(group, VALUE_HOLDUP_WAITING, item.text);
+            show_needed_change(commits, group);
             return;
         }
         partner = other;
