@@ -139,6 +139,8 @@ class Releases(AppTest):
         self.shell("rollback", "desk")
         self.shell("domain", "desk", "add", "late.local")
         self.expect("late", "/BAD", "v1 None")
+        done = self.shell("wait", "healthy", f"commit={good['commit']}", check=False)
+        self.assertIn("a later release has replaced it", done.stderr)
 
     def test_git_accepts_both_of_two_overlapping_pushes(self) -> None:
         def all_wait() -> bool:

@@ -42,6 +42,7 @@ static void only_a_release_that_was_ready_comes_back_unasked(void **state)
         {{" c building", "*b checking", " a ready"}, .index = 2},
         {{" b failed", "*b ready", " a ready"}, .index = 1, .with_settings = true},
         {{"*c ready", " b unknown", " a ready"}, .rc = ERR_CONFLICT},
+        {{" b checking", " b ready", " a ready"}, .index = 1, .with_settings = true},
         {{" a failed"}, .rc = ERR_NOTFOUND},
     };
 
@@ -100,6 +101,21 @@ static void a_setting_or_a_rollback_has_the_code_of_a_push(void **state)
     json_decref(releases);
 }
 
+static void a_release_does_not_get_the_result_of_another_app(void **state)
+{
+    json_t *releases = make_releases((const char *[]){" a ", NULL});
+    json_t *records = json_pack("[{s:s, s:s}]", "commit", "abcd0", "state", "dropped");
+    json_t *history = json_pack("[{s:s, s:s}]", "commit", "abcd0", "result", "ready");
+
+    (void)state;
+    release_results_add(releases, records, history);
+    assert_string_equal(json_string_value(json_object_get(json_array_get(releases, 0), "result")),
+                        "unknown");
+    json_decref(releases);
+    json_decref(records);
+    json_decref(history);
+}
+
 /* The merge abcd0 has taken abcd1 before its verdict, and has set abcd2 aside. */
 static void a_failed_merge_goes_back_to_the_version_that_runs(void **state)
 {
@@ -128,6 +144,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_release_that_was_ready_comes_back_unasked),
         cmocka_unit_test(a_refusal_recommends_the_last_ready_release),
+        cmocka_unit_test(a_release_does_not_get_the_result_of_another_app),
         cmocka_unit_test(a_failed_merge_goes_back_to_the_version_that_runs),
         cmocka_unit_test(a_setting_or_a_rollback_has_the_code_of_a_push),
         cmocka_unit_test(a_name_must_fit_one_version_of_the_code),

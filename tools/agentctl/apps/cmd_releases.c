@@ -142,7 +142,7 @@ static json_t *describe_rollback(const struct release_choice *choice, const char
         return json_sprintf("this takes back the changes of %s since %.10s (%s), which "
                             "keeps running; to go further back, roll back again\n",
                             app, to, subject);
-    if (choice->push != NULL)
+    if (choice->push != NULL && !choice->with_settings)
         return json_sprintf("rolling %s back to the code of %.7s (%s). Its settings and data "
                             "stay as they are\n",
                             app, member_string(choice->push, "sourceCommit"),

@@ -97,6 +97,8 @@ int releases_choose(const json_t *releases, const char *app, struct release_choi
                            "the last that it has seen ready: rollback %s %.10s",
                            member_string(unknown, "commit"), app, member_string(release, "commit"));
         choice->release = release;
+        /* Nothing runs, and only settings have changed since: the code alone would undo nothing. */
+        choice->with_settings = running == NULL && has_same_code(release, newest);
         return ERR_NONE;
     }
     if (unjudged != NULL)

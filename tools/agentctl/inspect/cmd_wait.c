@@ -143,6 +143,10 @@ static int report_failure(const struct context *context, const struct condition 
                           ? verdict == VERDICT_ROLLED_BACK || verdict == VERDICT_UNDONE
                           : verdict == VERDICT_ROLLED_BACK && !is_checking;
     const json_t *held = is_checking ? NULL : find_held_back(c, status, record);
+    const char *self = member_string(json_object_get(status, "self"), "name");
+    bool is_over =
+        verdict == VERDICT_GOOD && json_is_false(json_object_get(record, "current")) &&
+        !verdict_names(verdict_find_state(status, self), "commit", member_string(record, "commit"));
     const char *later = NULL;
     json_t *failed = NULL;
     struct err err;
@@ -159,7 +163,14 @@ static int report_failure(const struct context *context, const struct condition 
     json_decref(failed);
     if (has_failed)
         return err_exit_status(ERR_DEGRADED);
-    return held != NULL ? fail_held_back(held) : 0;
+    if (held != NULL)
+        return fail_held_back(held);
+    if (c->commit != NULL && is_over && !is_checking)
+        return fail_with(
+            ERR_TIMEOUT,
+            "%.10s has passed, but a later release has replaced it. See agentctl history",
+            c->commit);
+    return 0;
 }
 
 /* Polls until @c holds, or its commit is rolled back; says on a terminal what is still missing. */

@@ -38,6 +38,8 @@ static bool is_conclusive(const json_t *record)
 static void add_result(json_t *release, json_t *record, const json_t *earlier)
 {
     const char *result = has_flag(release, "dropped") ? "dropped" : "unknown", *reason = "";
+    /* The history speaks of the whole commit, which may have passed for another app. */
+    bool has_history = earlier != NULL && !has_text(record, "state", "dropped");
 
     if (has_flag(release, "setAside") && !has_flag(release, "running")) {
         result = "set aside";
@@ -48,7 +50,7 @@ static void add_result(json_t *release, json_t *record, const json_t *earlier)
         if (cause == NULL && strcmp(result, "ready") != 0)
             cause = json_object_get(record, "waitsFor");
         reason = release_json_string(cause, "message");
-    } else if (earlier != NULL && !has_text(earlier, "result", "applied")) {
+    } else if (has_history && !has_text(earlier, "result", "applied")) {
         result = release_json_string(earlier, "result");
         reason = release_json_string(earlier, "reason");
     }
