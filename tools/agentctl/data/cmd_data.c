@@ -358,6 +358,12 @@ static int run_remove(const struct call *call, struct err *err)
                        "%s still has an owner, so name what to delete: agentctl data remove %s "
                        "COPY. agentctl data list %s shows its copies",
                        call->name, call->name, call->name);
+    if (call->argument == NULL && call->list->problems != NULL)
+        return err_set(
+            err, ERR_CONFLICT,
+            "nothing was deleted, because %s may have a part of that data: %s. Repeat this "
+            "when it answers, or name one copy from: agentctl data list %s",
+            call->list->problems->node, call->list->problems->problem, call->name);
     if (call->item->needed && (call->argument == NULL ||
                                strncmp(call->argument, "folder-on-", strlen("folder-on-")) == 0))
         return err_set(err, ERR_CONFLICT, "nothing was deleted. %s: %s", call->name,
@@ -448,6 +454,8 @@ static int run_verb(const struct context *context, const struct verb *verb, char
         return err_exit_status(ERR_CONFLICT);
     }
     call.name = call.item != NULL ? call.item->name : "";
+    if (call.item == NULL)
+        data_warn_incomplete(&list);
     if (call.item == NULL)
         rc = err.code;
     else if (call.item->operation != NULL && verb->run != run_cancel)

@@ -194,12 +194,14 @@ int data_list(const struct context *context, const char *name)
     for (size_t i = json_array_size(pairs); name != NULL && !context->json && i-- > 0;)
         if (list.count == 0 || !member_is(json_array_get(pairs, i), "name", list.items[0].workload))
             json_array_remove(pairs, i);
-    if (name != NULL && list.count == 0 && choose_item(&list, name, &err) == NULL)
+    if (name != NULL && list.count == 0 && choose_item(&list, name, &err) == NULL) {
+        data_warn_incomplete(&list);
         status = fail(&err);
-    else if (context->json)
+    } else if (context->json) {
         print_json(context, list.json);
-    else
+    } else {
         print_list(context, &list, name != NULL || context->form == FORM_WIDE);
+    }
     listing_free(&list);
     return status;
 }
