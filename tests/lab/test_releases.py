@@ -136,11 +136,18 @@ class Releases(AppTest):
             done = self.shell(*command.split(), check=False, input="a long password\n")
             self.assertIn("take it back: rollback desk", done.stderr)
         self.assertEqual(self.results(self.pi1, "desk"), ["failed", "ready*"])
+        self.assertEqual(self.shell("domain", "desk").stderr, "")
         self.shell("rollback", "desk")
         self.shell("domain", "desk", "add", "late.local")
         self.expect("late", "/BAD", "v1 None")
         done = self.shell("wait", "healthy", f"commit={good['commit']}", check=False)
         self.assertIn("a later release has replaced it", done.stderr)
+
+    def test_the_host_of_a_release_that_does_not_run_is_marked(self) -> None:
+        self.push("never", {"Procfile": "web: true\nrelease: false\n"}, succeeds=False)
+        eventually(lambda: "never.local does not run" in self.shell("domain", "never").stderr,
+                   self.pi1.headline)
+        self.shell("destroy", "never", "--yes")
 
     def test_git_accepts_both_of_two_overlapping_pushes(self) -> None:
         def all_wait() -> bool:

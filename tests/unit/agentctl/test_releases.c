@@ -43,6 +43,7 @@ static void only_a_release_that_was_ready_comes_back_unasked(void **state)
         {{" b failed", "*b ready", " a ready"}, .index = 1, .with_settings = true},
         {{"*c ready", " b unknown", " a ready"}, .rc = ERR_CONFLICT},
         {{" b checking", " b ready", " a ready"}, .index = 1, .with_settings = true},
+        {{"*b checking", " b replaced", " b ready", " a ready"}, .index = 2, .with_settings = true},
         {{" a failed"}, .rc = ERR_NOTFOUND},
     };
 

@@ -65,6 +65,25 @@ static struct release_choice choose_withdrawal(const json_t *releases)
     return choice;
 }
 
+/* The last ready release, if the one at @wanted has not passed and differs from it only in its
+ * settings; else NULL. Other code would not undo that change. */
+static const json_t *find_before_setting(const json_t *releases, size_t wanted)
+{
+    const json_t *newest = json_array_get(releases, wanted);
+
+    for (size_t i = wanted; i < json_array_size(releases); i++) {
+        const json_t *release = json_array_get(releases, i);
+        bool may_have_passed = member_is(release, "result", RELEASE_UNKNOWN) ||
+                               member_is(release, "result", "untried");
+
+        if (may_have_passed || member_is(release, "code", "") || !has_same_code(release, newest))
+            return NULL;
+        if (member_is(release, "result", "ready"))
+            return i > wanted ? release : NULL;
+    }
+    return NULL;
+}
+
 int releases_choose(const json_t *releases, const char *app, struct release_choice *choice,
                     struct err *err)
 {
@@ -79,6 +98,10 @@ int releases_choose(const json_t *releases, const char *app, struct release_choi
         choice->with_settings = choice->has_same_code;
         return ERR_NONE;
     }
+    choice->release = find_before_setting(releases, wanted);
+    choice->with_settings = choice->release != NULL;
+    if (choice->with_settings)
+        return ERR_NONE;
     for (size_t i = running != NULL ? at + 1 : 0; i < json_array_size(releases); i++) {
         const json_t *release = json_array_get(releases, i);
 
@@ -97,8 +120,6 @@ int releases_choose(const json_t *releases, const char *app, struct release_choi
                            "the last that it has seen ready: rollback %s %.10s",
                            member_string(unknown, "commit"), app, member_string(release, "commit"));
         choice->release = release;
-        /* Nothing runs, and only settings have changed since: the code alone would undo nothing. */
-        choice->with_settings = running == NULL && has_same_code(release, newest);
         return ERR_NONE;
     }
     if (unjudged != NULL)

@@ -12,12 +12,29 @@
 
 #define CLUSTER_FILE "cluster.yaml"
 
-static void print_hosts(const struct route_edit *edit)
+static bool has_host(const struct desired *desired, const char *app, const char *host)
 {
+    for (size_t i = 0; i < desired->route_count; i++)
+        if (strcmp(desired->routes[i].app, app) == 0 &&
+            desired_route_has_host(&desired->routes[i], host))
+            return true;
+    return false;
+}
+
+static void print_hosts(const struct context *context, const struct route_edit *edit)
+{
+    struct desired *running = fetch_desired(context, "/v1/files", NULL, NULL);
+
     for (const struct desired_route *r = edit->first; r != NULL; r = route_edit_next(edit, r))
-        for (const char *const *host = r->hosts; *host != NULL; host++)
+        for (const char *const *host = r->hosts; *host != NULL; host++) {
             printf("http%s://%s%s\n", desired_host_has_tls(edit->desired, *host) ? "s" : "", *host,
                    r->path);
+            if (running != NULL && !has_host(running, edit->app, *host))
+                fprintf(stderr,
+                        VERDICT_PREFIX "the release with %s does not run. See: releases %s\n",
+                        *host, edit->app);
+        }
+    desired_free(running);
 }
 
 /* Returns an object whose keys are the hosts that the settings give to @route. */
@@ -216,7 +233,7 @@ static int cmd_domain(const struct context *context, int argc, char **argv)
     else if (changes)
         status = change_hosts(context, &edit, argv[1], argv + 2);
     else
-        print_hosts(&edit);
+        print_hosts(context, &edit);
     route_edit_close(&edit);
     return status;
 }
