@@ -141,8 +141,19 @@ is_typed_again() {
         [ "$(cat imported)" = "$(sha256sum <import.rdb)" ]
 }
 
-import() { # APP
+# Keys that have expired are not loaded, so they do not count.
+require_keys() {
+    keys=$(redis-check-rdb import.rdb | awk '/ keys read$/ { n += $2 } / already expired$/ { n -= $2 } END { print n + 0 }')
+    [ "$keys" -le 0 ] || return 0
+    order info keyspace
+    if [ -e previous.rdb ] || echo "$answer" | grep -q '^db'; then
+        fail "the dump has no keys, or only expired ones. Nothing has changed"
+    fi
+}
+
+import() { # APP, and --allow-empty for a restore point
     receive
+    [ "$2" = --allow-empty ] || require_keys
     if is_typed_again; then
         replace interim.rdb
         echo "The keys of $1 are replaced by the same dump again. To get the ones before the first time: db undo $1 --in redis"
@@ -177,7 +188,7 @@ import)
     if [ "${3:-}" != --yes ] && [ -e previous.rdb ]; then
         fail "Nothing was changed. This would delete the keys that \"db undo $2 --in redis\" brings back. To do that, add --yes"
     fi
-    import "$2"
+    import "$2" "${4:-}"
     ;;
 undo)
     lock
