@@ -190,7 +190,7 @@ static void mark_failed_copies(const struct listing_entry *copies)
         for (const struct listing_entry *copy = copies;
              copy != NULL && newest->verification.problem[0] != '\0'; copy = copy->next)
             if (same(copy->id, newest->verification.copy) && same(copy->node, newest->node) &&
-                same(copy->folder, newest->folder)) {
+                same(copy->folder, newest->folder) && !newest->verification.is_partial) {
                 struct listing_entry failed = *copy;
 
                 failed.problem = newest->verification.problem;

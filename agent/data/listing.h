@@ -64,8 +64,9 @@ struct listing_entry {
     const char *problem; /* of a copy whose test restore has failed */
     struct {
         const char *time, *copy, *problem;
-    } verification; /* the node's last test restore, on its newest copy of the folder */
-    json_t *file;   /* {"type", "bytes", "modified"} of the file that was asked for, or NULL */
+        bool is_partial; /* the rest restores, so the copy is not passed over */
+    } verification;      /* the node's last test restore, on its newest copy of the folder */
+    json_t *file;        /* {"type", "bytes", "modified"} of the file that was asked for, or NULL */
 };
 
 /* All that is known of one instance, or of one name of k3s. */

@@ -79,7 +79,7 @@ struct listing_entry listing_read_entry(json_t *json)
         .needed = get_flag(json, "needed"),
         .problem = listing_text(json, "problem"),
         .verification = {listing_text(verification, "time"), listing_text(verification, "copy"),
-                         listing_text(verification, "problem")},
+                         listing_text(verification, "problem"), get_flag(verification, "partial")},
         .file = json_object_get(json, "file"),
     };
 }

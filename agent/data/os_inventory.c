@@ -122,6 +122,8 @@ static void add_copy(const struct inventory *inventory, const struct copy_info *
         json_object_set_new(entry, "verification",
                             json_pack("{s:o, s:s, s:s}", "time", listing_time(verdict.time), "copy",
                                       verdict.id, "problem", verdict.problem));
+    if (text_starts_with(verdict.problem, COPY_PARTIAL))
+        json_object_set_new(json_object_get(entry, "verification"), "partial", json_true());
     json_array_append_new(inventory->entries, entry);
 }
 

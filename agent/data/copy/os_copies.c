@@ -259,6 +259,16 @@ struct copy_verdict os_copies_verdict(const char *state_dir, const struct copy_i
     return verdict;
 }
 
+bool os_copies_asks_for_test(const char *state_dir, const struct copy_info *copy)
+{
+    char path[PATH_MAX];
+
+    return copy->kind == COPY_DUMP &&
+           os_path_format(path, NULL, "%s/data/copies/%s/%s/%s/files/.covey-verify", state_dir,
+                          copy->name, copy->folder, copy->id) == ERR_NONE &&
+           access(path, F_OK) == 0;
+}
+
 int os_copies_set_verdict(const char *state_dir, const char *name, const char *folder,
                           const struct copy_verdict *verdict, struct err *err)
 {

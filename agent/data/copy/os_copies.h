@@ -21,6 +21,9 @@
 #include "agent/data/copy/retention.h"
 
 #define COPY_PROBLEM_MAX 256
+/* This tag is part of the stored format. It begins a problem that leaves the rest of the copy
+ * usable, and earlier releases show it as text. */
+#define COPY_PARTIAL "(partly) "
 
 struct copy_verdict { /* of a test restore */
     int64_t time;     /* Unix seconds; 0: there has been none */
@@ -50,6 +53,8 @@ int os_copies_list(const char *state_dir, const char *name, struct copy_info **l
 
 /* Reads the verdict of the folder id of @copy; all zero if there is none. */
 struct copy_verdict os_copies_verdict(const char *state_dir, const struct copy_info *copy);
+/* Whether @copy is a dump with the file .covey-verify, which asks for its verification at once. */
+bool os_copies_asks_for_test(const char *state_dir, const struct copy_info *copy);
 
 /* Whether the size limit has shortened the history of the folder id of @copy. */
 bool os_copies_are_short(const char *state_dir, const struct copy_info *copy);

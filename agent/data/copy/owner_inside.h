@@ -22,6 +22,7 @@ struct newest_copy {
     struct copy_info info;
     struct copy_verdict verdict;
     int64_t short_since; /* the time of the oldest copy, if maxSize has removed older ones; or 0 */
+    bool asks_for_test;
 };
 
 /* Takes the newest copy of each folder id that this node has now. */

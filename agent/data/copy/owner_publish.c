@@ -50,7 +50,8 @@ static void list_copies(void *value, struct store *store)
     for (size_t i = 0; listing->list != NULL && i < count; i++) {
         if (list[i].is_newest)
             listing->list[listing->count++] =
-                (struct newest_copy){list[i], os_copies_verdict(state_dir, &list[i]), 0};
+                (struct newest_copy){list[i], os_copies_verdict(state_dir, &list[i]),
+                                     .asks_for_test = os_copies_asks_for_test(state_dir, &list[i])};
         if ((i + 1 == count || list[i + 1].is_newest) && os_copies_are_short(state_dir, &list[i]))
             listing->list[listing->count - 1].short_since = list[i].time;
     }

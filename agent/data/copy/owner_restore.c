@@ -11,6 +11,8 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 
+#define EXIT_PARTIAL 65 /* of backup.verify: only what its last line names does not restore */
+
 struct restore {
     struct copier *copier;
     struct restore *next;
@@ -252,7 +254,9 @@ static void judge_exit(struct restore *restore, const struct node_event_instance
     copy_explain_exit(hook, event, &restore->failure);
     if (!restore->is_test)
         return;
-    if (copy_find_quote(event) != NULL)
+    if (copy_find_quote(event) != NULL && restore->is_verify && event->exit.value == EXIT_PARTIAL)
+        err_set(&restore->failure, ERR_CORRUPT, COPY_PARTIAL "%s", copy_find_quote(event));
+    else if (copy_find_quote(event) != NULL)
         err_set(&restore->failure, ERR_CORRUPT, "%s: %s", hook, copy_find_quote(event));
     restore->failure.code = ERR_CORRUPT;
 }

@@ -134,12 +134,29 @@ static uint64_t hash_attempt(const struct copier *copier, const struct copy_info
     return hash64_mix(hash_settings(copier, copy->name), hash64_string(copy->id));
 }
 
+static void report_part(const struct verifier *v, const char *subject, const struct subject *s)
+{
+    const char *name = s->copy.info.name;
+    int workload_len = (int)strcspn(name, ".");
+    struct problem problem;
+
+    problem_describe(&problem, "in the backup of %.*s, %s", workload_len, name,
+                     s->copy.verdict.problem + strlen(COPY_PARTIAL));
+    advice_set(&problem.next, "The rest restores. Fix that in the database, then run {}.");
+    advice_add_command(&problem.next, "agentctl data backup %.*s", workload_len, name);
+    queue_problem(v->copier->queue, subject, &problem);
+}
+
 /* @s NULL: nothing is wrong with the copies of @name. */
 static void report_trouble(const struct verifier *v, const char *name, const struct subject *s)
 {
     char subject[INSTANCE_MAX + 8], text[ERR_TEXT_MAX] = "", what[VALUE_REASON_MAX];
 
     snprintf(subject, sizeof subject, "verify/%s", name);
+    if (s != NULL && text_starts_with(s->copy.verdict.problem, COPY_PARTIAL)) {
+        report_part(v, subject, s);
+        return;
+    }
     if (s != NULL && s->copy.verdict.problem[0] != '\0')
         shorten_format(text, sizeof text, "the backup of %s does not restore: %s", name,
                        s->copy.verdict.problem);
@@ -204,6 +221,7 @@ void verifier_update(struct copier *copier, const struct newest_copy *copies, si
             subjects[i] = *known;
         subjects[i].copy.info = copies[i].info;
         subjects[i].copy.short_since = copies[i].short_since;
+        subjects[i].copy.asks_for_test = copies[i].asks_for_test;
         if (known == NULL) /* from now on the verdict in memory is the newer one */
             subjects[i].copy.verdict = copies[i].verdict;
     }
@@ -368,7 +386,7 @@ static void begin(struct verifier *v, struct subject *s, enum job_kind kind,
 /* ---- the schedule ---- */
 
 /* To the scheduler, a successful verification is like a copy. Changed hooks are tried at once, and
- * after a failure so is a new copy or any other change of the manifest. */
+ * after a failure so is a new copy or any other change of the manifest. So is a dump that asks. */
 static bool is_due(const struct verifier *v, struct subject *s)
 {
     const struct desired_workload *w = find_workload(v->copier, s->copy.info.name);
@@ -376,6 +394,7 @@ static bool is_due(const struct verifier *v, struct subject *s)
     struct backup_holder self = {.id = v->copier->self->identity.id, .present = true};
     uint64_t hooks = w != NULL ? hash_hooks(&w->backup) : 0;
     const char *schedule = find_schedule(v, s);
+    bool is_untested = s->copy.asks_for_test && strcmp(verdict->id, s->copy.info.id) != 0;
     struct backup_plan plan;
 
     if (schedule == NULL)
@@ -387,7 +406,9 @@ static bool is_due(const struct verifier *v, struct subject *s)
         s->schedule = (struct backup){0};
     }
     s->hooks = hooks;
-    if (verdict->problem[0] == '\0' && !s->is_outdated)
+    if (is_untested && s->attempted != hash_attempt(v->copier, &s->copy.info))
+        s->schedule = (struct backup){0};
+    if (verdict->problem[0] == '\0' && !s->is_outdated && !is_untested)
         self.newest = verdict->time;
     if (verdict->problem[0] != '\0' && s->attempted != hash_attempt(v->copier, &s->copy.info))
         s->schedule.retry_at = MONO_ZERO;
