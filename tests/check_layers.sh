@@ -29,7 +29,7 @@ proto/wire
 proto/join proto/keys proto/member proto/record proto/lease
 store agent/sys agent/http
 agent/overlay
-agent/net agent/seccomp agent/shim
+agent/net agent/query_limits agent/seccomp agent/shim
 agent/desired
 agent/desired/settings
 agent/desired/parse agent/config agent/process

@@ -156,7 +156,8 @@ int agent_enter(void *context, struct err *err)
         journal_report(&agent->journal, EFFECT_ERROR, "node",
                        "the previous workloads cannot be found: %s", err->text);
     folders_open(&agent->folders);
-    server_watch_open(&agent->servers, &agent->self, &agent->queue, agent->executor.instances);
+    server_watch_open(&agent->servers, &agent->self, &agent->queue, &agent->journal,
+                      agent->executor.instances);
     space_guard_open(&agent->space, &agent->self, &agent->queue, agent->executor.instances);
     trust_admit_known(&agent->trust);
     uv_sync_branch(agent->repository.sync);

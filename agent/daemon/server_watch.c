@@ -6,6 +6,7 @@
 
 #include "agent/core/node_troubles.h"
 #include "agent/data/copy/request.h"
+#include "agent/folders/owner_reports.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_file.h"
 #include "proto/base/shorten.h"
@@ -18,6 +19,7 @@ struct reading {
     struct server_watch *watch;
     struct text instances;       /* a line for each */
     char what[VALUE_REASON_MAX]; /* the first problem, or "" */
+    struct app_reports reports;
 };
 
 bool server_watch_is_server(const struct desired_workload *w)
@@ -50,8 +52,13 @@ static void run_reading(void *value, struct store *store)
     char *rest = reading->instances.data;
 
     (void)store;
-    while (rest != NULL && rest[0] != '\0' && reading->what[0] == '\0')
-        read_problem(reading, strsep(&rest, "\n"));
+    while (rest != NULL && rest[0] != '\0') {
+        const char *instance = strsep(&rest, "\n");
+
+        if (reading->what[0] == '\0')
+            read_problem(reading, instance);
+        app_reports_read(&reading->reports, reading->watch->self->config->state_dir, instance);
+    }
 }
 
 static void on_read(void *value)
@@ -65,6 +72,7 @@ static void on_read(void *value)
         return;
     if (reading->what[0] != '\0' || node_has_trouble(watch->self->node, SUBJECT))
         queue_trouble(watch->queue, SUBJECT, reading->what);
+    app_reports_publish(&reading->reports, watch->queue, watch->journal);
 }
 
 static void add_if_server(void *context, const char *name, struct replica *process)
@@ -100,9 +108,10 @@ static void on_timer(uv_timer_t *timer)
 }
 
 void server_watch_open(struct server_watch *watch, struct self *self, struct queue *queue,
-                       struct uv_instances *instances)
+                       struct journal *journal, struct uv_instances *instances)
 {
-    *watch = (struct server_watch){.self = self, .queue = queue, .instances = instances};
+    *watch = (struct server_watch){
+        .self = self, .queue = queue, .journal = journal, .instances = instances};
     uv_timer_init(self->loop, &watch->timer);
     watch->timer.data = watch;
     uv_timer_start(&watch->timer, on_timer, CHECK_MS, CHECK_MS);

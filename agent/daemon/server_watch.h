@@ -1,15 +1,18 @@
 /* Reports what a running server says is wrong with it, although it serves: the first line of its
- * $HOME/.covey-problem. Only the owner can make a workload a server, so no pushed app can. */
+ * $HOME/.covey-problem. Also what it says of its apps.
+ * Only the owner can make a workload a server, so no pushed app can. */
 #ifndef COVEY_DAEMON_SERVER_WATCH_H
 #define COVEY_DAEMON_SERVER_WATCH_H
 
 #include "agent/instance/uv_instances.h"
+#include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
 #include "agent/runtime/self.h"
 
 struct server_watch {
     struct self *self;
     struct queue *queue;
+    struct journal *journal;
     struct uv_instances *instances;
     uv_timer_t timer;
     struct worker *worker; /* NULL until a server runs on this node */
@@ -20,7 +23,7 @@ struct server_watch {
 bool server_watch_is_server(const struct desired_workload *w);
 
 void server_watch_open(struct server_watch *watch, struct self *self, struct queue *queue,
-                       struct uv_instances *instances);
+                       struct journal *journal, struct uv_instances *instances);
 void server_watch_close(struct server_watch *watch); /* also one that is {0} */
 
 #endif

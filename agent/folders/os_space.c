@@ -9,10 +9,9 @@
 #include "agent/folders/os_unlinked.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "agent/query_limits/server_files.h"
 
-#define BLOCK_BYTES 512               /* of st_blocks */
-#define DATABASES "/.covey-databases" /* in a server's data folder, with lines "APP FOLDER" */
-#define DATABASES_BYTES_MAX ((size_t)256 << 10)
+#define BLOCK_BYTES 512 /* of st_blocks */
 
 struct measurement {
     char instances[PATH_MAX]; /* the folder of the data folders */
@@ -42,7 +41,7 @@ static int count_databases(const struct measurement *m, const struct tree_entry 
     char name[FILLER_NAME_MAX], path[PATH_MAX], *rest;
     struct text lines;
 
-    if (os_file_read(list->dir, list->name, O_NOFOLLOW | O_NONBLOCK, DATABASES_BYTES_MAX, &lines,
+    if (os_file_read(list->dir, list->name, O_NOFOLLOW | O_NONBLOCK, SERVER_FILE_MAX, &lines,
                      NULL) != ERR_NONE)
         return ERR_NONE;
     for (rest = lines.data; rest != NULL && rc == ERR_NONE;) {
@@ -76,7 +75,8 @@ static int count_entry(void *context, const struct tree_entry *entry, struct err
     if (!space_add(m->space, workload, bytes))
         return ERR_NOMEM;
     /* Only the owner can make a workload exempt, so no pushed app can blame another. */
-    if (text_equals(strchr(entry->path, '/'), DATABASES) && space_is_exempt(m->space, workload))
+    if (text_equals(strchr(entry->path, '/'), "/" SERVER_DATABASES) &&
+        space_is_exempt(m->space, workload))
         return count_databases(m, entry);
     return ERR_NONE;
 }

@@ -8,9 +8,10 @@
 #include <string.h>
 
 #include "agent/instance/instance_secret.h"
+#include "agent/instance/instance_spec.h"
 #include "agent/instance/placeholders.h"
 
-#define FIXED_MAX (14 + 2 * VALUE_PORTS_MAX) /* variables of the agent's own */
+#define FIXED_MAX (15 + 2 * VALUE_PORTS_MAX) /* variables of the agent's own */
 #define NOTE_PROBE "@probe"                 /* no name of a port */
 #define NOTE_ENDPOINTS "@to"
 #define NOTE_HOSTS "@at=x" /* not a number, so that earlier releases do not take it for a port */
@@ -136,6 +137,8 @@ int instance_env_build(const struct uv_instances_config *config, const struct ef
     set(env, "HOST", "%s", host);
     if (effect->file_count > 0)
         set(env, "CONFIG_DIR", "%s/files/%s", config->run_dir, effect->instance);
+    if (instance_memory_limit(effect) != 0)
+        set(env, "COVEY_MEMORY_LIMIT", "%" PRIu64, instance_memory_limit(effect));
     set_ports(env, ports, port_count);
     if (sockets)
         set_names(env, ports, port_count);

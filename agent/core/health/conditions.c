@@ -335,6 +335,8 @@ static const struct condition conditions[] = {
     {"BackupFailed", "node",
      {"It is retried. Run {} to see the newest copy's age.", {"agentctl data"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "backup/", .delay_s = 900, .is_note = true},
+    {"DatabaseNotRestored", "node", {"Run {}, and restore or import each database that it marks.", {"agentctl db list"}},
+     CONDITION_TROUBLE, .trouble = "unloaded", .delay_s = 0, .is_cause = true},
     {"BackupNotVerified", "node", {"Fix the cause, then run {}.", {"agentctl data verify {name}"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "verify/", .delay_s = 0, .is_note = true},
     {"ServerReportsProblem", "node",

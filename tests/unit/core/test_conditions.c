@@ -95,6 +95,8 @@ static const struct example examples[] = {
     {"BackupFailed", STATUS_OK, .trouble = {"backup/db.0", "pi2", .value.what = "has failed"}},
     {"ServerReportsProblem", STATUS_OK, .trouble = {"server", "pi2", .value.what = "db: is bad"}},
     {"BackupNotVerified", STATUS_OK, .trouble = {"verify/db.0", "pi2", .value.what = "is bad"}},
+    {"DatabaseNotRestored", STATUS_FAILED,
+     .trouble = {"unloaded", "pi2", .value.what = "is closed"}},
     {"CronOverdue", STATUS_OK, .app = {.schedule = "@daily", .backup_overdue = NOON}},
     {"WorkloadCrashes", STATUS_OK, .app.count = 1,
      .instance = {.name = "backup.0", .node_alive = true, .value.state = VALUE_BACKOFF}},

@@ -1,0 +1,96 @@
+#include "agent/folders/owner_reports.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/core/node_troubles.h"
+#include "agent/sys/os_file.h"
+#include "agent/query_limits/server_files.h"
+
+#define SUBJECT "unloaded"
+
+static void add_report(struct app_report_list *reports, const char *instance, const char *app)
+{
+    struct app_report report = {0};
+
+    snprintf(report.server, sizeof report.server, "%.*s", (int)strcspn(instance, "."), instance);
+    snprintf(report.app, sizeof report.app, "%.*s", NODE_NAME_MAX, app);
+    for (size_t i = 0; i < reports->count; i++)
+        if (memcmp(&reports->list[i], &report, sizeof report) == 0)
+            return;
+    if (reports->count < APP_REPORTS_MAX)
+        reports->list[reports->count++] = report;
+}
+
+static void read_file(struct app_reports *reports, const char *state_dir, const char *instance,
+                      const char *name, bool removes)
+{
+    static const char *const words[APP_REPORT_KINDS] = {SERVER_MEMORY, SERVER_DISK,
+                                                        SERVER_UNLOADED};
+    char path[PATH_MAX], *rest;
+    struct text lines;
+
+    if (os_path_format(path, NULL, "%s/instances/%s/%s", state_dir, instance, name) != ERR_NONE ||
+        os_file_read(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, SERVER_FILE_MAX, &lines, NULL) !=
+            ERR_NONE)
+        return;
+    /* What cannot be removed would be reported at each reading. */
+    rest = !removes || unlink(path) == 0 ? lines.data : NULL;
+    while (rest != NULL) {
+        char *word = strsep(&rest, "\n");
+        const char *app = strsep(&word, " ");
+
+        for (size_t kind = 0; kind < APP_REPORT_KINDS; kind++)
+            if (text_equals(word, words[kind]) && name_valid(app))
+                add_report(&reports->kinds[kind], instance, app);
+    }
+    text_free(&lines);
+}
+
+void app_reports_read(struct app_reports *reports, const char *state_dir, const char *instance)
+{
+    read_file(reports, state_dir, instance, SERVER_DATABASES, false);
+    read_file(reports, state_dir, instance, SERVER_REFUSALS, true);
+}
+
+static void report_refusals(struct journal *journal, const struct app_report_list *reports,
+                            const char *resource, const char *remedy)
+{
+    for (const struct app_report *r = reports->list; r < reports->list + reports->count; r++) {
+        char subject[sizeof "app/" + NODE_NAME_MAX];
+
+        snprintf(subject, sizeof subject, "app/%.*s", NODE_NAME_MAX, r->app);
+        journal_report(journal, EFFECT_WARNING, subject,
+                       "a query of %s was refused more %s in %s, whose log shows it. Make the "
+                       "query smaller, or %s",
+                       r->app, resource, r->server, remedy);
+    }
+}
+
+static void report_unloaded(struct queue *queue, const struct app_report_list *reports)
+{
+    const struct app_report *first = &reports->list[0];
+    struct problem problem = {0};
+
+    if (reports->count > 0) {
+        problem_describe(&problem, "the database of %s%s is closed, because its dump did not load",
+                         first->app, reports->count > 1 ? ", among others," : "");
+        advice_set(&problem.next,
+                   "Restore an earlier one, or repair what {} writes and import it.");
+        advice_add_command(&problem.next, "agentctl db export %s", first->app);
+    }
+    if (reports->count > 0 || node_has_trouble(queue->node, SUBJECT))
+        queue_problem(queue, SUBJECT, &problem);
+}
+
+void app_reports_publish(const struct app_reports *reports, struct queue *queue,
+                         struct journal *journal)
+{
+    report_refusals(journal, &reports->kinds[APP_REPORT_MEMORY], "memory",
+                    "raise the server's resources.limits.memory");
+    report_refusals(journal, &reports->kinds[APP_REPORT_DISK], "space for temporary files",
+                    "make room on the card");
+    report_unloaded(queue, &reports->kinds[APP_REPORT_UNLOADED]);
+}
