@@ -33,7 +33,7 @@ covey_schedule(SLOTS 1 TESTS
   lab.paths=55 lab.people=45 lab.points=45 lab.pool=40 lab.push=75 lab.remote=65
   lab.remotes=50 lab.replace=55 lab.smartbiz=90)
 covey_schedule(SLOTS 2 TESTS lab.links=150 lab.links_queues=150 lab.links_single=90 lab.log_archive=120)
-covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130)
+covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130 lab.links_neighbours=90)
 covey_schedule(SLOTS 1 TESTS lab.dhcp=50 lab.one_pi_off=40 lab.data_default=40)
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
 covey_schedule(SLOTS 1 TESTS lab.power_cut=30 lab.full_card=35 lab.survivor=90 lab.report=130)

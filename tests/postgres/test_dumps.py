@@ -101,9 +101,10 @@ class Dumps(WithServers):
             "CREATE OR REPLACE FUNCTION f(int) RETURNS bool RETURN false"
         )
         self.assertEqual(self.dump()[0], 0)
-        status, said = self.restore()
-        self.assertEqual(status, 1)
-        self.assertRegex(said, r"^ERROR: .* violates check constraint .*\(database covey\)$")
+        self.assertEqual(self.restore()[0], 0)
+        status, said = self.target.attempt("verify", script="postgres.sh")
+        self.assertEqual(status, 65)
+        self.assertRegex(said, r"^the database of covey does not load: .* violates check")
         self.assertFalse((self.target.home / "data/postmaster.pid").exists())
 
     def test_a_stale_lock_file_does_not_keep_it_down(self) -> None:

@@ -24,6 +24,10 @@ spec:
       source: backup.sh
       template: false
     - {path: settings.conf, source: settings.conf, template: false}
+    - {path: session.sh, source: session.sh, template: false}
+    - {path: dump.sh, source: dump.sh, template: false}
+    - {path: load.sh, source: load.sh, template: false}
+    - {path: functions.sh, source: functions.sh, template: false}
     - {path: links.sh, source: links.sh, template: false}
     - {path: db.sh, source: db.sh, template: false}
     - {path: archive, source: archive, template: false}

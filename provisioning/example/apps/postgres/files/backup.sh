@@ -7,10 +7,12 @@
 # Covey keeps $HOME/backups as a copy after each run. It holds:
 #   DB.dump                    the database $POSTGRES_DB, in pg_dump's custom format
 #   server/databases/DB.dump   each other database; its name is written as in a URL
+#   server/databases/DB.failed why DB could not be dumped; DB.earlier is then its last dump, if this Pi had one
 #   server/roles.sql           all roles with their memberships, settings and password hashes
 #   server/*.conf              the configuration files of the data folder
 set -eu
 umask 077
+PARTLY_RESTORED=65 # the exit status that tells Covey so (docs/backups.md)
 folder=${BACKUP_DIR:-$HOME}/backups
 main=$folder/$POSTGRES_DB.dump
 bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
@@ -24,21 +26,36 @@ fail() {
 
 [ -x "$bin/pg_dump" ] || fail "there is no pg_dump: apt-get install postgresql-client"
 
-# pg PROGRAM ARGUMENT...: on a failure, ends with PostgreSQL's own message. The status shows the last line.
+# Prints PostgreSQL's own message, or else the last line.
+find_cause() { # OUTPUT
+    {
+        printf '%s\n' "$1" | sed -n 's/.*\(ERROR\|FATAL\|PANIC\):  */\1: /p'
+        printf '%s\n' "$1" | sed -n 's/^[a-z_]*: error: //p'
+        printf '%s\n' "$1" | tail -n 1
+    } | sed -n 1p
+}
+
+# pg PROGRAM ARGUMENT...: on a failure, ends with its cause. The status shows the last line.
 pg() {
     program=$1
     shift
     { said=$("$bin/$program" "$@" 2>&1 >&3) && status=0 || status=$?; } 3>&1
     [ -z "$said" ] || printf '%s\n' "$said" >&2
     [ "$status" != 0 ] || return 0
-    message=$(printf '%s\n' "$said" | sed -n 's/.*\(ERROR\|FATAL\|PANIC\):  */\1: /p' | head -n 1)
-    [ -n "$message" ] || message=$(printf '%s\n' "$said" | sed -n 's/^[a-z_]*: error: //p' | head -n 1)
+    message=$(find_cause "$said")
     printf '%s\n' "${message:-$program failed with status $status}${database:+ (database $database)}" >&2
     exit 1
 }
 
 ask() { # URL STATEMENT
     pg psql -qAtXw -v ON_ERROR_STOP=1 -c "$2" "$1"
+}
+
+# Logs the failure of $database in $said, and sets $cause. A full card is not the fault of one database.
+note_failure() {
+    printf '%s\n' "$said" >&2
+    cause=$(find_cause "$said")
+    case $cause in *": No space left on device" | *": Disk quota exceeded") fail "$cause (database $database)" ;; esac
 }
 
 # Prints a line for each database: its name as in a URL, and "main" after that of $POSTGRES_DB.
@@ -49,7 +66,8 @@ SELECT (SELECT string_agg(CASE WHEN byte < 128 AND chr(byte) ~ '[A-Za-z0-9_]' TH
         FROM generate_series(0, octet_length(bytes) - 1) AS n, get_byte(bytes, n) AS byte),
        CASE WHEN datname = :'main' THEN 'main' END
 FROM pg_database, convert_to(datname, 'SQL_ASCII') AS bytes
-WHERE datallowconn AND datconnlimit <> -2 AND datname <> 'template0'
+WHERE (datallowconn OR datname ~ '^app_[a-z0-9_]+$') -- an app that has closed its own is reported
+    AND datconnlimit <> -2 AND datname <> 'template0'
     AND datname !~ '^app_[a-z0-9_]+[.](import|interim)$' -- those of db.sh
 ORDER BY datname
 SQL
@@ -57,11 +75,25 @@ SQL
 
 # ---- dumping ----
 
-dump() { # URL FILE OPTION...
-    url=$1 file=$2
-    shift 2
-    pg pg_dump --no-password --format=custom --lock-wait-timeout=10min --file="$file" "$@" "$url"
-    pg pg_restore --list "$file" >/dev/null
+# A database that cannot be dumped must not cost the others their backup. The verification reports it.
+dump_database() { # FILE, and the FILE of the run before
+    for _ in 1 2; do # an import ends the sessions of its database, also this one
+        if said=$({ bash "$CONFIG_DIR/dump.sh" "$bin" "$server/$database?$options" >"$1" &&
+            "$bin/pg_restore" --list "$1" >/dev/null; } 2>&1); then
+            return 0
+        fi
+    done
+    note_failure
+    # If the database or the server has gone away meanwhile, the whole run fails, and is repeated.
+    list_databases "$server/postgres?$options" | grep -q "^$database " || fail "$cause (database $database)"
+    answer=$(ask "$server/postgres?$options" 'SELECT pg_postmaster_start_time()')
+    [ "$answer" = "$started" ] || fail "$cause (database $database)"
+    case $database in postgres | template1) fail "$cause (database $database)" ;; esac
+    rm "$1"
+    printf '%s\n' "$cause" >"$new/databases/$database.failed"
+    for earlier in "$folder/server/databases/$database.earlier" "$2"; do
+        [ ! -e "$earlier" ] || ln -f "$earlier" "$new/databases/$database.earlier"
+    done
 }
 
 dump_server() { # HOST:PORT
@@ -72,14 +104,17 @@ dump_server() { # HOST:PORT
     version=$(ask "$server/postgres?$options" 'SHOW server_version_num')
     own=/usr/lib/postgresql/$((version / 10000))/bin
     [ ! -x "$own/pg_dump" ] || bin=$own
+    started=$(ask "$server/postgres?$options" 'SELECT pg_postmaster_start_time()')
     new=$folder/server.new
     rm -rf "$new" "$main.new"
     mkdir -p "$new/databases"
     list_databases "$server/postgres?$options" >"$new/list"
     while read -r database is_main; do
-        file=$new/databases/$database.dump
-        [ -z "$is_main" ] || file=$main.new
-        dump "$server/$database?$options" "$file"
+        if [ -n "$is_main" ]; then
+            dump_database "$main.new" "$main"
+        else
+            dump_database "$new/databases/$database.dump" "$folder/server/databases/$database.dump"
+        fi
     done <"$new/list"
     # The roles come last, so that the owner of a table that was made meanwhile is among them.
     pg pg_dumpall --no-password --roles-only --file="$new/roles.sql" --dbname="$server/postgres?$options"
@@ -93,13 +128,16 @@ dump_server() { # HOST:PORT
         mv "$main.new" "$main"
     fi
     mv "$new" "$folder/server"
+    touch "$HOME/.covey-verify" # Covey then verifies this dump at once
     echo "backup: all roles and $(wc -l <"$folder/server/list") databases are in $folder"
 }
 
 dump_one_database() { # HOST:PORT
     export PGPASSWORD="${POSTGRES_PASSWORD:-}"
     mkdir -p "$folder"
-    dump "postgresql://$POSTGRES_USER@$1/$POSTGRES_DB?$options" "$main.new" --no-owner --no-privileges
+    pg pg_dump --no-password --format=custom --lock-wait-timeout=10min --no-owner --no-privileges \
+        --file="$main.new" "postgresql://$POSTGRES_USER@$1/$POSTGRES_DB?$options"
+    pg pg_restore --list "$main.new" >/dev/null
     rm -rf "$folder/server"
     mv "$main.new" "$main"
     echo "backup: only the database $POSTGRES_DB is in $main. For the whole server: sh switch-on.sh postgres"
@@ -117,47 +155,85 @@ newest_dump() { # earlier versions of this script put the time into the name
     ls -1t "$folder/$POSTGRES_DB"*.dump 2>/dev/null | head -n 1
 }
 
-restore_one_database() { # URL FILE OPTION...
+restore_one_database() { # URL FILE
     url=$1 file=$2
-    shift 2
     [ -n "$file" ] || fail "there is no dump in $folder"
     pg pg_restore --clean --if-exists --no-owner --no-privileges --no-tablespaces --single-transaction \
-        --exit-on-error "$@" --dbname="$url" "$file"
+        --exit-on-error --dbname="$url" "$file"
     echo "backup: $file is restored"
 }
 
-# Such a dump has no owners, and may have extensions that only a superuser can create.
-load_one_database() {
-    user=\"$(printf %s "$POSTGRES_USER" | sed 's/"/""/g')\"
-    ask postgres "ALTER ROLE $user SUPERUSER"
-    restore_one_database "$POSTGRES_DB" "$(newest_dump)" --username="$POSTGRES_USER"
-    [ "$POSTGRES_USER" = postgres ] || ask postgres "ALTER ROLE $user NOSUPERUSER"
+load() { # MODE FILE: sets $said
+    said=$(bash "$CONFIG_DIR/load.sh" "$bin" "$1" "$2" "$database" 2>&1 </dev/null)
 }
 
-# Tables of other tablespaces go into the data folder. PostgreSQL 16 refuses some grantors of earlier versions.
-load_server() {
+load_one_database() {
+    file=$(newest_dump)
+    [ -n "$file" ] || fail "there is no dump in $folder"
+    database=$(list_databases postgres | sed -n 's/ main$//p')
+    load adopt "$file" || { note_failure && fail "$cause"; }
+    echo "backup: $file is restored"
+}
+
+# PostgreSQL 16 refuses some grantors of earlier versions. A role's setting may have a name (42704) or a value (22023)
+# that this server lacks, which must not stop the other apps.
+load_roles() {
     sed -e '/^CREATE ROLE postgres;$/d' -e '/^GRANT .* TO /s/ GRANTED BY .*;$/;/' "$folder/server/roles.sql" >"$PGHOST/roles.sql"
-    pg psql -qXw -v ON_ERROR_STOP=1 -f "$PGHOST/roles.sql" postgres >/dev/null
+    pg psql -qXw -v VERBOSITY=verbose -f "$PGHOST/roles.sql" postgres >/dev/null
+    errors=$(printf '%s\n' "$said" | sed -En '/ERROR:  (42704|22023):/d; /ERROR: /p')
+    [ -z "$errors" ] || fail "$(find_cause "$errors")"
+}
+
+# $HOME/unloaded gets a line "DATABASE WHY" for each one that does not load.
+load_database() { # FILE
+    stem=$folder/server/databases/$database
+    if [ -e "$stem.failed" ]; then
+        file=$stem.earlier why="was not dumped" cause=$(cat "$stem.failed")
+    elif load restore "$1"; then
+        return 0
+    else
+        file=$1 why="does not load"
+        note_failure
+    fi
+    case $database in postgres | template1) fail "$cause (database $database)" ;; esac
+    printf '%s\n' "$database $why: ${cause#[A-Z][A-Z]*: }" >>"$HOME/unloaded"
+    load keep "$file" || { note_failure && fail "$cause (database $database)"; }
+}
+
+load_server() {
+    load_roles
     while read -r database is_main; do
         file=$folder/server/databases/$database.dump
         [ -z "$is_main" ] || file=$main
-        case $database in # initdb has made two of them
-        postgres) set -- --clean --dbname=template1 ;;
-        template1) set -- --clean --dbname=postgres ;;
-        *) set -- --dbname=postgres ;;
-        esac
-        pg pg_restore --create --exit-on-error --no-tablespaces "$@" "$file"
+        load_database "$file"
     done <"$folder/server/list"
-    echo "backup: all roles and $(wc -l <"$folder/server/list") databases are restored"
+    if [ -e "$HOME/unloaded" ]; then
+        describe_unloaded
+    else
+        echo "backup: all roles and $(wc -l <"$folder/server/list") databases are restored"
+    fi
+}
+
+# The last line names them all, with the first one's cause.
+describe_unloaded() {
+    awk '{ print "backup: " $0; name = $1; if (sub(/^app_/, "", name)) gsub(/_/, "-", name) }
+        NR == 1 { first = name; why = substr($0, length($1) + 2) }
+        NR > 1 { others = others (NR == 2 ? "" : ", ") name }
+        END { print "the database of " first (NR > 1 ? " (also of " others ") " : " ") why }' "$HOME/unloaded"
 }
 
 check() {
+    # shellcheck source=provisioning/example/apps/postgres/files/session.sh
+    . "$CONFIG_DIR/session.sh"
+    export PGOPTIONS="$neutral_options"
     list=$folder/server/list
     has_server || { list=$PGHOST/list && list_databases postgres >"$list"; }
     while read -r database _; do
+        ! grep -qs "^$database " "$HOME/unloaded" || continue
         tables=$(ask "postgresql:///$database" 'SELECT count(*) FROM pg_stat_user_tables')
         echo "backup: the database $database answers, and has $tables tables"
     done <"$list"
+    [ ! -e "$HOME/unloaded" ] || { describe_unloaded && exit $PARTLY_RESTORED; }
 }
 
 usage="usage: backup.sh run HOST:PORT | restore HOST:PORT [FILE]"

@@ -6,6 +6,7 @@
 #   db.sh export APP --at TIME     the same as of a time in Unix seconds, from the log archive (archive/replay.sh)
 #   db.sh history                  prints the spans of such times
 #   db.sh import APP [--yes]       replaces the database by the dump on standard input
+#   db.sh replace APP              the same for a restore point: it keeps nothing, and takes an empty database too
 #   db.sh undo APP                 exchanges the database with the one that the last import has replaced
 #   db.sh delete APP               deletes the database and the role of an app that is not linked
 # An import fills NAME.import, and renames it only when it is complete. The old database becomes NAME.previous.
@@ -30,10 +31,11 @@ verb=${1:-} app=${2:-} consent=${3:-}
 name=app_$(printf %s "$app" | tr - _)
 work=$HOME/import/$app
 
-# The settings of an app's database must not apply to a superuser.
+# shellcheck source=provisioning/example/apps/postgres/files/session.sh
+. "$CONFIG_DIR/session.sh"
+
 as_superuser() { # COMMAND...
-    PGUSER=covey_backup PGPASSWORD=$BACKUP_PASSWORD PGOPTIONS="-c search_path=pg_catalog -c statement_timeout=0 \
-        -c default_transaction_read_only=off -c client_min_messages=warning" "$@"
+    PGUSER=covey_backup PGPASSWORD=$BACKUP_PASSWORD PGOPTIONS=$neutral_options "$@"
 }
 
 as_app() { # COMMAND...
@@ -68,6 +70,8 @@ lock() {
 list() {
     sql <<'SQL'
 SELECT replace(substr(datname, 5), '_', '-') || E'\t' || pg_size_pretty(pg_database_size(d.oid)) ||
+    coalesce((SELECT ', not restored' FROM pg_db_role_setting
+              WHERE setdatabase = d.oid AND 'covey.unloaded=on' = ANY (setconfig)), '') ||
     coalesce((SELECT ' + ' || pg_size_pretty(pg_database_size(oid)) || ' for undo' FROM pg_database
               WHERE datname = d.datname || '.previous'), '') ||
     coalesce((SELECT ' + ' || pg_size_pretty(pg_database_size(oid)) || ' interim' FROM pg_database
@@ -95,54 +99,57 @@ receive() {
     [ -s "$work/dump" ] || fail "the dump on standard input is empty"
 }
 
-# Extensions that a superuser has given the app stay, because the app could not create them again.
-create_empty() {
-    sql <<'SQL'
-DROP DATABASE IF EXISTS :"import" WITH (FORCE);
-CREATE DATABASE :"import" OWNER :"name" TEMPLATE template0;
-REVOKE ALL ON DATABASE :"import" FROM PUBLIC;
-SQL
-    sql "$name" >"$work/extensions.sql" <<'SQL'
-SELECT format('CREATE EXTENSION IF NOT EXISTS %I SCHEMA %s CASCADE;', extname, extnamespace::regnamespace)
-FROM pg_extension WHERE extowner <> :'name'::regrole AND extnamespace::regnamespace::text IN ('public', 'pg_catalog')
-ORDER BY oid
-SQL
-    sql "$name.import" <"$work/extensions.sql"
+# Fills NAME.import from standard input.
+load() {
+    is_loaded=false
+    trap clean_up EXIT
+    trap 'exit 1' HUP INT TERM
+    mkdir -p "$work"
+    receive
+    echo 'DROP DATABASE IF EXISTS :"import" WITH (FORCE)' | sql
+    APP_PASSWORD=$(tr -d '\r\n' <"$CONFIG_DIR/links/$app") TMPDIR=$work \
+        as_superuser bash "$CONFIG_DIR/load.sh" "$bin" import "$work/dump" "$name.import" "$name"
 }
 
-# Dumps from hosted servers have entries that hold no data, and that only a superuser could restore.
-load_archive() {
-    "$bin/pg_restore" --list "$work/dump" >"$work/all" ||
-        fail "the dump is damaged, or from a newer pg_dump than version $major"
-    sed -E '/^[0-9]+; [0-9]+ [0-9]+ (COMMENT - EXTENSION|EXTENSION - pg_stat_statements|EVENT TRIGGER) /d' \
-        "$work/all" >"$work/list"
-    as_app "$bin/pg_restore" --no-password --no-owner --no-privileges --no-tablespaces --single-transaction \
-        --use-list="$work/list" --dbname="$name.import" "$work/dump"
+is_archive() {
+    begins_with 5047444d50 # "PGDMP"
 }
 
-# psql takes the end of a file for the end of a table's rows, so only the last comment shows that a dump is whole.
-load_text() {
-    if head -n 5 "$work/dump" | grep -aq '^-- PostgreSQL database dump'; then
-        tail -n 10 "$work/dump" | grep -aq '^-- PostgreSQL database dump complete' || fail "the dump is cut off"
-    fi
-    ! grep -aqE '^\\(c|connect) |^CREATE DATABASE ' "$work/dump" ||
-        fail "the dump chooses its own database. Make it with pg_dump --format=custom"
-    as_app "$bin/psql" -qXw -v ON_ERROR_STOP=1 --single-transaction -f - "$name.import" <"$work/dump" >/dev/null ||
-        fail "the dump cannot be loaded. One of pg_dump --format=custom loads whoever owned its tables"
+# What PostgreSQL itself has made has an id below 16384. What belongs to an extension does not count either.
+has_contents() { # DATABASE
+    answer=$(sql "$1" <<'SQL'
+SELECT EXISTS (SELECT FROM pg_largeobject_metadata) OR EXISTS (
+    SELECT oid FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relpersistence <> 't'
+    UNION SELECT oid FROM pg_proc WHERE oid >= 16384
+    EXCEPT SELECT objid FROM pg_depend WHERE deptype = 'e')
+SQL
+    ) || exit 1
+    [ "$answer" = t ]
+}
+
+has_nothing_to_lose() {
+    ! has_database previous && ! has_contents "$name"
+}
+
+refuse_empty() {
+    fail "the dump has no table, function or large object. Check the command that has made it"
 }
 
 # A rename keeps new sessions out, and waits five seconds for the others, which this ends meanwhile.
 # The nightly dump leaves out NAME.previous, because it accepts no connections.
-replace_by() { # import|previous, where the present one goes (previous|interim), COMMENT
+replace_by() { # import|previous, where the present one goes (previous|interim|import), COMMENT
     trap '' HUP INT TERM # the result must be reported as it is
     sql <<SQL &
+$(sh "$CONFIG_DIR/functions.sh")
 BEGIN;
+SELECT FROM pg_temp.exchange_role_settings(:'name', :'$1');
 ALTER DATABASE :"name" RENAME TO :"replaced";
 ALTER DATABASE :"$1" RENAME TO :"name";
 SELECT format('ALTER DATABASE %I RENAME TO %I', datname, :'import') FROM pg_database WHERE datname = :'$2' \\gexec
 ALTER DATABASE :"replaced" RENAME TO :"$2";
 ALTER DATABASE :"name" ALLOW_CONNECTIONS true;
-ALTER DATABASE :"previous" ALLOW_CONNECTIONS false;
+ALTER DATABASE :"$2" IS_TEMPLATE false;
+SELECT format('ALTER DATABASE %I ALLOW_CONNECTIONS false', datname) FROM pg_database WHERE datname = :'previous' \\gexec
 COMMENT ON ROLE :"name" IS '$3';
 COMMIT;
 SQL
@@ -171,15 +178,9 @@ import() {
     if [ "$consent" != --yes ] && has_database previous; then
         fail "Nothing was changed. This would delete the database that \"db undo $app\" brings back. To do that, add --yes"
     fi
-    is_loaded=false
-    trap clean_up EXIT
-    trap 'exit 1' HUP INT TERM
-    mkdir -p "$work"
-    receive
+    load
+    has_contents "$name.import" || { is_archive && has_nothing_to_lose; } || refuse_empty
     checksum=$(sha256sum <"$work/dump" | cut -d' ' -f1)
-    create_empty
-    if begins_with 5047444d50; then load_archive; else load_text; fi # "PGDMP"
-    as_app "$bin/psql" -qXw -c 'SET client_min_messages = error' -c ANALYZE "$name.import"
     is_loaded=true
     if is_typed_again "$checksum"; then
         replace_by import interim "$last"
@@ -190,6 +191,13 @@ import() {
         echo 'DROP DATABASE IF EXISTS :"interim" WITH (FORCE)' | sql || :
         echo "The database of $app is replaced. To get the one before it back: db undo $app"
     fi
+}
+
+replace() {
+    load
+    is_archive || has_contents "$name.import" || refuse_empty
+    is_loaded=true
+    replace_by import import ""
 }
 
 undo() {
@@ -223,7 +231,7 @@ ask_archive() { # ARGUMENT...
 [ "$verb" != history ] || ask_archive history
 [ "$verb ${3:-}" != "export --at" ] || ask_archive export "$name" "${4:-}"
 case $verb in
-open | import | undo) require_link ;;
+open | import | replace | undo) require_link ;;
 export | delete) require_database ;;
 esac
 case $verb in
@@ -232,10 +240,10 @@ open)
     shift 2
     as_app "$bin/psql" -Xw -v ON_ERROR_STOP=1 --dbname="$name" "$@"
     ;;
-export) as_superuser "$bin/pg_dump" --no-password --format=custom "$name" ;;
-import | undo | delete)
+export) as_superuser bash "$CONFIG_DIR/dump.sh" "$bin" "$name" ;;
+import | replace | undo | delete)
     lock
     "$verb"
     ;;
-*) echo "usage: db.sh list | open|export|import|undo|delete APP" >&2 && exit 2 ;;
+*) echo "usage: db.sh list | open|export|import|replace|undo|delete APP" >&2 && exit 2 ;;
 esac

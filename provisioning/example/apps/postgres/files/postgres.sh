@@ -5,7 +5,7 @@
 #   ready     the probe, which logs in; the first one after a start gives the users their sealed passwords
 #   restore   makes a data folder with the newest installed PostgreSQL, and loads the dump in $BACKUP_DIR
 #   verify    starts a restored folder and queries each of its databases
-#   prepare, session, roles, links, archive   the parts that pair.sh and links.sh need too
+#   prepare, preload, session, roles, links, archive   the parts that pair.sh and links.sh need too
 set -eu
 umask 077
 data=$HOME/data
@@ -83,6 +83,16 @@ take_settings_from_git() {
     rm -f "$altered.new"
 }
 
+# Prints LD_PRELOAD for the server, with the library that keeps one query from using up its memory or the card.
+preload() {
+    IFS=:
+    for folder in $PATH /usr/libexec/covey; do
+        [ ! -r "$folder/query-limits.so" ] || { echo "$folder/query-limits.so${LD_PRELOAD:+ $LD_PRELOAD}" && return; }
+    done
+    echo "this Pi has no query-limits.so, so one large query can end all sessions: upgrade Covey" >&2
+    echo "${LD_PRELOAD:-}"
+}
+
 # Prints the settings of a session that sets passwords. No log or statistic may keep one.
 session() {
     cat <<'SQL'
@@ -145,6 +155,7 @@ SQL
 # pg_isready also passes if the server answers each login with an error, as it does on a full card.
 # The linked apps' databases are left out, because an app could close its own.
 # It sets $said to a line "APP FOLDER" for each of them, which saves the probe a second login.
+# A database that a restore could not load also has a line "APP (unloaded)", which Covey reports.
 log_in() {
     said=$("$bin/psql" -qAtX -v ON_ERROR_STOP=1 -v main="${POSTGRES_DB:-}" -h /tmp -p "$PORT" postgres 2>&1 <<'SQL'
 SET statement_timeout = 0;
@@ -152,6 +163,9 @@ SELECT count(*) > 0 AS has_main FROM pg_database WHERE datname = :'main' AND dat
 SELECT coalesce(string_agg(replace(substr(datname, 5), '_', '-') || ' data/base/' || d.oid, E'\n' ORDER BY d.oid), '')
     AS folders FROM pg_database AS d JOIN pg_auth_members ON member = datdba AND roleid = to_regrole('covey_apps')
     WHERE datname = pg_get_userbyid(datdba) \gset
+SELECT replace(regexp_replace(datname, '^app_', ''), '_', '-') || ' (unloaded)'
+    FROM pg_database JOIN pg_db_role_setting ON setdatabase = oid
+    WHERE 'covey.unloaded=on' = ANY (setconfig) AND datname ~ '^[a-z0-9_-]+$' AND NOT pg_is_in_recovery() ORDER BY 1;
 \if :has_main
 \connect :"main"
 \endif
@@ -191,6 +205,8 @@ run() {
     start_archive $$
     touch "$settings/passwords-due"
     [ "$HOST" = 0.0.0.0 ] || HOST=$HOST,127.0.0.1 # a port is bound once
+    LD_PRELOAD=$(preload)
+    export LD_PRELOAD
     exec "$bin/postgres" -D "$data" -c config_file="$settings/postgresql.conf" -c listen_addresses="$HOST" \
         -p "$PORT" -c unix_socket_directories=/tmp \
         -c ssl=on -c ssl_cert_file="$settings/server.crt" -c ssl_key_file="$settings/server.key"
@@ -203,7 +219,7 @@ run() {
 start_private() {
     take_settings_from_git
     printf "include '%s'\n" "$data/postgresql.conf" settings.conf >"$settings/postgresql.conf"
-    "$bin/pg_ctl" start -D "$data" --wait --timeout=600 --silent --log="$settings/private.log" -o "-p 5432 \
+    LD_PRELOAD=$(preload) "$bin/pg_ctl" start -D "$data" --wait --timeout=600 --silent --log="$settings/private.log" -o "-p 5432 \
         -c config_file=$settings/postgresql.conf -c listen_addresses= -c unix_socket_directories=$PGHOST \
         -c hba_file=$PGHOST/hba.conf -c ssl=off -c fsync=off -c synchronous_standby_names= -c archive_mode=off \
         -c shared_buffers=32MB -c maintenance_work_mem=64MB -c max_wal_size=128MB -c max_worker_processes=0 \
@@ -243,7 +259,6 @@ restore() {
         fi
     fi
     sh "$CONFIG_DIR/backup.sh" load
-    [ -n "${BACKUP_VERIFY:-}" ] || "$bin/vacuumdb" --all --analyze-only --quiet || :
 }
 
 verify() { # [HOST:PORT of the real server]
@@ -264,6 +279,7 @@ prepare)
     take_settings_from_git
     rm -f "$settings/passwords-due"
     ;;
+preload) preload ;;
 session) session ;;
 roles) roles ;;
 links) links ;;

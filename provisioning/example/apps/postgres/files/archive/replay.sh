@@ -164,7 +164,7 @@ EOF
     if [ -n "$commit" ]; then replay "$base" "$commit" on; else replay "$base" "$(format_position "$from")" off; fi
     count=$(echo "SELECT count(*) FROM pg_database WHERE datname = :'name'" | sql -v name="$1")
     [ "$count" = 1 ] || fail "the database $1 did not exist at $(format_time "$moment"). Choose another time" 4
-    "$bin/pg_dump" --no-password --format=custom --compress=1 --lock-wait-timeout=10s "$1"
+    bash "$CONFIG_DIR/dump.sh" "$bin" "$1" --compress=1 --lock-wait-timeout=10s
     echo "covey-moment: $moment" >&2
 }
 
