@@ -62,7 +62,8 @@ tools/agentctl/branch
 tools/agentctl/data tools/agentctl/deploy tools/agentctl/shell
 tools/agentctl/apps tools/agentctl/inspect
 tools/agentctl/admin
-tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s tools/agentctl/offsite
+tools/agentctl/offsite
+tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s
 tools/agentctl/db tools/agentctl/manage tools/agentctl/upgrade
 tools/agentctl tools/schema workloads'
 

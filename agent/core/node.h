@@ -203,6 +203,8 @@ int node_check_programs(const struct node *node, const struct desired_workload *
 bool node_is_stopped(const struct node *node, const char *instance);
 /* Whether the claim of a NODE_ASSIGN is still being stored. */
 bool node_is_assigning(const struct node *node);
+/* Whether every member has stored the claims that this node knows. */
+bool node_claims_are_stored(const struct node *node);
 /* What this node reports about its copy of the pair @workload; all zero if it has none. */
 struct value_pair node_pair_copy(const struct node *node, const char *workload);
 

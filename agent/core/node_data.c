@@ -21,6 +21,11 @@ const struct data_claim *node_claims(const struct node *node, size_t *count)
     return node->data.claims.items;
 }
 
+bool node_claims_are_stored(const struct node *node)
+{
+    return data_find_lagging(&node->data) == NULL;
+}
+
 const struct desired_workload *node_workload_of(const struct node *node, const char *process)
 {
     char name[INSTANCE_MAX];

@@ -111,3 +111,11 @@ int os_offsite_write_recovered(const char *state_dir, const char *repository, st
 {
     return write_fact(state_dir, "recovered", repository, OS_DURABLE, err);
 }
+
+bool os_offsite_has_request(const char *state_dir)
+{
+    char path[PATH_MAX];
+
+    return os_path_format(path, NULL, "%s/" OFFSITE_REQUEST, state_dir) == ERR_NONE &&
+           access(path, F_OK) == 0;
+}

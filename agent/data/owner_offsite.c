@@ -17,14 +17,15 @@
 
 #define OFFSITE_TIMEOUT_S 86400 /* of one attempt; the next one reuses what was uploaded */
 
-enum offsite_trouble { TROUBLE_BACKUP, TROUBLE_SETUP, TROUBLE_DAMAGE };
+enum offsite_trouble { TROUBLE_BACKUP, TROUBLE_SETUP, TROUBLE_DAMAGE, TROUBLE_RESTORE };
 
 static const struct problem no_problem;
 
 static void publish_trouble(struct offsite_runner *runner, enum offsite_trouble trouble,
                             const struct problem *problem)
 {
-    static const char *const subjects[] = {"offsite/backup", "offsite/setup", "offsite/damage"};
+    static const char *const subjects[] = {"offsite/backup", "offsite/setup", "offsite/damage",
+                                           "offsite/restore"};
     unsigned bit = 1U << trouble;
 
     if (problem->what[0] == '\0' && (runner->troubles & bit) == 0)
@@ -186,7 +187,7 @@ static void on_done(void *context, const struct uv_job_result *result)
     if (result->status < 0)
         snprintf(problem, sizeof problem, "agentctl %s", result->why);
     else
-        snprintf(problem, sizeof problem, "it %s. Run sudo agentctl offsite backup to see why",
+        snprintf(problem, sizeof problem, "it %s. Run agentctl offsite backup to see why",
                  result->timed_out ? "took more than a day" : result->why);
     /* The event loop must not wait for the disk. */
     (void)os_offsite_write_problem(runner->self->config->state_dir, problem, OS_VOLATILE, NULL);
@@ -214,12 +215,12 @@ static void report_repository(struct offsite_runner *runner, bool is_overdue)
 {
     static const struct problem mending = {
         .what = "the off-site repository is damaged",
-        .next = {"The next backup repairs it, or now: {}", {"sudo agentctl offsite repair"}}};
+        .next = {"The next backup repairs it, or now: {}", {"agentctl offsite repair"}}};
     static const struct problem overdue = {.what = "the off-site backup is overdue",
-                                           .next = {": see {}", {"sudo agentctl offsite"}}};
+                                           .next = {": see {}", {"agentctl offsite"}}};
     static const struct problem lacking = {
         .what = "some off-site snapshots lack files that no Pi has, so none is thinned out",
-        .next = {"To delete those: {}", {"sudo agentctl offsite forget damaged"}}};
+        .next = {"To delete those: {}", {"agentctl offsite forget damaged"}}};
     enum offsite_damage damage = os_offsite_read_damage(runner->self->config->state_dir);
     const struct problem *lateness = is_overdue ? &overdue : &no_problem;
 
@@ -236,9 +237,20 @@ static void follow_schedule(struct offsite_runner *runner)
 
     report_repository(runner, wall > backup_overdue_at(&schedule->plan, schedule->last));
     is_due = offsite_schedule_step(schedule, os_clock_now(), wall) &&
+             !runner->requests.job.is_running &&
              access(OFFSITE_RESTIC, X_OK) == 0; /* else it is being installed */
     runner->jobs->owners[JOB_OFFSITE] = (struct job_owner){start_job, NULL, runner};
     job_queue_set_due(&runner->jobs->queue, &runner->job, JOB_OFFSITE, is_due, os_clock_now());
+}
+
+static void follow_stored_request(struct offsite_runner *runner)
+{
+    static const struct problem unfinished = {
+        .what = "the restore from the off-site backup is not finished",
+        .next = {"It goes on by itself: see {}", {"agentctl events"}}};
+    bool is_stored = !runner->self->replaced && offsite_requests_resume(runner);
+
+    publish_trouble(runner, TROUBLE_RESTORE, is_stored ? &unfinished : &no_problem);
 }
 
 void offsite_runner_check(struct offsite_runner *runner)
@@ -249,6 +261,7 @@ void offsite_runner_check(struct offsite_runner *runner)
 
     if (desired == NULL || self->stopping)
         return;
+    follow_stored_request(runner);
     if (desired->offsite != NULL && !self->replaced && check_setup(self, desired, &flaw)) {
         follow_settings(runner, desired);
         follow_schedule(runner);

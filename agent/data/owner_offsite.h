@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "agent/data/offsite_schedule.h"
+#include "agent/data/owner_offsite_requests.h"
 #include "agent/jobs/uv_jobs.h"
 #include "agent/runtime/journal.h"
 #include "agent/runtime/queue.h"
@@ -23,6 +24,7 @@ struct offsite_runner {
     bool has_reported;                /* the running job has called offsite_runner_report */
     unsigned troubles;                /* a bit for each trouble that is published */
     struct queued_job job;
+    struct offsite_requests requests;
 };
 
 void offsite_runner_check(struct offsite_runner *runner); /* call periodically */

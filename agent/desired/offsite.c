@@ -14,7 +14,7 @@ static bool has_location(const char *text, const char *prefix)
            text[len + strspn(text + len, "/")] != '-';
 }
 
-static bool is_repository(const char *text)
+bool offsite_is_repository(const char *text)
 {
     for (const char *at = text; *at != '\0'; at++)
         if ((unsigned char)*at < ' ')
@@ -27,7 +27,7 @@ static const struct schema_format format_repository = {
     .expected = "a folder on a disk, such as /media/usb/covey, or sftp:USER@HOST:FOLDER, or "
                 "s3:https://HOST/BUCKET",
     .pattern = "^(/|sftp:|s3:)",
-    .check = is_repository,
+    .check = offsite_is_repository,
 };
 
 static const struct schema_field offsite_fields[] = {

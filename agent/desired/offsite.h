@@ -26,6 +26,8 @@ struct desired_offsite {
 struct schema_table;
 extern const struct schema_table kind_offsite_table; /* fills a struct desired_offsite */
 
+bool offsite_is_repository(const char *text); /* it is a valid spec.offsite.repository */
+
 /* Whether the node @name makes the backups. @offsite may be NULL. */
 bool offsite_is_for(const struct desired_offsite *offsite, const char *name, bool holds_key);
 

@@ -24,6 +24,7 @@ static const struct {
     [JOB_TRANSFER] = {0},
     [JOB_COPY_NOW] = {0},
     [JOB_K3S_NOW] = {.waits_for = K3S},
+    [JOB_OFFSITE_NOW] = {.waits_for = KIND(OFFSITE_NOW)},
     [JOB_SURVEY] = {.waits_for = KIND(SURVEY) | KIND(PRUNE)},
     [JOB_CHECK] = {.waits_for = APT},
     [JOB_INSTALL] = {.waits_for = APT},

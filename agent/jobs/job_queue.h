@@ -17,12 +17,13 @@
 
 /* The most urgent first. The table in job_queue.c says what each kind waits for. */
 enum job_kind {
-    JOB_RENEWAL,  /* issues or orders a certificate */
-    JOB_TRANSFER, /* any work of agent-data, and a verification that a user waits for */
-    JOB_COPY_NOW, /* a backup that a user or an update waits for, or the copy of a new dump */
-    JOB_K3S_NOW,  /* work on k3s' data that a user or the start of k3s waits for */
-    JOB_SURVEY,   /* looks for results on the disk, and reports their states; it has no process */
-    JOB_CHECK,    /* asks whether packages are installed */
+    JOB_RENEWAL,     /* issues or orders a certificate */
+    JOB_TRANSFER,    /* any work of agent-data, and a verification that a user waits for */
+    JOB_COPY_NOW,    /* a backup that a user or an update waits for, or the copy of a new dump */
+    JOB_K3S_NOW,     /* work on k3s' data that a user or the start of k3s waits for */
+    JOB_OFFSITE_NOW, /* an off-site command of a user */
+    JOB_SURVEY, /* looks for results on the disk, and reports their states; it has no process */
+    JOB_CHECK,  /* asks whether packages are installed */
     JOB_INSTALL,
     JOB_DOWNLOAD,
     JOB_BUILD,

@@ -133,7 +133,7 @@ class Suggestions(unittest.TestCase):
             ("Run: agentctl apps --all", "wrong option"),
             ("Run: ssh covey@%s.local doctor", "not for the user covey"),
             ("Run: ssh covey@PI rollback a --key b", "not for the user covey"),
-            ("Run: agentctl offsite backup", "needs sudo"),
+            ("Run: agentctl file list a b", "needs sudo"),
         ):
             self.assertEqual([found for _, found in self.check(message)], [fault], message)
 

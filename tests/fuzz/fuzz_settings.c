@@ -6,7 +6,7 @@
 #include "tests/fuzz/fuzz.h"
 #include "tools/agentctl/manifest/settings_file.h"
 #include "tools/agentctl/upgrade/connections.h"
-#include "tools/agentctl/upgrade/yaml_add.h"
+#include "tools/agentctl/manifest/yaml_add.h"
 
 static const char manifest[] =
     "apiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: shop}\n"

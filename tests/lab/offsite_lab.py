@@ -16,14 +16,14 @@ import flock
 import restic_key
 from flock import ROOT, eventually, run
 
-MANUAL = (ROOT / "docs/offsite-backups.md").read_text()
 PASSWORD = "Zwölf Boxkämpfer 'jagen' $Viktor"
 BACKUP_S = 300  # for the pause before a retry, and for restic at a low priority
 
 
-def block(heading: str, number: int = 0) -> str:
-    """A code block of docs/offsite-backups.md after this heading."""
-    return MANUAL.partition(f"\n## {heading}\n")[2].split("```")[1 + 2 * number].partition("\n")[2]
+def block(heading: str, number: int = 0, page: str = "offsite-manual") -> str:
+    """A code block of the manual after this heading."""
+    manual = (ROOT / f"docs/{page}.md").read_text()
+    return manual.partition(f"\n## {heading}\n")[2].split("```")[1 + 2 * number].partition("\n")[2]
 
 
 def flip(content: bytes) -> bytes:

@@ -68,7 +68,10 @@ class Offsite(offsite_lab.OffsiteTest):
         self.addCleanup(self.plug_in)
         self.assertIn("pi1 makes the backups", self.pi2.ctl("offsite").stderr)
         group = (self.pi1.run / "agent.sock").stat().st_gid
-        self.assertIn("only root", self.pi1.ctl("offsite", user="nobody", group=group).stderr)
+        user = {"user": "nobody", "group": group}
+        self.assertIn("Is its disk mounted", self.pi1.ctl("offsite", **user).stderr)
+        for words in (["--password-file", "password"], ["list", str(self.disk)]):
+            self.assertIn("only root", self.pi1.ctl("offsite", *words, **user).stderr)
 
     def test_4_an_earlier_snapshot_sets_the_folder_aside(self):
         with contextlib.closing(sqlite3.connect(self.home("books") / "db")) as db:
@@ -148,7 +151,7 @@ class Offsite(offsite_lab.OffsiteTest):
         get = ("file", "get", "plain", "film", self.snapshots()[0]["id"], "--to",
                f"{self.flock.folder}/film")
         offsite_lab.flip_largest_pack(self.disk / "covey")
-        self.refused("sudo agentctl offsite repair", *get)
+        self.refused("agentctl offsite repair", *get)
         self.says("the off-site repository is damaged")
         self.must("offsite", "backup")
         self.must(*get)

@@ -10,7 +10,9 @@ from pathlib import Path
 import flock
 import offsite_lab
 from flock import ADDRESS, CLUSTER, eventually, fixture, run
-from offsite_lab import PASSWORD, flip, flip_file, flip_largest_pack
+from link_lab import PLAIN, LinkTest
+from offsite_lab import BACKUP_S, PASSWORD, flip, flip_file, flip_largest_pack
+from recovery_lab import rebuild
 
 MINIO_VERSION = "2025.01.20"
 MINIO = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"),
@@ -31,12 +33,7 @@ def fetch_minio() -> None:
     (MINIO / "complete").touch()
 
 
-class Servers(offsite_lab.OffsiteTest):
-    @classmethod
-    def prepare(cls):
-        cls.flock.apply({"cluster.yaml": CLUSTER, "apps/cloud/app.yaml": fixture(
-            "cloud", ["sleep", "1d"], data="keep", nodeSelector={"disk": "ssd"})})
-
+class WithServers(flock.FlockTest):
     def serve(self, *command, **variables) -> subprocess.Popen:
         server = subprocess.Popen(["nsenter", f"--net=/run/netns/{self.flock.prefix}-client",
                                    *command], env={**os.environ, **variables},
@@ -59,6 +56,13 @@ class Servers(offsite_lab.OffsiteTest):
                                  f"aws:amz:{REGION}:s3", "-u", f"ann:{self.key}", "-H",
                                  "x-amz-content-sha256: UNSIGNED-PAYLOAD", *options, SERVER + path,
                                  check=check)
+
+
+class Servers(WithServers, offsite_lab.OffsiteTest):
+    @classmethod
+    def prepare(cls):
+        cls.flock.apply({"cluster.yaml": CLUSTER, "apps/cloud/app.yaml": fixture(
+            "cloud", ["sleep", "1d"], data="keep", nodeSelector={"disk": "ssd"})})
 
     def damage_bucket(self) -> None:
         """The largest pack, and a snapshot."""
@@ -122,6 +126,49 @@ class Servers(offsite_lab.OffsiteTest):
 
         self.check_repair("cloud", damage)
         self.assertEqual(len(list(repository.glob("damaged-*"))), 2)
+
+
+class FromThePc(WithServers, LinkTest):
+    def add(self, destination: str, wrong: str, right: str) -> str:
+        head = self.in_cluster("rev-parse", "main")
+        for key, reason in (("", "the input lacks"), (wrong, "the destination cannot be used")):
+            done = self.shell("add", "offsite", destination, input=key, check=False)
+            self.assertIn(reason, done.stderr)
+            self.assertEqual((done.stdout, self.in_cluster("rev-parse", "main")), ("", head))
+        return self.shell("add", "offsite", destination, input=right).stdout
+
+    def survive_fire(self, sheet: str, note: str) -> None:
+        self.inside("notes", f"echo {note} >note")
+        self.flock.settle()
+        self.shell("offsite", "backup")
+        rebuild(self)
+        self.shell("offsite", "recover", input=sheet, timeout=BACKUP_S)
+        self.assertEqual(self.inside("notes", "cat note"), note)
+
+    def test_sftp_and_then_s3(self):
+        folder = self.flock.folder / "sftp"
+        self.serve(*offsite_lab.prepare_sshd(folder))
+        self.push("notes", PLAIN)
+        sheet = self.add(f"sftp://root@{ADDRESS['client']}:2222/{folder}/covey",
+                         (folder / "host").read_text(), (folder / "key").read_bytes().decode())
+        self.survive_fire(sheet, "one")
+
+        server = self.start_minio("first/key+1")
+        keys = "[default]\naws_access_key_id = ann\naws_secret_access_key = "
+        sheet = self.add(f"s3:{SERVER}/house/covey", keys + "wrong-key", keys + self.key)
+        self.assertNotIn("PRIVATE KEY", sheet)
+        self.survive_fire(sheet, "two")
+        self.inside("notes", "echo three >note")
+        self.shell("offsite", "backup")
+
+        # The bucket has two clusters now, and its key is newer than their snapshots.
+        rebuild(self)
+        server.kill()
+        server.wait()
+        self.start_minio("second/key+2")
+        self.shell("offsite", "recover", input=sheet.replace("first/key+1", self.key))
+        self.assertEqual(self.inside("notes", "cat note"), "three")
+        self.shell("offsite", "backup")
 
 
 if __name__ == "__main__":

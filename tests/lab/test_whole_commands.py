@@ -15,11 +15,13 @@ from collections.abc import Callable
 import flock
 import whole_commits
 import whole_databases
+import whole_offsite
 import whole_operations
 from flock import eventually, run
 from whole_lab import LONG_S, Lab, Point, Row
 
-MODULES = {"commits": whole_commits, "databases": whole_databases, "operations": whole_operations}
+MODULES = {"commits": whole_commits, "databases": whole_databases, "operations": whole_operations,
+           "offsite": whole_offsite}
 ROWS = [row for module in MODULES.values() for row in module.ROWS]
 EXCLUDED = {name: why for module in MODULES.values() for name, why in module.EXCLUDED.items()}
 # They change nothing in the cluster. Some write a file of the user's.

@@ -272,10 +272,7 @@ REASONS = {
     "one request begins at once what the agent does anyway": ["sync", "renew", "data verify"],
     "one request, which needs a lasting operation or failure": ["data cancel", "data promote"],
     "it needs a Pi outside the cluster, or takes one out of it": [
-        "init", "join", "token add", "node approve", "node revoke", "node replace", "restore",
-        "offsite recover"],
-    "restic changes the repository, and no data on a Pi changes": [
-        "offsite backup", "offsite repair", "offsite forget"],
+        "init", "join", "token add", "node approve", "node revoke", "node replace", "restore"],
     "it replaces one file of the machine's user covey": ["ssh-key add", "ssh-key remove"],
     "one request, after which the rig could not commit": ["trust on", "trust off"],
     "it replaces the programs under test; see lab.upgrade and lab.row": ["upgrade"],

@@ -17,6 +17,7 @@ extern const struct command status_command, members_command, net_command, apps_c
     renew_command;
 extern const struct command rebuild_command, pool_command, db_command, add_command, protect_command;
 
+extern const struct command offsite_work_command;
 extern const struct command bootstrap_command, import_command, config_command, shell_command,
     app_hook_command;
 
@@ -54,7 +55,8 @@ static const struct {
     {"Troubleshoot", {
         &doctor_command, &bugreport_command, &version_command}},
     {"Shell", {
-        &completion_command, &hook_command, &k3s_data_command, &shell_command, &app_hook_command}},
+        &completion_command, &hook_command, &k3s_data_command, &shell_command, &app_hook_command,
+        &offsite_work_command}},
 };
 /* clang-format on */
 

@@ -183,6 +183,11 @@ void data_assign(struct data *data, const struct data_claim *wanted)
         merge_claim(data, &claim);
     } else if (node_id_none(wanted->node) && known != NULL && known->state != DATA_RELEASED) {
         data_release(data, known);
+    } else if (name_valid(wanted->node_name) && data_find(data, wanted->instance) == NULL) {
+        /* The folder was on a card of a lost cluster, and the instance is to wait for it. */
+        claim.node = wanted->node;
+        memcpy(claim.node_name, wanted->node_name, sizeof claim.node_name);
+        data_offer(data, claim);
     }
     data->assigning = data->known != data->stored;
     data->retry_at = MONO_NEVER;

@@ -84,7 +84,7 @@ static void add_way_out(const struct data *data, const struct data_claim *claim,
     } else if (data->core->desired != NULL && data->core->desired->offsite != NULL) {
         advice_set(&why->next, "%s%s: {}", condition,
                    has_condition ? " replace it and run" : "Run");
-        advice_add_command(&why->next, "sudo agentctl offsite restore");
+        advice_add_command(&why->next, "agentctl offsite restore");
     } else {
         text_join(why->what, sizeof why->what, "; ", "no copy is known");
         advice_set(&why->next, "%s%s empty: {}", condition, has_condition ? " begin" : "To begin");

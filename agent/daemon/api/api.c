@@ -303,6 +303,14 @@ static const struct route {
     {"GET", "/v1/offsite", .handle = api_get_offsite},
     /* Records an off-site backup. Body: problem (empty after success) or warning. Root only. */
     {"POST", "/v1/offsite", .handle = api_post_offsite},
+    /* The off-site snapshots, as of the last backup, with the time of each one's data. */
+    {"GET", "/v1/offsite/index", .handle = api_get_offsite_index},
+    /* Internal: has the agent run an off-site command, unless one is running. Body: verb. */
+    {"POST", "/v1/offsite/requests", .handle = api_post_offsite_request},
+    /* Internal: the output and the result of that command. Query: id, output, messages. */
+    {"GET", "/v1/offsite/requests", .handle = api_get_offsite_request},
+    /* Internal: makes an instance wait for lost data. Body: name, node, nodeId, folder. */
+    {"POST", "/v1/offsite/claims", .handle = api_post_offsite_claim},
     /* Creates a join token. Body: ttlSeconds, uses, token, replaces (all optional). */
     {"POST", "/v1/tokens", .handle = api_post_tokens},
     /* Revokes a join token. Body: id. */

@@ -1,6 +1,9 @@
 /* Copies the store between two writes, for agentctl backup, and serves agentctl offsite. */
+#include <stdio.h>
 
 #include "agent/daemon/api/inside.h"
+#include "agent/data/listing.h"
+#include "agent/data/os_offsite.h"
 #include "agent/data/owner_offsite.h"
 #include "agent/desired/offsite.h"
 
@@ -67,6 +70,9 @@ void api_get_offsite(struct api *api, struct http_request *request)
         settings, "makesBackups",
         json_boolean(offsite_is_for(offsite, api->self->name, api->trust->coordinator)));
     json_object_set_new(settings, "madeBy", name_maker(api, offsite));
+    json_object_set_new(settings, "keyHolder",
+                        api->trust->coordinator ? json_string(api->self->name)
+                                                : name_maker(api, &(struct desired_offsite){0}));
     api_reply_json(request, settings);
 }
 
@@ -85,4 +91,120 @@ void api_post_offsite(struct api *api, struct http_request *request)
         api_reply_json(request, api_message("Offsite", "the result is recorded"));
     else
         uv_http_text(request, 400, "expected {\"problem\": \"\"}\n");
+}
+
+/* ---- the commands that the agent carries out ---- */
+
+static void reply(struct http_request *request, const char *kind, json_t *answer,
+                  const struct err *err)
+{
+    if (answer == NULL) {
+        api_reply_error(request, err);
+        return;
+    }
+    json_object_set_new(answer, "apiVersion", json_string(API_VERSION));
+    json_object_set_new(answer, "kind", json_string(kind));
+    api_reply_json(request, answer);
+}
+
+void api_post_offsite_request(struct api *api, struct http_request *request)
+{
+    struct err err;
+
+    if (api_admit_to_data(api, request) && api_body_string(api, request, "verb", "add") != NULL)
+        reply(request, "OffsiteRequest",
+              offsite_requests_submit(api->offsite, request->body, request->size, &err), &err);
+}
+
+void api_get_offsite_request(struct api *api, struct http_request *request)
+{
+    struct err err;
+
+    if (api_admit_to_data(api, request))
+        reply(request, "OffsiteRequest",
+              offsite_requests_read(&api->offsite->requests, http_query(request, "id"),
+                                    api_query_number(request, "output", 0),
+                                    api_query_number(request, "messages", 0), &err),
+              &err);
+}
+
+static bool read_claim(const json_t *body, struct data_claim *claim)
+{
+    const char *name = listing_text(body, "name"), *node = listing_text(body, "node");
+    node_id folder;
+
+    if (!data_instance_valid(name) || !name_valid(node) ||
+        node_id_parse(listing_text(body, "nodeId"), &claim->node) != ERR_NONE ||
+        node_id_parse(listing_text(body, "folder"), &folder) != ERR_NONE)
+        return false;
+    snprintf(claim->instance, sizeof claim->instance, "%s", name);
+    snprintf(claim->node_name, sizeof claim->node_name, "%s", node);
+    claim->folder = folder.v;
+    return !node_id_none(claim->node) && claim->folder != 0;
+}
+
+void api_post_offsite_claim(struct api *api, struct http_request *request)
+{
+    const struct node *node = api->self->node;
+    struct node_event event = {.type = NODE_ASSIGN};
+    const struct data_claim *known;
+
+    if (!api_admit_to_data(api, request))
+        return;
+    if (!read_claim(api->body, &event.assign) || node_peer(node, event.assign.node) != NULL) {
+        uv_http_text(request, 400, "expected an instance, its folder, and a lost node\n");
+        return;
+    }
+    known = node_claim(node, event.assign.instance);
+    if (known != NULL && node_peer(node, known->node) != NULL) {
+        uv_http_text(request, 409, "%s has data in this cluster\n", known->instance);
+        return;
+    }
+    api_reply_json(request,
+                   json_pack("{s:s, s:s, s:b}", "apiVersion", API_VERSION, "kind", "OffsiteClaim",
+                             "stored", known != NULL && node_claims_are_stored(node)));
+    if (known == NULL)
+        queue_submit(api->queue, &event);
+}
+
+/* ---- the index ---- */
+
+json_t *api_answer_offsite_index(struct api *api, const json_t *arguments, struct err *err)
+{
+    bool holds_key = api->trust->coordinator;
+    const char *state_dir = api->self->config->state_dir;
+    char path[PATH_MAX];
+    json_t *items = NULL;
+
+    (void)arguments;
+    if (holds_key && os_path_format(path, NULL, "%s/" OFFSITE_INDEX, state_dir) == ERR_NONE)
+        items = json_load_file(path, 0, NULL);
+    err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return json_pack("{s:s, s:o*}", "node", api->self->name, "items", items);
+}
+
+static void reply_index(struct api *api, struct http_request *request, const json_t *answers)
+{
+    json_t *index = NULL;
+    struct err err;
+
+    (void)api;
+    for (size_t i = 0; i < json_array_size(answers) && index == NULL; i++) {
+        json_t *answer = json_object_get(json_array_get(answers, i), "answer");
+
+        if (json_is_array(json_object_get(answer, "items")))
+            index = json_copy(answer);
+    }
+    err_set(&err, ERR_NOTFOUND, "no live node has a list of off-site snapshots");
+    reply(request, "OffsiteIndex", index, &err);
+}
+
+void api_get_offsite_index(struct api *api, struct http_request *request)
+{
+    const struct desired *desired = node_desired(api->self->node);
+
+    if (desired == NULL || desired->offsite == NULL)
+        uv_http_text(request, 404, "this cluster has no off-site backups\n");
+    else
+        api_query_nodes(api, request, "offsite-index", json_object(), NULL, reply_index);
 }

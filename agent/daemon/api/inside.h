@@ -98,6 +98,9 @@ api_handler api_post_replace_key;
 api_handler api_post_init, api_post_join, api_post_tokens, api_get_tokens, api_post_token_revoke;
 /* backup.c */
 api_handler api_post_backup, api_get_offsite, api_post_offsite;
+api_handler api_post_offsite_request, api_get_offsite_request, api_post_offsite_claim;
+api_handler api_get_offsite_index;
+api_answer api_answer_offsite_index;
 /* operations.c */
 api_handler api_post_sync, api_post_move, api_post_suspend, api_post_resume;
 api_handler api_get_upgrade, api_post_upgrade;

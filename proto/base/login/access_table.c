@@ -27,7 +27,7 @@ static const struct access_row rows[] = {
      .usage = "APP [set|unset|seal ...]", .summary = "show or change variables and secrets"},
     {"add", .right = RIGHT_ADMIN,
      .options = "--for --as --scheme --node --seal --update --pair --new-password --dry-run "
-                "--no-wait",
+                "--no-wait --stdin",
      .usage = "[NAME...]", .summary = "install a database, monitoring or another server"},
     {"releases", .right = RIGHT_VIEW, .scope = SCOPE_APP, .is_like_git = true,
      .usage = "APP", .summary = "list an app's releases"},
@@ -76,6 +76,16 @@ static const struct access_row rows[] = {
     {"db", .verb = "unlink", .right = RIGHT_ADMIN, .options = "--in"},
     {"db", .verb = "delete", .right = RIGHT_ADMIN, .options = "--in --yes"},
 
+    {"offsite", .verb = "", .right = RIGHT_DATA},
+    {"offsite", .verb = "list", .right = RIGHT_DATA,
+     .usage = "", .summary = "list the off-site snapshots"},
+    {"offsite", .verb = "backup", .right = RIGHT_DATA, .options = "--new"},
+    {"offsite", .verb = "restore", .right = RIGHT_DATA, .options = "--snapshot --node"},
+    {"offsite", .verb = "repair", .right = RIGHT_ADMIN},
+    {"offsite", .verb = "forget", .right = RIGHT_ADMIN},
+    {"offsite", .verb = "recover", .right = RIGHT_ADMIN, .options = "--snapshot --dry-run",
+     .usage = "", .summary = "bring every app back on a new cluster"},
+
     {"describe", .right = RIGHT_VIEW,
      .usage = "NAME", .summary = "show the details of an app or a Pi"},
     {"events", .right = RIGHT_VIEW, .options = "-f -n --node", .follows = true,
@@ -98,9 +108,16 @@ static const struct access_row rows[] = {
 static const struct {
     const char *name;
     const char *arguments; /* a part of them; "": with any */
-} root_commands[] = {
-    {"backup", ""}, {"data", "data export "}, {"data", " --from"}, {"exec", ""}, {"file", ""},
-    {"k3s", ""},    {"offsite", ""},          {"restore", ""}};
+} root_commands[] = {{"backup", ""},
+                     {"data", "data export "},
+                     {"data", " --from"},
+                     {"exec", ""},
+                     {"file", ""},
+                     {"k3s", ""},
+                     {"offsite", " --from"},
+                     {"offsite", " --password-file"},
+                     {"offsite", " --ssh-key"},
+                     {"restore", ""}};
 
 const struct access_row *access_row_at(size_t index)
 {

@@ -132,11 +132,36 @@ static void a_damaged_file_is_not_taken_for_one_with_a_shorter_name(void **state
     json_decref(known);
 }
 
+/* Each snapshot is two letters, its cluster and its data. The newest comes first. */
+static bool is_one_line(const char *letters)
+{
+    json_t *list = json_array();
+    bool result;
+
+    for (; *letters != '\0'; letters += 2)
+        json_array_append_new(
+            list, json_pack("{s:s#, s:[s#]}", "cluster", letters, 1, "data", letters + 1, 1));
+    result = history_is_one_line(list);
+    json_decref(list);
+    return result;
+}
+
+static void only_a_successor_is_recovered_unasked(void **state)
+{
+    (void)state;
+    assert_true(is_one_line("AxAy"));
+    assert_true(is_one_line("CyByBxAx"));
+    assert_false(is_one_line("AxBxAx"));
+    assert_false(is_one_line("BxAxBxAx"));
+    assert_false(is_one_line("ByAx"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(other_workloads_push_out_no_history),
         cmocka_unit_test(a_wrong_clock_pushes_out_no_history),
+        cmocka_unit_test(only_a_successor_is_recovered_unasked),
         cmocka_unit_test(a_check_names_the_damaged_files),
         cmocka_unit_test(only_damage_leaves_a_file_out_of_a_restore),
         cmocka_unit_test(a_damaged_file_is_not_taken_for_one_with_a_shorter_name)};

@@ -26,6 +26,9 @@ struct context;
 int backup_node_plain(const struct context *context, const char *path, struct err *err);
 int restore_node_plain(const struct context *context, FILE *in, struct err *err);
 
+/* Unpacks such an archive into the new @folder. */
+int restore_node_into(const char *folder, FILE *in, struct err *err);
+
 /* Records the time of a backup, for agentctl doctor and the status summary. */
 void backup_note(const char *state_dir);
 

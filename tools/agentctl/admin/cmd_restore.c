@@ -301,9 +301,9 @@ static int check_is_new(const struct restore_job *r, struct err *err)
     if (r->member)
         return err_set(
             err, ERR_CONFLICT,
-            "this Pi is in a cluster, so nothing was changed. To restore only data: sudo "
-            "agentctl offsite restore. To recover a cluster, write the card with "
-            "card.py --bare");
+            "this Pi is in a cluster, so nothing was changed. To restore only data: "
+            "agentctl offsite restore. To bring back the apps of a lost cluster, leave the "
+            "repository out and pipe the recovery sheet in");
     for (size_t i = 0; rc == ERR_NONE && i < sizeof patterns / sizeof patterns[0]; i++) {
         glob_t found;
 
@@ -325,6 +325,17 @@ int restore_node_plain(const struct context *context, FILE *in, struct err *err)
     if (rc == ERR_NONE)
         rc = check_is_new(&r, err);
     if (rc == ERR_NONE && in != NULL)
+        rc = restore_archive(&r, in, NULL, 0, err);
+    keys_wipe(&r, sizeof r);
+    return rc;
+}
+
+int restore_node_into(const char *folder, FILE *in, struct err *err)
+{
+    struct restore_job r = {.key.name = "cluster.key", .flock.name = "cluster.pub", .fd = -1};
+    int rc = os_path_format(r.state_dir, err, "%s", folder);
+
+    if (rc == ERR_NONE)
         rc = restore_archive(&r, in, NULL, 0, err);
     keys_wipe(&r, sizeof r);
     return rc;

@@ -10,6 +10,7 @@
 #include "tools/agentctl/catalog/add_for.h"
 #include "tools/agentctl/catalog/deliver.h"
 #include "tools/agentctl/deploy/secret_file.h"
+#include "tools/agentctl/offsite/request.h"
 
 #define INSTEAD "Run agentctl add at the top of a clone of the cluster's repository, and push that."
 
@@ -72,7 +73,8 @@ static void print_entries(const struct context *context, const json_t *items)
     }
     table_print(table);
     printf("\nTo install entries with all that they need: add NAME...\n"
-           "To give your app a database: add postgres --for APP\n");
+           "To give your app a database: add postgres --for APP\n"
+           "To back everything up outside the house: add offsite DESTINATION\n");
     if (member_find(items, "state", "outdated") != NULL)
         printf("To see what an update changes: add NAME --update --dry-run\n");
 }
@@ -289,6 +291,11 @@ static int cmd_add(const struct context *context, int argc, char **argv)
 
     if (keys_start(&err) != ERR_NONE || catalog_load(&a.catalog, &err) != ERR_NONE)
         status = fail(&err);
+    else if (text_equals(argv[0], "offsite"))
+        status = offsite_request_add(context, argc - 1, argv + 1);
+    else if (text_list_has((const char *const *)argv, "offsite") ||
+             option_given(context, "--stdin"))
+        status = usage("add", "takes offsite only by itself, and --stdin only with it");
     else if (argc == 0 && option_given(context, "--update"))
         status = usage("add", "needs the names to update. Without --update it lists them");
     else if (option_given(context, "--for")
@@ -329,6 +336,7 @@ static const struct command_option add_options[] = {
     {"--update", .help = "take this Covey's version of entries that you have added"},
     {"--pair", .help = "with --update: turn a single server into a pair"},
     {"--new-password", .help = "replace the passwords that add has printed for them"},
+    {"--stdin", .help = "with offsite: read a recovery sheet, or PASSWORD=..."},
     {"--dry-run", .help = "only show what would change"},
     {"--no-wait", .help = "do not wait for the health check"},
     {"--key", "FILE", .help = "the key of an allowed signer, if commits must be signed"},
@@ -344,9 +352,16 @@ const struct command add_command = {
             "become apps in one commit, with sealed passwords, HTTPS and backups. KEY=VALUE\n"
             "and --seal set variables of the last one. Your settings stay through --update.\n\n"
             "At the top of a clone of the cluster's repository it commits there, and you push.\n"
-            "A key that may push can run this as: ssh covey@PI add ...\n",
+            "A key that may push can run this as: ssh covey@PI add ...\n\n"
+            "add offsite DESTINATION sets up off-site backups, and prints the recovery sheet\n"
+            "that you must keep. Without a destination it prints the sheet again.\n\n"
+            "  usb:LABEL               a disk that is plugged into this Pi\n"
+            "  sftp:USER@HOST:FOLDER   pipe in a private SSH key without a passphrase\n"
+            "  s3:https://HOST/BUCKET  pipe in the lines AWS_ACCESS_KEY_ID=... and\n"
+            "                          AWS_SECRET_ACCESS_KEY=...\n",
     .examples = "  agentctl add smartbiz monitoring\n"
                 "  agentctl add postgres --for shop\n"
+                "  agentctl add offsite usb:BACKUP\n"
                 "  echo https://ntfy.sh/my-topic | agentctl add alerts --seal NTFY_URL\n"
                 "  agentctl add monitoring --update --dry-run\n",
     .options = add_options,

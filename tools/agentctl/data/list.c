@@ -256,7 +256,7 @@ size_t data_warn_only_on(const struct context *context, const char *node)
         if (item->state == LISTING_IN_USE && item->data == LISTING_KEEP)
             fprintf(stderr, " To keep all of it, first: agentctl data move %s NODE", name);
         else if (item->state == LISTING_WAITING && !has_source && item->offsite)
-            fputs(" It waits for: sudo agentctl offsite restore", stderr);
+            fputs(" It waits for: agentctl offsite restore", stderr);
         else if (item->state == LISTING_WAITING)
             fprintf(stderr, " It waits for: agentctl data %s %s", has_source ? "restore" : "new",
                     name);

@@ -160,7 +160,7 @@ int secret_read_keys(const char *path, json_t **keys, struct err *err)
 
 /* ---- documents ---- */
 
-static json_t *secret_json(const struct desired_secret *secret)
+json_t *secret_json(const struct desired_secret *secret)
 {
     static const char *const scopes[] = {
         [SECRET_SCOPE_CLUSTER] = "Cluster", [SECRET_SCOPE_RECIPIENTS] = "Recipients"};

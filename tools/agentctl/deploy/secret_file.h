@@ -36,6 +36,10 @@ int secret_read_keys(const char *path, json_t **keys, struct err *err);
  * Errors: those of desired_parse; ERR_INVALID it holds something else. */
 int secret_read_document(const char *path, json_t **secret, struct err *err);
 
+/* The same of a parsed @secret. NULL: no memory. */
+struct desired_secret;
+json_t *secret_json(const struct desired_secret *secret);
+
 /* The document of @secret, fit for Git. Freed by free; NULL: no memory. */
 char *secret_document(const json_t *secret);
 

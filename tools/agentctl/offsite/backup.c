@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -19,6 +20,7 @@
 #include "tools/agentctl/offsite/routine.h"
 
 #define IO_PRIORITY (3 << 13) /* ioprio_set(2): idle */
+#define SUMMARY_MAX 4096
 #define NICENESS 19
 #define PROBE_TIMEOUT_S 120
 #define CHECK_EVERY_S (INT64_C(7) * 86400)
@@ -30,6 +32,8 @@ struct run {
     const struct offsite *offsite;
     struct gathering gathering;
     bool is_saved;      /* this run has made a snapshot */
+    char id[16];        /* of that snapshot; "": restic has told it only to a terminal */
+    bool is_routine;    /* nothing but that snapshot has changed since the last backup */
     unsigned long part; /* that the next check reads, from 0 */
 };
 
@@ -71,8 +75,7 @@ static int check_disk(const struct offsite *offsite, struct err *err)
     return rc;
 }
 
-/* Errors: ERR_NOTFOUND (it can be reached, and has no repository), and those of restic_run. */
-static int probe_repository(const struct offsite *offsite, struct err *err)
+int offsite_probe(const struct offsite *offsite, struct err *err)
 {
     static const char *const args[] = {"cat", "config", "--no-lock", NULL};
     char config[PATH_MAX];
@@ -96,14 +99,14 @@ static int probe_repository(const struct offsite *offsite, struct err *err)
 static int open_repository(const struct offsite *offsite, struct err *err)
 {
     static const char *const args[] = {"init", NULL};
-    int rc = probe_repository(offsite, err);
+    int rc = offsite_probe(offsite, err);
 
     if (rc != ERR_NOTFOUND)
         return rc;
     if (os_offsite_read_last(offsite->state_dir, offsite->repository) != 0 &&
         !option_given(offsite->context, "--new"))
         return err_set(err, rc,
-                       "the repository is gone from %s. To begin another: sudo agentctl offsite "
+                       "the repository is gone from %s. To begin another: agentctl offsite "
                        "backup --new",
                        offsite->repository);
     offsite_say(offsite, "Creating the repository %s", offsite->repository);
@@ -134,6 +137,28 @@ static void set_reserve(const struct offsite *offsite, bool is_kept)
 
 /* ---- the steps ---- */
 
+static int run_restic_backup(struct run *run, const char *const *args, struct err *err)
+{
+    const struct restic_call call = {.args = args,
+                                     .cwd = OFFSITE_TREE,
+                                     .output = memfd_create("summary", MFD_CLOEXEC),
+                                     .shows_progress = true,
+                                     .prints_summary = true};
+    char summary[SUMMARY_MAX] = "";
+    const char *line = NULL;
+    int rc;
+
+    if (call.output < 0)
+        return err_errno(err, ERR_IO, errno, "run restic");
+    rc = restic_run(run->offsite, &call, err);
+    if (pread(call.output, summary, sizeof summary - 1, 0) > 0)
+        line = strstr(summary, "\nsnapshot ");
+    if (line == NULL || sscanf(line, " snapshot %8[0-9a-f]", run->id) != 1)
+        run->id[0] = '\0';
+    close(call.output);
+    return rc;
+}
+
 static int make_snapshot(struct run *run, bool reads_all, struct err *err)
 {
     const struct offsite *offsite = run->offsite;
@@ -153,9 +178,7 @@ static int make_snapshot(struct run *run, bool reads_all, struct err *err)
             tags.data, OFFSITE_ARCHIVE, "data",        reads_all ? "--force" : NULL,
             NULL};
         offsite_say(offsite, "Running restic");
-        rc = restic_run(
-            offsite,
-            &(struct restic_call){.args = args, .cwd = OFFSITE_TREE, .shows_progress = true}, err);
+        rc = run_restic_backup(run, args, err);
     }
     text_free(&tags);
     run->is_saved = rc == ERR_NONE;
@@ -268,6 +291,7 @@ static int assess(const struct offsite *offsite, struct err *err)
 
 static int choose_step(struct run *run, enum routine_step step, struct err *err)
 {
+    run->is_routine = run->is_routine && step == ROUTINE_SAVE;
     switch (step) {
     case ROUTINE_SAVE:
     case ROUTINE_SAVE_AGAIN:
@@ -314,7 +338,7 @@ static int back_up(struct run *run, bool repairs, struct err *err)
         offsite_say(run->offsite, "%s", err->text);
         return err_set(err, rc,
                        "no space left on its disk. Make room there, back up less, or delete an old "
-                       "snapshot: sudo agentctl offsite forget ID");
+                       "snapshot: agentctl offsite forget ID");
     }
     if (rc != ERR_NONE || gathering->missing.code == ERR_NONE)
         return rc;
@@ -324,12 +348,11 @@ static int back_up(struct run *run, bool repairs, struct err *err)
 
 /* ---- the command ---- */
 
-/* agentd's protection from the OOM killer must not pass to restic. */
 static void lower_priority(void)
 {
     (void)setpriority(PRIO_PROCESS, 0, NICENESS);
     (void)syscall(SYS_ioprio_set, 1, 0, IO_PRIORITY);
-    (void)os_file_set(AT_FDCWD, "/proc/self/oom_score_adj", "500");
+    offsite_allow_oom_kill();
 }
 
 static int begin_writing(struct offsite *offsite, struct err *err)
@@ -342,6 +365,13 @@ static int begin_writing(struct offsite *offsite, struct err *err)
     return offsite_lock(offsite, err);
 }
 
+/* Whether the last backup has succeeded, with the present settings. */
+static bool is_proven(const struct offsite *offsite)
+{
+    return os_offsite_read_proven(offsite->state_dir) ==
+           strtoull(member_string(offsite->settings, "digest"), NULL, 16);
+}
+
 int offsite_backup(struct offsite *offsite, bool repairs, struct err *err)
 {
     struct run run = {.offsite = offsite};
@@ -350,6 +380,7 @@ int offsite_backup(struct offsite *offsite, bool repairs, struct err *err)
     if (option_given(offsite->context, "--scheduled"))
         lower_priority();
     rc = begin_writing(offsite, err);
+    run.is_routine = !option_given(offsite->context, "--new") && is_proven(offsite);
     if (rc == ERR_NONE)
         rc = os_offsite_write_proven(offsite->state_dir, "", err);
     if (rc == ERR_NONE)
@@ -360,6 +391,8 @@ int offsite_backup(struct offsite *offsite, bool repairs, struct err *err)
     rc = gather_all(offsite, &run.gathering, err);
     if (rc == ERR_NONE)
         rc = back_up(&run, repairs, err);
+    if (run.is_saved && !(run.is_routine && index_add(offsite, run.id, run.gathering.names)))
+        index_update(offsite, NULL, true);
     gather_clean(offsite, &run.gathering);
     set_reserve(offsite, true); /* again, or what fills the disk takes the room of a forget */
     if (rc == ERR_NONE)
@@ -384,7 +417,7 @@ static int check_is_replaced(const json_t *snapshots, const json_t *snapshot, st
             return err_set(
                 err, ERR_CONFLICT,
                 "nothing was deleted, because the damaged snapshot %s is the newest of %s. "
-                "Back that up first, or: sudo agentctl offsite forget %s",
+                "Back that up first, or: agentctl offsite forget %s",
                 member_string(snapshot, "id"), json_string_value(name),
                 member_string(snapshot, "id"));
     }
@@ -418,8 +451,7 @@ static int choose_forgotten(const struct offsite *offsite, const json_t *snapsho
 
     if (strcmp(id, "damaged") != 0) {
         if (snapshot_find(snapshots, id, NULL, NULL) == NULL)
-            return err_set(err, ERR_NOTFOUND, "there is no snapshot %s: see sudo agentctl offsite",
-                           id);
+            return err_set(err, ERR_NOTFOUND, "there is no snapshot %s: see agentctl offsite", id);
         json_array_append_new(ids, json_string(id));
         return ERR_NONE;
     }
@@ -432,6 +464,20 @@ static int choose_forgotten(const struct offsite *offsite, const json_t *snapsho
                 snapshots, snapshot_find(snapshots, json_string_value(value), NULL, NULL), err);
     }
     return rc == ERR_NONE ? confirm_forgetting(snapshots, ids, err) : rc;
+}
+
+/* If this is interrupted, the missing proof makes a backup due, which renews the index. */
+static int forget_and_index(const struct offsite *offsite, json_t *ids, struct err *err)
+{
+    const char *digest = is_proven(offsite) ? member_string(offsite->settings, "digest") : "";
+    int rc = os_offsite_write_proven(offsite->state_dir, "", err);
+
+    if (rc == ERR_NONE)
+        rc = restic_forget(offsite, ids, err);
+    if (rc != ERR_NONE)
+        return rc;
+    index_update(offsite, NULL, false);
+    return os_offsite_write_proven(offsite->state_dir, digest, err);
 }
 
 int offsite_forget(struct offsite *offsite, const char *id, struct err *err)
@@ -448,7 +494,7 @@ int offsite_forget(struct offsite *offsite, const char *id, struct err *err)
         rc = choose_forgotten(offsite, snapshots, id, ids, err);
     }
     if (rc == ERR_NONE)
-        rc = restic_forget(offsite, ids, err);
+        rc = forget_and_index(offsite, ids, err);
     json_array_foreach(ids, i, value)
     {
         if (rc == ERR_NONE)

@@ -1,12 +1,16 @@
 /* agentctl offsite: its verbs, and the list of snapshots. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/data/os_offsite.h"
 #include "proto/base/unicode.h"
 #include "tools/agentctl/admin/backup_file.h"
 #include "tools/agentctl/lib/os_hangup.h"
 #include "tools/agentctl/offsite/offsite.h"
+#include "tools/agentctl/offsite/request.h"
+#include "tools/agentctl/shell/os_login.h"
 
 static void add_row(struct table *table, const json_t *snapshot)
 {
@@ -26,21 +30,14 @@ static void add_row(struct table *table, const json_t *snapshot)
     text_free(&data);
 }
 
-static int list_snapshots(struct offsite *offsite, struct err *err)
+void offsite_print_snapshots(const struct offsite *offsite, json_t *snapshots)
 {
     static const char *const columns[] = {"SNAPSHOT", "TIME", "AGE", "CLUSTER", "DATA", NULL};
     const struct context *context = offsite->context;
     const json_t *snapshot;
     struct table *table;
-    json_t *snapshots;
     size_t i;
-    int rc;
 
-    if (!member_is(offsite->settings, "problem", ""))
-        offsite_say(offsite, "The last %s", member_string(offsite->settings, "problem"));
-    rc = offsite_list(offsite, &snapshots, err);
-    if (rc != ERR_NONE)
-        return rc;
     if (context->json) {
         print_document(
             context, "SnapshotList",
@@ -52,6 +49,19 @@ static int list_snapshots(struct offsite *offsite, struct err *err)
         json_array_foreach(snapshots, i, snapshot) add_row(table, snapshot);
         table_print(table);
     }
+}
+
+static int list_snapshots(struct offsite *offsite, struct err *err)
+{
+    json_t *snapshots;
+    int rc;
+
+    if (!member_is(offsite->settings, "problem", ""))
+        offsite_say(offsite, "The last %s", member_string(offsite->settings, "problem"));
+    rc = offsite_list(offsite, &snapshots, err);
+    if (rc != ERR_NONE)
+        return rc;
+    offsite_print_snapshots(offsite, snapshots);
     json_decref(snapshots);
     return ERR_NONE;
 }
@@ -70,8 +80,8 @@ static void report_result(const struct offsite *offsite, const struct context *c
                       NULL, NULL);
 }
 
-static int run_backup(struct offsite *offsite, const struct context *context, bool repairs,
-                      struct err *err)
+int offsite_back_up_and_report(struct offsite *offsite, const struct context *context, bool repairs,
+                               struct err *err)
 {
     int rc = offsite_open(offsite, context, err);
 
@@ -79,6 +89,14 @@ static int run_backup(struct offsite *offsite, const struct context *context, bo
         rc = offsite_backup(offsite, repairs, err);
     if (member_true(offsite->settings, "makesBackups") || option_given(context, "--scheduled"))
         report_result(offsite, context, rc, err);
+    return rc;
+}
+
+static int run_backup(struct offsite *offsite, const struct context *context, bool repairs,
+                      struct err *err)
+{
+    int rc = offsite_back_up_and_report(offsite, context, repairs, err);
+
     if (rc == ERR_NONE && context->json)
         print_member(context, "OffsiteBackup", "repository", offsite->repository);
     else if (rc == ERR_NONE && !context->quiet)
@@ -98,7 +116,7 @@ static int run_forget(struct offsite *offsite, const struct context *context, co
     return rc;
 }
 
-static int cmd_offsite(const struct context *context, int argc, char **argv)
+static int run_as_root(const struct context *context, int argc, char **argv)
 {
     const char *verb = argc > 0 ? argv[0] : "list";
     const char *argument = argc > 1 ? argv[1] : NULL;
@@ -131,12 +149,27 @@ static int cmd_offsite(const struct context *context, int argc, char **argv)
         rc = offsite_open_to_read(&offsite, context, &err);
         rc = rc == ERR_NONE ? offsite_restore(&offsite, argument, &err) : rc;
     } else {
-        return usage(
-            "offsite",
-            "needs list, backup, repair, forget SNAPSHOT, recover REPOSITORY or restore [NAME]");
+        return usage("offsite",
+                     "needs list, backup, repair, forget SNAPSHOT, recover or restore [NAME]");
     }
     offsite_close(&offsite);
     return rc == ERR_NONE ? 0 : fail(&err);
+}
+
+static int cmd_offsite(const struct context *context, int argc, char **argv)
+{
+    bool is_login = getenv(LOGIN_VARIABLE) != NULL;
+    bool names_repository =
+        argc > 1 && (text_equals(argv[0], "list") || text_equals(argv[0], "recover"));
+    bool uses_sheet = argc == 1 || is_login || option_given(context, "--dry-run");
+
+    if (text_equals(argv[0], "recover") && argc <= 2 && uses_sheet)
+        return offsite_request_recover(context, argv[1]);
+    if (is_login && names_repository)
+        return usage("offsite", "lists another destination with: offsite recover --dry-run");
+    if (is_login || (geteuid() != 0 && !names_repository))
+        return offsite_request_command(context);
+    return run_as_root(context, argc, argv);
 }
 
 static const struct command_option offsite_options[] = {
@@ -148,6 +181,8 @@ static const struct command_option offsite_options[] = {
     {"--scheduled", .help = "as on schedule: at idle priority, from the existing dumps and copies",
      .verb = "backup"},
     {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "recover"},
+    {"--dry-run", .help = "only list the snapshots that the recovery sheet opens",
+     .verb = "recover"},
     {"--state-dir", "DIR", .help = "recover into this directory (default: /var/lib/covey)",
      .verb = "recover"},
     {"--snapshot", "ID", .help = "use this snapshot instead of the newest", .verb = "restore"},
@@ -158,25 +193,27 @@ static const struct command_option offsite_options[] = {
 
 const struct command offsite_command = {
     .name = "offsite",
-    .arguments = "[list [REPOSITORY] | backup | repair | forget SNAPSHOT | recover REPOSITORY | "
+    .arguments = "[list [REPOSITORY] | backup | repair | forget SNAPSHOT | recover [REPOSITORY] | "
                  "restore [NAME]]",
     .summary = "back the cluster up with restic, and recover it on new SD cards",
-    .help = "spec.offsite in cluster.yaml names the restic repository. All verbs need root.\n"
+    .help = "add offsite sets the backups up. A REPOSITORY or a FILE here needs sudo.\n"
             "\n"
             "  list     the snapshots; with REPOSITORY, it needs no cluster\n"
             "  backup   make a snapshot now, with new dumps\n"
             "  repair   back up, read the whole repository, and replace what is damaged\n"
             "  forget   delete one snapshot, or with \"damaged\" all that lack files\n"
-            "  recover  make a new SD card the node that made the snapshots, with its keys\n"
-            "           and its Git repository. agentd must be stopped\n"
+            "  recover  bring every app of a lost cluster back on this new one. It reads\n"
+            "           the recovery sheet from standard input\n"
             "  restore  give each workload that has lost its data the newest in a snapshot.\n"
             "           With NAME and --snapshot, the present folder is set aside\n"
             "\n"
+            "With sudo, recover REPOSITORY instead makes a card that is in no cluster the\n"
+            "node that made the snapshots. agentd must be stopped for that.\n"
             "list and restore prefer AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the\n"
             "environment to the sealed ones. agentctl file fetches single files.\n",
-    .examples = "  sudo agentctl offsite backup\n"
-                "  sudo agentctl offsite recover /media/usb/covey\n"
-                "  sudo agentctl offsite restore\n",
+    .examples = "  agentctl offsite backup\n"
+                "  cat recovery.txt | agentctl offsite recover\n"
+                "  agentctl offsite restore\n",
     .options = offsite_options,
     .place = PLACE_PI,
     .run = cmd_offsite,

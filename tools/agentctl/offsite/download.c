@@ -278,6 +278,9 @@ static int move_up(struct reading *reading, const char *folder, struct err *err)
     if (rc != ERR_NONE)
         return rc;
     description = json_load_file(from, 0, NULL);
+    snprintf(reading->download->time, sizeof download->time, "%s",
+             member_string(description != NULL ? description : download->snapshot, "time"));
+    source.time = download->time;
     is_munged = description == NULL || member_true(description, "mungedLinks");
     is_dump = description != NULL ? member_true(description, "dump") : download->is_dump;
     source.kind = is_dump ? LISTING_DUMP : LISTING_FILES;
@@ -300,7 +303,7 @@ static void ask_for_repair(const struct offsite *offsite)
                     os_offsite_read_damage(offsite->state_dir) != OFFSITE_LACKING &&
                     os_offsite_write_damage(offsite->state_dir, OFFSITE_MENDING, NULL) == ERR_NONE;
 
-    fprintf(stderr, "The repository is damaged. %s: sudo agentctl offsite repair\n",
+    fprintf(stderr, "The repository is damaged. %s: agentctl offsite repair\n",
             is_noted ? "The next backup repairs it. To do that now"
                      : "To repair it, on the Pi that makes the backups");
 }
@@ -336,5 +339,17 @@ int download_unpack(void *download, const char *folder, struct err *err)
     json_decref(reading.inodes);
     json_decref(reading.options);
     text_free(&reading.links);
+    return rc;
+}
+
+int download_unpack_whole(void *download, const char *folder, struct err *err)
+{
+    const struct download *done = download;
+    int rc = download_unpack(download, folder, err);
+
+    if (rc == ERR_NONE && json_object_size(done->damaged) > 0)
+        return err_set(err, ERR_CORRUPT, "%zu files of %s are damaged in snapshot %s",
+                       json_object_size(done->damaged), done->name,
+                       member_string(done->snapshot, "id"));
     return rc;
 }

@@ -45,6 +45,30 @@ const json_t *snapshot_find_older(const json_t *snapshots, const json_t *newer, 
     return NULL;
 }
 
+static bool continues_data(const json_t *newer, const json_t *older)
+{
+    const json_t *names = json_object_get(older, "data");
+
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (matches(newer, NULL, json_string_value(json_array_get(names, i))))
+            return true;
+    return json_array_size(names) == 0;
+}
+
+bool history_is_one_line(const json_t *snapshots)
+{
+    for (size_t i = 1; i < json_array_size(snapshots); i++) {
+        const json_t *newer = json_array_get(snapshots, i - 1);
+        const json_t *older = json_array_get(snapshots, i);
+
+        if (member_is(older, "cluster", member_string(newer, "cluster")))
+            continue;
+        if (snapshot_find_older(snapshots, newer, NULL) != NULL || !continues_data(newer, older))
+            return false;
+    }
+    return true;
+}
+
 /* Sets @periods to the numbers of the day, the week and the month of @snapshot. Returns its time.
  */
 static int64_t read_time(const json_t *snapshot, int64_t periods[SERIES])

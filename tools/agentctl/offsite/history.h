@@ -24,6 +24,10 @@ const json_t *snapshot_find(const json_t *snapshots, const char *id, const char 
 /* The next older snapshot of the cluster of @newer that has the data @name (may be NULL). */
 const json_t *snapshot_find_older(const json_t *snapshots, const json_t *newer, const char *name);
 
+/* Whether each cluster in the list continues the one before it: it begins after that one's last
+ * snapshot, and with some of the same data. The newest snapshot is then the one to recover. */
+bool history_is_one_line(const json_t *snapshots);
+
 /* Returns the ids of the snapshots of the cluster @host that no history needs at the Unix time
  * @now, or NULL without memory. */
 json_t *history_list_expired(const json_t *snapshots, const char *host, int64_t now);

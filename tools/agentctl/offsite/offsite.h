@@ -11,6 +11,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "proto/base/rfc3339.h"
 #include "proto/base/text.h"
 #include "tools/agentctl/lib/agentctl.h"
 #include "tools/agentctl/offsite/history.h"
@@ -27,8 +28,10 @@ struct offsite {
     const char *state_dir;  /* NULL without .settings */
     char host[32];          /* of this cluster's snapshots; "" without .settings */
     char folder[PATH_MAX];  /* STATE/OFFSITE_FOLDER */
+    char disk[PATH_MAX];    /* where this process has mounted a USB disk, or "" */
     int lock;
-    bool may_ask; /* for the password, because the user has given none */
+    const char *snapshot, *node; /* that a restore is to use; borrowed, or NULL */
+    bool may_ask;                /* for the password, because the user has given none */
 };
 
 /* ---- session.c: each needs root; call offsite_close in either case ---- */
@@ -46,7 +49,18 @@ int offsite_list(struct offsite *offsite, json_t **snapshots, struct err *err);
 /* Prepares restic with the password and the SSH key that the user gives. It needs no agent. */
 int offsite_open_bare(struct offsite *offsite, const struct context *context,
                       const char *repository, struct err *err);
+
+/* The first only reads the settings, which may have no repository. The second then prepares restic
+ * with @sheet (sheet.h), which it borrows, and installs restic if need be. */
+int offsite_open_settings(struct offsite *offsite, const struct context *context, struct err *err);
+int offsite_use_sheet(struct offsite *offsite, const json_t *sheet, struct err *err);
+
+/* The sheet of what restic uses now, whoever has given it. NULL: out of memory. */
+json_t *offsite_read_sheet(const struct offsite *offsite);
 void offsite_close(struct offsite *offsite);
+
+/* agentd's protection from the OOM killer must not pass to restic. */
+void offsite_allow_oom_kill(void);
 
 /* Waits until no other backup or restore runs on this node. */
 int offsite_lock(struct offsite *offsite, struct err *err);
@@ -59,6 +73,48 @@ void offsite_say(const struct offsite *offsite, const char *format, ...)
 void offsite_note(const struct offsite *offsite, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* ---- machine.c ---- */
+
+int machine_install_restic(const struct offsite *offsite, struct err *err); /* unless it is there */
+
+/* Mounts the disk of a destination usb:LABEL, in the private mount namespace. */
+int machine_mount_disk(struct offsite *offsite, struct err *err);
+void machine_unmount_disk(const struct offsite *offsite);
+
+/* ---- stored.c: @file is below the state directory, and each change is durable ---- */
+
+/* *@value is NULL if there is no such file. */
+int offsite_load(const struct offsite *offsite, const char *file, json_t **value, struct err *err);
+int offsite_store(const struct offsite *offsite, const char *file, const json_t *value,
+                  struct err *err);
+int offsite_discard(const struct offsite *offsite, const char *file, struct err *err);
+
+/* ---- index.c ---- */
+
+/* Renews the index of index.h, or warns. The snapshots of the cluster @former, which may be NULL,
+ * join it. With @has_saved, the newest one is of OFFSITE_TREE. */
+void index_update(const struct offsite *offsite, const char *former, bool has_saved);
+
+/* Adds the new snapshot @id of OFFSITE_TREE, which has the data @names, without a run of restic.
+ * False: the index needs index_update. */
+bool index_add(const struct offsite *offsite, const char *id, json_t *names);
+
+/* The newest of @snapshots with the data @name: of this cluster, or else of the one from which it
+ * was recovered. NULL: there is none. */
+const json_t *index_find_newest(const struct offsite *offsite, const json_t *snapshots,
+                                const char *name);
+
+/* ---- setup.c ---- */
+
+int offsite_set_up(struct offsite *offsite, const json_t *request, struct err *err);
+
+/* As apps_get_repository, and ERR_CONFLICT on a Pi without the cluster key. */
+int offsite_check_may_commit(const struct offsite *offsite, json_t **repository, struct err *err);
+
+/* Changes spec.offsite.@key in the text of cluster.yaml. Errors: ERR_INVALID. */
+int offsite_replace_setting(struct text *file, const char *key, const char *from, const char *to,
+                            struct err *err);
+
 /* ---- restic.c ---- */
 
 #define RESTIC_READ_TIMEOUT_S 600
@@ -69,6 +125,7 @@ struct restic_call {
     int output;              /* gets standard output; 0: it is discarded */
     bool shows_progress;     /* on a terminal */
     int timeout_s;           /* 0: none */
+    bool prints_summary;
     bool ignores_cache;
     bool is_one_read;      /* see messages_classify */
     struct text *messages; /* gets standard error after a failure; may be NULL */
@@ -132,8 +189,9 @@ struct download {
     const char *only; /* the path that is needed, below the folder; NULL: all are */
     bool is_dump;     /* is assumed if the snapshot's description is damaged */
     /* The results. */
-    size_t entries, files; /* that are intact; a directory is no file */
-    json_t *damaged;       /* the set of the other paths, which the caller frees */
+    char time[RFC3339_TEXT]; /* of the data, which may be older than the snapshot */
+    size_t entries, files;   /* that are intact; a directory is no file */
+    json_t *damaged;         /* the set of the other paths, which the caller frees */
 };
 
 /* A data_unpacker that takes a struct download. It prints the damaged paths to standard error,
@@ -141,7 +199,24 @@ struct download {
  * Errors: ERR_CORRUPT (no file is intact), and those of restic_run. */
 int download_unpack(void *download, const char *folder, struct err *err);
 
+/* The same, but one damaged file is ERR_CORRUPT. */
+int download_unpack_whole(void *download, const char *folder, struct err *err);
+
 /* ---- the verbs ---- */
+
+/* cmd_offsite.c. The first opens @offsite, and tells the agent the result. */
+int offsite_back_up_and_report(struct offsite *offsite, const struct context *context, bool repairs,
+                               struct err *err);
+void offsite_print_snapshots(const struct offsite *offsite, json_t *snapshots);
+
+/* backup.c. Errors: ERR_NOTFOUND (it can be reached, and has no repository), and restic_run's. */
+int offsite_probe(const struct offsite *offsite, struct err *err);
+
+/* restore.c: opens OFFSITE_ARCHIVE of @snapshot, one of @snapshots. *@archive is NULL on failure.
+ */
+int offsite_open_archive(const struct offsite *offsite, const json_t *snapshots,
+                         const json_t *snapshot, FILE **archive, struct err *err);
+int offsite_resume_restore(struct offsite *offsite, const json_t *stored, struct err *err);
 
 int offsite_backup(struct offsite *offsite, bool repairs, struct err *err);      /* backup.c */
 int offsite_forget(struct offsite *offsite, const char *id, struct err *err);    /* or "damaged" */

@@ -250,7 +250,7 @@ static int mend_files(struct mending *mending, struct err *err)
 
     if (count > UNATTENDED_MAX && option_given(offsite->context, "--scheduled"))
         return err_set(err, ERR_CORRUPT,
-                       "%zu files are damaged. Replace the disk, or: sudo agentctl offsite repair",
+                       "%zu files are damaged. Replace the disk, or: agentctl offsite repair",
                        count);
     offsite_note(offsite, "repairing the off-site repository, in which %zu files are damaged",
                  count);

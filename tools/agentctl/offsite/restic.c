@@ -53,7 +53,7 @@ static int spawn_restic(const struct offsite *offsite, const struct restic_call 
     argv[used++] = "restic";
     argv[used++] = offsite->settings != NULL && !call->ignores_cache ? cache : "--no-cache";
     argv[used++] = limit;
-    if (!shows)
+    if (!shows && !call->prints_summary)
         argv[used++] = "--quiet";
     memcpy((void *)(argv + used), (const void *)call->args, count * sizeof *argv);
     output = call->output != 0 || shows

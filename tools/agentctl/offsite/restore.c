@@ -38,22 +38,30 @@ static const json_t *choose_node_snapshot(const struct offsite *offsite, const j
     return found;
 }
 
-static int recover_from(const struct offsite *offsite, const json_t *snapshots,
-                        const json_t *snapshot, struct err *err)
+int offsite_open_archive(const struct offsite *offsite, const json_t *snapshots,
+                         const json_t *snapshot, FILE **archive, struct err *err)
 {
     const char *const args[] = {"dump", "--no-lock", member_string(snapshot, "id"),
                                 ("/" OFFSITE_ARCHIVE), NULL};
     const json_t *older = snapshot_find_older(snapshots, snapshot, NULL);
-    const char *state_dir = option_value(offsite->context, "--state-dir");
-    char text[AGE_TEXT];
-    FILE *archive;
-    int rc = restic_open_output(offsite, args, 0, &archive, err);
+    int rc = restic_open_output(offsite, args, 0, archive, err);
 
-    if (archive == NULL && older != NULL)
+    if (*archive == NULL && older != NULL)
         return err_wrap(
             err,
             "the snapshot cannot be read. To use the one before it, add --snapshot %s. The cause",
             member_string(older, "id"));
+    return rc;
+}
+
+static int recover_from(const struct offsite *offsite, const json_t *snapshots,
+                        const json_t *snapshot, struct err *err)
+{
+    const char *state_dir = option_value(offsite->context, "--state-dir");
+    char text[AGE_TEXT];
+    FILE *archive;
+    int rc = offsite_open_archive(offsite, snapshots, snapshot, &archive, err);
+
     if (archive == NULL)
         return rc;
     rc = restore_node_plain(offsite->context, archive, err);
@@ -98,7 +106,7 @@ static void offer_older(const json_t *snapshots, const struct download *download
     if (older != NULL)
         fprintf(stderr,
                 "To look for one file in earlier snapshots: sudo agentctl file list %s PATH\n"
-                "To restore the snapshot before it (%s old): sudo agentctl offsite restore %s "
+                "To restore the snapshot before it (%s old): agentctl offsite restore %s "
                 "--snapshot %s\n",
                 download->name, age(json_object_get(older, "time"), text, sizeof text),
                 download->name, member_string(older, "id"));
@@ -145,8 +153,7 @@ static int restore_item(const struct offsite *offsite, const struct listing_item
     const char *name = item->name;
     struct download download = {offsite, snapshot, name,
                                 .is_dump = item->backup == LISTING_BACKUP_DUMP};
-    const char *node =
-        k3s_is_data_name(name) ? "" : choose_node(item, option_value(context, "--node"), NULL, err);
+    const char *node = k3s_is_data_name(name) ? "" : choose_node(item, offsite->node, NULL, err);
     struct listing_entry copy;
     int rc;
 
@@ -176,11 +183,10 @@ static int check_is_lost(const struct listing *list, const struct listing_item *
     const struct listing_entry *copy = listing_newest_copy(item, NULL);
 
     if (item->state != LISTING_WAITING)
-        return err_set(
-            err, ERR_CONFLICT,
-            "%s has its data. To set that aside and go back to the newest snapshot: sudo "
-            "agentctl offsite restore %s --snapshot %s",
-            name, name, member_string(snapshot, "id"));
+        return err_set(err, ERR_CONFLICT,
+                       "%s has its data. To set that aside and go back to the newest snapshot: "
+                       "agentctl offsite restore %s --snapshot %s",
+                       name, name, member_string(snapshot, "id"));
     if (listing_lacks(list, item->node))
         return err_set(err, ERR_CONFLICT,
                        "the data of %s is on %s, which does not answer. Start that Pi, or if "
@@ -189,7 +195,7 @@ static int check_is_lost(const struct listing *list, const struct listing_item *
     if (copy != NULL || item->others != NULL)
         return err_set(err, ERR_CONFLICT,
                        "the cluster has data of %s, which may be newer: agentctl data restore %s. "
-                       "For the snapshot: sudo agentctl offsite restore %s --snapshot %s",
+                       "For the snapshot: agentctl offsite restore %s --snapshot %s",
                        name, name, name, member_string(snapshot, "id"));
     return ERR_NONE;
 }
@@ -199,12 +205,13 @@ static int restore_if_lost(const struct offsite *offsite, const struct listing *
                            const struct listing_item *item, const json_t *snapshots, bool is_named,
                            struct err *err)
 {
-    const char *id = option_value(offsite->context, "--snapshot");
+    const char *id = offsite->snapshot;
     const char *name = item->name;
-    const json_t *snapshot = snapshot_find(snapshots, id, id != NULL ? NULL : offsite->host, name);
+    const json_t *snapshot = id != NULL ? snapshot_find(snapshots, id, NULL, name)
+                                        : index_find_newest(offsite, snapshots, name);
 
     if (snapshot == NULL)
-        return err_set(err, ERR_NOTFOUND, "%s%s has the data of %s: see sudo agentctl offsite",
+        return err_set(err, ERR_NOTFOUND, "%s%s has the data of %s: see agentctl offsite",
                        id != NULL ? "no snapshot " : "no snapshot of this cluster",
                        id != NULL ? id : "", name);
     if (k3s_is_data_name(name))
@@ -258,6 +265,65 @@ static int restore_all(const struct offsite *offsite, const struct listing *list
     return ERR_NONE;
 }
 
+/* A failure is the owner's to decide, unless a Pi or its agent has gone away meanwhile. */
+static int finish_stored(const struct offsite *offsite, const struct listing *list,
+                         const json_t *snapshots, struct err *err)
+{
+    struct listing after = {0};
+    struct err ignored;
+    int rc = restore_all(offsite, list, snapshots, err);
+    bool was_interrupted = false;
+
+    if (rc != ERR_NONE) {
+        (void)client_get_data(offsite->context, "/v1/data", &after, &ignored);
+        was_interrupted = json_array_size(after.nodes) < json_array_size(list->nodes);
+        listing_free(&after);
+    }
+    if (!was_interrupted)
+        (void)offsite_discard(offsite, OFFSITE_REQUEST, NULL); /* else the next attempt does */
+    return rc;
+}
+
+/* Each folder takes effect by itself, so agentd must finish the list after an interruption. An
+ * unfinished recovery has a stored request already. */
+static int store_and_restore_all(const struct offsite *offsite, const struct listing *list,
+                                 const json_t *snapshots, struct err *err)
+{
+    json_t *request;
+    int rc;
+
+    if (os_offsite_has_request(offsite->state_dir))
+        return restore_all(offsite, list, snapshots, err);
+    request = json_pack("{s:s, s:s*, s:s*}", "verb", "restore", "snapshot", offsite->snapshot,
+                        "node", offsite->node);
+    rc = json_object_update_new(request, offsite_read_sheet(offsite)) == 0
+             ? offsite_store(offsite, OFFSITE_REQUEST, request, err)
+             : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    json_decref(request);
+    return rc == ERR_NONE ? finish_stored(offsite, list, snapshots, err) : rc;
+}
+
+int offsite_resume_restore(struct offsite *offsite, const json_t *stored, struct err *err)
+{
+    struct listing list = {0};
+    json_t *snapshots = NULL;
+    int rc = offsite_use_sheet(offsite, stored, err);
+
+    offsite->snapshot = json_string_value(json_object_get(stored, "snapshot"));
+    offsite->node = json_string_value(json_object_get(stored, "node"));
+    if (rc == ERR_NONE)
+        rc = restic_snapshots(offsite, &snapshots, err);
+    if (rc == ERR_NONE)
+        rc = data_fetch_settled(offsite->context, NULL, &list, err);
+    if (rc == ERR_NONE && list.problems != NULL)
+        rc = err_set(err, ERR_UNREACHABLE, "%s does not answer", list.problems->node);
+    if (rc == ERR_NONE)
+        rc = finish_stored(offsite, &list, snapshots, err);
+    listing_free(&list);
+    json_decref(snapshots);
+    return rc;
+}
+
 int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
 {
     struct listing list = {0};
@@ -265,12 +331,14 @@ int offsite_restore(struct offsite *offsite, const char *name, struct err *err)
     const struct listing_item *item;
     int rc = offsite_lock(offsite, err);
 
+    offsite->snapshot = option_value(offsite->context, "--snapshot");
+    offsite->node = option_value(offsite->context, "--node");
     if (rc == ERR_NONE)
         rc = offsite_list(offsite, &snapshots, err);
     if (rc == ERR_NONE)
         rc = data_fetch_settled(offsite->context, NULL, &list, err);
     if (rc == ERR_NONE && name == NULL) {
-        rc = restore_all(offsite, &list, snapshots, err);
+        rc = store_and_restore_all(offsite, &list, snapshots, err);
     } else if (rc == ERR_NONE) {
         item = choose_item(&list, name, err);
         rc = item != NULL ? restore_if_lost(offsite, &list, item, snapshots, true, err) : err->code;

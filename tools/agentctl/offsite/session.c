@@ -1,5 +1,5 @@
 /* Gives restic its repository and its credentials. They are in this process' environment and in a
- * private tmpfs, and never on the disk or in a command line. */
+ * private tmpfs, and never in a command line. */
 #include <errno.h>
 #include <sched.h>
 #include <stdarg.h>
@@ -121,7 +121,7 @@ static int use_ssh_key(const struct offsite *offsite, const char *key, struct er
 
 /* In a private mount namespace, a disk that is unmounted during the backup stays mounted, so restic
  * never writes into the folder below it. */
-static int begin_session(const struct offsite *offsite, struct err *err)
+static int begin_session(struct offsite *offsite, struct err *err)
 {
     static const char *const unwanted[] = {"RESTIC_REPOSITORY_FILE", "RESTIC_PASSWORD_FILE",
                                            "RESTIC_PASSWORD_COMMAND"};
@@ -136,6 +136,8 @@ static int begin_session(const struct offsite *offsite, struct err *err)
         return err_errno(err, ERR_IO, errno, "mount a private tmpfs at " OFFSITE_MEMORY);
     for (size_t i = 0; i < sizeof unwanted / sizeof unwanted[0]; i++)
         unsetenv(unwanted[i]);
+    if (machine_mount_disk(offsite, err) != ERR_NONE)
+        return err->code;
     return set_variable("RESTIC_REPOSITORY", offsite->repository, strlen(offsite->repository), err);
 }
 
@@ -145,9 +147,10 @@ static bool is_given(const char *variable, bool has_key)
     return getenv(variable) != NULL || (has_key && strcmp(variable, "AWS_SESSION_TOKEN") == 0);
 }
 
-static int use_secret(const struct offsite *offsite, bool user_wins, struct err *err)
+static int use_secret(const struct offsite *offsite, const json_t *sheet, bool user_wins,
+                      struct err *err)
 {
-    json_t *secret = json_object_get(offsite->settings, "secret");
+    json_t *secret = json_object_get(sheet, "secret");
     bool has_key = getenv("AWS_ACCESS_KEY_ID") != NULL;
     const json_t *value;
     const char *key;
@@ -191,7 +194,45 @@ int offsite_open(struct offsite *offsite, const struct context *context, struct 
 
     if (rc == ERR_NONE)
         rc = begin_session(offsite, err);
-    return rc == ERR_NONE ? use_secret(offsite, false, err) : rc;
+    return rc == ERR_NONE ? use_secret(offsite, offsite->settings, false, err) : rc;
+}
+
+int offsite_open_settings(struct offsite *offsite, const struct context *context, struct err *err)
+{
+    return fetch_settings(offsite, context, "/v1/offsite?optional=1", err);
+}
+
+int offsite_use_sheet(struct offsite *offsite, const json_t *sheet, struct err *err)
+{
+    int rc = machine_install_restic(offsite, err);
+
+    offsite->repository = member_string(sheet, "repository");
+    if (rc == ERR_NONE)
+        rc = begin_session(offsite, err);
+    return rc == ERR_NONE ? use_secret(offsite, sheet, false, err) : rc;
+}
+
+json_t *offsite_read_sheet(const struct offsite *offsite)
+{
+    json_t *secret = json_pack("{s:s*}", OFFSITE_PASSWORD, getenv("RESTIC_PASSWORD"));
+    struct text key = {0};
+
+    for (char **variable = environ; *variable != NULL; variable++) {
+        size_t len = strcspn(*variable, "=");
+
+        if (text_starts_with(*variable, OFFSITE_ENV_PREFIX) && (*variable)[len] == '=')
+            json_object_setn_new(secret, *variable, len, json_string(*variable + len + 1));
+    }
+    if (os_file_read(AT_FDCWD, OFFSITE_MEMORY "/key", 0, CREDENTIAL_MAX, &key, NULL) == ERR_NONE) {
+        json_object_set_new(secret, OFFSITE_SSH_KEY, json_string(key.data));
+        secret_free(key.data, key.size);
+    }
+    return json_pack("{s:s, s:o}", "repository", offsite->repository, "secret", secret);
+}
+
+void offsite_allow_oom_kill(void)
+{
+    (void)os_file_set(AT_FDCWD, "/proc/self/oom_score_adj", "500");
 }
 
 static int ask_password(const struct context *context, struct err *err)
@@ -244,7 +285,7 @@ int offsite_open_bare(struct offsite *offsite, const struct context *context,
 int offsite_open_to_read(struct offsite *offsite, const struct context *context, struct err *err)
 {
     char recovered[OFFSITE_REPOSITORY_MAX + 1];
-    int rc = fetch_settings(offsite, context, "/v1/offsite?optional=1", err);
+    int rc = offsite_open_settings(offsite, context, err);
 
     if (rc != ERR_NONE)
         return rc;
@@ -259,7 +300,7 @@ int offsite_open_to_read(struct offsite *offsite, const struct context *context,
                        "agentctl help offsite");
     rc = begin_session(offsite, err);
     if (rc == ERR_NONE)
-        rc = use_secret(offsite, true, err);
+        rc = use_secret(offsite, offsite->settings, true, err);
     if (rc == ERR_NONE)
         rc = use_options(offsite,
                          json_object_size(json_object_get(offsite->settings, "secret")) == 0, err);
@@ -297,6 +338,7 @@ int offsite_lock(struct offsite *offsite, struct err *err)
 
 void offsite_close(struct offsite *offsite)
 {
+    machine_unmount_disk(offsite);
     if (offsite->lock >= 0)
         close(offsite->lock);
     json_decref(offsite->settings);

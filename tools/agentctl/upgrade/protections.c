@@ -10,7 +10,7 @@
 #include "tools/agentctl/lib/app_revisions.h"
 #include "tools/agentctl/upgrade/changes.h"
 #include "tools/agentctl/upgrade/connections.h"
-#include "tools/agentctl/upgrade/yaml_add.h"
+#include "tools/agentctl/manifest/yaml_add.h"
 
 #define CLUSTER_FILE "cluster.yaml"
 #define MIB (1024.0 * 1024.0)

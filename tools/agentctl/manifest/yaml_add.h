@@ -1,7 +1,7 @@
 /* Adds a field to a document that its owner has written. It only inserts text, so comments, braces
  * and line ends stay. Pure. */
-#ifndef COVEY_AGENTCTL_UPGRADE_YAML_ADD_H
-#define COVEY_AGENTCTL_UPGRADE_YAML_ADD_H
+#ifndef COVEY_AGENTCTL_MANIFEST_YAML_ADD_H
+#define COVEY_AGENTCTL_MANIFEST_YAML_ADD_H
 
 #include "proto/base/err.h"
 #include "proto/base/text.h"

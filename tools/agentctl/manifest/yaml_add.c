@@ -1,4 +1,4 @@
-#include "tools/agentctl/upgrade/yaml_add.h"
+#include "tools/agentctl/manifest/yaml_add.h"
 
 #include <string.h>
 

@@ -1,0 +1,115 @@
+/* agentctl offsite-work: carries out one request of request.c for agentd, or resumes the stored
+ * one. */
+#include <signal.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "agent/data/os_offsite.h"
+#include "proto/wire/keys.h"
+#include "tools/agentctl/branch/branch.h"
+#include "tools/agentctl/offsite/recovery/recovery.h"
+#include "tools/agentctl/shell/access.h"
+#include "tools/agentctl/shell/os_login.h"
+
+/* This process is root, so it runs only what the user covey may type. */
+static int run_words(struct context context, const json_t *words)
+{
+    const struct command *command = command_named("offsite");
+    const struct access_key key = {0};
+    struct command_line line;
+    const struct access_request access = {.key = &key, .name = "offsite", .line = &line};
+    char *argv[LOGIN_WORDS_MAX + 1] = {NULL};
+    const char *workload;
+    struct err err;
+    size_t argc = 0;
+    int status;
+
+    for (; argc < LOGIN_WORDS_MAX && json_is_string(json_array_get(words, argc)); argc++)
+        argv[argc] = (char *)json_string_value(json_array_get(words, argc));
+    context.line = &line;
+    if (!command_line_parse(&line, (int)argc, argv) || line.command != command ||
+        text_equals(line.argv[0], "recover"))
+        status = usage("offsite-work", "does not take that command");
+    else if (access_check(&access, &workload, &err) != ERR_NONE)
+        status = fail_with(err.code, "only root may run offsite with those arguments: use sudo");
+    else
+        status = command->run(&context, line.argc, line.argv);
+    command_line_free(&line);
+    return status;
+}
+
+static int resume(struct offsite *offsite, struct err *err)
+{
+    json_t *stored = NULL;
+    int rc = offsite_load(offsite, OFFSITE_REQUEST, &stored, err);
+
+    if (rc == ERR_NONE && stored == NULL) /* its own command has finished it meanwhile */
+        return rc;
+    if (rc == ERR_NONE && member_is(stored, "verb", "restore"))
+        rc = offsite_resume_restore(offsite, stored, err);
+    else if (rc == ERR_NONE)
+        rc = recovery_run(offsite, stored, err);
+    if (rc != ERR_NONE)
+        offsite_note(offsite, "the restore from the off-site backup: %s", err->text);
+    json_decref(stored);
+    return rc;
+}
+
+static int run_request(const struct context *context, json_t *request)
+{
+    struct offsite offsite;
+    struct err err;
+    int rc = offsite_open_settings(&offsite, context, &err);
+
+    if (rc == ERR_NONE)
+        rc = offsite_lock(&offsite, &err);
+    if (rc == ERR_NONE && member_is(request, "verb", "add"))
+        rc = offsite_set_up(&offsite, request, &err);
+    else if (rc == ERR_NONE && member_is(request, "verb", "recover"))
+        rc = recovery_run(&offsite, request, &err);
+    else if (rc == ERR_NONE && member_is(request, "verb", "resume"))
+        rc = resume(&offsite, &err);
+    else if (rc == ERR_NONE)
+        rc = err_set(&err, ERR_VERSION, "this Pi does not know that request: upgrade it");
+    offsite_close(&offsite);
+    return rc == ERR_NONE ? 0 : fail(&err);
+}
+
+static int cmd_work(const struct context *given, int argc, char **argv)
+{
+    struct context context = branch_extend_timeout(given);
+    json_t *request;
+    long long form;
+    struct err err;
+    int status;
+
+    (void)argv;
+    if (argc > 0 || dup2(OFFSITE_OUTPUT_FD, STDOUT_FILENO) < 0)
+        return usage("offsite-work", "is run by agentd");
+    if (keys_start(&err) != ERR_NONE)
+        return fail(&err);
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the next agentd resumes what is stored */
+    offsite_allow_oom_kill();
+    request = json_loadfd(OFFSITE_REQUEST_FD, 0, NULL);
+    close(OFFSITE_REQUEST_FD);
+    close(OFFSITE_OUTPUT_FD);
+    form = member_integer(request, "form");
+    context.quiet = member_true(request, "quiet");
+    context.json = form >= FORM_JSON && form <= FORM_NAME;
+    context.form = context.json ? (enum form)form : FORM_TABLE;
+    if (member_is(request, "verb", "command"))
+        status = run_words(context, json_object_get(request, "words"));
+    else
+        status = run_request(&context, request);
+    json_decref(request);
+    return status;
+}
+
+const struct command offsite_work_command = {
+    .name = "offsite-work",
+    .arguments = "",
+    .summary = "carry out an off-site command for agentd",
+    .help = "For internal use: agentd passes the request.\n",
+    .hidden = true,
+    .run = cmd_work,
+};
