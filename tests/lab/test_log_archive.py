@@ -11,7 +11,9 @@ WAIT_S = 240
 
 class Archive(LinkTest):
     def beside_server(self, command: str) -> str:
-        return self.shell("run", "postgres", "sh", "-c", f"sh $CONFIG_DIR/db.sh {command}", input="").stdout
+        return self.shell(
+            "run", "postgres", "sh", "-c", f"sh $CONFIG_DIR/db.sh {command}", input=""
+        ).stdout
 
     def expect_past(self) -> None:
         dump = self.beside_server(f"export shop --at {self.moment:.3f} | pg_restore -f -")
@@ -42,7 +44,9 @@ class Archive(LinkTest):
         self.assertIn("the log archive replays", self.shell("logs", "postgres").stdout)
         (base,) = (self.pi1.state / "instances/postgres.0/archive/files").glob("*.tar.gz")
         base.write_bytes(base.read_bytes()[:-1])
-        self.assertIn("had a damaged file", self.shell("data", "verify", "postgres", check=False).stderr)
+        self.assertIn(
+            "had a damaged file", self.shell("data", "verify", "postgres", check=False).stderr
+        )
         self.await_status("run postgres rm archive/promised")
         self.assertNotIn("All good", self.shell("status", check=False).stdout)
         self.shell("run", "postgres", "rm", "archive/promised", input="")
@@ -57,11 +61,16 @@ class Archive(LinkTest):
         self.await_pair()
         self.flock.await_votes()
         self.shell("config", "postgres", "set", "ARCHIVE_MAX_MB=8000")  # this switches over
-        eventually(lambda: self.pi1.status()["pairs"][0]["primary"] == "pi2", self.pi1.headline, WAIT_S)
+        eventually(
+            lambda: self.pi1.status()["pairs"][0]["primary"] == "pi2", self.pi1.headline, WAIT_S
+        )
         self.await_pair()
         self.expect_past()
         self.shell("data", "verify", "postgres")
-        self.assertNotIn("is replayed later", self.shell("logs", "postgres").stdout.rpartition("promote request")[2])
+        self.assertNotIn(
+            "is replayed later",
+            self.shell("logs", "postgres").stdout.rpartition("promote request")[2],
+        )
         self.await_status("All good")
 
 

@@ -42,7 +42,9 @@ def spans(server: Server) -> list[list[int]]:
 
 
 def until(server: Server, condition: Callable[[], object]) -> None:
-    eventually(condition, lambda: f"{problem(server)}\n{files(server)}\n{server.log_tail()}", WAIT_S)
+    eventually(
+        condition, lambda: f"{problem(server)}\n{files(server)}\n{server.log_tail()}", WAIT_S
+    )
 
 
 def write(server: Server, statement: str) -> float:
@@ -108,10 +110,19 @@ def make_earlier_boot(server: Server, correction_s: int) -> None:
         marks.write_text(marks.read_text().replace(f" {this}\n", f" {earlier}\n"))
         newest = marks.rename(marks.with_name(marks.name.replace(this, earlier)))
     timeline, _, uptime, clock, _ = newest.read_text().splitlines()[-1].split()
-    high, low = server.shell("pg_controldata data | sed -n 's/^Latest checkpoint location: *//p'").split("/")
+    high, low = server.shell(
+        "pg_controldata data | sed -n 's/^Latest checkpoint location: *//p'"
+    ).split("/")
     position, passed = (int(high, 16) << 32) + int(low, 16), int(time.time()) + 1 - int(clock)
     with newest.open("a") as marks:
-        print(timeline, position, int(uptime) + passed, int(clock) + passed + correction_s, earlier, file=marks)
+        print(
+            timeline,
+            position,
+            int(uptime) + passed,
+            int(clock) + passed + correction_s,
+            earlier,
+            file=marks,
+        )
 
 
 class WithArchive(WithServers):
@@ -138,7 +149,9 @@ class Single(WithArchive):
         if card_mb:
             self.assertEqual(ctypes.CDLL(None).unshare(CLONE_NEWNS), 0)
             subprocess.run(["mount", "--make-rslave", "/"], check=True)
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={card_mb}M", "card", server.home], check=True)
+            subprocess.run(
+                ["mount", "-t", "tmpfs", "-o", f"size={card_mb}M", "card", server.home], check=True
+            )
             self.addCleanup(subprocess.run, ["umount", "--lazy", server.home], check=True)
         server.hook("init", script="postgres.sh")
         server.start("postgres.sh")
@@ -182,7 +195,10 @@ class Single(WithArchive):
         lost = add(server, "b")
         whole = segment.read_bytes()
         segment.write_bytes(whole[:-100])
-        self.assertEqual(verify(server), (1, f"only the dump does: the log archive had a damaged file, {segment.name}"))
+        self.assertEqual(
+            verify(server),
+            (1, f"only the dump does: the log archive had a damaged file, {segment.name}"),
+        )
         until(server, lambda: "has a gap before" in problem(server) and spans(server))
         self.assertEqual(refusal(server, lost)[0], 3)
         self.assertIn("has a gap before", verify(server)[1])
