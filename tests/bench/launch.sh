@@ -6,10 +6,11 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(dirname "$(dirname "$here")")
 groups=(build bench) # of provisioning/packages.sh
 needs_root=true
+program=$(basename "$0")
 
 # launch ARGUMENT...
 launch() {
-    local command=(/usr/bin/python3 -B "$here/$(basename "$0").py" "$@")
+    local command=(/usr/bin/python3 -B "$here/$program.py" "$@")
     if [[ " $* " != *" --build "* ]]; then
         "$root/provisioning/packages.sh" "${groups[@]}"
         echo "Building in build/release"

@@ -236,9 +236,11 @@ class Flock:
     last_push = None  # the Pi and the commit
     configs = {}  # what stands in their agent.yaml besides
     run_in_memory = False  # agentd writes files with secrets only to a tmpfs
+    label = ""  # tells two flocks of one program apart
 
     def __init__(self, found=True):
-        self.prefix = f"covey-lab-{Path(sys.argv[0]).stem.removeprefix('test_')}-{os.getpid()}"
+        program = Path(sys.argv[0]).stem.removeprefix("test_")
+        self.prefix = f"covey-lab-{program}{self.label}-{os.getpid()}"
         self.folder = Path(tempfile.mkdtemp(prefix="covey-lab-", dir=STATE_PARENT))
         self.folder.chmod(0o755)  # workloads run as users of their own
         self.desired = self.folder / "desired"
