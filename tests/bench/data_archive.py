@@ -28,10 +28,10 @@ BY_HAND = """
 cd "$(mktemp -d)"
 trap 'rm -rf "$PWD"' EXIT
 mkdir -m 700 data
-tar -xzf "$(ls "$1"/archive/files/*.tar.gz | head -n 1)" -C data
+tar --zstd -xf "$(ls "$1"/archive/files/*.tar.zst | head -n 1)" -C data
 touch data/recovery.signal
 cat >data/postgresql.auto.conf <<EOF
-restore_command = 'gzip -dc $1/archive/files/%f.gz >%p || cp $1/data/pg_wal/%f %p'
+restore_command = 'zstd -qdc $1/archive/files/%f.zst >%p || cp $1/data/pg_wal/%f %p'
 recovery_target_time = '$(date -d "@$2" '+%F %T.%6N%z')'
 recovery_target_action = promote
 hot_standby = off

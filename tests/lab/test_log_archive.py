@@ -42,7 +42,7 @@ class Archive(LinkTest):
         self.shell("data", "backup", "postgres")
         self.shell("data", "verify", "postgres")
         self.assertIn("the log archive replays", self.shell("logs", "postgres").stdout)
-        (base,) = (self.pi1.state / "instances/postgres.0/archive/files").glob("*.tar.gz")
+        (base,) = (self.pi1.state / "instances/postgres.0/archive/files").glob("*.tar.zst")
         base.write_bytes(base.read_bytes()[:-1])
         self.assertIn(
             "had a damaged file", self.shell("data", "verify", "postgres", check=False).stderr

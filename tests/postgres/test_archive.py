@@ -4,7 +4,6 @@
 
 import contextlib
 import ctypes
-import gzip
 import os
 import shutil
 import signal
@@ -67,7 +66,7 @@ def refusal(server: Server, moment: object, app: str = "shop") -> tuple[int, str
 
 def finish_segment(server: Server) -> Path:
     name = server.sql("SELECT pg_walfile_name(pg_switch_wal() - 1)")
-    stored = server.home / f"archive/files/{name}.gz"
+    stored = server.home / f"archive/files/{name}.zst"
     until(server, stored.exists)
     return stored
 
@@ -212,7 +211,7 @@ class Single(WithArchive):
         add(server, "a")
         segment = finish_segment(server)
         moment = add(server, "b")
-        segment.write_bytes(gzip.compress(bytes(16 << 20), 1))
+        segment.write_bytes(subprocess.check_output(["zstd"], input=bytes(16 << 20)))
         self.assertIn("does not replay", refusal(server, moment)[1])
         until(server, lambda: "does not replay" in problem(server))
         self.assertIn("does not replay", verify(server)[1])
@@ -221,11 +220,11 @@ class Single(WithArchive):
         server = self.start()
         moment = add(server, "a")
         add(server, "b")
-        (oldest,) = files(server, "*.tar.gz")
+        (oldest,) = files(server, "*.tar.zst")
         server.stop()
         make_earlier_boot(server, -20 * DAY_S)
         server.start("postgres.sh")
-        until(server, lambda: len(files(server, "*.tar.gz")) == 2)
+        until(server, lambda: len(files(server, "*.tar.zst")) == 2)
         add(server, "c")
         self.assertEqual(rows_at(server, moment - 20 * DAY_S), "a")
         self.assertEqual(rows_at(server, moment - 6 * DAY_S), "ab")
@@ -240,28 +239,36 @@ class Single(WithArchive):
         server = self.start(ARCHIVE_MAX_MB="24")
         early = add(server, "a")
         for _ in range(3):
-            newest = files(server, "*.tar.gz")[-1]
+            newest = files(server, "*.tar.zst")[-1]
             server.sql(NOISE % 6)
             finish_segment(server)
-            until(server, lambda before=newest: files(server, "*.tar.gz")[-1] != before)
+            until(server, lambda before=newest: files(server, "*.tar.zst")[-1] != before)
         until(server, lambda: "reaches back only to" in problem(server))
         self.assertEqual(verify(server)[0], 0)
         self.assertLessEqual(sum(file.stat().st_size for file in files(server)), 24 << 20)
         self.assertEqual(refusal(server, early)[0], 3)
         self.assertEqual(rows_at(server, add(server, "b")), "ab")
 
+    def test_a_base_backup_beyond_the_limit_is_reported(self) -> None:
+        server = self.new_server()
+        server.env["ARCHIVE_MAX_MB"] = "1"
+        server.hook("init", script="postgres.sh")
+        server.start("postgres.sh")
+        until(server, lambda: "over half of the limit of 1 MB" in problem(server))
+        self.assertIn("has no base backup yet", refusal(server, time.time())[1])
+
     def test_a_nearly_full_card_stops_only_the_archive(self) -> None:
         server = self.start(card_mb=400)
         moment = add(server, "a")
         finish_segment(server)
         add(server, "b")
-        before = files(server, "*.gz")
+        before = files(server, "*.zst")
         server.shell(f"fallocate -l {shutil.disk_usage(server.home).free - (45 << 20)} filler")
         server.sql("SELECT pg_switch_wal()")
         until(server, lambda: "the card is nearly full" in problem(server))
         self.assertIn("MB more free space", refusal(server, moment)[1])
         add(server, "c")
-        self.assertEqual(files(server, "*.gz"), before)
+        self.assertEqual(files(server, "*.zst"), before)
         (server.home / "filler").unlink()
         finish_segment(server)
         until(server, lambda: problem(server) == "")
@@ -328,7 +335,7 @@ class Pair(WithArchive):
     def test_each_pi_repairs_the_other(self) -> None:
         one, two = self.start()
         moment = add(one, "a")
-        (base,) = files(one, "*.tar.gz")
+        (base,) = files(one, "*.tar.zst")
         whole = base.read_bytes()
         for server in (one, two):
             copy = server.home / "archive/files" / base.name

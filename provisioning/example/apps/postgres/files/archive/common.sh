@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2034 # the scripts beside this one use its variables
 # What the scripts of the log archive share (docs/design/log-archive.md). $HOME/archive holds:
-#   files/SEGMENT.gz                 a segment of the write-ahead log
-#   files/SEGMENT.END.KB.tar.gz      a base backup of KB unpacked, which needs the log from SEGMENT to the position END
+#   files/SEGMENT.zst                 a segment of the write-ahead log
+#   files/SEGMENT.END.KB.tar.zst      a base backup of KB unpacked, which needs the log from SEGMENT to the position END
 #   files/SEGMENT.BOOT.HOUR.marks    lines "TIMELINE POSITION UPTIME CLOCK BOOT": where the log ended at that time
 #   system                           the identifier of the database that all this belongs to
 #   horizon                          the files before this segment were removed on purpose

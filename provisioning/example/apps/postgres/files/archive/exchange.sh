@@ -44,7 +44,7 @@ compare() {
             return !((side, name) in size) || (name ~ /marks$/ && size[side, name] < bytes)
         }
         $2 == "horizon" { horizon[$1] = $3 }
-        $2 == "live" { live[$1, $3 ".gz"] }
+        $2 == "live" { live[$1, $3 ".zst"] }
         $2 == "file" && NF == 4 && $3 ~ /^[0-9A-F]+\.[0-9a-z.]+$/ { size[$1, $3] = $4 }
         END {
             for (key in size) {
@@ -61,7 +61,7 @@ admit() { # KB
 }
 
 accept() { # NAME
-    case $1 in *.gz) gzip -t <"$part" || return 1 ;; esac
+    case $1 in *.zst) zstd -qt <"$part" || return 1 ;; esac
     publish "$part" "$files/$1"
 }
 
@@ -76,7 +76,7 @@ SQL
 }
 
 send() { # NAME BYTES
-    case $1 in *.gz) gzip -t "$files/$1" || { echo "$1" >>"$refused" && return 1; } ;; esac
+    case $1 in *.zst) zstd -qt "$files/$1" || { echo "$1" >>"$refused" && return 1; } ;; esac
     run_there="COPY (SELECT WHERE false) TO PROGRAM 'sh \"\$CONFIG_DIR/archive/exchange.sh\""
     {
         echo "$run_there admit $(($2 / 1024))';"

@@ -46,9 +46,9 @@ $1 == "history" && split($3, half, "/") == 2 {
 
 $1 == "live" && length($2) == 24 { live[$2] }
 
-$1 == "file" && $2 ~ /^[0-9A-F]+\.gz$/ { stored_kb[substr($2, 1, 24)] = $3 }
+$1 == "file" && $2 ~ /^[0-9A-F]+\.zst$/ { stored_kb[substr($2, 1, 24)] = $3 }
 
-$1 == "file" && $2 ~ /^[0-9A-F]+\.[0-9]+\.[0-9]+\.tar\.gz$/ {
+$1 == "file" && $2 ~ /^[0-9A-F]+\.[0-9]+\.[0-9]+\.tar\.zst$/ {
     split($2, part, ".")
     if (is_past(hex(substr($2, 1, 8)), part[2] + 0)) {
         base[++bases] = $2

@@ -54,8 +54,9 @@ write_base() { # FILE; on a failure it sets $why
     why="the card is nearly full. Make room"
     : >"$1" && [ "$allowed_kb" -gt 0 ] || return 1
     [ "$allowed_kb" = "$room_kb" ] || why="it needs over half of the limit of $((limit_kb / 1024)) MB. Raise ARCHIVE_MAX_MB"
-    if prlimit --core=0 --fsize=$((allowed_kb * 1024)) env --ignore-signal=XFSZ nice "$bin/pg_basebackup" --no-password \
-        --pgdata=- --format=tar --compress=client-gzip:1 --wal-method=none --checkpoint=fast --no-manifest \
+    # pg_basebackup's own compression writes no checksum.
+    if prlimit --fsize=$((allowed_kb * 1024)) env --ignore-signal=XFSZ nice bash -o pipefail -c '"$@" | zstd -q -1' bash \
+        "$bin/pg_basebackup" --no-password --pgdata=- --format=tar --wal-method=none --checkpoint=fast --no-manifest \
         --no-estimate-size >"$1" 2>"$NOTES/base-error"; then
         return 0
     fi
@@ -77,9 +78,10 @@ make_base() {
     fi
     sample
     [ "$role" = standby ] || add_mark
-    start=$(tar -xzOf "$part" --occurrence backup_label | sed -n 's/^START WAL LOCATION.*(file .\{8\}\(.*\))/\1/p' | grep .)
+    start=$(zstd -qdc <"$part" | tar -xO --occurrence backup_label |
+        sed -n 's/^START WAL LOCATION.*(file .\{8\}\(.*\))/\1/p' | grep .)
     size_kb=$(du -sk --exclude=pg_wal "$data" 2>/dev/null | cut -f1)
-    publish "$part" "$files/$(printf %08X "$timeline")$start.$position.$size_kb.tar.gz"
+    publish "$part" "$files/$(printf %08X "$timeline")$start.$position.$size_kb.tar.zst"
     rm -f "$NOTES/base-failed"
     [ "$role" = standby ] || extend_log
     [ "$role" = primary ] || rm -f "$NOTES/exchanged"
@@ -144,8 +146,9 @@ describe_problem() {
 
 # Damaged files leave the archive. The other Pi's copies replace them, or else they are a gap from now on.
 remove_damaged() {
-    for file in "$files"/*.gz; do
-        if nice gzip -t "$file" 2>/dev/null || [ ! -e "$file" ]; then continue; fi
+    for file in "$files"/*.zst; do
+        nice zstd -qt "$file" 2>/dev/null && status=0 || status=$?
+        if [ "$status" != 1 ] || [ ! -e "$file" ]; then continue; fi # a check that was killed says nothing
         mv "$file" "$archive/damaged"
         error="the log archive had a damaged file, ${file##*/}"
         echo "$error"
@@ -154,7 +157,7 @@ remove_damaged() {
 
 # A replay writes a whole server to the card, so the same files are replayed only once in a week.
 replay() {
-    contents="$((clock / BASE_S)) $(find "$files" -name '*.gz' -printf '%f %s %T@\n' | sort | cksum)"
+    contents="$((clock / BASE_S)) $(find "$files" -name '*.zst' -printf '%f %s %T@\n' | sort | cksum)"
     if [ "$contents" = "$(note replayed)" ]; then
         said="the log archive has no new file since its last replay"
     elif said=$(nice sh "$scripts/replay.sh" verify 2>&1); then

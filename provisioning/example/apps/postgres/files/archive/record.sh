@@ -48,12 +48,13 @@ observe() {
     fi
 }
 
+# It has the server's priority, because it must keep pace with an import.
 # A segment that has lost its name meanwhile may have been overwritten.
 store() { # SEGMENT
     part=$archive/segment.part
     measure_card
-    [ "$room_kb" -ge 0 ] && nice gzip -1 <"$data/pg_wal/$1" >"$part" && [ -e "$data/pg_wal/$1" ] &&
-        make_room "$(du -k "$part" | cut -f1)" && publish "$part" "$files/$1.gz"
+    [ "$room_kb" -ge 0 ] && zstd -q --fast --single-thread <"$data/pg_wal/$1" >"$part" && [ -e "$data/pg_wal/$1" ] &&
+        make_room "$(du -k "$part" | cut -f1)" && publish "$part" "$files/$1.zst"
 }
 
 # A segment that cannot be stored is released too: the history gets a gap, and the server keeps its room.
@@ -69,8 +70,6 @@ store_finished() {
         fi
         release_log "$end"
         observe
-        is_due=true
-        start_maintenance
     done <"$NOTES/unstored"
     rm -f "$NOTES/store-failed"
     release_log $finished
@@ -97,7 +96,7 @@ start_maintenance() {
 
 # That happens if the owner puts an earlier data folder in place. It will write other segments of the same names.
 is_ahead_of_server() {
-    [ "$role" = primary ] && find "$files" -name '????????????????????????.gz' -printf '%f\n' |
+    [ "$role" = primary ] && find "$files" -name '????????????????????????.zst' -printf '%f\n' |
         awk -v current="$(segment_name "$timeline" "$position")" '$0 > current "" { found = 1 } END { exit !found }'
 }
 
@@ -124,6 +123,7 @@ check_settings() {
     case $days in *[!0-9]* | 0?* | ?????*) report "ARCHIVE_DAYS is not a number of days, so no log is archived" && exit ;; esac
     case ${ARCHIVE_MAX_MB:-1} in *[!0-9]* | 0*) report "ARCHIVE_MAX_MB is not a number above 0, so no log is archived" && exit ;; esac
     [ "$days" != 0 ] || { report '' && exit; }
+    command -v zstd >/dev/null || { report "no log is archived: add zstd to the packages in its settings" && exit; }
 }
 
 beside() { # PID

@@ -12,10 +12,10 @@ scratch=$archive/scratch
 
 # The newest segments are only in pg_wal. Reading them there spares the cards a switch to a new segment.
 unpack_segment() { # NAME FILE
-    if [ -e "$scratch/files/$1.gz" ]; then
-        gzip -dc "$scratch/files/$1.gz" >"$2"
+    if [ -e "$scratch/files/$1.zst" ]; then
+        zstd -qdc "$scratch/files/$1.zst" >"$2"
     elif ! cp "$data/pg_wal/$1" "$2" 2>/dev/null || [ ! -e "$data/pg_wal/$1" ]; then
-        gzip -dc "$files/$1.gz" >"$2"
+        zstd -qdc "$files/$1.zst" >"$2"
     fi
 }
 
@@ -60,7 +60,7 @@ hold_files() { # BASE
     start=$(((0x$(echo "$1" | cut -c9-16) * 256 + 0x$(echo "$1" | cut -c17-24)) * SEGMENT_BYTES))
     require_room $(($(echo "$1" | cut -d. -f3) + SCRATCH_LOG_KB))
     index path "$start $position" >"$scratch/path"
-    { echo "$1" && sed 's/$/.gz/' "$scratch/path"; } | (cd "$files" && xargs ln -t "$scratch/files" 2>/dev/null) || :
+    { echo "$1" && sed 's/$/.zst/' "$scratch/path"; } | (cd "$files" && xargs ln -t "$scratch/files" 2>/dev/null) || :
 }
 
 # None of the owner's commands, subscriptions or jobs may run here, so only a few settings are taken over.
@@ -94,7 +94,7 @@ EOF
 
 # PostgreSQL fails if the log ends before the target. If memory runs out, the kernel takes this server first.
 replay() { # BASE TARGET IS_INCLUSIVE
-    tar -xzf "$scratch/files/$1" -C "$scratch/data" || fail_as_broken "its base backup is damaged"
+    tar --zstd -xf "$scratch/files/$1" -C "$scratch/data" || fail_as_broken "its base backup is damaged"
     rm -f "$scratch/data/standby.signal" "$scratch/data/postgresql.auto.conf"
     write_settings "$2" "$3" >"$scratch/data/postgresql.conf"
     echo "local all all trust" >"$scratch/data/pg_hba.conf"
