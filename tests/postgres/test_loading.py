@@ -42,6 +42,7 @@ OF_SUPERUSER = """
 CREATE SCHEMA admin; CREATE EXTENSION file_fdw SCHEMA admin;
 CREATE SERVER files FOREIGN DATA WRAPPER file_fdw;
 CREATE FOREIGN TABLE admin.nothing (a text) SERVER files OPTIONS (filename '/dev/null');
+GRANT USAGE ON FOREIGN SERVER files TO covey;
 CREATE TABLE admin.audit (id serial, at text); INSERT INTO admin.audit (at) VALUES ('noon');
 CREATE FUNCTION admin.note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
 CREATE EVENT TRIGGER note ON sql_drop EXECUTE FUNCTION admin.note();

@@ -118,21 +118,25 @@ adapt_script() {
 # ---- the steps that all modes share ----
 
 # The owner fills the tables of a superuser's extensions, and makes the foreign tables. The dump's privileges come later.
+# Prints the statements that it has run.
 lend_privileges() { # GRANT TO|REVOKE FROM
     as_superuser -v verb="$1" -v preposition="$2" <<'SQL'
 SET client_min_messages = error;
-SELECT format('%s %s %s %I', :'verb', privilege, :'preposition', :'owner') FROM (
+SELECT coalesce(string_agg(format('%s %s %s %I;', :'verb', privilege, :'preposition', :'owner'), ''), '') AS changes FROM (
     SELECT 'INSERT, UPDATE ON ' || oid::regclass, relowner FROM pg_class
     WHERE oid IN (SELECT unnest(extconfig) FROM pg_extension)
     UNION SELECT format('USAGE ON FOREIGN SERVER %I', srvname), srvowner FROM pg_foreign_server
-) AS lent (privilege, holder) WHERE pg_get_userbyid(holder) <> :'owner' \gexec
+) AS lent (privilege, holder) WHERE pg_get_userbyid(holder) <> :'owner' \gset
+:changes
+\echo :changes
 SQL
 }
 
 load_script() { # OPTION..., with a script on standard input
-    lend_privileges GRANT TO
+    local lent
+    lent=$(lend_privileges GRANT TO)
     adapt_script | as_owner -v search_path="$search_path" "$@" >/dev/null
-    lend_privileges REVOKE FROM
+    [[ -z $lent ]] || lend_privileges REVOKE FROM >/dev/null
 }
 
 # ANALYZE runs the functions of indexes too. A database without statistics is only slower.
@@ -330,9 +334,10 @@ restore() {
     read_archive
     drop_database $other # initdb has made two of them
     sql $other <"$work/database.sql" >/dev/null
+    [[ -s $work/contents || $extras != '{}' ]] || return 0
     load_parts
     restore_owners
-    script_of <"$work/last" | as_superuser >/dev/null
+    [[ ! -s $work/last ]] || script_of <"$work/last" | as_superuser >/dev/null
 }
 
 adopt() {
