@@ -3,7 +3,7 @@
 import signal
 import unittest
 
-from test_hooks import Server, WithServers
+from test_hooks import WAIT_S, Server, WithServers
 
 OF_APP = r"""
 DROP SCHEMA public; CREATE SCHEMA public; CREATE SCHEMA "My tools";
@@ -103,9 +103,11 @@ class Loading(WithServers):
         job.hook(f"run 127.0.0.1:{source.port}", script="backup.sh")
         target.env["BACKUP_DIR"] = str(job.home)
         target.hook("restore", script="postgres.sh")
-        verdict = target.attempt("verify", script="postgres.sh")
+        with target.begin(f"verify 127.0.0.1:{target.port}", "postgres.sh") as hook:
+            said = hook.communicate(timeout=WAIT_S)[0]
+        self.assertNotIn("error:", said)  # the absent live server is not what has failed
         target.start("postgres.sh")
-        return target, verdict
+        return target, (hook.returncode, said.splitlines()[-1])
 
     def test_1_a_dump_fills_another_app_and_is_undone(self) -> None:
         ask(self.source, "copy", "ALTER ROLE app_copy SET lock_timeout = '1h'")
