@@ -121,6 +121,7 @@ struct node_config {
     bool claims_unsynced;        /* this card has never had the cluster's claims, or lost them */
     const char *files_dir;       /* folder of workload files, or NULL; must outlive the node */
     bool has_proxy;              /* NODE_PROXIED will list the stable addresses that are served */
+    bool makes_points;           /* NODE_POINT will answer the requests for restore points */
     struct node_crypto crypto;
     struct node_zones zones;
 };
@@ -177,6 +178,7 @@ enum node_event_type {
     NODE_ASSIGN,   /* assign: the operator chose .node and .folder for .instance; NODE_NONE: none */
     NODE_HOLD,     /* hold: keep an instance stopped on this node, or end that */
     NODE_COPIES,   /* copies: the copies of data folders that this node has */
+    NODE_POINT,    /* point: about an app's restore points */
     NODE_PAIR,     /* pair */
     NODE_DRAIN,    /* drain: true: hand over leases and accept no work; false: undo that */
     NODE_REPLACED, /* replaced: true: this card was replaced, so no workload may run on it */
@@ -401,6 +403,20 @@ struct node_event_claims {
     bool failed;
 };
 
+#define NODE_HELD_APPS_MAX 16
+
+struct node_event_point {
+    enum {
+        NODE_POINT_MADE, /* answers the request .number of the workload .name */
+        NODE_POINT_HOLD, /* keep the app .name stopped on this node, or end that */
+        NODE_POINT_STEP, /* whether restored data has been through the release step .number */
+    } kind;
+    char name[NODE_NAME_MAX + 1];
+    uint64_t number;
+    bool on;
+    char problem[VALUE_REASON_MAX]; /* "": the point is stored */
+};
+
 struct node_event_hold {
     char instance[DATA_INSTANCE_MAX];
     bool on;
@@ -470,6 +486,7 @@ struct node_event {
         struct node_event_claims claims;
         struct data_claim assign;
         struct node_event_hold hold;
+        struct node_event_point point;
         struct value_copies copies;
         struct node_event_pair pair;
         bool replaced;

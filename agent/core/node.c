@@ -6,6 +6,7 @@
 #include "agent/core/commit/failure.h"
 #include "agent/core/node_certificates.h"
 #include "agent/core/node_parts.h"
+#include "agent/core/points/points.h"
 #include "agent/core/work/jobs.h"
 #include "agent/core/work/pairs.h"
 #include "proto/base/filler.h"
@@ -325,6 +326,9 @@ void node_dispatch(struct node *node, const struct node_event *event)
         break;
     case NODE_HOLD:
         data_hold(&node->data, &event->hold);
+        break;
+    case NODE_POINT:
+        points_take_event(work, &event->point);
         break;
     case NODE_COPIES:
         data_publish_copies(&node->data, &event->copies);

@@ -187,6 +187,7 @@ struct status_app {
     bool has_backups;                   /* it has data, and a schedule for its backups */
     int64_t last_backup;                /* of the replica with the oldest one; 0: none is known */
     bool is_backup_unknown;             /* none is known, but a Pi that is off may have one */
+    bool lacks_point;     /* it has data, and its app has no restore point of that yet */
     const char *database; /* a linked server, whose dumps have data of this app; or NULL */
     /* A Route to it, and a workload that this Route needs but that has no replica; or NULL. */
     const char *blocked_route, *route_lacks;

@@ -2,6 +2,7 @@
  * not depend on the node that fails to make them. */
 #include <string.h>
 
+#include "agent/core/points/points.h"
 #include "agent/core/status_parts.h"
 #include "agent/desired/policy/policy.h"
 
@@ -85,6 +86,13 @@ static void judge_runs(const struct status_app *job, size_t remembered, struct b
         app->backup_overdue = plan.since;
 }
 
+/* The first copy of a pushed app's files follows its first file at once. */
+static bool lacks_first_copy(const struct desired_workload *w, const struct status_app *app)
+{
+    return w->data == DESIRED_DATA_ONCE_WRITTEN && w->backup.before_update && app->has_backups &&
+           app->last_backup == 0 && !app->is_backup_unknown && app->backup_overdue == 0;
+}
+
 void status_fill_backups(const struct work *work, struct status *status)
 {
     const struct desired *desired = work->core->desired;
@@ -117,5 +125,7 @@ void status_fill_backups(const struct work *work, struct status *status)
                              status_backup_plan(work, w->backup.schedule, w->backup.time_zone),
                              &status->apps[i], status->now);
         }
+        status->apps[i].lacks_point =
+            points_lack_first(work, w) || lacks_first_copy(w, &status->apps[i]);
     }
 }

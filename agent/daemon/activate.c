@@ -36,6 +36,7 @@ static void fill_node_config(struct agent *agent, const struct node_saved *saved
                                    .boot = agent->persist.boot,
                                    .files_dir = agent->files_dir,
                                    .has_proxy = true,
+                                   .makes_points = true,
                                    .marks = &known->marks,
                                    .suspended = known->suspended,
                                    .suspended_count = known->suspended_count,
@@ -158,6 +159,7 @@ int agent_enter(void *context, struct err *err)
     folders_open(&agent->folders);
     server_watch_open(&agent->servers, &agent->self, &agent->queue, &agent->journal,
                       agent->executor.instances);
+    point_runner_open(&agent->executor.points);
     space_guard_open(&agent->space, &agent->self, &agent->queue, agent->executor.instances);
     trust_admit_known(&agent->trust);
     uv_sync_branch(agent->repository.sync);

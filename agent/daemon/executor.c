@@ -106,6 +106,7 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         break;
     case EFFECT_START:
         data_machine_note_start(executor->data, effect->start.instance);
+        point_runner_note_start(&executor->points, effect->start.instance);
         if (folders_allow_start(executor->folders, &effect->start))
             uv_instances_start(executor->instances, &effect->start);
         break;
@@ -180,6 +181,7 @@ static void execute_effect(struct executor *executor, const struct effect *effec
     case EFFECT_POOL:
         persist_fact(executor->persist, FACT_POOL, effect->pool->entries, effect->pool->count);
         follow_desired(executor);
+        point_runner_wake(&executor->points);
         break;
     case EFFECT_APPLIER:
         k3s_set_lease(executor->k3s, effect->until);
@@ -194,6 +196,7 @@ static void execute_effect(struct executor *executor, const struct effect *effec
         break;
     case EFFECT_BACKUP:
         data_machine_wake(executor->data);
+        point_runner_wake(&executor->points);
         break;
     case EFFECT_RELEASE:
         persist_fact(executor->persist, FACT_RELEASE, effect->release, 1);
@@ -341,6 +344,7 @@ void executor_close(struct executor *executor, bool keep)
     uv_vip_close(executor->vip, keep, self_closed, NULL);
     copier_close(executor->copier);
     one_offs_close(&executor->one_offs);
+    point_runner_close(&executor->points);
     uv_instances_close(executor->instances, self_closed, NULL);
     provider_close(&executor->provider);
     plan_free(&executor->builder.plan);

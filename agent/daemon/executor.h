@@ -5,6 +5,7 @@
 #include "agent/builds/owner.h"
 #include "agent/data/copy/owner.h"
 #include "agent/data/machine/machine.h"
+#include "agent/data/points/owner.h"
 #include "agent/door/owner.h"
 #include "agent/folders/owner.h"
 #include "agent/daemon/hooks.h"
@@ -38,6 +39,7 @@ struct executor {
     struct provider provider;
     struct builder builder;
     struct one_offs one_offs;
+    struct point_runner points;
     struct enforcer enforcer;
     const char *shim, *seccomp;   /* programs */
     struct os_fence_begun *fence; /* owned here until executor_open */

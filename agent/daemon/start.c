@@ -91,6 +91,7 @@ static void on_periodic(uv_timer_t *timer)
     if (agent->self.node != NULL)
         data_machine_check(&agent->data.machine);
     offsite_runner_check(&agent->offsite);
+    point_runner_wake(&agent->executor.points);
     os_notify("WATCHDOG=1");
 }
 
@@ -306,6 +307,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     a->api.data = a->executor.data = &a->data.machine;
     a->offsite = (struct offsite_runner){self, journal, queue, jobs, .agentctl = a->agentctl};
     a->api.offsite = &a->offsite;
+    a->executor.points = (struct point_runner){self,     journal,         queue,
+                                               &a->wire, &a->api.fetcher, .agentctl = a->agentctl};
     a->api.certifier = &a->certifier;
     a->api.jobs = &jobs->queue;
 }

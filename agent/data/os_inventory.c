@@ -13,13 +13,15 @@
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/wire/points.h"
 
 #define BLOCK 512       /* of st_blocks */
 #define ENTRIES_MIN 500 /* of each folder are measured, even if the time is over */
 
 struct inventory {
     const char *state_dir;
-    int64_t end_ms; /* of the time for measuring */
+    const char *points; /* an app, or "" */
+    int64_t end_ms;     /* of the time for measuring */
     json_t *entries;
 };
 
@@ -110,6 +112,14 @@ static void add_aside(const struct inventory *inventory, const char *path)
     json_object_set_new(entry, "time", listing_time(strtoll(name, NULL, 10)));
 }
 
+/* Restore points belong to no folder, so only the list of an app's points has them. */
+static bool is_listed(const struct inventory *inventory, const struct copy_info *copy)
+{
+    return !text_ends_with(copy->name, POINTS_SUFFIX) ||
+           (text_starts_with(copy->name, inventory->points) &&
+            strcmp(copy->name + strlen(inventory->points), POINTS_SUFFIX) == 0);
+}
+
 static void add_copy(const struct inventory *inventory, const struct copy_info *copy)
 {
     const struct copy_verdict verdict =
@@ -117,7 +127,11 @@ static void add_copy(const struct inventory *inventory, const struct copy_info *
     json_t *entry = listing_copy_entry(
         &(struct listing_copy){copy->name, copy->from, copy_kind_name(copy->kind), copy->id,
                                copy->folder, copy->time, copy->bytes, copy->damaged});
+    char label[POINTS_LABEL_MAX];
 
+    if (inventory->points[0] != '\0' &&
+        os_copies_read_label(inventory->state_dir, copy, label, sizeof label))
+        json_object_set_new(entry, "label", json_string(label));
     if (verdict.time != 0)
         json_object_set_new(entry, "verification",
                             json_pack("{s:o, s:s, s:s}", "time", listing_time(verdict.time), "copy",
@@ -127,9 +141,10 @@ static void add_copy(const struct inventory *inventory, const struct copy_info *
     json_array_append_new(inventory->entries, entry);
 }
 
-json_t *os_inventory_list(const char *state_dir, struct err *err)
+json_t *os_inventory_list(const char *state_dir, const char *points, struct err *err)
 {
     struct inventory inventory = {.state_dir = state_dir,
+                                  .points = points,
                                   .end_ms = os_clock_now().ms + INVENTORY_MEASURE_MS};
     struct copy_info *copies = NULL;
     size_t count = 0;
@@ -139,7 +154,8 @@ json_t *os_inventory_list(const char *state_dir, struct err *err)
         return NULL;
     inventory.entries = json_array();
     for (size_t i = 0; i < count; i++)
-        add_copy(&inventory, &copies[i]);
+        if (is_listed(&inventory, &copies[i]))
+            add_copy(&inventory, &copies[i]);
     free(copies);
     (void)os_folder_glob(state_dir, "instances/*", GLOB_ONLYDIR, &found, NULL);
     for (size_t i = 0; i < found.gl_pathc; i++)

@@ -9,8 +9,9 @@
 /* Measuring ends after this time. Folders that are not finished are marked "partial". */
 #define INVENTORY_MEASURE_MS 2000
 
-/* Returns the "entries" of listing.h, or NULL and @err. */
-json_t *os_inventory_list(const char *state_dir, struct err *err);
+/* Returns the "entries" of listing.h, or NULL and @err.
+ * Unless @points is "", the list has the restore points of that app, and each copy's label. */
+json_t *os_inventory_list(const char *state_dir, const char *points, struct err *err);
 
 /* Adds "file" (listing.h) to each of the @entries of @name that has the file @path. */
 void os_inventory_find(const char *state_dir, json_t *entries, const char *name, const char *path);

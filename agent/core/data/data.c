@@ -301,6 +301,36 @@ void data_hold(struct data *data, const struct node_event_hold *event)
     data->changed = data->unpublished = true;
 }
 
+/* Its index in .held_apps, or else their count. */
+static size_t find_held_app(const struct data *data, const char *app)
+{
+    size_t at = 0;
+
+    while (at < data->held_app_count && data->held_apps[at] != hash64_string(app))
+        at++;
+    return at;
+}
+
+void data_hold_app(struct data *data, const char *app, bool on)
+{
+    size_t at = find_held_app(data, app);
+
+    if (on && at == data->held_app_count && at < NODE_HELD_APPS_MAX)
+        data->held_apps[data->held_app_count++] = hash64_string(app);
+    else if (!on && at < data->held_app_count)
+        data->held_apps[at] = data->held_apps[--data->held_app_count];
+    data->changed = data->unpublished = true;
+}
+
+static bool is_of_held_app(const struct data *data, const char *instance)
+{
+    uint32_t replica;
+    const struct desired_workload *w =
+        data->held_app_count > 0 ? data_workload(data, instance, &replica) : NULL;
+
+    return w != NULL && find_held_app(data, w->app) < data->held_app_count;
+}
+
 void data_hold_all(struct data *data, bool on)
 {
     data->holds_all = on;
@@ -318,7 +348,8 @@ bool data_is_held(const struct data *data, const char *instance)
 {
     const struct local_folder *folder = find_folder(data, instance);
 
-    return data->holds_all || (folder != NULL && folder->holds > 0);
+    return data->holds_all || (folder != NULL && folder->holds > 0) ||
+           is_of_held_app(data, instance);
 }
 
 void data_identify(struct data *data, const char *instance, uint64_t id)

@@ -25,6 +25,8 @@ struct data {
     struct claims claims;
     struct local_folder *folders;
     size_t folder_count;
+    uint64_t held_apps[NODE_HELD_APPS_MAX]; /* the hashes of their names */
+    size_t held_app_count;
     uint64_t known, stored; /* digests of the claims in memory and on the disk */
     bool synced;            /* it has had the cluster's claims once, on this card */
     bool stored_synced;
@@ -47,6 +49,7 @@ void data_free(struct data *data);
 
 void data_folder_seen(struct data *data, const struct data_folder *folder); /* NODE_FOLDER */
 void data_hold(struct data *data, const struct node_event_hold *event);
+void data_hold_app(struct data *data, const char *app, bool on);
 void data_hold_all(struct data *data, bool on);
 int64_t data_held_until(const struct data *data, const char *instance);
 void data_assign(struct data *data, const struct data_claim *claim); /* NODE_ASSIGN */

@@ -337,6 +337,9 @@ static const struct condition conditions[] = {
      CONDITION_TROUBLE, leave_healthy, .trouble = "backup/", .delay_s = 900, .is_note = true},
     {"DatabaseNotRestored", "node", {"Run {}, and restore or import each database that it marks.", {"agentctl db list"}},
      CONDITION_TROUBLE, .trouble = "unloaded", .delay_s = 0, .is_cause = true},
+    {"RestoreUnfinished", "node", {"Run {} to see why.", {"agentctl points list {name}"}},
+     CONDITION_TROUBLE, leave_healthy, .trouble = "restore/", .delay_s = 1800, .is_note = true,
+     .explains = true},
     {"BackupNotVerified", "node", {"Fix the cause, then run {}.", {"agentctl data verify {name}"}},
      CONDITION_TROUBLE, leave_healthy, .trouble = "verify/", .delay_s = 0, .is_note = true},
     {"ServerReportsProblem", "node",
@@ -383,6 +386,8 @@ static const struct condition conditions[] = {
      .has_remedy = true},
     {"DataHasNoBackup", "", {"To add backups, run: {}", {"agentctl protect"}},
      CONDITION_CLUSTER, check_no_backup, .delay_s = 1800, .is_note = true},
+    {"NoRestorePoint", "", {"Run {} to see why.", {"agentctl events"}},
+     CONDITION_CLUSTER, check_no_point, .delay_s = 1800, .is_note = true},
 };
 /* clang-format on */
 

@@ -45,6 +45,21 @@ bool check_no_backup(const struct status *status, size_t i, struct finding *out)
                             count - 1);
 }
 
+/* One finding, likewise. An app that does not run has a more urgent one. */
+bool check_no_point(const struct status *status, size_t i, struct finding *out)
+{
+    (void)i;
+    for (const struct status_app *a = status->apps; a < status->apps + status->app_count; a++) {
+        if (!a->lacks_point || (a->ready == 0 && a->schedule == NULL))
+            continue;
+        out->health = STATUS_OK;
+        advice_set(&out->next, "Covey makes one by itself. If this stays, run: {}");
+        advice_add_command(&out->next, "agentctl points create %s", a->app);
+        return describe_finding(out, "", "%s has no restore point yet", a->app);
+    }
+    return false;
+}
+
 bool check_backup_age(const struct status *status, size_t i, struct finding *out)
 {
     const struct status_app *a = &status->apps[i];

@@ -339,7 +339,7 @@ static const struct route {
     {"POST", "/v1/run", .handle = api_post_run},
     /* One exchange with a one-off command (proto/wire/one_off.h). */
     {"POST", "/v1/one-off", .handle = api_post_one_off},
-    /* The data folders and their copies on all nodes. Query: all=1; for root also name, path. */
+    /* All nodes' data folders and copies. Query: all=1, points=APP; for root also name, path. */
     {"GET", "/v1/data", .handle = api_get_data},
     /* A part of the file of a dump that an export offers, in base64. Query: id, part (from 0). */
     {"GET", "/v1/data/dump", .handle = api_get_dump},
@@ -355,6 +355,8 @@ static const struct route {
     {"POST", "/v1/data/switchover", .handle = api_post_data},
     /* Forces a copy of a pair to become the primary, which can lose data. Body: name, node. */
     {"POST", "/v1/data/promote", .handle = api_post_data},
+    /* Makes or restores a restore point of an app (proto/wire/points.h). */
+    {"POST", "/v1/points", .handle = api_post_points},
     /* The CPU and memory use of nodes and instances. Query: node. */
     {"GET", "/v1/usage", .handle = api_get_usage},
     /* The network policy of a workload, and its refused connections. Query: name. */

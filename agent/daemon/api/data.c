@@ -30,6 +30,7 @@ struct inventory_task {
     void *context;
     bool k3s;                                     /* this node runs it */
     char name[INSTANCE_MAX], path[COPY_ONLY_MAX]; /* of the file to look up; "": none */
+    char points[NODE_NAME_MAX + 1];               /* the app whose points are listed; "": none */
     json_t *entries;
     struct err err;
 };
@@ -39,7 +40,7 @@ static void run_inventory(void *value, struct store *store)
     struct inventory_task *task = value;
 
     (void)store;
-    task->entries = os_inventory_list(task->api->self->config->state_dir, &task->err);
+    task->entries = os_inventory_list(task->api->self->config->state_dir, task->points, &task->err);
     if (task->k3s)
         k3s_list_data(task->api->self->config->state_dir, task->entries);
     if (copy_path_valid(task->path))
@@ -71,6 +72,7 @@ void api_answer_inventory(struct api *api, const char *arguments, wire_done *don
         snprintf(task.name, sizeof task.name, "%s", name);
         snprintf(task.path, sizeof task.path, "%s", path);
     }
+    snprintf(task.points, sizeof task.points, "%s", listing_text(file, "points"));
     json_decref(file);
     task.k3s = k3s_runs_on(node_desired(api->self->node), api->self->name);
     if (task_start(api->fetcher, run_inventory, on_inventory, &task, sizeof task, &task.err) != 0)
@@ -129,7 +131,7 @@ void api_get_data(struct api *api, struct http_request *request)
         return;
     }
     if (path == NULL)
-        arguments = json_object();
+        arguments = json_pack("{s:s*}", "points", http_query(request, "points"));
     else if (copy_path_valid(path))
         arguments = json_pack("{s:s, s:s}", "name", http_query(request, "name"), "path", path);
     if (arguments != NULL)
@@ -212,6 +214,35 @@ void api_post_data(struct api *api, struct http_request *request)
     const char *verb = strrchr(request->path, '/') + 1;
 
     forward(api, request, strcmp(verb, "operations") == 0 ? "start" : verb, json_incref(api->body));
+}
+
+/* ---- restore points ---- */
+
+json_t *api_answer_points(struct api *api, const json_t *arguments, struct err *err)
+{
+    err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)); /* a refusal is an answer */
+    return point_runner_answer(&api->executor->points, arguments);
+}
+
+static void reply_points(struct api *api, struct http_request *request, const json_t *answers)
+{
+    (void)api;
+    api_reply_json(request, status_json_list("PointAnswerList", json_deep_copy(answers)));
+}
+
+void api_post_points(struct api *api, struct http_request *request)
+{
+    static const char *const of_users[] = {"start", "progress", "cancel", "state", NULL};
+    const char *verb = listing_text(api->body, "verb");
+    bool is_root = request->uid == 0 || request->uid == geteuid();
+
+    if (!json_is_object(api->body))
+        uv_http_text(request, 400, "expected a JSON object with a verb and an app\n");
+    else if (!is_root && !text_list_has(of_users, verb))
+        uv_http_text(request, 403, "only the agent's own jobs may send that request\n");
+    else if (strcmp(verb, "state") == 0 || api_admit_to_data(api, request))
+        api_query_nodes(api, request, "points", json_incref(api->body),
+                        json_string_value(json_object_get(api->body, "node")), reply_points);
 }
 
 /* ---- one file of a dump, for agentctl db restore ---- */

@@ -117,7 +117,8 @@ api_handler api_post_renew;
 api_handler api_get_data, api_get_data_operation, api_get_dump, api_post_data;
 /* Whether the client may run one-off commands and read dumps. If not, @request is answered. */
 bool api_admit_to_data(struct api *api, struct http_request *request);
-api_answer api_answer_data;
+api_handler api_post_points;
+api_answer api_answer_data, api_answer_points;
 void api_answer_inventory(struct api *api, const char *arguments, wire_done *done, void *context);
 /* apps.c: GET /v1/apps[?name=NAME][&pods=1]; pods=1 adds the pods of k3s objects */
 api_handler api_get_apps;

@@ -44,7 +44,8 @@ static void add_features(const struct api *api, struct pending_list *list)
 {
     json_t *operations = data_machine_operations(api->data);
     bool has_operations = operations == NULL || json_array_size(operations) > 0 ||
-                          one_offs_have_operation(&api->executor->one_offs);
+                          one_offs_have_operation(&api->executor->one_offs) ||
+                          point_runner_is_busy(&api->executor->points);
     bool is_pending[PENDING_UNKNOWN] = {
         [PENDING_COMMIT] = api->repository->sync != NULL && !uv_sync_idle(api->repository->sync),
         [PENDING_PROXY] = door_is_changing(api->door) || api->executor->enforcer.is_outdated,

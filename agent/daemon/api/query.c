@@ -27,6 +27,7 @@ static const struct {
                 {"run", api_answer_run},
                 {"one-off", api_answer_one_off},
                 {"refusals", api_answer_refusals},
+                {"points", api_answer_points},
                 {"turn", api_answer_turn}};
 
 void api_finish_query(json_t *document, const struct err *err, wire_done *done, void *context)

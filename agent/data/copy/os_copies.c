@@ -15,6 +15,7 @@
 
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
+#include "proto/wire/points.h"
 #include "proto/base/encoding.h"
 
 #define TIME_FORMAT "%Y%m%dT%H%M%SZ"
@@ -375,6 +376,16 @@ static int note_short(const char *dir, const struct retention *retention,
     return rc;
 }
 
+/* The copies that hold the points' dumps are a series already. */
+static bool is_of_point(const char *dir, const struct copy_info *copy)
+{
+    char path[PATH_MAX];
+
+    return strstr(dir, POINTS_SUFFIX "/") == NULL &&
+           os_path_format(path, NULL, "%s/%s/label", dir, copy->id) == ERR_NONE &&
+           access(path, F_OK) == 0;
+}
+
 int os_copies_prune(const char *dir, const struct retention *retention, struct err *err)
 {
     struct retained *copies;
@@ -389,8 +400,8 @@ int os_copies_prune(const char *dir, const struct retention *retention, struct e
         rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     while (copies != NULL && rc == ERR_NONE) {
         for (size_t i = 0; i < count; i++)
-            copies[i] =
-                (struct retained){list[i].time, list[i].bytes, list[i].added, list[i].damaged};
+            copies[i] = (struct retained){list[i].time, list[i].bytes, list[i].added,
+                                          list[i].damaged, is_of_point(dir, &list[i])};
         at = retention_choose(retention, copies, count);
         rc = note_short(dir, retention, copies, count, err);
         if (at == 0 || rc != ERR_NONE)
@@ -400,6 +411,32 @@ int os_copies_prune(const char *dir, const struct retention *retention, struct e
     free(copies);
     free(list);
     return rc;
+}
+
+bool os_copies_read_label(const char *state_dir, const struct copy_info *copy, char *label,
+                          size_t size)
+{
+    static const char *const files[] = {"label", "files/" POINTS_FIRST_LABEL};
+    size_t count = text_ends_with(copy->name, POINTS_SUFFIX) ? 2 : 1; /* else an app wrote it */
+    char path[PATH_MAX];
+
+    for (size_t i = 0; i < count; i++)
+        if (os_path_format(path, NULL, "%s/data/copies/%s/%s/%s/%s", state_dir, copy->name,
+                           copy->folder, copy->id, files[i]) == ERR_NONE &&
+            os_file_read_into(AT_FDCWD, path, O_NOFOLLOW, label, size) > 0)
+            return true;
+    return false;
+}
+
+int os_copies_set_label(const char *state_dir, const char *copy, const char *label, struct err *err)
+{
+    char path[PATH_MAX];
+
+    if (!copy_source_shared(copy) || !copy_source_is_copy(copy))
+        return err_set(err, ERR_INVALID, "%.100s is not a copy", copy);
+    if (os_path_format(path, err, "%s/%s/label", state_dir, copy) != ERR_NONE)
+        return ERR_LIMIT;
+    return os_file_replace(AT_FDCWD, path, label, strlen(label), 0600, OS_DURABLE, err);
 }
 
 int os_staged_path(const char *state_dir, const char *name, char path[PATH_MAX], struct err *err)

@@ -3,6 +3,7 @@
  *   STATE/data/copies/NAME/FOLDER/TIME/files     the files, with their numeric owners
  *                                     /info      kind, origin, size and checksum
  *                                     /damaged   exists once a verification has failed
+ *                                     /label     exists if the copy is a part of a restore point
  *                                /verified       the result of the folder's last test restore
  *   STATE/data/copies/NAME/FOLDER.short          exists while maxSize shortens the history
  *   STATE/data/staging/NAME/files                a complete staged directory
@@ -58,6 +59,14 @@ bool os_copies_asks_for_test(const char *state_dir, const struct copy_info *copy
 
 /* Whether the size limit has shortened the history of the folder id of @copy. */
 bool os_copies_are_short(const char *state_dir, const struct copy_info *copy);
+
+/* The label of a copy is a text of agentctl points. False: @copy has none that fits. */
+bool os_copies_read_label(const char *state_dir, const struct copy_info *copy, char *label,
+                          size_t size);
+
+/* @copy is its path below STATE. Errors: ERR_INVALID, ERR_IO, ERR_NOSPACE. */
+int os_copies_set_label(const char *state_dir, const char *copy, const char *label,
+                        struct err *err);
 
 /* Removes one copy. Errors: ERR_NOTFOUND, ERR_BUSY (it is being read), ERR_INVALID, ERR_IO. */
 int os_copies_remove(const char *state_dir, const char *name, const char *folder, const char *id,

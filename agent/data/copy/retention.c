@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "proto/wire/points.h"
+
 #define DAY_S 86400
 #define WEEK_S 604800
 #define MONDAY_S 259200 /* 1970 began three days after a Monday */
@@ -35,7 +37,7 @@ static size_t place_in_series(size_t rank, size_t *seen, uint32_t kept)
 size_t retention_choose(const struct retention *retention, const struct retained *copies,
                         size_t count)
 {
-    size_t days = 0, weeks = 0, worst = 0, worst_rank = 0;
+    size_t days = 0, weeks = 0, points = 0, worst = 0, worst_rank = 0;
     uint64_t bytes = 0;
 
     assert(retention->newest >= 1);
@@ -46,6 +48,8 @@ size_t retention_choose(const struct retention *retention, const struct retained
             rank = place_in_series(rank, &days, retention->daily);
         if (is_first(copies, count, i, WEEK_S))
             rank = place_in_series(rank, &weeks, retention->weekly);
+        if (copies[i].is_of_point)
+            rank = place_in_series(rank, &points, POINTS_KEEP);
         if (is_pinned(retention, &copies[i]))
             rank = 0;
         if (i > 0 && rank >= worst_rank) {

@@ -25,6 +25,7 @@ struct retained {
     uint64_t bytes; /* on the disk, as if it shared no file */
     uint64_t added; /* of those, what it does not share with the next older copy */
     bool damaged;
+    bool is_of_point; /* as many of these stay as there are restore points */
 };
 
 /* Returns the index of the next copy to remove from @copies, which are sorted newest first; 0:

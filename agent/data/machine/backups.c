@@ -291,7 +291,8 @@ static struct backup_task *track_folder(struct data_machine *machine, const char
 }
 
 static int request_copy(struct data_machine *machine, const struct desired_workload *w,
-                        const char *instance, const struct copy_watcher *watcher, struct err *err)
+                        const char *instance, bool may_stay_here,
+                        const struct copy_watcher *watcher, struct err *err)
 {
     struct backup_task *b = track_folder(machine, instance);
     bool is_unwritten =
@@ -309,6 +310,8 @@ static int request_copy(struct data_machine *machine, const struct desired_workl
     if (b->state != BACKUP_IDLE)
         return err_set(err, ERR_BUSY, "a backup of %.100s is running already", instance);
     target = choose_target(b, &w->backup, false);
+    if (node_id_none(target) && may_stay_here)
+        target = machine->id;
     if (node_id_none(target))
         return err_set(err, ERR_UNREACHABLE, "no other node is reachable. See agentctl members");
     b->watcher = *watcher;
@@ -437,7 +440,7 @@ static void expire_request(struct backup_task *b, bool is_wanted)
 
 /* ---- the schedule ---- */
 
-int backups_start(struct data_machine *machine, const char *instance,
+int backups_start(struct data_machine *machine, const char *instance, bool may_stay_here,
                   const struct copy_watcher *watcher, struct err *err)
 {
     const struct desired_workload *w = node_workload_of(machine->node, instance);
@@ -446,7 +449,7 @@ int backups_start(struct data_machine *machine, const char *instance,
         return err_set(err, ERR_NOTFOUND,
                        "%.100s has no backup. See agentctl protect, or docs/data-and-backups.md",
                        instance);
-    return w->backup.folder ? request_copy(machine, w, instance, watcher, err)
+    return w->backup.folder ? request_copy(machine, w, instance, may_stay_here, watcher, err)
                             : request_dump(machine, w, watcher, err);
 }
 

@@ -25,6 +25,8 @@ struct data_job { /* an operation that runs on this node */
     char source[COPY_PATH_MAX];
     char only[COPY_ONLY_MAX]; /* the path that an export is limited to; "": none */
     bool dump;                /* an import is the output of backup.exec */
+    bool for_point;  /* an import stores a restore point, and a backup may stay on this node */
+    node_id target;  /* stores that point */
     bool takes_over; /* the source is the folder of a workload that was renamed or removed */
 
     struct copy_job *transfer; /* while one runs */
@@ -75,7 +77,7 @@ void data_hand_back(struct data_machine *machine);
 void backups_check(struct data_machine *machine); /* queues, starts and stops what is due */
 /* Backs up @instance without waiting for its schedule. Its folder, or its backup job if it has one,
  * must be on this node. Errors: ERR_NOTFOUND, ERR_CONFLICT, ERR_BUSY, ERR_UNREACHABLE. */
-int backups_start(struct data_machine *machine, const char *instance,
+int backups_start(struct data_machine *machine, const char *instance, bool may_stay_here,
                   const struct copy_watcher *watcher, struct err *err);
 void backups_free(struct data_machine *machine);
 

@@ -4,7 +4,7 @@
  *
  * A request is a JSON object, from agentctl or from a peer. Its "verb" is one of:
  *
- *   start     {type, name, epoch, sourceNode, source, folder, dump}: begins an operation
+ *   start     {type, name, epoch, sourceNode, source, folder, dump, forPoint, to}: an operation
  *   progress  {id}: the state of that operation
  *   cancel    {id}
  *   hold      {name, id, epoch, renew}: stops the instance for the operation id; answers {done}

@@ -6,6 +6,7 @@
 #include "agent/core/data/lineage.h"
 #include "agent/data/machine/inside.h"
 #include "proto/base/text.h"
+#include "proto/wire/points.h"
 
 static bool is_running(const struct data_job *job)
 {
@@ -98,12 +99,13 @@ static struct data_job *find_job(struct data_machine *machine, const json_t *req
 static bool offers_dump(const struct data_job *job)
 {
     const struct desired_workload *workload = data_owning_workload(job->machine->node, job->name);
+    bool has_dumps = workload != NULL ? workload->backup.restore.command != NULL
+                                      : text_ends_with(job->name, POINTS_SUFFIX);
     char copies[sizeof "data/copies//" + sizeof job->name];
 
     snprintf(copies, sizeof copies, "data/copies/%s/", job->name);
     return job->operation.step == OPERATION_OFFER && job->only[0] != '\0' &&
-           text_starts_with(job->source, copies) && workload != NULL &&
-           workload->backup.restore.command != NULL;
+           text_starts_with(job->source, copies) && has_dumps;
 }
 
 bool data_machine_find_dump(struct data_machine *machine, const char *id, const char **staged,
@@ -244,6 +246,17 @@ static int read_install(const json_t *request, struct data_job *job, struct err 
     return ERR_NONE;
 }
 
+static int read_point(const json_t *request, struct data_job *job, struct err *err)
+{
+    node_id folder;
+
+    if (!text_ends_with(job->name, POINTS_SUFFIX) ||
+        node_id_parse(listing_text(request, "folder"), &folder) != ERR_NONE)
+        return err_set(err, ERR_INVALID, "expected the name and the folder of an app's points");
+    job->folder = folder.v;
+    return data_find_node(job->machine, listing_text(request, "to"), &job->target, err);
+}
+
 static int read_request(const json_t *request, struct data_job *job, struct err *err)
 {
     const char *name = listing_text(request, "name");
@@ -260,8 +273,10 @@ static int read_request(const json_t *request, struct data_job *job, struct err 
     while (job->folder == 0)
         job->folder = machine->io->draw(machine->context);
     job->dump = json_is_true(json_object_get(request, "dump"));
+    job->for_point = json_is_true(json_object_get(request, "forPoint"));
     switch (job->operation.type) {
     case OPERATION_IMPORT:
+        return job->for_point ? read_point(request, job, err) : ERR_NONE;
     case OPERATION_BACKUP:
     case OPERATION_VERIFY:
         return ERR_NONE;

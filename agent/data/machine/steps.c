@@ -7,6 +7,7 @@
 #include "agent/core/node.h"
 #include "agent/data/machine/inside.h"
 #include "proto/base/unicode.h"
+#include "proto/wire/points.h"
 
 #define QUERY_MAX (INSTANCE_MAX + 256)
 #define RENEW_MS 2000         /* between renewals of the hold */
@@ -180,7 +181,7 @@ static int start_backup(struct data_job *job, struct err *err)
     const struct copy_watcher watcher = watcher_of(job);
     int rc = job->operation.step == OPERATION_TEST
                  ? job->machine->io->verify(job->machine->context, job->name, &watcher, err)
-                 : backups_start(job->machine, job->name, &watcher, err);
+                 : backups_start(job->machine, job->name, job->for_point, &watcher, err);
 
     job->asking = rc == ERR_NONE;
     return rc == ERR_BUSY ? ERR_NONE : rc;
@@ -201,6 +202,22 @@ static int start_store(struct data_job *job, struct err *err)
     data_folder_format(job->folder, request.folder);
     return job->machine->io->copy(job->machine->context, self, self, &request, &watcher,
                                   &job->transfer, err);
+}
+
+static int start_store_point(struct data_job *job, struct err *err)
+{
+    const struct data_machine *machine = job->machine;
+    const struct copy_watcher watcher = watcher_of(job);
+    struct copy_request request = {.kind = COPY_FILES, .keep = POINTS_KEEP};
+
+    if (snprintf(request.source, sizeof request.source, "%s/" POINTS_AREA "/%.*s/" POINTS_NEW,
+                 machine->state_dir, (int)strcspn(job->name, "."),
+                 job->name) >= (int)sizeof request.source)
+        return err_set(err, ERR_LIMIT, "the path of the state directory is too long");
+    memcpy(request.name, job->name, sizeof request.name);
+    data_folder_format(job->folder, request.folder);
+    return machine->io->copy(machine->context, machine->id, job->target, &request, &watcher,
+                             &job->transfer, err);
 }
 
 /* On a new card, the packages that backup.restore needs may still be installing. Each tick then
@@ -359,7 +376,7 @@ static int begin_step(struct data_job *job, struct err *err)
     case OPERATION_COPY_AGAIN:
         return start_copy(job, err);
     case OPERATION_STORE:
-        return start_store(job, err);
+        return job->for_point ? start_store_point(job, err) : start_store(job, err);
     case OPERATION_LOAD_DUMP:
         return start_load_dump(job, err);
     case OPERATION_SEND:

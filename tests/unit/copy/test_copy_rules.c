@@ -108,8 +108,9 @@ static void history_is_kept_within_the_size(void **state)
 
 static void a_short_history_is_reported_until_it_has_grown(void **state)
 {
-    const struct retained copies[] = {
-        {NOON + 2, 10, 10, false}, {NOON + 1, 10, 10, false}, {NOON, 10, 10, false}};
+    const struct retained copies[] = {{NOON + 2, 10, 10, false, false},
+                                      {NOON + 1, 10, 10, false, false},
+                                      {NOON, 10, 10, false, false}};
 
     (void)state;
     assert_false(retention_is_short(&(struct retention){2, 0, 0, 20, {0}}, copies, 3, false));
@@ -140,13 +141,23 @@ static void a_damaged_copy_does_not_stand_for_its_day(void **state)
 
 static void a_pinned_copy_outlasts_newer_ones(void **state)
 {
-    const struct retained copies[] = {
-        {NOON + 2, 10, 10, false}, {NOON + 1, 10, 10, false}, {NOON, 10, 10, false}};
+    const struct retained copies[] = {{NOON + 2, 10, 10, false, false},
+                                      {NOON + 1, 10, 10, false, false},
+                                      {NOON, 10, 10, false, false}};
 
     (void)state;
     assert_int_equal(retention_choose(&(struct retention){2, 0, 0, 30, {0}}, copies, 3), 2);
     assert_int_equal(retention_choose(&(struct retention){2, 0, 0, 30, {NOON}}, copies, 3), 0);
     assert_int_equal(retention_choose(&(struct retention){2, 0, 0, 20, {0, NOON}}, copies, 3), 1);
+}
+
+static void the_copy_of_a_restore_point_outlasts_its_schedule(void **state)
+{
+    const struct retained copies[] = {
+        {.time = NOON + 2}, {.time = NOON + 1}, {.time = NOON, .is_of_point = true}};
+
+    (void)state;
+    assert_int_equal(retention_choose(&(struct retention){1, 0, 0, 1, {0}}, copies, 3), 1);
 }
 
 /* A network of 10 MB/s and 5 ms, from the smallest window on. */
@@ -188,6 +199,7 @@ int main(void)
         cmocka_unit_test(a_path_stays_inside_its_folder),
         cmocka_unit_test(a_damaged_copy_does_not_stand_for_its_day),
         cmocka_unit_test(a_pinned_copy_outlasts_newer_ones),
+        cmocka_unit_test(the_copy_of_a_restore_point_outlasts_its_schedule),
         cmocka_unit_test(the_window_fills_the_network_but_not_its_queue),
     };
 

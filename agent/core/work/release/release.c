@@ -272,7 +272,7 @@ static uint8_t advance(struct work *work, struct release *release, const struct 
                        w->name, why);
         return VALUE_RELEASE_OFFERS;
     }
-    if (awaited != NULL && release->older == 0) {
+    if (awaited != NULL && release->older == 0 && release->point.version == 0) {
         shorten_format(release->reason, sizeof release->reason,
                        "the release step of %s waits for %s", w->name, awaited->head.name);
         return VALUE_RELEASE_OFFERS;
@@ -280,6 +280,9 @@ static uint8_t advance(struct work *work, struct release *release, const struct 
     if (awaits_backup(work, release, first, version))
         shorten_format(release->reason, sizeof release->reason,
                        "the release step of %s waits for a backup (backup.beforeUpdate)", w->name);
+    else if (release_awaits_point(work, release, desired, w, first))
+        shorten_format(release->reason, sizeof release->reason,
+                       "the release step of %s waits for a restore point", w->name);
     else if (recreate_delays_step(work, desired, w, first))
         shorten_format(release->reason, sizeof release->reason,
                        "the release step of %s waits until its data is not in use", w->name);
@@ -366,6 +369,8 @@ static void update_release(struct work *work, struct release *release)
         release->older = 0;
         release->backed_up = 0;
     }
+    if (value->role != VALUE_RELEASE_RUNS || release->running != 0)
+        release->point.version = 0;
     if (release->running != 0)
         value->role = VALUE_RELEASE_RUNS;
     if (release->running != 0 || (value->role == VALUE_RELEASE_WATCHES && peers.runs != NULL))

@@ -10,6 +10,8 @@
 
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/release/release.h"
+#include "agent/core/work/update/update_copy.h"
+#include "agent/desired/lifecycle/points.h"
 #include "agent/desired/results.h"
 #include "proto/base/shorten.h"
 #include "proto/base/text.h"
@@ -81,6 +83,18 @@ void release_set_done(struct work *work, struct release *release, uint64_t versi
     work->dirty = true;
 }
 
+void release_set_undone(struct work *work, struct release *release, uint64_t version)
+{
+    struct value_release *value = &release->own.value;
+    uint8_t kept = 0;
+
+    for (size_t i = 0; i < value->count; i++)
+        if (value->done[i] != version)
+            value->done[kept++] = value->done[i];
+    value->count = kept;
+    release_store(work, release);
+}
+
 void release_store(struct work *work, const struct release *release)
 {
     struct node_release *copy = outbox_alloc(work->outbox, sizeof *copy);
@@ -102,6 +116,24 @@ void release_fail(struct work *work, struct release *release, uint64_t version, 
 }
 
 /* ---- the start ---- */
+
+bool release_awaits_point(struct work *work, struct release *release, const struct desired *desired,
+                          const struct desired_workload *w, const struct instance *first)
+{
+    struct release_point *point = &release->point;
+
+    if (!work->core->config.makes_points || !points_are_automatic(desired, w->app))
+        return false;
+    if (point->version != result_release_version(w)) {
+        *point = (struct release_point){.version = result_release_version(w),
+                                        .number = ++work->releases->point_requests};
+        snprintf(point->app, sizeof point->app, "%s", w->app);
+        /* The time of the dumps says nothing about that of the next copy of the files. */
+        update_copy_note_done(work, instance_find(work, first->name));
+        (void)outbox_add(work->outbox, EFFECT_BACKUP);
+    }
+    return !point->is_made;
+}
 
 void release_start(struct work *work, struct release *release, const struct desired *desired,
                    const struct desired_workload *w, const struct instance *first)

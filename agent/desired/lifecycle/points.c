@@ -1,0 +1,64 @@
+#include "agent/desired/lifecycle/points.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/id.h"
+#include "proto/base/text.h"
+
+/* An app's own server keeps its password after an unlink. */
+static bool runs_without(const struct desired *desired, const char *app, const char *secret)
+{
+    bool has_workloads = false;
+
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (!text_equals(w->app, app))
+            continue;
+        if (text_list_has(w->secrets, secret))
+            return false;
+        has_workloads = true;
+    }
+    return has_workloads;
+}
+
+bool points_include_server(const struct desired *desired, const char *app,
+                           const struct desired_workload *server)
+{
+    char login[(size_t)2 * NODE_NAME_MAX + sizeof "-for-"];
+    const char *dash;
+
+    if (server->backup.restore.command == NULL || server->replicas == 0 ||
+        text_equals(server->app, app))
+        return false;
+    dash = strchr(server->name, '-');
+    if (dash != NULL)
+        return text_equals(dash + 1, app) && !runs_without(desired, app, server->name);
+    snprintf(login, sizeof login, "%.63s-for-%.63s", server->name, app);
+    return desired_secret(desired, login) != NULL;
+}
+
+uint64_t points_folder(const struct desired *desired, const char *app)
+{
+    uint64_t folder = hash64_string(app);
+
+    for (size_t i = 0; i < desired->workload_count; i++)
+        if (points_include_server(desired, app, &desired->workloads[i]))
+            folder += hash64_string(desired->workloads[i].name);
+    return folder | 1U;
+}
+
+bool points_are_automatic(const struct desired *desired, const char *app)
+{
+    bool has_server = false;
+
+    for (size_t i = 0; i < desired->workload_count; i++) {
+        const struct desired_workload *w = &desired->workloads[i];
+
+        if (w->backup.suspend && text_equals(w->app, app))
+            return false;
+        has_server = has_server || points_include_server(desired, app, w);
+    }
+    return has_server;
+}

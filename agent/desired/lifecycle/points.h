@@ -1,0 +1,20 @@
+/* What the manifests say about an app's restore points (docs/design/restore-points.md). Pure. */
+#ifndef COVEY_DESIRED_LIFECYCLE_POINTS_H
+#define COVEY_DESIRED_LIFECYCLE_POINTS_H
+
+#include "agent/desired/desired.h"
+
+/* Whether @server has dumps, and a database for @app. A link is known by the name of its password:
+ * SERVER-for-APP, or that of the app's own server, ENTRY-APP. */
+bool points_include_server(const struct desired *desired, const char *app,
+                           const struct desired_workload *server);
+
+/* The folder id under which the points of @app are stored. It changes with a new link, so that the
+ * app then lacks a first point again. */
+uint64_t points_folder(const struct desired *desired, const char *app);
+
+/* Whether the agents store points of @app by themselves. Without a database, the copies of its
+ * files are its points. */
+bool points_are_automatic(const struct desired *desired, const char *app);
+
+#endif

@@ -1,0 +1,36 @@
+/* POST /v1/points, and the process "agentctl points work ID ORDER", which an agent runs as a job.
+ * docs/design/restore-points.md says how they work together.
+ *
+ * A request has a verb and an app. It goes to its node, or else to all present ones. The answer's
+ * items are {node, answer} or {node, problem}, and a refusal is the answer {code, error}.
+ *
+ *   start     {type, ...}: begins a job, or joins the same one. The request is its ORDER
+ *   progress  {id}: answers {id, done, output}, and in the end result, or code and error
+ *   cancel    {force}: kills the job, whose restore is then resumed. With force the app runs as it
+ * is state     answers {job, hold, stopped, digest, lastError}; the first two are ids, or ""
+ *
+ * Only for root, and so for a job:
+ *
+ *   hold      {id, owner}: keeps the app stopped, also after a power cut, while the node owner does
+ *   release   {id}
+ *   label     {copy, label}: stores that text with the copy at that path
+ *   step      {workload, version, done}: whether the data has been through that release step
+ *
+ * A job prints the lines below. After POINTS_STORED, one of type "push" reads a line with the Unix
+ * time in milliseconds at which the release step has begun, or 0 if it will not. */
+#ifndef COVEY_WIRE_POINTS_H
+#define COVEY_WIRE_POINTS_H
+
+#define POINTS_SAY "say "       /* a line for the user */
+#define POINTS_STORED "stored"  /* the release step may begin */
+#define POINTS_RESULT "result " /* JSON */
+#define POINTS_ERROR "error "   /* an enum err_code, and its text */
+
+#define POINTS_SUFFIX ".points"   /* after an app's name: the copies that hold its dumps */
+#define POINTS_AREA "data/points" /* in the state directory: APP.hold, and a job's folder APP */
+#define POINTS_NEW "new"          /* in a job's folder: what an import stores as a point */
+#define POINTS_FIRST_LABEL "point.json" /* in there: the copy's label until it gets another one */
+#define POINTS_LABEL_MAX 4096           /* bytes */
+#define POINTS_KEEP 20                  /* of one app on one node */
+
+#endif
