@@ -65,6 +65,7 @@ tools/agentctl/admin
 tools/agentctl/offsite
 tools/agentctl/catalog tools/agentctl/doctor tools/agentctl/k3s
 tools/agentctl/db tools/agentctl/manage tools/agentctl/upgrade
+tools/agentctl/points
 tools/agentctl tools/schema workloads'
 
 # "FILES: ALL THAT THEY MAY INCLUDE", for what must use less than the order above allows.
@@ -108,9 +109,9 @@ export PURE_CALLS='time|clock|clock_gettime|gettimeofday|rand|srand|random|drand
 export PURE_HEADERS='(time|unistd|fcntl|signal|pthread|syslog|poll|dirent|sys/(time|socket|stat|random|timerfd))\.h'
 export PURE_HEADERS_BUT='^agent/(core|desired)/.*<signal\.h>' # names of signals are values there
 
-# time_t has 32 bits on a 32-bit Debian 12. Only these files cast to it: a timer or the present time.
+# time_t has 32 bits on a 32-bit Debian 12. Only these files cast to it: a timer, the present or the past.
 TIME_T_CASTS='agent/data/copy/os_copies|agent/k3s/client/os_lease|agent/shim/os_life'
-TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table'
+TIME_T_CASTS+='|workloads/lib/stop|workloads/smartbiz-api/export_table|tools/agentctl/points/times'
 
 sources() {
     { find proto agent store workloads tools -name '*.[ch]' 2>/dev/null || true; } | sort

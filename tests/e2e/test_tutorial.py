@@ -21,6 +21,7 @@ DEMO = [str(ROOT / "provisioning/demo.sh"), "--name", f"tutorial{os.getpid()}"]
 QUESTION = re.compile(r"curl https:\S+|ssh \S+ (status|data list \w+)")
 # A commit id, the name of a copy, or an age.
 VARYING = re.compile(r"\b([0-9a-f]{10}|\d{8}T\d{6}Z|\d+ ?(s|min))\b")
+POINT = re.compile(r"\d{8}T\d{6}Z")
 STATE_S = 300
 END = "the command has ended with "
 
@@ -62,6 +63,7 @@ class Tutorial(unittest.TestCase):
     def setUp(self) -> None:
         home = self.enterContext(tempfile.TemporaryDirectory())
         Path(home, ".curlrc").write_text("no-progress-meter\nmax-time 60\n")
+        self.point = ""
         self.port = free_port(3)
         demo = self.start("--port", str(self.port), "--build", BUILD)
         self.addCleanup(subprocess.run, [*DEMO, "down"], check=False)
@@ -82,7 +84,9 @@ class Tutorial(unittest.TestCase):
             eventually(lambda: matches(command, quoted, self.type(command)[0]), complaint,
                        STATE_S, pause=2)
             return
-        output, status = self.type(command)
+        # A reader types the id that the last command with one has printed.
+        output, status = self.type(POINT.sub(self.point, command))
+        self.point = (POINT.findall(output) or [self.point])[-1]
         self.assertTrue(matches(command, quoted, output), complaint)
         self.assertEqual(status != 0, "[remote rejected]" in quoted, command)
 

@@ -77,11 +77,13 @@ set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
 set_tests_properties(lab.previous_release lab.app_upgrade PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
 set_tests_properties(lab.revisions_upgrade lab.older_cluster lab.going_back lab.findings
-                     lab.links_older
+                     lab.links_older lab.restore_points_older
                      PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70 lab.older_cluster=150)
 covey_schedule(SLOTS 1 TESTS lab.findings=90)
 covey_schedule(SLOTS 1 TESTS lab.release_records=100)
+covey_schedule(SLOTS 2 TESTS lab.restore_points=300 lab.restore_points_offsite=90)
+set_tests_properties(lab.restore_points PROPERTIES TIMEOUT 1800)
 covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800)
 set_tests_properties(lab.whole_commands PROPERTIES TIMEOUT 3600)
 
@@ -104,6 +106,7 @@ covey_short_form(ssh_commands SshCommands.test_a_limited_key SshCommands.test_lo
 covey_short_form(languages Languages.test_a_static_site)
 covey_short_form(app_files AppFiles.test_1_files_survive_a_push_and_are_copied)
 covey_short_form(links_single Single.test_1_a_first_push_may_fail_after_the_link)
+covey_short_form(restore_points Points.test_1_a_failed_push_names_the_command_that_undoes_it)
 covey_short_form(report Report)
 covey_short_form(whole_commands Table config_set.refused config_set.disconnected
   db_restore.disconnected db_undo.unanswered)

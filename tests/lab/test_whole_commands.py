@@ -17,11 +17,12 @@ import whole_commits
 import whole_databases
 import whole_offsite
 import whole_operations
+import whole_points
 from flock import eventually, run
 from whole_lab import LONG_S, Lab, Point, Row
 
 MODULES = {"commits": whole_commits, "databases": whole_databases, "operations": whole_operations,
-           "offsite": whole_offsite}
+           "offsite": whole_offsite, "points": whole_points}
 ROWS = [row for module in MODULES.values() for row in module.ROWS]
 EXCLUDED = {name: why for module in MODULES.values() for name, why in module.EXCLUDED.items()}
 # They change nothing in the cluster. Some write a file of the user's.
@@ -29,7 +30,7 @@ READ_ONLY = """status, apps, logs, releases, data list, data export, db list, db
     events, top, alerts test, members, net, routes, names, wait, validate, diff, builds, history,
     get, explain, secret seal, secret rotate, secret keys, file list, file get, offsite list,
     token list, node list, backup, ssh-key list, keys status, kubeconfig, doctor, bugreport,
-    version, completion bash, completion zsh, completion fish"""
+    version, completion bash, completion zsh, completion fish, points list"""
 CASES = ("refused", "unanswered", "typed_again", "two_at_once", "disconnected", "power_cut")
 
 

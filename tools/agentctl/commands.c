@@ -15,6 +15,7 @@ extern const struct command status_command, members_command, net_command, apps_c
     software_command, upgrade_command, validate_command, completion_command, version_command,
     hook_command, data_command, builds_command, file_command, offsite_command, k3s_data_command,
     renew_command;
+extern const struct command points_command;
 extern const struct command rebuild_command, pool_command, db_command, add_command, protect_command;
 
 extern const struct command offsite_work_command;
@@ -33,7 +34,7 @@ static const struct {
     {"Every day", {
         &status_command, &apps_command, &logs_command, &restart_command, &one_off_command,
         &config_command, &releases_command, &rollback_command, &data_command, &add_command,
-        &db_command, &domain_command, &password_command, &destroy_command}},
+        &db_command, &points_command, &domain_command, &password_command, &destroy_command}},
     {"Inspect the cluster", {
         &describe_command, &events_command, &top_command, &cron_command, &alerts_command,
         &members_command, &net_command, &vip_command, &routes_command, &names_command,

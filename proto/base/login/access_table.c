@@ -43,14 +43,25 @@ static const struct access_row rows[] = {
     {"protect", .right = RIGHT_ADMIN, .options = "--yes --dry-run --patch --no-wait",
      .usage = "[--yes]", .summary = "add the protections that an older cluster lacks"},
 
+    {"points", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_APP, .options = "--all",
+     .usage = "APP", .summary = "list an app's restore points"},
+    {"points", .verb = "create", .right = RIGHT_DATA, .scope = SCOPE_APP,
+     .usage = "APP", .summary = "back up its files and databases now"},
+    /* It can fill another app, and works on a server that other apps share. */
+    {"points", .verb = "restore", .right = RIGHT_DATA,
+     .options = "--at --only --file --into --keep-code --dry-run --force",
+     .usage = "APP ID|--at TIME", .summary = "take them back to a point or a time"},
+    {"points", .verb = "cancel", .right = RIGHT_DATA, .options = "--force"},
+    {"points", .verb = "remove", .right = RIGHT_ADMIN, .options = "--yes"},
+
     {"data", .verb = "", .right = RIGHT_VIEW},
     {"data", .verb = "list", .right = RIGHT_VIEW, .scope = SCOPE_WORKLOAD,
      .usage = "[APP]", .summary = "list the data and its backups"},
     {"data", .verb = "backup", .right = RIGHT_DATA, .scope = SCOPE_WORKLOAD,
-     .usage = "APP", .summary = "make a backup now"},
+     .usage = "APP", .summary = "copy only its files now"},
     /* Its COPY may be that of another app. */
     {"data", .verb = "restore", .right = RIGHT_DATA, .options = "--node --force",
-     .usage = "APP [COPY]", .summary = "restore a backup"},
+     .usage = "APP [COPY]", .summary = "restore only its files"},
     {"data", .verb = "verify", .right = RIGHT_DATA},
     {"data", .verb = "move", .right = RIGHT_DATA},
     {"data", .verb = "new", .right = RIGHT_DATA, .options = "--node --force"},

@@ -100,6 +100,10 @@ int apps_plan_conversion(const struct context *context, const json_t *before, co
 
 /* cmd_releases.c: agentctl rollback APP [RELEASE]. */
 int apps_rollback(const struct context *context, int argc, char **argv);
+/* Commits a rollback to @release, and sets *@done to the agent's answer. If @done is NULL, it only
+ * checks that it could. */
+int apps_roll_back_to(const struct context *context, const char *app, const char *release,
+                      json_t **done, struct err *err);
 bool apps_has_releases(const struct context *context, const char *app);
 
 /* If the branch has code or a generated manifest of the pushed @app that has failed, sets

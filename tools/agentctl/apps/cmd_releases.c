@@ -199,9 +199,9 @@ static int commit_rollback(const struct context *context, const struct release_c
         rc = propose_rollback(context, choice, manifest, &proposal, err);
         if (rc == ERR_NONE)
             rc = check_newest(context, manifest->app, newest, err);
-        if (rc == ERR_NONE)
+        if (rc == ERR_NONE && done != NULL)
             rc = branch_move(context, proposal, done, err);
-        if (rc == ERR_NONE)
+        if (rc == ERR_NONE && done != NULL)
             print_prefixed(VERDICT_PREFIX, member_string(proposal, "note"));
         json_decref(proposal);
     }
@@ -272,7 +272,7 @@ static json_t *resume_rollback(const char *app, const json_t *release)
                      "an earlier command has made it");
 }
 
-/* @prefix is that of a release's commit, or NULL. */
+/* @prefix is that of a release's commit, or NULL. With one, @done may be NULL for a dry run. */
 static int roll_back(const struct context *context, const json_t *repository, const char *app,
                      const char *prefix, json_t **done, struct err *err)
 {
@@ -304,6 +304,18 @@ static int roll_back(const struct context *context, const json_t *repository, co
         rc = commit_rollback(context, &choice, &manifest,
                              member_string(json_array_get(releases, 0), "commit"), done, err);
     json_decref(document);
+    return rc;
+}
+
+int apps_roll_back_to(const struct context *context, const char *app, const char *release,
+                      json_t **done, struct err *err)
+{
+    json_t *repository = NULL;
+    int rc = apps_get_repository(context, false, INSTEAD, &repository, err);
+
+    if (rc == ERR_NONE)
+        rc = roll_back(context, repository, app, release, done, err);
+    json_decref(repository);
     return rc;
 }
 

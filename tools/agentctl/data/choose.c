@@ -68,8 +68,8 @@ const struct listing_entry *choose_entry(const struct listing_item *item, const 
             (id[len] == '@' && strcmp(entry->node, id + len + 1) != 0))
             continue;
         if (found != NULL) {
-            err_set(err, ERR_INVALID, "%s is on several nodes. Name one, such as %s@%s", own, own,
-                    entry->node);
+            err_set(err, ERR_INVALID, "%s is on several nodes. Name one, such as %s@%s or %s@%s",
+                    own, own, found->node, own, entry->node);
             return NULL;
         }
         found = entry;

@@ -143,6 +143,7 @@ static int run_restore(const struct call *call, struct err *err)
 
     if (require_kept(call, err) != ERR_NONE)
         return err->code;
+    data_note_database(call->context, call->item->workload, "list");
     if (from == NULL) {
         source = choose_source(call->list, call->item, call->argument, err);
         if (source == NULL ||
@@ -194,10 +195,10 @@ static void point_to_database(const struct call *call, struct err *err)
     const char *server = member_string(app, "database");
 
     if (server[0] != '\0')
-        err_set(err, err->code,
-                "%s has no files to back up yet. Its database is backed up with its server: "
-                "agentctl data backup %s",
-                call->name, server);
+        err_set(
+            err, err->code,
+            "%s has no files to back up yet. To back up its database: agentctl points create %s",
+            call->name, member_string(app, "app"));
     json_decref(status);
 }
 
@@ -210,12 +211,18 @@ static int run_backup(const struct call *call, struct err *err)
         return err_set(err, ERR_CONFLICT,
                        "%s has no backup. See agentctl protect, or docs/data-and-backups.md",
                        call->name);
+    if (listing_lacks(call->list, call->item->node))
+        return err_set(err, ERR_CONFLICT,
+                       "the folder of %s is on %s, which does not answer. See: agentctl status",
+                       call->name, call->item->node);
     if (call->item->state != LISTING_IN_USE)
         return err_set(err, ERR_CONFLICT, "the folder of %s is not in use: see agentctl data",
                        call->name);
     rc = data_back_up(call->context, call->item, &operation, err);
     if (rc != ERR_NONE && !call->item->claim.exists && call->item->empty)
         point_to_database(call, err);
+    else
+        data_note_database(call->context, call->item->workload, "create");
     if (rc == ERR_NONE && call->context->json)
         print_json(call->context, operation);
     else if (rc == ERR_NONE && !call->context->quiet)
@@ -276,6 +283,7 @@ static int run_export(const struct call *call, struct err *err)
     const struct listing_entry *source = &folder, *newest = listing_newest_copy(call->item, NULL);
     char text[24];
 
+    data_note_database(call->context, call->item->workload, "list");
     if (k3s_is_data_name(call->name))
         source = data_k3s_copy(call->item, call->argument, err);
     else if (!live && call->argument == NULL && call->item->state == LISTING_ORPHANED)
@@ -338,6 +346,8 @@ static int remove_entries(const struct call *call, const struct listing_entry *o
         if (rc != ERR_NONE)
             return rc;
     }
+    if (call->argument == NULL)
+        data_note_points(call->context, call->name);
     if (call->argument == NULL)
         rc = client_post(call->context, "/v1/data/forget", json_pack("{s:s}", "name", call->name),
                          NULL, err);

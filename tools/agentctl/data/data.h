@@ -68,6 +68,18 @@ int data_cancel(const struct context *context, const json_t *operation, struct e
 int data_wait_ready(const struct context *context, const char *name, const char *node,
                     struct err *err);
 
+/* ---- points.c ---- */
+
+/* Deletes the stored point @id of @app on all nodes, or with NULL all, and counts the copies. */
+int data_remove_points(const struct context *context, const char *app, const char *id,
+                       size_t *count, struct err *err);
+
+/* Says so if the app that is named like @name, which may be an instance, has stored points. */
+void data_note_points(const struct context *context, const char *name);
+
+/* If @workload has a database, says that it is left out, and that this @verb of points has it. */
+void data_note_database(const struct context *context, const char *workload, const char *verb);
+
 /* ---- pair.c ---- */
 
 /* Prints the "pairs" of a status or a list after an empty line, if there are any. */

@@ -202,6 +202,8 @@ int data_list(const struct context *context, const char *name)
     } else {
         print_list(context, &list, name != NULL || context->form == FORM_WIDE);
     }
+    if (name != NULL && !context->json)
+        data_note_database(context, name, "list");
     listing_free(&list);
     return status;
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/agentctl/data/data.h"
 #include "tools/agentctl/db/db.h"
 
 struct call {
@@ -64,6 +65,7 @@ static int run_delete(const struct call *call)
     if (!option_given(call->context, "--yes"))
         return fail_with(ERR_CONFLICT, "this deletes all that %s has in %s. To do that, add --yes",
                          call->link.app, call->link.server);
+    data_note_points(call->context, call->link.app);
     return run_operation(call, -1);
 }
 

@@ -9,6 +9,7 @@ struct db_script {
     const char *verb;
     char *const *arguments; /* after the app's name; NULL-terminated, or NULL */
     int input, output;      /* descriptors; the input may be -1 */
+    const int *errors;      /* NULL: standard error */
     const char *operation;  /* the user's verb, if it changes the database and has no arguments */
     const struct listing_entry *backup; /* of the server: the app's dump in it is the input */
 };
@@ -20,6 +21,9 @@ int db_run_script(const struct context *context, const struct app_link *link,
 /* The same with the results of one_off_run. */
 int db_try_script(const struct context *context, const struct app_link *link,
                   const struct db_script *script, int *status, struct err *err);
+
+/* Appends the path of the app's dump in @copy: a backup of the server, or a restore point. */
+void db_name_dump(const struct app_link *link, const struct listing_entry *copy, struct text *path);
 
 /* list.c: prints what the servers hold. Returns the exit status. */
 int db_list(const struct context *context, const struct catalog *catalog,

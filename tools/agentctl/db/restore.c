@@ -10,6 +10,7 @@
 #include "proto/base/encoding.h"
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/db/db.h"
+#include "tools/agentctl/lib/stored_points.h"
 
 #define SPOOL "/var/tmp" /* /tmp may be in memory */
 
@@ -62,7 +63,7 @@ static int fetch_dump(const struct context *context, const struct app_link *link
     struct text path = {0};
     int rc;
 
-    app_link_expand(link, tree_text(link->spec, "dump"), &path);
+    db_name_dump(link, copy, &path);
     rc = data_perform(context,
                       json_pack("{s:s, s:s, s:s, s:s, s:s}", "type", "export", "name", copy->name,
                                 "sourceNode", copy->node, "source", copy->path, "only", path.data),
@@ -122,6 +123,27 @@ static const struct listing_entry *choose_copy(const struct listing *list, const
     return newest;
 }
 
+/* For a server that has had no nightly dump yet. It replaces @list. */
+static const struct listing_entry *choose_point(const struct context *context,
+                                                const struct app_link *link, struct listing *list)
+{
+    struct listing_item stored;
+
+    (void)stored_points_fetch(context, link->app, list, &stored, NULL);
+    for (const struct listing_entry *copy = stored.copies; copy != NULL; copy = copy->next) {
+        json_t *label = stored_point_label(copy);
+        /* A first point may be of an empty database, and that of a restore of a damaged one. */
+        bool is_backup = member_is(label, "reason", "create") ||
+                         (member_is(label, "reason", "push") && !member_is(label, "release", ""));
+        bool has_dump = member_integer(json_object_get(label, "dumps"), link->entry) != 0;
+
+        json_decref(label);
+        if (is_backup && has_dump && !copy->damaged)
+            return copy;
+    }
+    return NULL;
+}
+
 static int import_copy(const struct context *context, const struct app_link *link,
                        const struct listing_entry *copy)
 {
@@ -157,6 +179,13 @@ int db_restore(const struct context *context, const struct app_link *link, const
 
     if (data_fetch_settled(context, link->server, &list, &err) == ERR_NONE)
         chosen = choose_copy(&list, link->server, copy, &err);
+    if (chosen == NULL && copy == NULL && err.code == ERR_NOTFOUND && list.problems == NULL)
+        chosen = choose_point(context, link, &list);
+    if (!context->quiet)
+        fprintf(stderr,
+                "This leaves out the app's files, code and other databases. For all of them, or "
+                "another time: agentctl points list %s\n",
+                link->app);
     if (chosen != NULL)
         status = import_copy(context, link, chosen);
     else

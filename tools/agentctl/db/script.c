@@ -1,11 +1,32 @@
 #include <stdio.h>
+#include <unistd.h>
 
+#include "proto/wire/points.h"
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/shell/one_off.h"
 
 #define ARGUMENTS_MAX 32
 #define FIXED_WORDS 6
 #define OPERATION_TEXT 128
+
+void db_name_dump(const struct app_link *link, const struct listing_entry *copy, struct text *path)
+{
+    if (text_ends_with(copy->name, POINTS_SUFFIX))
+        text_put(path, "%s.dump", link->entry);
+    else
+        app_link_expand(link, tree_text(link->spec, "dump"), path);
+}
+
+/* The server's client only says that its connection was refused. */
+static void explain_failure(const struct context *context, const struct app_link *link, int fd)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const json_t *server = member_find(json_object_get(status, "apps"), "name", link->server);
+
+    if (server != NULL && member_integer(server, "ready") == 0)
+        dprintf(fd, "%s is not ready. See: status\n", link->server);
+    json_decref(status);
+}
 
 int db_try_script(const struct context *context, const struct app_link *link,
                   const struct db_script *script, int *status, struct err *err)
@@ -16,8 +37,11 @@ int db_try_script(const struct context *context, const struct app_link *link,
                                                          tree_text(link->spec, "script"),
                                                          script->verb,
                                                          link->app};
-    struct one_off run = {
-        .workload = link->server, .argv = argv, .input = script->input, .output = script->output};
+    struct one_off run = {.workload = link->server,
+                          .argv = argv,
+                          .input = script->input,
+                          .output = script->output,
+                          .errors = script->errors};
     char operation[OPERATION_TEXT];
     struct text file = {0};
     int rc;
@@ -34,11 +58,13 @@ int db_try_script(const struct context *context, const struct app_link *link,
             argv[FIXED_WORDS] = "--yes";
     }
     if (script->backup != NULL) {
-        app_link_expand(link, tree_text(link->spec, "dump"), &file);
+        db_name_dump(link, script->backup, &file);
         run.backup = script->backup;
         run.backup_file = file.data;
     }
     rc = one_off_run(context, &run, status, err);
+    if (rc == ERR_NONE && *status != 0)
+        explain_failure(context, link, script->errors != NULL ? *script->errors : STDERR_FILENO);
     text_free(&file);
     return rc;
 }

@@ -4,8 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/desired/versions.h"
 #include "proto/base/rfc3339.h"
+#include "proto/base/text.h"
 #include "tools/agentctl/lib/app_revisions.h"
+#include "tools/agentctl/lib/stored_points.h"
 
 static bool has_failed(const json_t *record)
 {
@@ -23,7 +26,31 @@ static const struct listing_entry *find_copy(const struct listing_item *folder, 
     return NULL;
 }
 
-static void print_folder(FILE *out, const struct listing_item *folder, const char *prefix)
+static void print_command(FILE *out, const struct listing_entry *copy, const char *app)
+{
+    if (app != NULL)
+        fprintf(out, "on %s: agentctl points restore %s %s --only files\n", copy->node, app,
+                copy->id);
+    else
+        fprintf(out, "on %s: agentctl data restore %s %s\n", copy->node, copy->name, copy->id);
+}
+
+/* The app of @folder if it has no other one, and all nodes can restore its points; or NULL. */
+static const char *find_app(const struct context *context, const json_t *workloads,
+                            const struct listing *list, const struct listing_item *folder)
+{
+    const char *app = member_string(member_find(workloads, "name", folder->workload), "app");
+
+    for (const struct listing_item *item = list->items; item < list->items + list->count; item++)
+        if (item != folder && member_is(member_find(workloads, "name", item->workload), "app", app))
+            return NULL;
+    if (app[0] == '\0' || folder->backup == LISTING_BACKUP_DUMP)
+        return NULL;
+    return cluster_knows(context, SCHEMA_0_6) ? app : NULL;
+}
+
+static void print_folder(FILE *out, const struct listing_item *folder, const char *app,
+                         const char *prefix)
 {
     const char *name = folder->name;
     const struct listing_entry *copy = find_copy(folder, folder->copy_before);
@@ -31,39 +58,113 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
 
     fprintf(out, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
             name, folder->node);
-    if (copy != NULL)
-        fprintf(out, "The newest copy from before is on %s: agentctl data restore %s %s\n",
-                copy->node, name, copy->id);
-    else if (folder->before_update || folder->copies != NULL)
+    if (copy != NULL) {
+        fputs("The newest copy from before is ", out);
+        print_command(out, copy, app);
+    } else if (folder->before_update || folder->copies != NULL) {
         fprintf(out, "No copy from before is known: see agentctl data list %s\n", name);
-    else
+    } else {
         fprintf(out, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
                      "before each update; a pushed app gets that from agentctl protect\n");
-    if (first != NULL && first != copy)
+    }
+    if (first != NULL && first != copy) {
         fprintf(out,
                 "%searlier versions have failed on that folder too. The copy from before the first "
-                "of them is on %s: agentctl data restore %s %s\n",
-                prefix, first->node, name, first->id);
+                "of them is ",
+                prefix);
+        print_command(out, first, app);
+    }
+}
+
+/* The labels of the stored restore points of @app (points/timeline.h), the newest first. */
+static json_t *fetch_labels(const struct context *context, const char *app)
+{
+    struct listing_item stored;
+    json_t *labels = json_array();
+    struct listing list = {0};
+
+    (void)stored_points_fetch(context, app, &list, &stored, NULL);
+    for (const struct listing_entry *c = stored.copies; c != NULL; c = c->next)
+        json_array_append_new(labels, stored_point_label(c));
+    listing_free(&list);
+    return labels;
+}
+
+/* Names the point from before the release step of @commit. False: there is none. */
+static bool print_point(FILE *out, const struct context *context, const char *app,
+                        const char *commit, const char *prefix)
+{
+    json_t *labels = fetch_labels(context, app), *label;
+    const json_t *own = NULL, *first = NULL;
+    size_t i;
+
+    /* A step that a power cut has interrupted runs again, after another point. */
+    json_array_foreach(labels, i, label)
+    {
+        if (json_object_get(label, "of") != NULL) /* a restore has undone the earlier ones */
+            break;
+        if (!member_is(label, "reason", "push"))
+            continue;
+        if (text_starts_with(member_string(label, "before"), commit))
+            own = label;
+        if (own != NULL && member_is(label, "release", member_string(own, "release")))
+            first = label;
+    }
+    if (own != NULL)
+        fprintf(out,
+                "%sthe release step may have changed the data of %s. To go back to just before "
+                "that step: agentctl points restore %s %s\n",
+                prefix, app, app, member_string(own, "id"));
+    if (first != own)
+        fprintf(out,
+                "%searlier pushes have failed on that data too. To go back to before the first of "
+                "them: agentctl points restore %s %s\n",
+                prefix, app, member_string(first, "id"));
+    json_decref(labels);
+    return own != NULL;
+}
+
+/* Returns the apps of @record for which it has named a point. */
+static json_t *print_points(const struct context *context, const json_t *record, const char *prefix)
+{
+    json_t *apps = json_object_get(record, "apps"), *named = json_array(), *app;
+    size_t i;
+
+    apps = apps != NULL ? json_incref(apps) : json_pack("[O]", json_object_get(record, "app"));
+    json_array_foreach(apps, i, app)
+    {
+        if (json_is_string(app) && print_point(stderr, context, json_string_value(app),
+                                               member_string(record, "commit"), prefix))
+            json_array_append(named, app);
+    }
+    json_decref(apps);
+    return named;
 }
 
 void failed_data_print(const struct context *context, const json_t *record, const char *prefix)
 {
     const json_t *folders = json_object_get(record, "ranOnData");
+    json_t *named = print_points(context, record, prefix), *status = NULL;
     struct listing list = {0};
 
-    if (json_array_size(folders) > 0)
+    if (json_array_size(folders) > 0) {
         (void)client_get_data(context, "/v1/data", &list, NULL);
+        status = client_get(context, "/v1/status", NULL);
+    }
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
 
         if (folder->data == LISTING_KEEP && folder->claim.exists &&
-            listing_has_name(folders, folder->name))
-            print_folder(stderr, folder, prefix);
+            listing_has_name(folders, folder->name) && !listing_has_name(named, folder->workload))
+            print_folder(stderr, folder,
+                         find_app(context, json_object_get(status, "apps"), &list, folder), prefix);
     }
     if (member_true(record, "ranOnMoreData"))
         fprintf(stderr, "%sit has run on more folders than its record holds: see agentctl data\n",
                 prefix);
     listing_free(&list);
+    json_decref(named);
+    json_decref(status);
 }
 
 static bool is_down_after_failure(const json_t *status, const json_t *workload)
@@ -79,20 +180,32 @@ void failed_data_print_down(const struct context *context, const json_t *status)
     const json_t *workloads = json_object_get(status, "apps");
     struct listing list = {0};
     bool is_any_down = false;
+    json_t *named = json_array();
 
-    for (size_t i = 0; i < json_array_size(workloads); i++)
-        is_any_down = is_any_down || is_down_after_failure(status, json_array_get(workloads, i));
+    for (size_t i = 0; i < json_array_size(workloads); i++) {
+        const json_t *workload = json_array_get(workloads, i);
+        const char *app = member_string(workload, "app");
+        const json_t *failed = json_object_get(app_revisions_find(status, app), "candidate");
+
+        if (!is_down_after_failure(status, workload) || listing_has_name(named, app))
+            continue;
+        is_any_down = true;
+        if (print_point(stdout, context, app, member_string(failed, "commit"),
+                        "\nAfter a rollback: "))
+            json_array_append_new(named, json_string(app));
+    }
     if (is_any_down)
         (void)client_get_data(context, "/v1/data", &list, NULL);
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
         bool was_tried = folder->state == LISTING_IN_USE && folder->copy_before != 0;
 
-        if (was_tried &&
+        if (was_tried && !listing_has_name(named, folder->workload) &&
             is_down_after_failure(status, member_find(workloads, "name", folder->workload))) {
             printf("\nIf %s stays down after its rollback:\n", folder->workload);
-            print_folder(stdout, folder, "  ");
+            print_folder(stdout, folder, find_app(context, workloads, &list, folder), "  ");
         }
     }
     listing_free(&list);
+    json_decref(named);
 }

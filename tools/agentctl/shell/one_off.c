@@ -324,7 +324,7 @@ int one_off_run(const struct context *context, const struct one_off *command, in
     c->command = command;
     c->streams[INPUT].fd = command->input;
     c->streams[OUTPUT].fd = command->output;
-    c->streams[ERRORS].fd = STDERR_FILENO;
+    c->streams[ERRORS].fd = command->errors != NULL ? *command->errors : STDERR_FILENO;
     fflush(stdout);
     rc = make_order(command, &order, err);
     if (rc == ERR_NONE)

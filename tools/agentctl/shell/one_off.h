@@ -9,6 +9,7 @@ struct one_off {
     const char *const *argv; /* ends with NULL; nothing in it is expanded */
     int input;               /* -1: it has none */
     int output;              /* its standard error goes to this program's */
+    const int *errors;       /* unless this names another descriptor */
     /* A name makes it an operation, which the agent finishes alone once the input is complete. */
     const char *operation;
     const struct listing_entry *backup; /* an operation may read a file of it instead of .input */

@@ -5,6 +5,7 @@
 #   dump HOST:PORT   the backup
 #   restore          makes a data folder from the dump in $BACKUP_DIR
 #   list, open APP [WORD...], export APP, import APP [--yes], undo APP   for "agentctl db"
+#   replace APP      as import, for "agentctl points", which has saved the present keys
 # This script logs in as the user covey, with $ADMIN_PASSWORD.
 set -eu
 umask 077
@@ -151,9 +152,9 @@ require_keys() {
     fi
 }
 
-import() { # APP, and --allow-empty for a restore point
+import() { # APP
     receive
-    [ "$2" = --allow-empty ] || require_keys
+    require_keys
     if is_typed_again; then
         replace interim.rdb
         echo "The keys of $1 are replaced by the same dump again. To get the ones before the first time: db undo $1 --in redis"
@@ -188,7 +189,12 @@ import)
     if [ "${3:-}" != --yes ] && [ -e previous.rdb ]; then
         fail "Nothing was changed. This would delete the keys that \"db undo $2 --in redis\" brings back. To do that, add --yes"
     fi
-    import "$2" "${4:-}"
+    import "$2"
+    ;;
+replace)
+    lock
+    receive
+    replace discarded.rdb
     ;;
 undo)
     lock
@@ -198,5 +204,5 @@ undo)
     replace previous.rdb
     echo "$2 has its previous keys again. A second undo takes that back."
     ;;
-*) echo "usage: redis.sh run|ready|dump|restore|list|open|export|import|undo" >&2 && exit 2 ;;
+*) echo "usage: redis.sh run|ready|dump|restore|list|open|export|import|replace|undo" >&2 && exit 2 ;;
 esac

@@ -1,0 +1,152 @@
+/* Where the parts of a restore point come from, and the times that name one. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include <cmocka.h>
+#undef fail /* agentctl has a function of that name */
+
+#include "proto/base/rfc3339.h"
+#include "tools/agentctl/points/points.h"
+
+#define LABEL                                                                                      \
+    "{\"id\":\"p\",\"time\":210,\"reason\":\"push\",\"dumps\":{\"postgres\":205},"                 \
+    "\"steps\":{\"postgres\":210500},\"files\":{\"shop.0\":{\"id\":\"b\",\"time\":200}}}"
+
+struct fixture {
+    struct timeline timeline;
+    struct listing_entry files[3], dump, stored;
+    struct tree_node spec;
+};
+
+static struct listing_entry copy_at(const char *id, int64_t time, const struct listing_entry *next)
+{
+    return (struct listing_entry){.id = id, .time_us = time * RFC3339_SECOND, .next = next};
+}
+
+static int set_up(void **state)
+{
+    struct fixture *f = calloc(1, sizeof *f);
+
+    if (f == NULL)
+        return -1;
+    f->files[0] = copy_at("c", 300, &f->files[1]);
+    f->files[1] = copy_at("b", 200, &f->files[2]);
+    f->files[2] = copy_at("a", 100, NULL);
+    f->dump = copy_at("d", 150, NULL);
+    f->stored.json = json_pack("{s:s}", "label", LABEL);
+    f->timeline = (struct timeline){
+        .parts = {{"shop.0", .item = {.copies = f->files, .copy_count = 3, .claim.exists = true}},
+                  {"postgres", .item = {.copies = &f->dump, .copy_count = 1}, .link.spec = &f->spec,
+                   .spans = {{140, 250}}, .span_count = 1}},
+        .part_count = 2,
+        .stored = {.copies = &f->stored, .copy_count = 1}};
+    *state = f;
+    return timeline_list_points(&f->timeline) ? 0 : -1;
+}
+
+static int tear_down(void **state)
+{
+    struct fixture *f = *state;
+
+    timeline_free(&f->timeline);
+    json_decref(f->stored.json);
+    free(f);
+    return 0;
+}
+
+static struct source at(const struct fixture *f, int64_t time, size_t part)
+{
+    return timeline_choose(&f->timeline, &(struct point){.time = time}, &f->timeline.parts[part]);
+}
+
+static struct source of(const struct fixture *f, const char *id, size_t part)
+{
+    return timeline_choose(&f->timeline, timeline_find(&f->timeline, id), &f->timeline.parts[part]);
+}
+
+static void test_no_part_is_newer_than_its_time(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(at(f, 99, 0).kind, SOURCE_MISSING);
+    assert_int_equal(at(f, 299, 0).time, 200);
+    assert_int_equal(at(f, 300, 0).time, 300);
+    assert_int_equal(at(f, 139, 1).kind, SOURCE_MISSING);
+    assert_int_equal(at(f, 139, 1).archive_ms, 0);
+    assert_int_equal(at(f, 250, 1).archive_ms, 250000);
+    assert_ptr_equal(at(f, 251, 1).entry, &f->stored);
+    assert_ptr_equal(of(f, "d", 1).entry, &f->dump);
+    f->files[1].damaged = true;
+    assert_int_equal(at(f, 299, 0).time, 100);
+}
+
+static void test_a_stored_point_takes_only_its_own_parts(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(of(f, "p", 1).archive_ms, 210500);
+    f->timeline.parts[1].span_count = 0;
+    assert_int_equal(of(f, "p", 1).archive_ms, 0);
+    assert_ptr_equal(of(f, "p", 1).entry, &f->stored);
+    assert_ptr_equal(of(f, "p", 0).entry, &f->files[1]);
+    f->files[1].damaged = true;
+    assert_int_equal(of(f, "p", 0).kind, SOURCE_MISSING);
+}
+
+static void test_a_release_runs_from_when_it_was_applied(void **state)
+{
+    struct fixture *f = *state;
+    json_t *releases =
+        json_pack("[{s:s, s:s, s:o}, {s:s, s:s, s:o}]", "commit", "new", "result", "ready", "time",
+                  listing_time(180), "commit", "old", "result", "ready", "time", listing_time(50));
+    json_t *deployments = json_pack("[{s:s, s:o}]", "commit", "new", "time", listing_time(220));
+
+    f->timeline.releases = releases;
+    f->timeline.deployments = deployments;
+    assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "b")),
+                     json_array_get(releases, 1));
+    assert_ptr_equal(timeline_release(&f->timeline, timeline_find(&f->timeline, "c")),
+                     json_array_get(releases, 0));
+    json_decref(releases);
+    json_decref(deployments);
+}
+
+static void test_times(void **state)
+{
+    static const char *const wrong[] = {"", "10", "25:00", "10 minutes", "5 minutes 1 hour ago"};
+    const int64_t noon = 1769860800; /* 2026-01-31, UTC */
+    char text[POINT_TIME_TEXT];
+    struct err err;
+    int64_t time;
+
+    (void)state;
+    setenv("TZ", "CET-1", 1);
+    tzset();
+    assert_int_equal(point_time_parse("2026-01-31 13:00", noon, &time, &err), ERR_NONE);
+    assert_int_equal(time, noon);
+    assert_string_equal(point_time_format(time, text), "2026-01-31 13:00:00 CET");
+    assert_int_equal(point_time_parse("2026-01-31 13:00 UTC", noon, &time, &err), ERR_USAGE);
+    assert_non_null(strstr(err.text, "13:00:00 CET"));
+    assert_int_equal(point_time_parse("10 minutes ago", INT64_MAX, &time, &err), ERR_NONE);
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+        assert_int_equal(point_time_parse(wrong[i], INT64_MAX, &time, &err), ERR_USAGE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_no_part_is_newer_than_its_time, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_stored_point_takes_only_its_own_parts, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_release_runs_from_when_it_was_applied, set_up,
+                                        tear_down),
+        cmocka_unit_test(test_times),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

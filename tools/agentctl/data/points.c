@@ -1,0 +1,64 @@
+/* What agentctl data has to do with an app's restore points. */
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/os_hangup.h"
+#include "tools/agentctl/lib/stored_points.h"
+
+int data_remove_points(const struct context *context, const char *app, const char *id,
+                       size_t *count, struct err *err)
+{
+    struct listing_item stored;
+    struct listing list = {0};
+    int rc;
+
+    rc = stored_points_fetch(context, app, &list, &stored, err);
+    os_hangup_ignore();
+    *count = 0;
+    for (const struct listing_entry *copy = stored.copies; copy != NULL && rc == ERR_NONE;
+         copy = copy->next) {
+        json_t *label = stored_point_label(copy), *operation = NULL;
+
+        if (id == NULL || member_is(label, "id", id)) {
+            rc = data_perform(context,
+                              json_pack("{s:s, s:s, s:s, s:s}", "type", "remove", "name",
+                                        copy->name, "node", copy->node, "source", copy->path),
+                              &operation, err);
+            ++*count;
+        }
+        json_decref(operation);
+        json_decref(label);
+    }
+    listing_free(&list);
+    return rc;
+}
+
+void data_note_points(const struct context *context, const char *name)
+{
+    char app[NODE_NAME_MAX + 1];
+    struct listing_item stored;
+    struct listing list = {0};
+
+    snprintf(app, sizeof app, "%.*s", (int)strcspn(name, "."), name);
+    (void)stored_points_fetch(context, app, &list, &stored, NULL);
+    if (stored.copies != NULL && !context->quiet)
+        fprintf(stderr,
+                "The dumps in the restore points of %s stay. To delete them: agentctl points "
+                "remove %s --yes\n",
+                app, app);
+    listing_free(&list);
+}
+
+void data_note_database(const struct context *context, const char *workload, const char *verb)
+{
+    json_t *status = context->quiet ? NULL : client_get(context, "/v1/status", NULL);
+    const json_t *found = member_find(json_object_get(status, "apps"), "name", workload);
+
+    if (!member_is(found, "database", ""))
+        fprintf(stderr,
+                "This leaves out what %s has in %s. For its files and databases together: "
+                "agentctl points %s %s\n",
+                workload, member_string(found, "database"), verb, member_string(found, "app"));
+    json_decref(status);
+}

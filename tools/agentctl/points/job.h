@@ -1,0 +1,92 @@
+/* What an agent runs as root to make or restore a point: docs/design/restore-points.md. */
+#ifndef COVEY_AGENTCTL_POINTS_JOB_H
+#define COVEY_AGENTCTL_POINTS_JOB_H
+
+#include <limits.h>
+
+#include "tools/agentctl/points/points.h"
+
+/* A job works in STATE/data/points/APP, which is its current directory. POINTS_NEW is there too. */
+#define JOB_LOAD "load"       /* what a restore has fetched */
+#define JOB_SCRATCH "scratch" /* an export from which one file is taken */
+#define JOB_JOURNAL "journal.json"
+
+struct job {
+    const struct context *context;
+    const char *id, *app;
+    const json_t *order;
+    const char *node, *node_id, *state_dir; /* of the agent */
+    struct survey survey;                   /* of the app */
+    json_t *result;
+};
+
+/* ---- job.c ---- */
+
+void job_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+int job_refresh(struct job *job, struct err *err); /* reads .survey again */
+int job_clear(struct err *err);                    /* leaves the folder without files */
+int job_write_json(const char *path, const json_t *json, struct err *err); /* durably */
+
+/* Writes the database @part to @folder: as it is now, or as it was at @at_ms unless that is 0. */
+int job_dump(const struct job *job, const struct part *part, int64_t at_ms, const char *folder,
+             struct err *err);
+int job_take_dump(const char *top, const char *path, const struct part *part, const char *folder,
+                  struct err *err); /* moves that file there instead */
+/* Replaces the database by its dump in @folder. *@is_unchanged: a failure has left it as it was. */
+int job_load(const struct job *job, const struct part *part, const char *folder, bool *is_unchanged,
+             struct err *err);
+/* Makes JOB_SCRATCH an export of the path @only of @entry. */
+int job_export(const struct job *job, const struct listing_entry *entry, const char *only,
+               struct err *err);
+
+/* ---- make.c ---- */
+
+int make_point(struct job *job, struct err *err);         /* the types first, create and push */
+int make_from_snapshot(struct job *job, struct err *err); /* snapshot.c: the type fetch */
+
+json_t *make_label(const struct job *job, const char *reason);
+void make_note_files(json_t *label, const struct part *part, const char *id, int64_t time);
+int make_dump(const struct job *job, const struct part *part, json_t *label, struct err *err);
+int make_copy(const struct job *job, const struct part *part, struct err *err); /* of a folder */
+int make_label_copy(const struct job *job, const struct listing_entry *copy, const char *label,
+                    struct err *err);
+/* Stores POINTS_NEW on this node; then, after a job_refresh, changes its label; then stores it on
+ * another node too, if there is one. */
+int make_store(const struct job *job, const json_t *label, struct err *err);
+int make_relabel(const struct job *job, const json_t *label, struct err *err);
+void make_store_elsewhere(const struct job *job, const json_t *label);
+
+/* ---- plan.c ---- */
+
+/* Says where each part comes from and, unless it is a dry run, fetches all but whole folders.
+ * Adds to @journal: of; databases, their entries; folders, [{name, node, source}]; and perhaps
+ * file, {name, path}, and release, a commit. */
+int plan_restore(struct job *job, json_t *journal, struct err *err);
+
+/* ---- hold.c ---- */
+
+/* Returns when the app has stopped. The caller releases *@states: those of the nodes, by name. */
+int hold_begin(const struct job *job, json_t **states, struct err *err);
+/* Asks the nodes of @before whether the app has been stopped ever since. */
+int hold_confirm(const struct job *job, json_t *before, bool *is_cancelled, struct err *err);
+void hold_end(const struct job *job);
+
+/* ---- restore.c ---- */
+
+int restore_begin(struct job *job, struct err *err);
+int restore_resume(struct job *job, struct err *err);
+
+/* ---- code.c: rolls the app back to the release of @journal. It may be repeated ---- */
+
+int code_roll_back(struct job *job, const json_t *journal, struct err *err);
+
+/* ---- file.c: one path of a folder on this node ---- */
+
+/* Fetches it into JOB_LOAD. *@found, which the caller releases, is its path in the data folder. */
+int file_fetch(const struct job *job, const struct source *source, const char *path, json_t **found,
+               struct err *err);
+/* While the app is stopped: copies the journal's @file to POINTS_NEW, and replaces it. */
+int file_keep(const struct job *job, const json_t *file, struct err *err);
+int file_replace(const struct job *job, const json_t *file, struct err *err);
+
+#endif

@@ -1,0 +1,370 @@
+/* Decides what a restore takes from where, says so, and fetches it while the app still runs. */
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/agentctl/apps/apps.h"
+#include "tools/agentctl/apps/releases.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/db/db.h"
+#include "tools/agentctl/points/job.h"
+
+#define ONLY_MAX 128
+#define ROW "  %-9s "
+
+struct plan {
+    struct job *job;
+    struct survey *from; /* the job's own, unless another app is filled */
+    struct point point;
+    const char *only, *file; /* each may be NULL */
+    json_t *journal;
+    struct source sources[PARTS_MAX];      /* by the parts of .from */
+    const struct part *targets[PARTS_MAX]; /* likewise; NULL: it is not restored */
+};
+
+static bool fills_other(const struct plan *plan)
+{
+    return plan->from != &plan->job->survey;
+}
+
+/* ---- --only ---- */
+
+static const char *name_for_only(const struct part *part)
+{
+    if (part_is_folder(part))
+        return "files";
+    return tree_get(part->link.spec, "default") != NULL ? "db" : part->name;
+}
+
+static bool lists(const char *list, const char *word)
+{
+    char all[ONLY_MAX + 2], one[ONLY_MAX + 2];
+
+    snprintf(all, sizeof all, ",%.127s,", list);
+    snprintf(one, sizeof one, ",%.127s,", word);
+    return strstr(all, one) != NULL;
+}
+
+static bool is_wanted(const struct plan *plan, const struct part *part)
+{
+    if (plan->file != NULL)
+        return part_is_folder(part) && part == plan->from->timeline.parts;
+    return plan->only == NULL || lists(plan->only, name_for_only(part)) ||
+           lists(plan->only, part->name);
+}
+
+static int check_only(const struct plan *plan, struct err *err)
+{
+    const struct timeline *timeline = &plan->from->timeline;
+    char words[ONLY_MAX], known[ONLY_MAX] = "code", *rest = words;
+
+    snprintf(words, sizeof words, "%s", plan->only);
+    for (size_t i = 0; i < timeline->part_count; i++)
+        if (!lists(known, name_for_only(&timeline->parts[i])))
+            text_join(known, sizeof known, ",", "%s", name_for_only(&timeline->parts[i]));
+    for (const char *word; (word = strsep(&rest, ",")) != NULL;)
+        if (!lists(known, word) && survey_find_part(plan->from, word) == NULL)
+            return err_set(err, ERR_USAGE, "%s has no part \"%s\". --only takes some of %s",
+                           plan->from->app, word, known);
+    return ERR_NONE;
+}
+
+/* ---- the data ---- */
+
+/* Two apps' folders correspond by their order. */
+static const struct part *find_target(const struct plan *plan, size_t index)
+{
+    const struct part *part = &plan->from->timeline.parts[index];
+    const struct timeline *own = &plan->job->survey.timeline;
+
+    if (!part_is_folder(part))
+        return survey_find_part(&plan->job->survey, part->name);
+    return index < own->part_count && part_is_folder(&own->parts[index]) ? &own->parts[index]
+                                                                         : NULL;
+}
+
+static int refuse_missing(const struct plan *plan, const struct part *part, struct err *err)
+{
+    const struct listing_entry *absent = plan->from->list.problems;
+
+    if (absent != NULL)
+        return err_set(err, ERR_NOTFOUND,
+                       "no responding Pi has the %s of %s from then, and %s does not answer. Wait "
+                       "for it, or name the other parts with --only",
+                       name_for_only(part), plan->from->app, absent->node);
+    return err_set(err, ERR_NOTFOUND,
+                   "no backup has the %s of %s from then. Name the other parts with --only, or "
+                   "choose another point: agentctl points list %s",
+                   name_for_only(part), plan->from->app, plan->from->app);
+}
+
+static void say_source(const struct plan *plan, const char *title, const struct part *part,
+                       const struct source *source)
+{
+    int64_t time = source->archive_ms != 0 ? source->archive_ms / 1000 : source->time;
+    long long minutes = (plan->point.time - time) / 60;
+    char text[POINT_TIME_TEXT], gap[POINT_TIME_TEXT] = "";
+
+    point_time_format(time, text);
+    if (minutes >= 2)
+        snprintf(gap, sizeof gap, " (%lld %s earlier)", minutes < 120 ? minutes : minutes / 60,
+                 minutes < 120 ? "minutes" : "hours");
+    if (source->archive_ms != 0)
+        job_say(ROW "as of %s, from the log archive", title, text);
+    else if (source->entry == NULL)
+        job_say(ROW "as of %s%s, %s", title, text, gap,
+                source->kind == SOURCE_EMPTY ? "when there were none" : "from the snapshot");
+    else
+        job_say(ROW "as of %s%s, from a %s on %s", title, text, gap,
+                part_is_folder(part) ? "copy" : "dump", source->entry->node);
+    json_object_set_new(json_object_get(plan->job->result, "parts"), part->name,
+                        listing_time(time));
+}
+
+static void say_no_target(const struct plan *plan, const char *title, const struct part *part)
+{
+    const char *app = plan->job->app;
+
+    if (part_is_folder(part))
+        job_say(ROW "left out: %s has no data folder before its first push", title, app);
+    else
+        job_say(ROW "left out. To give %s one: agentctl add %s --for %s", title, app, part->name,
+                app);
+}
+
+static int choose_part(struct plan *plan, size_t index, struct err *err)
+{
+    struct timeline *timeline = &plan->from->timeline;
+    struct part *part = &timeline->parts[index];
+    const struct part *target = find_target(plan, index);
+    const char *title = part_is_folder(part) && index == 0 ? "files" : part->name;
+    const json_t *label = plan->point.label;
+    struct source *source = &plan->sources[index];
+
+    if (!is_wanted(plan, part)) {
+        job_say(ROW "left as it is now", title);
+        return ERR_NONE;
+    }
+    if (target == NULL) {
+        say_no_target(plan, title, part);
+        return ERR_NONE;
+    }
+    if ((label == NULL || json_object_get(label, "steps") != NULL) &&
+        survey_read_spans(plan->job->context, part, err) != ERR_NONE)
+        return err->code;
+    *source = timeline_choose(timeline, &plan->point, part);
+    if (source->kind == SOURCE_MISSING && source->archive_ms == 0)
+        return refuse_missing(plan, part, err);
+    if (source->kind == SOURCE_LEFT_OUT) {
+        job_say(ROW "left as it is now: this point was made without it", title);
+        return ERR_NONE;
+    }
+    say_source(plan, plan->file != NULL ? plan->file : title, part, source);
+    if (source->kind != SOURCE_EMPTY || !part_is_empty(target))
+        plan->targets[index] = target;
+    return ERR_NONE;
+}
+
+/* ---- the code ---- */
+
+static int keep_newer_code(const struct plan *plan, const char *commit, struct err *err)
+{
+    const struct job *job = plan->job;
+    bool may_not_fit = job->survey.timeline.has_step && plan->file == NULL;
+
+    if (may_not_fit && !member_true(job->order, "keepCode"))
+        return err_set(
+            err, ERR_CONFLICT,
+            "%s ran other code then, and a release step may have changed its data since. "
+            "To go back to that code too, write --only %s,code. Or add --keep-code",
+            job->app, plan->only);
+    job_say(ROW "left as it is now, although the release %.10s ran then", "code", commit);
+    if (may_not_fit)
+        job_say(ROW "If it needs its migrations, run them again: ssh covey@%s.local run %s COMMAND",
+                "", job->node, job->app);
+    return ERR_NONE;
+}
+
+static int choose_code(const struct plan *plan, struct err *err)
+{
+    const struct timeline *timeline = &plan->from->timeline;
+    const json_t *then = timeline_release(timeline, &plan->point);
+    const json_t *now = timeline_flagged_release(timeline, "running");
+    const json_t *push = then != NULL ? releases_find_push(timeline->releases, then) : NULL;
+    const char *commit = member_string(then, "commit");
+    const char *subject = member_string(push != NULL ? push : then, "subject");
+    const struct job *job = plan->job;
+    bool is_left_out = plan->file != NULL || (plan->only != NULL && !lists(plan->only, "code"));
+
+    if (then == NULL || member_is(then, "code", "") || now == NULL) {
+        job_say(ROW "left as it is now: no release is known to have run then", "code");
+    } else if (fills_other(plan)) {
+        job_say(ROW "left as it is now. %s ran %.10s (%s)", "code", plan->from->app, commit,
+                subject);
+    } else if (member_is(now, "code", member_string(then, "code"))) {
+        job_say(ROW "the same as now (%s)", "code", subject);
+    } else if (is_left_out || member_true(job->order, "keepCode")) {
+        return keep_newer_code(plan, commit, err);
+    } else {
+        job_say(ROW "the release %.10s (%s), with the present settings", "code", commit, subject);
+        json_object_set_new(plan->journal, "release", json_string(commit));
+        if (apps_roll_back_to(job->context, job->app, commit, NULL, err) != ERR_NONE)
+            return err_wrap(err, "the code cannot go back, so this needs --keep-code. The cause");
+    }
+    return ERR_NONE;
+}
+
+/* ---- fetching ---- */
+
+static int fetch_dump(const struct plan *plan, const struct part *part, struct source source,
+                      struct err *err)
+{
+    struct text path = {0};
+    int rc;
+
+    if (source.archive_ms != 0) {
+        job_say("Replaying the log archive of %s", part->name);
+        rc = job_dump(plan->job, part, source.archive_ms, JOB_LOAD, err);
+        if (rc == ERR_NONE || source.entry == NULL)
+            return rc;
+        job_say("That has failed (%s). Instead:", err->text);
+        source.archive_ms = 0;
+        say_source(plan, part->name, part, &source);
+    }
+    db_name_dump(&part->link, source.entry, &path);
+    if (path.data == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    rc = job_export(plan->job, source.entry, path.data, err);
+    if (rc == ERR_NONE)
+        rc = job_take_dump(JOB_SCRATCH, path.data, part, JOB_LOAD, err);
+    text_free(&path);
+    return rc;
+}
+
+static int add_file(const struct plan *plan, const struct part *target, const struct source *source,
+                    struct err *err)
+{
+    json_t *path = NULL;
+
+    if (target->item.state != LISTING_IN_USE || strcmp(target->item.node, plan->job->node) != 0)
+        return err_set(err, ERR_CONFLICT, "the folder of %s is not available. See: agentctl data",
+                       target->name);
+    if (file_fetch(plan->job, source, plan->file, &path, err) != ERR_NONE)
+        return err->code;
+    json_object_set_new(plan->journal, "file",
+                        json_pack("{s:s, s:o}", "name", target->name, "path", path));
+    return ERR_NONE;
+}
+
+static int add_folder(const struct plan *plan, const struct part *target,
+                      const struct source *source, struct err *err)
+{
+    const struct listing_item *item = &target->item;
+    const char *node;
+
+    if (item->claim.exists && listing_lacks(&plan->job->survey.list, item->node))
+        return err_set(err, ERR_CONFLICT,
+                       "the present files are on %s, which does not answer. Wait for it. If its "
+                       "card is dead, first run: agentctl data restore %s",
+                       item->node, item->name);
+    node = choose_node(item, NULL, plan->job->node, err);
+    if (node == NULL)
+        return err->code;
+    json_array_append_new(json_object_get(plan->journal, "folders"),
+                          json_pack("{s:s, s:s, s:O*}", "name", item->name, "node", node, "source",
+                                    source->entry != NULL ? source->entry->json : NULL));
+    return ERR_NONE;
+}
+
+static int fetch_part(const struct plan *plan, size_t index, struct err *err)
+{
+    const struct part *target = plan->targets[index];
+    const struct source *source = &plan->sources[index];
+
+    if (source->kind == SOURCE_OFFSITE)
+        return err_set(err, ERR_CONFLICT, "the snapshot is not on the Pis yet. Run this again");
+    if (plan->file != NULL)
+        return add_file(plan, target, source, err);
+    if (part_is_folder(target))
+        return add_folder(plan, target, source, err);
+    json_array_append_new(json_object_get(plan->journal, "databases"), json_string(target->name));
+    return fetch_dump(plan, &plan->from->timeline.parts[index], *source, err);
+}
+
+/* ---- the plan ---- */
+
+static int choose_point(struct plan *plan, struct err *err)
+{
+    const char *id = member_string(plan->job->order, "point"), *app = plan->from->app;
+    const struct point *point = timeline_find(&plan->from->timeline, id);
+    const struct listing_entry *absent = plan->from->list.problems;
+    const char *own_file;
+    char time[POINT_TIME_TEXT];
+
+    if (absent != NULL)
+        job_say("%s does not answer, so its copies cannot be used.", absent->node);
+    if (plan->from->timeline.part_count == 0)
+        return err_set(err, ERR_NOTFOUND, POINTS_NO_PARTS, app);
+    if (id[0] != '\0' && point == NULL)
+        return err_set(err, ERR_NOTFOUND, "%s has no point %.40s. See: agentctl points list %s",
+                       app, id, app);
+    plan->point =
+        point != NULL ? *point : (struct point){.time = member_integer(plan->job->order, "at")};
+    own_file = json_string_value(json_object_get(plan->point.label, "file"));
+    if (own_file != NULL && (plan->file != NULL || plan->only != NULL))
+        return err_set(err, ERR_USAGE, "that point has only %.100s: leave --file and --only out",
+                       own_file);
+    plan->file = own_file != NULL ? own_file : plan->file;
+    point_time_format(plan->point.time, time);
+    json_object_set_new(plan->journal, "of", json_string(time));
+    if (fills_other(plan))
+        job_say("Filling %s with the data that %s had at %s:", plan->job->app, app, time);
+    else
+        job_say("Taking %s back to %s:", app, time);
+    return ERR_NONE;
+}
+
+static int make_plan(struct plan *plan, struct err *err)
+{
+    size_t count = plan->from->timeline.part_count;
+    bool has_target = false;
+    int rc = plan->only != NULL && count > 0 ? check_only(plan, err) : ERR_NONE;
+
+    if (rc == ERR_NONE)
+        rc = choose_point(plan, err);
+    for (size_t i = 0; i < count && rc == ERR_NONE; i++) {
+        rc = choose_part(plan, i, err);
+        has_target = has_target || plan->targets[i] != NULL;
+    }
+    if (rc == ERR_NONE && !has_target)
+        return err_set(err, ERR_NOTFOUND, "that leaves no data to restore");
+    if (rc == ERR_NONE)
+        rc = choose_code(plan, err);
+    for (size_t i = 0; i < count && rc == ERR_NONE; i++)
+        if (plan->targets[i] != NULL && !member_true(plan->job->order, "dryRun"))
+            rc = fetch_part(plan, i, err);
+    return rc;
+}
+
+int plan_restore(struct job *job, json_t *journal, struct err *err)
+{
+    const char *from = member_string(job->order, "from");
+    struct plan plan = {.job = job,
+                        .from = &job->survey,
+                        .only = json_string_value(json_object_get(job->order, "only")),
+                        .file = json_string_value(json_object_get(job->order, "file")),
+                        .journal = journal};
+    struct survey other = {0};
+    int rc = ERR_NONE;
+
+    if (!name_valid(from))
+        return err_set(err, ERR_INVALID, "the order names no app");
+    json_object_set_new(job->result, "parts", json_object());
+    if (strcmp(from, job->app) != 0) {
+        plan.from = &other;
+        rc = survey_read(job->context, from, &other, err);
+    }
+    if (rc == ERR_NONE)
+        rc = make_plan(&plan, err);
+    survey_free(&other);
+    return rc;
+}

@@ -1,0 +1,91 @@
+/* Stores an app's part of an off-site snapshot on the Pis, as a point with the snapshot's id. */
+#include <stdio.h>
+
+#include "agent/sys/os_file.h"
+#include "agent/sys/os_folder.h"
+#include "tools/agentctl/data/data.h"
+#include "tools/agentctl/offsite/index.h"
+#include "tools/agentctl/points/job.h"
+
+struct download {
+    const struct job *job;
+    const char *snapshot;
+    const struct part *part;
+    int64_t time;
+    json_t *label;
+};
+
+static int unpack_folder(void *context, const char *folder, struct err *err)
+{
+    const struct download *d = context;
+
+    return offsite_fetch_export(d->job->context, d->snapshot, d->part->name, NULL, folder, err);
+}
+
+static int fetch_folder(struct download *d, struct err *err)
+{
+    struct listing_entry copy;
+    int rc =
+        data_import(d->job->context, &d->part->item, unpack_folder, d, "the snapshot", &copy, err);
+
+    if (rc == ERR_NONE)
+        rc = make_label_copy(d->job, &copy, POINT_OFFSITE, err);
+    make_note_files(d->label, d->part, copy.id, d->time);
+    json_decref(copy.json);
+    return rc;
+}
+
+static int fetch_dump(const struct download *d, struct err *err)
+{
+    const struct app_link *link = &d->part->link;
+    struct text path = {0};
+    char folder[PATH_MAX];
+    int rc = os_path_format(folder, err, "%s/" POINTS_AREA "/%s/" JOB_SCRATCH, d->job->state_dir,
+                            d->job->app);
+
+    app_link_expand(link, tree_text(link->spec, "dump"), &path);
+    if (path.data == NULL)
+        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    if (rc == ERR_NONE)
+        rc = os_folder_remove(folder, err);
+    if (rc == ERR_NONE)
+        rc = os_folder_make(folder, 0700, 0700, err);
+    if (rc == ERR_NONE)
+        rc = offsite_fetch_export(d->job->context, d->snapshot, d->part->item.name, path.data,
+                                  folder, err);
+    if (rc == ERR_NONE)
+        rc = job_take_dump(JOB_SCRATCH "/files", path.data, d->part, POINTS_NEW, err);
+    json_object_set_new(json_object_get(d->label, "dumps"), d->part->name, json_integer(d->time));
+    text_free(&path);
+    return rc;
+}
+
+int make_from_snapshot(struct job *job, struct err *err)
+{
+    const struct timeline *timeline = &job->survey.timeline;
+    const struct point *point = timeline_find(timeline, member_string(job->order, "point"));
+    json_t *label;
+    int rc = ERR_NONE;
+
+    if (point == NULL)
+        return err_set(err, ERR_NOTFOUND, "that snapshot is gone. See: agentctl points list %s",
+                       job->app);
+    if (point->snapshot == NULL)
+        return ERR_NONE;
+    job_say("Fetching %s from the off-site snapshot %s", job->app, point->id);
+    label = json_pack("{s:s, s:I, s:s, s:{}, s:{}}", "id", point->id, "time",
+                      (json_int_t)point->time, "reason", POINT_OFFSITE, "files", "dumps");
+    /* The folders come last, because a later failure would leave their copies behind. */
+    for (size_t i = timeline->part_count; i-- > 0 && rc == ERR_NONE;) {
+        const struct part *part = &timeline->parts[i];
+        const struct source source = timeline_choose(timeline, point, part);
+        struct download download = {job, point->id, part, source.time, label};
+
+        if (source.kind == SOURCE_OFFSITE)
+            rc = part_is_folder(part) ? fetch_folder(&download, err) : fetch_dump(&download, err);
+    }
+    if (rc == ERR_NONE)
+        rc = make_store(job, label, err);
+    json_decref(label);
+    return rc == ERR_NONE ? rc : err_wrap(err, "nothing was restored");
+}
