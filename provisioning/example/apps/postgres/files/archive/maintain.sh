@@ -6,6 +6,8 @@
 BASE_S=$((7 * DAY_S))   # between two base backups
 VERIFY_S=$((8 * DAY_S)) # without a request for so long, the archive is verified anyway
 HOUR_S=3600
+# Below what a card reads. Within a file, only a base backup that pauses lets DROP DATABASE or its replay go on.
+BASE_RATE=16M
 
 note() { # NAME
     cat "$NOTES/$1" 2>/dev/null || :
@@ -55,9 +57,9 @@ write_base() { # FILE; on a failure it sets $why
     : >"$1" && [ "$allowed_kb" -gt 0 ] || return 1
     [ "$allowed_kb" = "$room_kb" ] || why="it needs over half of the limit of $((limit_kb / 1024)) MB. Raise ARCHIVE_MAX_MB"
     # pg_basebackup's own compression writes no checksum.
-    if prlimit --fsize=$((allowed_kb * 1024)) env --ignore-signal=XFSZ nice bash -o pipefail -c '"$@" | zstd -q -1' bash \
+    if prlimit --fsize=$((allowed_kb * 1024)) env --ignore-signal=XFSZ bash -o pipefail -c '"$@" | zstd -q -1' bash \
         "$bin/pg_basebackup" --no-password --pgdata=- --format=tar --wal-method=none --checkpoint=fast --no-manifest \
-        --no-estimate-size >"$1" 2>"$NOTES/base-error"; then
+        --no-estimate-size --max-rate=$BASE_RATE >"$1" 2>"$NOTES/base-error"; then
         return 0
     fi
     [ "$(stat -c %s "$1")" -ge $((allowed_kb * 1024)) ] || why=$(sed 's/.*\(error\|ERROR\|FATAL\):  *//;q' "$NOTES/base-error")
