@@ -348,6 +348,8 @@ int certifier_retry(struct certifier *certifier, struct text *lines, struct err 
         renewal_put_schedule(&view, lines);
     free(members);
     certifier_wake(certifier, 0);
+    if (rc == ERR_NOTFOUND && certifier->open && node_desired(certifier->self->node) == NULL)
+        return err_set(err, rc, "this node has not loaded a commit yet. See agentctl status");
     if (rc == ERR_NOTFOUND)
         return err_set(err, rc, "this node keeps no certificates: ask a node that runs workloads");
     return rc == ERR_NONE ? rc : err_set(err, rc, "repeat the orders: %s", err_text(rc));
