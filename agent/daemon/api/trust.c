@@ -64,7 +64,9 @@ void api_post_trust(struct api *api, struct http_request *request)
     else if (git_signers_path(&api->repository->repo, path, sizeof path) != ERR_NONE)
         err_set(&err, ERR_LIMIT, "the path of the repository is too long");
     else if (signers[0] == '\0') {
-        if (unlink(path) != 0 && errno != ENOENT)
+        if (unlink(path) == 0)
+            os_file_sync_parent(AT_FDCWD, path, &err);
+        else if (errno != ENOENT)
             err_errno(&err, ERR_IO, errno, "remove %s", path);
     } else if (!are_signers(signers))
         err_set(&err, ERR_INVALID,
