@@ -343,13 +343,17 @@ void trust_handle_join_reply(struct trust *trust, const struct os_udp_datagram *
                     rc == ERR_NONE ? "this node has accepted the new cluster key" : err.text);
         return;
     }
-    rc = trust_save_membership(trust->persist->keys, &welcome.epoch, &welcome.admission,
-                               welcome.cluster_key, &err);
+    seed.addr = welcome.seed_addr.family != 0 ? welcome.seed_addr : datagram->from;
+    /* First, or a power cut could leave a member that knows no other. */
+    rc = kept_save_peer(trust->persist->kept,
+                        &(struct kept_peer){.admission = welcome.seed, .addr = seed.addr}, &err);
+    if (rc == ERR_NONE)
+        rc = trust_save_membership(trust->persist->keys, &welcome.epoch, &welcome.admission,
+                                   welcome.cluster_key, &err);
     if (rc == ERR_NONE)
         rc = trust->activate(trust->context, &err);
     if (rc == ERR_NONE) {
         value_head_admit(&seed, &welcome.seed);
-        seed.addr = welcome.seed_addr.family != 0 ? welcome.seed_addr : datagram->from;
         trust_admit(trust, &seed);
         snprintf(text, sizeof text, "joined the cluster of %s as %s", seed.name, trust->self->name);
         journal_report(trust->journal, EFFECT_INFO, "node", "%s", text);
