@@ -122,6 +122,9 @@ int trust_approve(struct trust *trust, const char *typed, char name[NODE_NAME_MA
         keys_fingerprint(trust->cluster_key, entry->knock.public_key, fingerprint);
         if (!same_fingerprint(typed, fingerprint))
             continue;
+        if (trust_check_newcomer(trust, entry->knock.public_key, entry->knock.name, err) !=
+            ERR_NONE)
+            return err->code;
         entry->approved = true;
         snprintf(name, NODE_NAME_MAX + 1, "%s", entry->knock.name);
         return ERR_NONE;

@@ -23,6 +23,13 @@ struct welcoming {
     struct err err;
 };
 
+static int refuse_revoked(struct err *err)
+{
+    return err_set(err, ERR_DENIED,
+                   "this node's key was revoked. Stop its agentd, rename its state directory "
+                   "(it may hold workloads' data), and join again");
+}
+
 /* An earlier admission of this key is given again, unless it was revoked. */
 static int find_serial(struct store *store, struct welcoming *w)
 {
@@ -41,9 +48,7 @@ static int find_serial(struct store *store, struct welcoming *w)
             continue;
         w->serial = peer->serial;
         if (peer->revoked)
-            rc = err_set(&w->err, ERR_DENIED,
-                         "this node's key was revoked. Stop its agentd, rename its state directory "
-                         "(it may hold workloads' data), and join again");
+            rc = refuse_revoked(&w->err);
     }
     free(peers);
     if (rc != ERR_NONE || w->serial != 0)
@@ -80,9 +85,10 @@ static void run_welcome(void *value, struct store *store)
 
 /* A name belongs to one key, and no node has room for more members than FLOCK_NODES_MAX. Asked
  * here, where all who were admitted before are known. */
-static int may_admit(struct trust *trust, const struct join_request *request, struct err *err)
+int trust_check_newcomer(struct trust *trust, const uint8_t public_key[KEYS_PUBLIC],
+                         const char *name, struct err *err)
 {
-    node_id id = keys_node_id(request->public_key);
+    node_id id = keys_node_id(public_key);
     struct status *status = self_status(trust->self);
     bool known = false, taken = false;
     size_t count;
@@ -93,16 +99,18 @@ static int may_admit(struct trust *trust, const struct join_request *request, st
     for (size_t i = 0; i < count; i++) {
         if (node_id_equal(status->nodes[i].id, id))
             known = true;
-        else if (strcmp(status->nodes[i].name, request->name) == 0)
+        else if (strcmp(status->nodes[i].name, name) == 0)
             taken = true;
     }
     status_free(status);
+    if (keyring_revoked(trust->ring, id) != NULL) /* the store may not know it */
+        return refuse_revoked(err);
     if (taken)
         return err_set(
             err, ERR_CONFLICT,
             "the name belongs to another node of the cluster. Is this its new card? On %s: "
             "agentctl node replace %s. Else give it another name: node: NAME in its agent.yaml",
-            trust->self->name, request->name);
+            trust->self->name, name);
     if (!known && count >= FLOCK_NODES_MAX)
         return err_set(
             err, ERR_FULL,
@@ -120,7 +128,7 @@ static void welcome(struct welcoming *w, const uint8_t nonce[JOIN_NONCE],
     struct value_head head = {0};
 
     *len = 0;
-    if (may_admit(trust, &w->request, &w->err) != ERR_NONE) {
+    if (trust_check_newcomer(trust, w->request.public_key, w->request.name, &w->err) != ERR_NONE) {
         join_refusal_seal(w->token.secret, &w->request, w->err.text, nonce, out, len);
         return;
     }
