@@ -140,6 +140,15 @@ static void find_version(const struct known *known, node_id peer, char version[V
             memcpy(version, known->versions[i].version, VALUE_VERSION_MAX);
 }
 
+/* For a revocation that has a file but is not in the store: it has come with a new cluster key, or
+ * the power has failed between the two writes. */
+static void finish_revocation(struct trust *trust, node_id id, const struct value_head *head)
+{
+    persist_peer(trust->persist, &(struct effect_peer){.id = id, .head = head, .revoked = true});
+    journal_report(trust->journal, EFFECT_WARNING, "node",
+                   "%s was revoked: it is no longer a member", head->name);
+}
+
 /* Verifies each stored peer, because it may be damaged or belong to another cluster. */
 void trust_admit_known(struct trust *trust)
 {
@@ -154,8 +163,11 @@ void trust_admit_known(struct trust *trust)
         memcpy(admission.signature, peer->admission, sizeof admission.signature);
         value_head_admit(&head, &admission);
         find_version(known, peer->id, head.version);
-        if (!peer->revoked && keyring_revoked(trust->ring, peer->id) == NULL &&
-            keys_verify_admission(trust->cluster_key, &admission))
+        if (peer->revoked)
+            continue;
+        if (keyring_revoked(trust->ring, peer->id) != NULL)
+            finish_revocation(trust, peer->id, &head);
+        else if (keys_verify_admission(trust->cluster_key, &admission))
             trust_admit(trust, &head);
     }
     free(known->peers);

@@ -52,7 +52,8 @@ static int check_key_is_lost(struct trust *trust, const struct status *status, n
     if (holder != NULL && (trust_is_responding(holder) || !node_id_equal(holder->id, lost)))
         return trust_check_holder(trust, "do that", err);
     for (size_t i = 0; i < status->node_count; i++)
-        if (node_id_equal(status->nodes[i].id, lost) && trust_is_responding(&status->nodes[i]))
+        if (node_id_equal(status->nodes[i].id, lost) &&
+            (status->nodes[i].self || trust_is_responding(&status->nodes[i])))
             return err_set(err, ERR_CONFLICT,
                            "%s is running, and this node lacks the cluster key. Name the node "
                            "whose card has failed",
@@ -81,7 +82,7 @@ int trust_check_new_key(struct trust *trust, node_id lost, bool force, struct er
 
 /* ---- writing the next keys ---- */
 
-/* The lost node stays a member too, until it is revoked in the usual way. */
+/* Also the lost node, because its revocation may come later. */
 static int sign_peers(const struct trust *trust, const struct keys_identity *cluster,
                       struct kept *next, struct err *err)
 {
@@ -120,7 +121,8 @@ static int sign_revocations(const struct trust *trust, const struct keys_identit
     return rc == ERR_NONE ? kept_save_revocation(next, &first, err) : rc;
 }
 
-int trust_write_new_key(const struct trust *trust, uint32_t epoch_number, struct err *err)
+int trust_write_new_key(const struct trust *trust, uint32_t epoch_number,
+                        struct keys_revocation *lost, struct err *err)
 {
     /* It names no revocations, so the keyring replaces it at its first step. */
     struct keys_epoch epoch = {.number = epoch_number};
@@ -137,6 +139,10 @@ int trust_write_new_key(const struct trust *trust, uint32_t epoch_number, struct
         rc = sign_peers(trust, &cluster, next.kept, err);
     if (rc == ERR_NONE)
         rc = sign_revocations(trust, &cluster, next.kept, err);
+    if (rc == ERR_NONE && lost != NULL) {
+        keys_sign_revocation(&cluster, lost);
+        rc = kept_save_revocation(next.kept, lost, err);
+    }
     if (rc == ERR_NONE)
         rc = keystore_save_cluster(next.keys, &cluster, err);
     if (rc == ERR_NONE)

@@ -89,8 +89,10 @@ int trust_revoke(struct trust *trust, const uint8_t public_key[KEYS_PUBLIC], con
 /* Whether this node may replace the key of the member @lost. With further members that needs
  * @force. Errors: ERR_CONFLICT, ERR_EXISTS (it has the key), ERR_DENIED, ERR_NOMEM. */
 int trust_check_new_key(struct trust *trust, node_id lost, bool force, struct err *err);
-/* Creates the cluster key of the next start. On the store's thread. Errors: of next_keys_open. */
-int trust_write_new_key(const struct trust *trust, uint32_t epoch_number, struct err *err);
+/* Creates the cluster key of the next start. @lost, unless it is NULL, is signed and takes effect
+ * together with that key. On the store's thread. Errors: of next_keys_open. */
+int trust_write_new_key(const struct trust *trust, uint32_t epoch_number,
+                        struct keys_revocation *lost, struct err *err);
 /* The cluster's first public key, borrowed until the next step. NULL: it is still in use. */
 const uint8_t *trust_find_first_key(const struct trust *trust);
 bool trust_is_first_key(const struct keys_revocation *revocation);
@@ -124,7 +126,7 @@ void reseal_open(const struct self *self, struct desired *desired);
 
 struct pending_join *trust_pending_joins(struct trust *trust, size_t *count);
 /* Approves the pending node with this fingerprint. Errors: ERR_CONFLICT (this node lacks the
- * cluster key), ERR_NOTFOUND. */
+ * cluster key, or the name is taken), ERR_FULL, ERR_NOTFOUND, ERR_NOMEM. */
 int trust_approve(struct trust *trust, const char *fingerprint, char name[NODE_NAME_MAX + 1],
                   struct err *err);
 

@@ -311,7 +311,7 @@ static const struct route {
     {"GET", "/v1/offsite/requests", .handle = api_get_offsite_request},
     /* Internal: makes an instance wait for lost data. Body: name, node, nodeId, folder. */
     {"POST", "/v1/offsite/claims", .handle = api_post_offsite_claim},
-    /* Creates a join token. Body: ttlSeconds, uses, token, replaces (all optional). */
+    /* Creates a join token. Body: ttlSeconds, uses, token, replaces, revokes (all optional). */
     {"POST", "/v1/tokens", .handle = api_post_tokens},
     /* Revokes a join token. Body: id. */
     {"POST", "/v1/tokens/revoke", .handle = api_post_token_revoke},
@@ -321,7 +321,7 @@ static const struct route {
     {"POST", "/v1/nodes/revoke", .handle = api_post_revoke},
     /* Rotates the traffic keys. */
     {"POST", "/v1/keys/rotate", .handle = api_post_rotate},
-    /* Root only: replaces the cluster key of a lost node at the next start. Body: node, force. */
+    /* Root only: a new cluster key from the next start on. Body: node, force, revoke, replace. */
     {"POST", "/v1/keys/replace", .handle = api_post_replace_key},
     /* Joins a cluster. Body: token; for root also newKey, which takes effect at the next start. */
     {"POST", "/v1/join", .handle = api_post_join, .without_cluster = true},

@@ -8,6 +8,7 @@
 
 #include "agent/daemon/api/inside.h"
 #include "agent/net/os_netlink.h"
+#include "agent/sys/os_clock.h"
 #include "agent/web/flock_json.h"
 
 /* ---- nodes ---- */
@@ -110,12 +111,30 @@ void api_post_approve(struct api *api, struct http_request *request)
                        api_message("NodeApprove", "%s is approved: it joins within seconds", name));
 }
 
+int api_replace_node(struct api *api, const char *id, const char *name, struct err *err)
+{
+    uint8_t public_key[KEYS_PUBLIC];
+    char found[NODE_NAME_MAX + 1];
+    int rc = find_node(api, id, public_key, found, err);
+
+    if (rc == ERR_NOTFOUND)
+        return trust_allow_keys(api->trust, name, err);
+    if (rc == ERR_NONE && strcmp(found, api->self->name) != 0) /* trust_revoke refuses this node */
+        rc = trust_allow_keys(api->trust, name, err);
+    return rc == ERR_NONE ? trust_revoke(api->trust, public_key, found, err) : rc;
+}
+
+int api_store_revocation(struct api *api, struct store *store, struct err *err)
+{
+    if (persist_write_backlog(api->persist, store, err) == ERR_NONE)
+        return ERR_NONE;
+    return err_wrap(err, "the node is revoked, but a restart would undo that until it is stored");
+}
+
 static json_t *run_revoked(struct api *api, void *text, struct store *store, struct err *err)
 {
-    if (persist_write_backlog(api->persist, store, err) != ERR_NONE) {
-        err_wrap(err, "the node is revoked, but a restart would undo that until it is stored");
+    if (api_store_revocation(api, store, err) != ERR_NONE)
         return NULL;
-    }
     return api_message("NodeRevoke", "%s", (const char *)text);
 }
 
@@ -188,35 +207,46 @@ void api_post_rotate(struct api *api, struct http_request *request)
 }
 
 struct new_key {
-    char lost[NODE_NAME_MAX + 1];
+    struct keys_revocation lost;
+    bool revokes;
     uint32_t epoch;
 };
 
 static json_t *run_replace_key(struct api *api, void *value, struct store *store, struct err *err)
 {
-    const struct new_key *job = value;
+    struct new_key *job = value;
 
     if (persist_write_backlog(api->persist, store, err) != ERR_NONE ||
-        trust_write_new_key(api->trust, job->epoch, err) != ERR_NONE)
+        trust_write_new_key(api->trust, job->epoch, job->revokes ? &job->lost : NULL, err) !=
+            ERR_NONE)
         return NULL;
-    return json_pack("{s:s, s:s, s:s}", "apiVersion", API_VERSION, "kind", "KeysReplace", "node",
-                     job->lost);
+    return json_pack("{s:s, s:s, s:s, s:b}", "apiVersion", API_VERSION, "kind", "KeysReplace",
+                     "node", job->lost.name, "revoked", (int)job->revokes);
 }
 
 void api_post_replace_key(struct api *api, struct http_request *request)
 {
     const char *wanted = api_body_string(api, request, "node", "pi1");
     bool force = json_is_true(json_object_get(api->body, "force"));
-    struct new_key job = {.epoch = channel_epoch(api->wire->channel) + 1};
-    uint8_t public_key[KEYS_PUBLIC];
+    bool replaces = json_is_true(json_object_get(api->body, "replace"));
+    struct new_key job = {.lost.time = os_clock_wall_ms() / 1000,
+                          .revokes = json_is_true(json_object_get(api->body, "revoke")),
+                          .epoch = channel_epoch(api->wire->channel) + 1};
+    int rc;
     struct err err;
 
     if (wanted == NULL)
         return;
-    if (request->uid != 0)
+    if (request->uid != 0) {
         uv_http_text(request, 403, "only root may replace a lost cluster key: use sudo\n");
-    else if (find_node(api, wanted, public_key, job.lost, &err) != ERR_NONE ||
-             trust_check_new_key(api->trust, keys_node_id(public_key), force, &err) != ERR_NONE)
+        return;
+    }
+    rc = find_node(api, wanted, job.lost.public_key, job.lost.name, &err);
+    if (rc == ERR_NONE)
+        rc = trust_check_new_key(api->trust, keys_node_id(job.lost.public_key), force, &err);
+    if (rc == ERR_NONE && replaces)
+        rc = trust_allow_keys(api->trust, job.lost.name, &err);
+    if (rc != ERR_NONE)
         api_reply_error(request, &err);
     else
         api_run(api, request, api->persist->store, run_replace_key, NULL, &job, sizeof job);

@@ -94,6 +94,11 @@ typedef json_t *api_lister(struct api *api, const struct status *status);
 api_lister api_nodes, api_keys;
 api_handler api_post_approve, api_post_revoke, api_post_rotate, api_get_network;
 api_handler api_post_replace_key;
+/* Revokes the member @id, if it still is one, after trust_allow_keys for @name. Errors: those of
+ * trust_revoke and trust_allow_keys. */
+int api_replace_node(struct api *api, const char *id, const char *name, struct err *err);
+/* Waits for a revocation to be stored. On the store's thread. */
+int api_store_revocation(struct api *api, struct store *store, struct err *err);
 /* join.c */
 api_handler api_post_init, api_post_join, api_post_tokens, api_get_tokens, api_post_token_revoke;
 /* backup.c */

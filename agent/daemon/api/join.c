@@ -55,15 +55,20 @@ void api_post_join(struct api *api, struct http_request *request)
 struct new_token {
     struct store_token stored;
     char text[TOKEN_TEXT_MAX];
+    bool follows_revocation;
 };
 
 static json_t *run_create(struct api *api, void *value, struct store *store, struct err *err)
 {
     const struct new_token *t = value;
 
-    (void)api;
-    if (store_token_create(store, &t->stored, err) != ERR_NONE)
+    if (t->follows_revocation && api_store_revocation(api, store, err) != ERR_NONE)
         return NULL;
+    if (store_token_create(store, &t->stored, err) != ERR_NONE) {
+        if (t->follows_revocation)
+            err_wrap(err, "the node is revoked, and its new card can join with any token");
+        return NULL;
+    }
     return json_pack("{s:s, s:s, s:s, s:s, s:o, s:I}", "apiVersion", API_VERSION, "kind", "Token",
                      "id", t->stored.id, "token", t->text, "expires",
                      status_json_time(t->stored.expires), "uses", (json_int_t)t->stored.uses_left);
@@ -114,18 +119,21 @@ void api_post_tokens(struct api *api, struct http_request *request)
     struct new_token t = {0};
     struct err err;
     const char *known = NULL;
-    const char *replaces = NULL;
+    const char *replaces = NULL, *revokes = NULL;
     json_int_t ttl_s = 3600;
     json_int_t uses = 1;
     int rc;
 
-    if (json_unpack(api->body, "{s?I, s?I, s?s, s?s}", "ttlSeconds", &ttl_s, "uses", &uses, "token",
-                    &known, "replaces", &replaces) != 0 ||
+    if (json_unpack(api->body, "{s?I, s?I, s?s, s?s, s?s}", "ttlSeconds", &ttl_s, "uses", &uses,
+                    "token", &known, "replaces", &replaces, "revokes", &revokes) != 0 ||
         (replaces != NULL && !name_valid(replaces)))
         rc = err_set(&err, ERR_INVALID, "expected {\"ttlSeconds\": 3600, \"uses\": 1}");
     else
         rc = make_token(api, &t, known, ttl_s, uses, &err);
-    if (rc == ERR_NONE && replaces != NULL)
+    t.follows_revocation = replaces != NULL && revokes != NULL;
+    if (rc == ERR_NONE && t.follows_revocation)
+        rc = api_replace_node(api, revokes, replaces, &err);
+    else if (rc == ERR_NONE && replaces != NULL)
         rc = trust_allow_keys(api->trust, replaces, &err);
     if (rc == ERR_NONE)
         api_run(api, request, api->persist->store, run_create, NULL, &t, sizeof t);

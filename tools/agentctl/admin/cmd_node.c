@@ -44,14 +44,23 @@ static void print_nodes(const struct context *context, const json_t *document)
 
 static int revoke_node(const struct context *context, const char *node)
 {
+    char message[ERR_TEXT_MAX];
+    bool revoked = false;
     struct err err;
 
     if (!confirm_revocation(context, node, false))
         return err_exit_status(ERR_CONFLICT);
     os_hangup_ignore();
-    if (new_key_create_if_lost(context, node, &err) != ERR_NONE)
+    if (new_key_create_if_lost(context, node, false, &revoked, &err) != ERR_NONE)
         return fail(&err);
-    return post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", node), "message");
+    if (!revoked)
+        return post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", node), "message");
+    snprintf(message, sizeof message, "%.64s is no longer a member", node);
+    if (context->json)
+        print_member(context, "NodeRevoke", "message", message);
+    else if (!context->quiet)
+        puts(message);
+    return 0;
 }
 
 static int cmd_node(const struct context *context, int argc, char **argv)

@@ -8,47 +8,53 @@
 
 #define TOKEN_S 86400 /* one day: writing a card takes a while */
 
-/* Returns the agent's error, except that a node that is already revoked counts as success. */
-static int revoke_node(const struct context *context, const char *node, struct err *err)
+/* The member that @wanted names, or else a revoked node whose name no member has taken. */
+static const json_t *find_card(const json_t *nodes, const char *wanted)
 {
-    int rc = client_post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", node), NULL, err);
-    json_t *nodes = rc != ERR_NONE ? client_get(context, "/v1/nodes", NULL) : NULL;
-    bool was_revoked = false, is_member = false;
-    const json_t *item;
+    const json_t *items = json_object_get(nodes, "items"), *card;
     size_t i;
 
-    json_array_foreach(json_object_get(nodes, "items"), i, item)
+    json_array_foreach(items, i, card)
     {
-        was_revoked |= member_is(item, "name", node) && member_is(item, "state", "revoked");
-        is_member |= member_is(item, "name", node) && !member_is(item, "state", "revoked");
+        bool is_named = member_is(card, "name", wanted) || member_is(card, "id", wanted) ||
+                        member_is(card, "fingerprint", wanted);
+        /* The members are listed first. */
+        const json_t *first = member_find(items, "name", member_string(card, "name"));
+        bool is_vacant =
+            member_is(card, "state", "revoked") && !member_is(first, "state", "admitted");
+
+        if (is_named && (member_is(card, "state", "admitted") || is_vacant))
+            return card;
     }
-    json_decref(nodes);
-    return was_revoked && !is_member ? ERR_NONE : rc;
+    return NULL;
 }
 
-int node_replace(const struct context *context, const char *node)
+/* The first request that changes something decides. Each names the card by its id, which its
+ * successor does not share. */
+static int replace_card(const struct context *context, const json_t *card, json_t **token,
+                        struct err *err)
 {
-    json_t *body, *token = NULL, *status;
-    struct err err = {0};
-    int rc;
+    const char *id = member_string(card, "id");
+    bool revoked = false;
+    int rc = new_key_create_if_lost(context, id, true, &revoked, err);
+    json_t *body;
 
-    if (!confirm_revocation(context, node, true))
-        return err_exit_status(ERR_CONFLICT);
-    os_hangup_ignore();
-    body = json_pack("{s:i, s:i, s:s}", "ttlSeconds", TOKEN_S, "uses", 1, "replaces", node);
-    status = client_get(context, "/v1/status", NULL);
-    rc = new_key_create_if_lost(context, node, &err);
-    if (rc == ERR_NONE)
-        rc = revoke_node(context, node, &err);
-    if (rc == ERR_NONE)
-        rc = client_request(context, "POST", "/v1/tokens", body, &token, NULL, &err);
-    if (rc == ERR_NONE)
-        data_k3s_delete_node(context, status, node);
-    json_decref(status);
-    json_decref(body);
     if (rc != ERR_NONE)
-        return fail(&err);
-    data_warn_only_on(context, node);
+        return rc;
+    body = json_pack("{s:i, s:i, s:s, s:s}", "ttlSeconds", TOKEN_S, "uses", 1, "replaces",
+                     member_string(card, "name"), "revokes", id);
+    rc = client_post(context, "/v1/tokens", body, token, err);
+    if (rc != ERR_NONE && revoked)
+        return err_wrap(err, "the node is revoked. Repeat this command to get a token");
+    if (rc != ERR_NONE)
+        return rc;
+    /* An agent before 0.6 has ignored "revokes". */
+    rc = client_post(context, "/v1/nodes/revoke", json_pack("{s:s}", "node", id), NULL, err);
+    return rc == ERR_NOTFOUND ? ERR_NONE : rc;
+}
+
+static void print_steps(const struct context *context, const char *node, const json_t *token)
+{
     if (context->json)
         print_json(context, token);
     else if (context->quiet)
@@ -61,6 +67,37 @@ int node_replace(const struct context *context, const char *node)
                "  4. here: agentctl --timeout 60 wait healthy\n\n"
                "Secrets that name %s are sealed to the new card when it has joined.\n",
                node, node, member_string(token, "token"), node);
+}
+
+int node_replace(const struct context *context, const char *node)
+{
+    json_t *nodes, *status, *token = NULL;
+    const json_t *card;
+    struct err err;
+    int rc;
+
+    if (!confirm_revocation(context, node, true))
+        return err_exit_status(ERR_CONFLICT);
+    os_hangup_ignore();
+    nodes = client_get(context, "/v1/nodes", &err);
+    if (nodes == NULL)
+        return fail(&err);
+    status = client_get(context, "/v1/status", NULL);
+    card = find_card(nodes, node);
+    if (card != NULL)
+        rc = replace_card(context, card, &token, &err);
+    else
+        rc = err_set(&err, ERR_NOTFOUND,
+                     "there is no node %.64s in the cluster. See agentctl node list", node);
+    if (rc == ERR_NONE) {
+        const char *name = member_string(card, "name");
+
+        data_k3s_delete_node(context, status, name);
+        data_warn_only_on(context, name);
+        print_steps(context, name, token);
+    }
     json_decref(token);
-    return 0;
+    json_decref(status);
+    json_decref(nodes);
+    return rc == ERR_NONE ? 0 : fail(&err);
 }

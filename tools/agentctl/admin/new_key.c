@@ -70,7 +70,8 @@ static void print_next_steps(const json_t *nodes, const char *lost)
     }
 }
 
-int new_key_create_if_lost(const struct context *context, const char *node, struct err *err)
+int new_key_create_if_lost(const struct context *context, const char *node, bool replaces,
+                           bool *revoked, struct err *err)
 {
     json_t *nodes = client_get(context, "/v1/nodes", err), *answer = NULL;
     int force = option_given(context, "--force");
@@ -79,13 +80,16 @@ int new_key_create_if_lost(const struct context *context, const char *node, stru
     if (nodes == NULL)
         return err->code;
     if (!has_responding_holder(nodes)) {
-        rc = client_post(context, "/v1/keys/replace",
-                         json_pack("{s:s, s:b}", "node", node, "force", force), &answer, err);
+        json_t *body = json_pack("{s:s, s:b, s:b, s:b}", "node", node, "force", force, "revoke", 1,
+                                 "replace", (int)replaces);
+
+        rc = client_post(context, "/v1/keys/replace", body, &answer, err);
         if (rc == ERR_NONE)
             rc = new_key_activate(context, err);
         if (rc == ERR_NONE)
             print_next_steps(nodes, member_string(answer, "node"));
     }
+    *revoked = member_true(answer, "revoked");
     json_decref(answer);
     json_decref(nodes);
     return rc;

@@ -4,9 +4,11 @@
 
 #include "tools/agentctl/lib/agentctl.h"
 
-/* Before @node is revoked: gives this node a new cluster key, unless a responding node has the
- * present one. Errors: the agent's refusal, and those of new_key_activate. */
-int new_key_create_if_lost(const struct context *context, const char *node, struct err *err);
+/* Gives this node a new cluster key, unless a responding node has the present one. The same step
+ * revokes @node and sets *@revoked, except in an agent before 0.6. With @replaces, its next card
+ * gets its secrets. Errors: the agent's refusal, and those of new_key_activate. */
+int new_key_create_if_lost(const struct context *context, const char *node, bool replaces,
+                           bool *revoked, struct err *err);
 
 /* Restarts agentd in place, which stops no workload, and waits until it uses the keys that it has
  * prepared. Errors: ERR_TIMEOUT, and those of client_request. */

@@ -176,7 +176,8 @@ int data_k3s_remove(const struct context *context, const struct listing_entry *e
 void data_k3s_delete_node(const struct context *context, const json_t *status, const char *node)
 {
     const json_t *member, *server = NULL;
-    bool runs_k3s = false;
+    /* Of a node that an interrupted command has revoked, that is no longer known. */
+    bool runs_k3s = member_find(json_object_get(status, "nodes"), "name", node) == NULL;
     char done[MESSAGE_MAX];
     struct err err;
     size_t i;
