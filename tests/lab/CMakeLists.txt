@@ -84,8 +84,11 @@ covey_schedule(SLOTS 1 TESTS lab.findings=90)
 covey_schedule(SLOTS 1 TESTS lab.release_records=100)
 covey_schedule(SLOTS 2 TESTS lab.restore_points=300 lab.restore_points_offsite=90)
 set_tests_properties(lab.restore_points PROPERTIES TIMEOUT 1800)
-covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800)
-set_tests_properties(lab.whole_commands PROPERTIES TIMEOUT 3600)
+add_test(NAME lab.whole_nodes COMMAND ${SYSTEM_PYTHON} -B
+         ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> nodes)
+set_tests_properties(lab.whole_nodes PROPERTIES LABELS lab)
+covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800 lab.whole_nodes=1200)
+set_tests_properties(lab.whole_commands lab.whole_nodes PROPERTIES TIMEOUT 3600)
 
 # covey_short_form(SUBJECT CASE...): these cases of a journey are also the test lab.SUBJECT.short, so
 # that the default run tries the wiring of that subject.

@@ -15,6 +15,7 @@ from collections.abc import Callable
 import flock
 import whole_commits
 import whole_databases
+import whole_nodes
 import whole_offsite
 import whole_operations
 import whole_points
@@ -22,7 +23,8 @@ from flock import eventually, run
 from whole_lab import LONG_S, Lab, Point, Row
 
 MODULES = {"commits": whole_commits, "databases": whole_databases, "operations": whole_operations,
-           "offsite": whole_offsite, "points": whole_points}
+           "offsite": whole_offsite, "points": whole_points, "nodes": whole_nodes}
+DEFAULT = ["Table", *(name for name in MODULES if name != "nodes")]  # that is lab.whole_nodes
 ROWS = [row for module in MODULES.values() for row in module.ROWS]
 EXCLUDED = {name: why for module in MODULES.values() for name, why in module.EXCLUDED.items()}
 # They change nothing in the cluster. Some write a file of the user's.
@@ -162,7 +164,8 @@ def add_tests() -> dict[str, list[str]]:
     choices: dict[str, list[str]] = {}
     for group, module in MODULES.items():
         # A class, and so a cluster, for each module: they set the same servers up differently.
-        tests = globals()[group.title()] = type(group.title(), (Whole,), {"made": set()})
+        bases = (Whole, getattr(module, "LAB", Lab))
+        tests = globals()[group.title()] = type(group.title(), bases, {"made": set()})
         for row in module.ROWS:
             name = re.sub(r"\W+", "_", row.name)
             for case in (case for case in CASES + row.also if case not in row.without):
@@ -175,7 +178,7 @@ def add_tests() -> dict[str, list[str]]:
 
 if __name__ == "__main__":
     CHOICES = add_tests()
-    sys.argv[2:] = [test for word in sys.argv[2:] or ["Table", *MODULES]
+    sys.argv[2:] = [test for word in sys.argv[2:] or DEFAULT
                     for test in CHOICES.get(word, [word])]
     flock.LIMIT_S = 3500  # a little below its TIMEOUT in CMakeLists.txt
     flock.main()

@@ -19,6 +19,7 @@ from flock import eventually
 from link_lab import LinkTest
 
 LONG_S = 180  # for a command, or for a start after a power cut
+Input = str | Callable[["Lab"], bytes]
 
 
 @dataclass(frozen=True)
@@ -29,7 +30,7 @@ class Point:
     name: str
     is_reached: Callable[["Lab"], object]
     takes_effect: bool | None = None  # after a lost connection; None: it may or may not
-    input: str | None = None  # instead of the row's, and without an end of file
+    input: Input | None = None  # instead of the row's, and without an end of file
     release: Callable[["Lab"], object] = lambda lab: None  # ends what has held the command there
     hold: Callable[["Lab"], object] = lambda lab: None
 
@@ -53,11 +54,12 @@ class Row:
     before: object = False
     after: object = True
     twice: tuple[object, ...] = ()  # what else is right once it has taken effect twice
-    input: str = ""
+    input: Input = ""
     points: tuple[Point, ...] = (ACCEPTED,)
     rival: "Row | None" = None  # runs at the same time; by default the command itself does
     as_covey: bool = True  # False: the owner's own login, with a terminal
     pi: str = "pi1"  # where it is typed, and where the power is cut
+    wrapper: tuple[str, ...] = ()  # a command that runs agentctl
     also: tuple[str, ...] = ()  # cases beyond the usual ones
     without: dict[str, str] = field(default_factory=dict)  # cases that do not apply, and why
 
@@ -133,14 +135,17 @@ class Lab(LinkTest):
         return eventually(lambda: [ask()], self.pi1.headline, LONG_S)[0]
 
     def rest(self) -> None:
+        self.await_rest(self.flock.pis)
+
+    def await_rest(self, pis: list[flock.Pi]) -> None:
         """Until the Pis see each other, and have no pending work."""
         def rests(pi: flock.Pi) -> bool:
             alive = {member["name"] for member in pi.items("members") if member["state"] == "alive"}
-            return alive >= set(self.flock.names) and all(
+            return alive >= {each.name for each in pis} and all(
                 code == "verification" for code, _ in pi.pending())
 
-        eventually(lambda: all(map(rests, self.flock.pis)),
-                   lambda: [(pi.headline(), pi.pending()) for pi in self.flock.pis], LONG_S)
+        eventually(lambda: all(map(rests, pis)),
+                   lambda: [(pi.headline(), pi.pending()) for pi in pis], LONG_S)
 
     def open_relay(self, row: Row, point: Point | None = None, falls_silent: bool = False) -> Relay:
         self.relay = Relay(self, getattr(self, row.pi), point, falls_silent)
@@ -152,14 +157,15 @@ class Lab(LinkTest):
         line = (line or row.command).format(**self.noted)
         words = ["shell", "--", line] if row.as_covey else shlex.split(line)
         command = subprocess.Popen(
-            pi.inside(flock.programs / "agentctl", "--socket",
+            pi.inside(*row.wrapper, flock.programs / "agentctl", "--socket",
                       relay.path if relay else pi.run / "agent.sock", *words),
             stdin=pipe, stdout=pipe, stderr=pipe, text=True, cwd=pi.state, start_new_session=True)
         self.enterContext(command)
         self.addCleanup(command.kill)
         unfinished = relay.point.input if relay and relay.point else None
+        given = unfinished or row.input
         with contextlib.suppress(BrokenPipeError):
-            os.write(command.stdin.fileno(), (unfinished or row.input).encode())
+            os.write(command.stdin.fileno(), given(self) if callable(given) else given.encode())
         if unfinished is None:
             command.stdin.close()
             command.stdin = None

@@ -269,14 +269,9 @@ ROWS = FOR_COVEY + [replace(row, as_covey=False) for row in FOR_THE_OWNER]
 
 REASONS = {
     "it runs the user's own program": ["one-off", "exec"],
-    "one request begins at once what the agent does anyway": ["sync", "renew", "data verify"],
-    "one request, which needs a lasting operation or failure": ["data cancel", "data promote"],
-    "it needs a Pi outside the cluster, or takes one out of it": [
-        "init", "join", "token add", "node approve", "node revoke", "node replace", "restore"],
-    "it replaces one file of the machine's user covey": ["ssh-key add", "ssh-key remove"],
-    "one request, after which the rig could not commit": ["trust on", "trust off"],
     "it replaces the programs under test; see lab.upgrade and lab.row": ["upgrade"],
-    "it needs a vendor's server": ["software install"],
-    "it needs Kubernetes": ["k3s adopt", "k3s hand-over", "k3s remove"],
+    "apt or a vendor's installer changes the machine itself": ["software install"],
+    "it needs Kubernetes; the tests in tests/k3s interrupt adopt and hand-over": [
+        "k3s adopt", "k3s hand-over", "k3s remove"],
 }
 EXCLUDED = {command: reason for reason, commands in REASONS.items() for command in commands}
