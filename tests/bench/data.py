@@ -14,6 +14,7 @@ from pathlib import Path
 
 from data_lag import measure_lag
 from data_offsite import measure_offsite
+from data_points import measure_points
 from flock import ROOT, Failed, Flock, await_true, memory_kib
 from report import SMOKE, Report, parse_options, run_main
 
@@ -232,11 +233,17 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--lag", action="store_true", help="measure only the event loop")
     parser.add_argument("--offsite", action="store_true", help="measure only beside restic")
+    parser.add_argument("--points", action="store_true", help="measure a restore point instead")
     parser.add_argument("--mbit", type=int, default=200)
     parser.add_argument("--json")
     parser.add_argument("--build", required=True)
     options = parse_options(parser)
     report = Report("data", ROOT)
+    if options.points:
+        size = (1 if SMOKE else 20 if options.quick else 100) * MB
+        with Flock("data", options.build) as flock:
+            measure_points(flock, report, size, 1 if SMOKE else 3 if options.quick else 5)
+        return int(report.end("", options.json))
     if options.offsite or not options.lag:
         with Flock("data", options.build) as flock:
             measure_offsite(flock, report, (10 if SMOKE else 100 if options.quick else 500) * MB)
