@@ -2,7 +2,9 @@
 names, and only the last two leave the cluster changed."""
 
 import contextlib
+import json
 import os
+import subprocess
 import threading
 import time
 import urllib.parse
@@ -123,6 +125,7 @@ class Points(PointsTest):
         self.points("restore", "shop", "--at", *at.split(), "--only", "db")
         self.assertEqual(self.state(), ["b"] * 3)
         self.refused("from then", "points", "restore", "shop", "--at", "9 days ago")
+        self.refused("log archive", "points", "restore", "shop", "--at=9 days ago", "--only=db")
 
         self.sql("shop", "CREATE TABLE orders (id serial)")
         order = f"{SQL} -c 'INSERT INTO orders DEFAULT VALUES RETURNING id'"
@@ -140,6 +143,23 @@ class Points(PointsTest):
                 note.write_text("damaged")  # the files come after both databases
         self.refused("nothing was restored", "points", "restore", "shop", self.a)
         self.assertEqual(self.state(), ["b"] * 3)
+
+    def test_6_a_restore_that_was_given_up_is_not_resumed(self) -> None:
+        self.shell("data", "move", "shop", "pi2")
+        self.inside("shop", write("b"))
+        delay = "open shop --in redis -- config set rdb-key-save-delay".split()
+        journal = self.pi2.state / "data/points/shop/journal.json"
+        self.db(*delay, "3000000")
+        with subprocess.Popen([self.ssh, "covey@pi2", "points", "restore", "shop", self.a]) as ssh:
+            eventually(lambda: journal.exists() and json.loads(journal.read_text())["begun"] == 2,
+                       "PostgreSQL is not loaded", 180)
+            self.pi2.kill()
+            ssh.kill()
+        self.db(*delay, "0")
+        self.assertIn("points cancel shop --force", self.points("list", "shop"))
+        self.points("cancel", "shop", "--force")
+        self.pi2.start()
+        self.assertEqual(self.state()[:2], ["b", "a"])
 
     def test_7_a_limited_key_restores_nothing(self) -> None:
         env = {**os.environ, "FORCED": "allow all push-only shop"}

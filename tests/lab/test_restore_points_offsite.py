@@ -3,17 +3,16 @@
 import flock
 from flock import run
 from points_lab import FIRST, PointsTest, advice, write
-from test_secret import Flock
-
-
-class OnePi(Flock):
-    def form(self) -> None:
-        self.pis = [self.pi1]
-        super().form()
 
 
 class Offsite(PointsTest):
-    make = OnePi
+    found = False
+
+    @classmethod
+    def set_up_cluster(cls) -> None:
+        cls.flock.pis = [cls.pi1]
+        cls.flock.form()
+        super().set_up_cluster()
 
     def test_a_snapshot_is_a_point(self) -> None:
         disk = self.flock.folder / "usb"

@@ -183,7 +183,7 @@ static const struct listing_entry *choose_newest(const struct listing *list,
     else
         err_set(err, ERR_NOTFOUND,
                 "%s has no copy. Restore an export with --from FILE, or start without the data: "
-                "agentctl data new %s. For a linked database, use agentctl db restore",
+                "agentctl data new %s. For a linked database, see agentctl help points",
                 name, name);
     return NULL;
 }

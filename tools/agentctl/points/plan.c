@@ -97,6 +97,18 @@ static int refuse_missing(const struct plan *plan, const struct part *part, stru
                    name_for_only(part), plan->from->app, plan->from->app);
 }
 
+/* A dump instead could be a day older than the owner expects. */
+static int refuse_time(const struct plan *plan, const struct part *part, struct err *err)
+{
+    char from[POINT_TIME_TEXT];
+
+    return err_set(err, ERR_NOTFOUND,
+                   "the log archive of %s has nothing from then. It has every time since %s. For "
+                   "earlier times and dumps, see: agentctl points list %s",
+                   part->name, point_time_format(part->spans[part->span_count - 1].from, from),
+                   plan->from->app);
+}
+
 static void say_source(const struct plan *plan, const char *title, const struct part *part,
                        const struct source *source)
 {
@@ -152,6 +164,8 @@ static int choose_part(struct plan *plan, size_t index, struct err *err)
         survey_read_spans(plan->job->context, part, err) != ERR_NONE)
         return err->code;
     *source = timeline_choose(timeline, &plan->point, part);
+    if (plan->point.id == NULL && part->span_count > 0 && source->archive_ms == 0)
+        return refuse_time(plan, part, err);
     if (source->kind == SOURCE_MISSING && source->archive_ms == 0)
         return refuse_missing(plan, part, err);
     if (source->kind == SOURCE_LEFT_OUT) {

@@ -35,11 +35,13 @@ static int fetch_folder(struct download *d, struct err *err)
     return rc;
 }
 
+/* It fetches the whole backup of the server, because a path that is missing counts as damage. */
 static int fetch_dump(const struct download *d, struct err *err)
 {
     const struct app_link *link = &d->part->link;
     struct text path = {0};
     char folder[PATH_MAX];
+    bool is_fetched;
     int rc = os_path_format(folder, err, "%s/" POINTS_AREA "/%s/" JOB_SCRATCH, d->job->state_dir,
                             d->job->app);
 
@@ -51,13 +53,16 @@ static int fetch_dump(const struct download *d, struct err *err)
     if (rc == ERR_NONE)
         rc = os_folder_make(folder, 0700, 0700, err);
     if (rc == ERR_NONE)
-        rc = offsite_fetch_export(d->job->context, d->snapshot, d->part->item.name, path.data,
-                                  folder, err);
+        rc = offsite_fetch_export(d->job->context, d->snapshot, d->part->item.name, NULL, folder,
+                                  err);
+    is_fetched = rc == ERR_NONE;
     if (rc == ERR_NONE)
         rc = job_take_dump(JOB_SCRATCH "/files", path.data, d->part, POINTS_NEW, err);
-    json_object_set_new(json_object_get(d->label, "dumps"), d->part->name, json_integer(d->time));
+    if (rc == ERR_NONE)
+        json_object_set_new(json_object_get(d->label, "dumps"), d->part->name,
+                            json_integer(d->time));
     text_free(&path);
-    return rc;
+    return is_fetched && rc == ERR_NOTFOUND ? ERR_NONE : rc; /* the app was linked later */
 }
 
 int make_from_snapshot(struct job *job, struct err *err)

@@ -177,14 +177,13 @@ static struct source choose_newest(const struct timeline *timeline, const struct
     return best;
 }
 
-static struct source choose_offsite(const struct timeline *timeline, const struct point *point,
-                                    const struct part *part)
+/* After a fire, a snapshot that has the app may be older than all its releases. */
+static struct source choose_offsite(const struct point *point, const struct part *part)
 {
     int64_t time =
         member_time(json_object_get(point->snapshot, "data"), part->item.name) / RFC3339_SECOND;
-    bool has_app = time != 0 && (part_is_folder(part) || time >= timeline->began);
 
-    return (struct source){has_app ? SOURCE_OFFSITE : SOURCE_LEFT_OUT, .time = time};
+    return (struct source){time != 0 ? SOURCE_OFFSITE : SOURCE_LEFT_OUT, .time = time};
 }
 
 struct source timeline_choose(const struct timeline *timeline, const struct point *point,
@@ -193,7 +192,7 @@ struct source timeline_choose(const struct timeline *timeline, const struct poin
     struct source source;
 
     if (point->snapshot != NULL)
-        return choose_offsite(timeline, point, part);
+        return choose_offsite(point, part);
     if (point->label != NULL)
         return choose_stored(point, part);
     source = choose_newest(timeline, part, point->time);
