@@ -117,6 +117,15 @@ class Points(PointsTest):
         self.assertEqual((self.inside("shop", "cat version"), self.state()), ("two", ["a"] * 3))
         self.push("shop", FIRST)
 
+    def test_4_the_step_of_a_push_that_failed_later_runs_again(self) -> None:
+        crashes = {"migrate": DROPS, "Procfile": "web: false\nrelease: sh migrate\n"}
+        for files in (crashes, None):
+            said = self.push("shop", files, succeeds=False)
+            self.assertEqual(self.sql("shop", "SELECT text FROM notes"), "a")
+            self.shell(*advice(said))
+            self.assertEqual(self.state(), ["a"] * 3)
+        self.push("shop", FIRST)
+
     def test_5_a_time_and_the_rows_up_to_a_release_step(self) -> None:
         eventually(lambda: "any time" in self.points("list", "shop"), "there is no archive", 120)
         self.inside("shop", write("b"))

@@ -90,6 +90,26 @@ static json_t *fetch_labels(const struct context *context, const char *app)
     return labels;
 }
 
+/* @labels are those of the last failed push and of the first. Their reader may have only ssh. */
+static void print_labels(FILE *out, const struct context *context, const char *app,
+                         const json_t *const labels[2], const char *prefix)
+{
+    json_t *status = client_get(context, "/v1/status", NULL);
+    const char *node =
+        status != NULL ? member_string(json_object_get(status, "self"), "name") : "PI";
+
+    fprintf(out,
+            "%sthe release step may have changed the data of %s. To go back to just before that "
+            "step: ssh covey@%s.local points restore %s %s\n",
+            prefix, app, node, app, member_string(labels[0], "id"));
+    if (labels[1] != labels[0])
+        fprintf(out,
+                "%searlier pushes have failed on that data too. To go back to before the first of "
+                "them: ssh covey@%s.local points restore %s %s\n",
+                prefix, node, app, member_string(labels[1], "id"));
+    json_decref(status);
+}
+
 /* Names the point from before the release step of @commit. False: there is none. */
 static bool print_point(FILE *out, const struct context *context, const char *app,
                         const char *commit, const char *prefix)
@@ -111,15 +131,7 @@ static bool print_point(FILE *out, const struct context *context, const char *ap
             first = label;
     }
     if (own != NULL)
-        fprintf(out,
-                "%sthe release step may have changed the data of %s. To go back to just before "
-                "that step: agentctl points restore %s %s\n",
-                prefix, app, app, member_string(own, "id"));
-    if (first != own)
-        fprintf(out,
-                "%searlier pushes have failed on that data too. To go back to before the first of "
-                "them: agentctl points restore %s %s\n",
-                prefix, app, member_string(first, "id"));
+        print_labels(out, context, app, (const json_t *[]){own, first}, prefix);
     json_decref(labels);
     return own != NULL;
 }

@@ -50,12 +50,13 @@ static size_t find_age(const json_t *releases, const json_t *release)
 }
 
 /* The restore has undone their migrations, so those must run again if their code comes back. */
-static int forget_later_steps(const struct job *job, const json_t *restored, struct err *err)
+int code_forget_steps(const struct job *job, const char *commit, struct err *err)
 {
     const json_t *releases = job->survey.timeline.releases;
+    const json_t *restored = member_find(releases, "commit", commit);
     int rc = ERR_NONE;
 
-    for (size_t i = 0; i < STEPS_MAX && rc == ERR_NONE; i++) {
+    for (size_t i = 0; restored != NULL && i < STEPS_MAX && rc == ERR_NONE; i++) {
         const json_t *later = json_array_get(releases, i);
 
         if (later == restored)
@@ -126,7 +127,6 @@ int code_roll_back(struct job *job, const json_t *journal, struct err *err)
         rc = apps_roll_back_to(job->context, job->app, commit, &done, err);
     json_object_set(job->result, "commit", json_object_get(done != NULL ? done : head, "commit"));
     json_decref(done);
-    if (rc == ERR_NONE)
-        rc = await_commit(job, journal, member_string(job->result, "commit"), err);
-    return rc == ERR_NONE ? forget_later_steps(job, release, err) : rc;
+    return rc == ERR_NONE ? await_commit(job, journal, member_string(job->result, "commit"), err)
+                          : rc;
 }

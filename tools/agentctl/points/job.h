@@ -60,7 +60,8 @@ void make_store_elsewhere(const struct job *job, const json_t *label);
 
 /* Says where each part comes from and, unless it is a dry run, fetches all but whole folders.
  * Adds to @journal: of; databases, their entries; folders, [{name, node, source}]; and perhaps
- * file, {name, path}, and release, a commit. */
+ * file, {name, path}, ran, the commit whose code and data the app gets, and release, the same if
+ * that takes a rollback. */
 int plan_restore(struct job *job, json_t *journal, struct err *err);
 
 /* ---- hold.c ---- */
@@ -76,9 +77,11 @@ void hold_end(const struct job *job);
 int restore_begin(struct job *job, struct err *err);
 int restore_resume(struct job *job, struct err *err);
 
-/* ---- code.c: rolls the app back to the release of @journal. It may be repeated ---- */
+/* ---- code.c: each may be repeated ---- */
 
 int code_roll_back(struct job *job, const json_t *journal, struct err *err);
+/* Makes the nodes forget the release steps after @commit, which may be "". */
+int code_forget_steps(const struct job *job, const char *commit, struct err *err);
 
 /* ---- file.c: one path of a folder on this node ---- */
 

@@ -216,11 +216,14 @@ static int choose_code(const struct plan *plan, struct err *err)
                 subject);
     } else if (member_is(now, "code", member_string(then, "code"))) {
         job_say(ROW "the same as now (%s)", "code", subject);
+        if (plan->file == NULL) /* a push may have failed after its release step */
+            json_object_set_new(plan->journal, "ran", json_string(commit));
     } else if (is_left_out || member_true(job->order, "keepCode")) {
         return keep_newer_code(plan, commit, err);
     } else {
         job_say(ROW "the release %.10s (%s), with the present settings", "code", commit, subject);
         json_object_set_new(plan->journal, "release", json_string(commit));
+        json_object_set_new(plan->journal, "ran", json_string(commit));
         if (apps_roll_back_to(job->context, job->app, commit, NULL, err) != ERR_NONE)
             return err_wrap(err, "the code cannot go back, so this needs --keep-code. The cause");
     }

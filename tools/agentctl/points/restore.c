@@ -183,9 +183,10 @@ static void say_how_to_undo(const struct job *job, const json_t *label)
             first = p->id;
     json_object_set_new(job->result, "undo", json_string(id));
     json_object_set_new(job->result, "message",
-                        json_sprintf("%s has the data of %s. To undo that: agentctl points restore "
-                                     "%s %s",
-                                     job->app, member_string(label, "of"), job->app, id));
+                        json_sprintf("%s has the data of %s. To undo that: ssh covey@%s.local "
+                                     "points restore %s %s",
+                                     job->app, member_string(label, "of"), job->node, job->app,
+                                     id));
     job_say("%s", member_string(job->result, "message"));
     if (strcmp(first, id) != 0)
         job_say("It was taken back to that time before. What that replaced is the point %s.",
@@ -253,6 +254,8 @@ static int go_forward(struct job *job, json_t *journal, struct err *err)
         rc = complete_label(job, journal, err);
     if (rc == ERR_NONE && json_object_get(journal, "release") != NULL)
         rc = code_roll_back(job, journal, err);
+    if (rc == ERR_NONE)
+        rc = code_forget_steps(job, member_string(journal, "ran"), err);
     if (rc == ERR_NONE)
         rc = let_app_run(job, err);
     if (rc != ERR_NONE)
