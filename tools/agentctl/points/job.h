@@ -50,8 +50,8 @@ int make_dump(const struct job *job, const struct part *part, json_t *label, str
 int make_copy(const struct job *job, const struct part *part, struct err *err); /* of a folder */
 int make_label_copy(const struct job *job, const struct listing_entry *copy, const char *label,
                     struct err *err);
-/* Stores POINTS_NEW on this node; then, after a job_refresh, changes its label; then stores it on
- * another node too, if there is one. */
+/* These store POINTS_NEW on this node, change the label of its copies in the survey, and store it
+ * on another node too, if there is one. */
 int make_store(const struct job *job, const json_t *label, struct err *err);
 int make_relabel(const struct job *job, const json_t *label, struct err *err);
 void make_store_elsewhere(const struct job *job, const json_t *label);

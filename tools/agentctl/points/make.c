@@ -9,6 +9,7 @@
 #include "agent/sys/os_clock.h"
 #include "proto/base/rfc3339.h"
 #include "tools/agentctl/data/data.h"
+#include "tools/agentctl/lib/stored_points.h"
 #include "tools/agentctl/points/job.h"
 #include "tools/agentctl/shell/one_off.h"
 
@@ -58,14 +59,23 @@ int make_label_copy(const struct job *job, const struct listing_entry *copy, con
 
 int make_relabel(const struct job *job, const json_t *label, struct err *err)
 {
-    const struct point *point = timeline_find(&job->survey.timeline, member_string(label, "id"));
+    const struct listing_entry *copy = job->survey.timeline.stored.copies;
     char text[POINTS_LABEL_MAX] = "";
+    size_t count = 0;
+    int rc = ERR_NONE;
 
-    if (point == NULL || point->label == NULL)
-        return make_store(job, label, err);
     if (json_dumpb(label, text, sizeof text - 1, JSON_COMPACT) >= sizeof text)
         return err_set(err, ERR_LIMIT, "the description of the point is too long");
-    return make_label_copy(job, point->copy, text, err);
+    for (; copy != NULL && rc == ERR_NONE; copy = copy->next) {
+        json_t *old = stored_point_label(copy);
+
+        if (member_is(old, "id", member_string(label, "id"))) {
+            rc = make_label_copy(job, copy, text, err);
+            count++;
+        }
+        json_decref(old);
+    }
+    return count > 0 ? rc : make_store(job, label, err);
 }
 
 /* ---- storing ---- */
@@ -152,7 +162,7 @@ static int copy_folders(struct job *job, bool is_requested, struct err *err)
         while (has_files_to_copy(part) && !part->item.claim.exists &&
                !mono_reached(os_clock_now(), end)) {
             os_clock_sleep((int64_t)5 * POINTS_POLL_MS);
-            if (job_refresh(job, err) != ERR_NONE)
+            if (survey_read_data(job->context, &job->survey, err) != ERR_NONE)
                 return err->code;
         }
         if (!has_files_to_copy(part) ||
@@ -161,7 +171,7 @@ static int copy_folders(struct job *job, bool is_requested, struct err *err)
         if (make_copy(job, part, err) != ERR_NONE && is_requested)
             return err->code;
     }
-    return job_refresh(job, err);
+    return survey_read_data(job->context, &job->survey, err);
 }
 
 static int add_parts(const struct job *job, json_t *label, struct err *err)
@@ -278,7 +288,7 @@ static int note_step(struct job *job, json_t *label, struct err *err)
     }
     json_object_set_new(label, "steps", times);
     json_object_set_new(label, "time", json_integer(began_ms / 1000));
-    if (job_refresh(job, err) != ERR_NONE)
+    if (survey_read_data(job->context, &job->survey, err) != ERR_NONE)
         return err->code;
     for (size_t i = 0; i < timeline->part_count && part_is_folder(&timeline->parts[i]); i++)
         note_last_copy(label, &timeline->parts[i]);
@@ -319,13 +329,14 @@ int make_point(struct job *job, struct err *err)
     rc = add_parts(job, label, err);
     if (rc == ERR_NONE)
         rc = make_store(job, label, err);
+    if (rc == ERR_NONE) /* later, it would slow down the step, for which clients may wait */
+        make_store_elsewhere(job, label);
     if (rc == ERR_NONE && is_push)
         rc = note_step(job, label, err);
     if (rc == ERR_NONE) {
         const char *id = member_string(label, "id");
 
         keep_copies(job, label);
-        make_store_elsewhere(job, label);
         json_object_set_new(job->result, "id", json_string(id));
         json_object_set_new(job->result, "message",
                             json_sprintf("%s has a new restore point, %s", job->app, id));

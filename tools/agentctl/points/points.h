@@ -26,6 +26,8 @@ struct survey { /* what the cluster has of one app; begins as {0} */
 /* Replaces @survey. Free it after a failure too. */
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err);
+/* Reads only the folders and copies again, which costs the agent much less. */
+int survey_read_data(const struct context *context, struct survey *survey, struct err *err);
 void survey_free(struct survey *survey);
 const struct part *survey_find_part(const struct survey *survey, const char *name); /* or NULL */
 

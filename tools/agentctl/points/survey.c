@@ -89,6 +89,22 @@ static int read_history(const struct context *context, struct survey *survey, st
     return ERR_NONE;
 }
 
+int survey_read_data(const struct context *context, struct survey *survey, struct err *err)
+{
+    int rc;
+
+    timeline_free(&survey->timeline);
+    rc = stored_points_fetch(context, survey->app, &survey->list, &survey->timeline.stored, err);
+    if (rc == ERR_NONE)
+        rc = add_folders(survey, err);
+    for (const struct tree_node *entry = survey->catalog.entries.node.first;
+         entry != NULL && rc == ERR_NONE; entry = entry->next)
+        rc = add_database(survey, entry, err);
+    if (rc == ERR_NONE && !timeline_list_points(&survey->timeline))
+        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    return rc;
+}
+
 int survey_read(const struct context *context, const char *app, struct survey *survey,
                 struct err *err)
 {
@@ -100,19 +116,10 @@ int survey_read(const struct context *context, const char *app, struct survey *s
     survey->desired = fetch_desired(context, "/v1/files", NULL, err);
     if (survey->desired == NULL)
         return err->code;
-    rc = stored_points_fetch(context, app, &survey->list, &survey->timeline.stored, err);
-    if (rc == ERR_NONE)
-        rc = catalog_load(&survey->catalog, err);
+    rc = catalog_load(&survey->catalog, err);
     if (rc == ERR_NONE)
         rc = read_history(context, survey, err);
-    if (rc == ERR_NONE)
-        rc = add_folders(survey, err);
-    for (const struct tree_node *entry = survey->catalog.entries.node.first;
-         entry != NULL && rc == ERR_NONE; entry = entry->next)
-        rc = add_database(survey, entry, err);
-    if (rc == ERR_NONE && !timeline_list_points(&survey->timeline))
-        rc = err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    return rc;
+    return rc == ERR_NONE ? survey_read_data(context, survey, err) : rc;
 }
 
 void survey_free(struct survey *survey)

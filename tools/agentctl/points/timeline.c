@@ -108,7 +108,8 @@ void timeline_free(struct timeline *timeline)
     for (size_t i = 0; i < timeline->count; i++)
         json_decref(timeline->points[i].label);
     free(timeline->points);
-    *timeline = (struct timeline){0};
+    timeline->points = NULL;
+    timeline->count = timeline->part_count = 0;
 }
 
 /* ---- the source of a part ---- */

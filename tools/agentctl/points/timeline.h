@@ -70,7 +70,7 @@ struct source {
 };
 
 bool timeline_list_points(struct timeline *timeline); /* false: no memory */
-void timeline_free(struct timeline *timeline);
+void timeline_free(struct timeline *timeline);        /* leaves it without parts and points */
 const struct point *timeline_find(const struct timeline *timeline, const char *id); /* or NULL */
 
 /* A source is never from after its point. */
