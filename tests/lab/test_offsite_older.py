@@ -4,13 +4,12 @@ import flock
 from link_lab import PLAIN, LinkTest
 from offsite_lab import BACKUP_S, PASSWORD, OffsiteTest
 from recovery_lab import diary, read_note, rebuild, write_note
-from upgrade_lab import UpgradeTest
+from upgrade_lab import UpgradeTest, main
 
 
 class From04(UpgradeTest, LinkTest, OffsiteTest):
     def test_its_apps_are_back(self) -> None:
         self.mount_disk()
-        self.bootstrap("--yes")
         self.push("site", PLAIN)
         self.config("site", "seal", "TOKEN", input="sesame")
         self.pull()
@@ -23,11 +22,14 @@ class From04(UpgradeTest, LinkTest, OffsiteTest):
         for pi in self.flock.pis:
             (self.top / pi.name).unlink()
             (self.top / pi.name).symlink_to("new")
+            pi.write_config("repository: {user: daemon}\n")  # as covey owns it on a Pi
         rebuild(self)
         self.shell("offsite", "recover", timeout=BACKUP_S,
                    input=f"DESTINATION={self.disk}/covey\nPASSWORD={PASSWORD}\n")
         self.assertEqual(read_note(self, "diary"), "dear diary")
         self.assertEqual(self.inside("site", "echo $TOKEN"), "sesame")
+        self.assertEqual({path.owner() for path in self.pi1.repository.glob("objects/**/*")},
+                         {"daemon"})
 
 
 class From05(From04):
@@ -35,5 +37,4 @@ class From05(From04):
 
 
 if __name__ == "__main__":
-    flock.LIMIT_S = 1750  # it may build both releases first
-    flock.main()
+    main("0.4", "0.5")

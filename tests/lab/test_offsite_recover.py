@@ -30,6 +30,7 @@ class Recover(LinkTest):
         self.shell("add", "redis", "--for", "notes", "--node", "pi2")
         self.push("notes", {**PLAIN, "version": "1", "Procfile":
                             "web: test -e note || echo started empty; exec python3 serve\n"})
+        self.first_release = self.in_cluster("rev-parse", "main").strip()
         self.config("notes", "seal", "TOKEN", input="sesame")
         self.config("notes", "set", "COLOUR=green")
         self.sql("shop", "INSERT INTO notes VALUES ('an order')")
@@ -105,7 +106,7 @@ class Recover(LinkTest):
         self.pull()
         self.push("notes", {**PLAIN, "version": "3"})
         self.assertEqual(self.inside("notes", "cat note version"), "milk\n3")
-        self.shell("rollback", "notes")
+        self.shell("rollback", "notes", self.first_release)
         self.assertEqual(self.inside("notes", "echo $TOKEN $(cat version)"), "sesame 1")
 
 

@@ -14,6 +14,7 @@
 struct filling {
     const struct recovery *recovery;
     json_t *folders;
+    json_t *parts;    /* the set of the apps, and cluster.yaml, which has the backups' settings */
     json_t *failures; /* by a folder's name: why this attempt has given it up */
     json_t *shown;    /* by app: the state that was printed last */
     mono_t ends_at;
@@ -259,7 +260,7 @@ static int run_round(struct filling *f, struct err *err)
         has_advanced = advance_folder(f, folder, &item);
     }
     listing_free(&list);
-    json_object_foreach(json_object_get(recovery->plan, "apps"), app, value) view_app(f, app);
+    json_object_foreach(f->parts, app, value) view_app(f, app);
     if (has_advanced) {
         f->is_moving = true;
         f->ends_at = mono_add(os_clock_now(), ATTEMPT_MS);
@@ -300,11 +301,11 @@ static int run_rounds(struct filling *f, struct err *err)
 
 static int report_apps(const struct filling *f, struct err *err)
 {
-    json_t *apps = json_object_get(f->recovery->plan, "apps"), *value;
+    json_t *value;
     const char *app;
     size_t count = 0;
 
-    json_object_foreach(apps, app, value)
+    json_object_foreach(f->parts, app, value)
     {
         const char *why = member_string(f->stuck, app), *state = find_state(f, app);
 
@@ -318,26 +319,28 @@ static int report_apps(const struct filling *f, struct err *err)
     if (count == 0 && f->missing == 0)
         return ERR_NONE;
     return err_set(err, ERR_DEGRADED,
-                   "%zu of %zu apps and %zu of %zu data folders are not back: see agentctl status",
-                   count, json_object_size(apps), f->missing, json_array_size(f->folders));
+                   "not all apps run, and %zu of %zu data folders are missing: see agentctl status",
+                   f->missing, json_array_size(f->folders));
 }
 
 int recovery_fill_folders(const struct recovery *recovery, struct err *err)
 {
     struct filling f = {.recovery = recovery,
                         .folders = json_object_get(recovery->plan, "folders"),
+                        .parts = json_copy(json_object_get(recovery->plan, "apps")),
                         .failures = json_object(),
                         .shown = json_object(),
                         .stuck = json_object(),
                         .ends_at = mono_add(os_clock_now(), ATTEMPT_MS)};
-    int rc = f.failures != NULL && f.stuck != NULL
-                 ? run_rounds(&f, err)
-                 : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
+    bool has_memory = f.failures != NULL && f.stuck != NULL &&
+                      json_object_set_new(f.parts, "cluster.yaml", json_true()) == 0;
+    int rc = has_memory ? run_rounds(&f, err) : err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
 
     if (rc == ERR_NONE && f.missing == 0)
         rc = offsite_discard(recovery->offsite, OFFSITE_REQUEST, err);
     if (rc == ERR_NONE)
         rc = report_apps(&f, err);
+    json_decref(f.parts);
     json_decref(f.failures);
     json_decref(f.shown);
     json_decref(f.stuck);
