@@ -279,6 +279,7 @@ struct effect_pair_mark {
     char instance[DATA_INSTANCE_MAX];
     struct pair_mark mark; /* PAIR_ROLE_NONE: remove it */
     bool set_aside;        /* first replace the folder by an empty one with the id mark.folder */
+    bool is_test;          /* only write another file of that disk, then NODE_PAIR_TESTED */
 };
 
 struct effect_hook {

@@ -424,6 +424,7 @@ struct node_event_hold {
 
 enum node_pair_type {
     NODE_PAIR_LOADED,  /* mark: as read from the disk, at the start or after the folder changed */
+    NODE_PAIR_TESTED,  /* code: 0 if the disk has passed the test of EFFECT_PAIR_MARK */
     NODE_PAIR_STORED,  /* code: 0 if EFFECT_PAIR_MARK is on the disk; text: why it is not */
     NODE_PAIR_HOOK,    /* EFFECT_HOOK has ended. code: its exit code, or -1; text: its last line */
     NODE_PAIR_SWITCH,  /* the operator wants this node's primary to switch over */

@@ -129,6 +129,8 @@ void node_hand_on(struct node *node)
 {
     struct flock_news news;
 
+    if (flock_update_yield(&node->flock))
+        addresses_drain(&node->addresses, node->flock.is_told_to_drain || node->core.left);
     while (flock_next(&node->flock, &news))
         if (news.key[0] != '\0') {
             take_record(node, &news);

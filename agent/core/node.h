@@ -53,6 +53,8 @@ bool node_needed(const struct node *node, mono_t now);
 
 /* Whether all workloads have stopped, after NODE_SHUTDOWN. */
 bool node_has_shut_down(const struct node *node);
+bool node_yields(const struct node *node); /* it drains itself, because its disk has failed */
+
 /* After NODE_SHUTDOWN: it waits for a NODE_DRAIN, once its virtual IPs have no open requests. */
 bool node_is_handing_over(const struct node *node);
 

@@ -141,3 +141,8 @@ struct value_pair node_pair_copy(const struct node *node, const char *workload)
     (void)pairs_read(&node->work, flock_self(&node->flock), workload, &value);
     return value;
 }
+
+bool node_yields(const struct node *node)
+{
+    return node->flock.yields;
+}

@@ -79,6 +79,7 @@ static void fill_nodes(const struct work *work, mono_t now, struct status *statu
                                     .state = member_state(peer->state),
                                     .deaf = flock_unheard_by(peer, now),
                                     .machine_answers = flock_machine_answers(peer, now),
+                                    .disk_problem = flock_disk_problem(work->flock, peer),
                                     .addr = peer->head.addr,
                                     .rtt_ms = -1,
                                     .role = peer->head.role,

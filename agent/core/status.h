@@ -43,6 +43,7 @@ struct status_node {
     enum status_member_state state;
     bool deaf;            /* this node hears it, but is not heard by it */
     bool machine_answers; /* it is dead, but its machine answers ARP requests */
+    uint8_t disk_problem; /* enum problem_code, as it has said last */
     struct addr addr;
     int64_t heard_ms;    /* since the last authenticated packet; −1: never, 0 for self */
     int32_t rtt_ms;      /* smoothed; −1: unknown or self */

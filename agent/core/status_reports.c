@@ -51,6 +51,17 @@ static void add_trouble(const struct flock *flock, struct status *status, const 
     status->trouble_count++;
 }
 
+/* A failed disk often ends its agent, and is still the reason why that node is absent. */
+static void add_last_disk_failure(const struct flock *flock, struct status *status,
+                                  const struct peer *peer)
+{
+    struct record_view view;
+
+    if (problem_is_disk_failure(flock_disk_problem(flock, peer)) &&
+        records_get(flock->records, peer->id, TROUBLE_KEY FLOCK_DISK, &view) == ERR_NONE)
+        add_trouble(flock, status, peer, &view);
+}
+
 static int add_installs(const struct work *work, const struct peer *peer, struct status *status)
 {
     for (const struct group *group = work->commits->groups; group != NULL; group = group->next) {
@@ -104,8 +115,10 @@ int status_fill_reports(const struct work *work, struct status *status)
         struct records_walk drifts = records_walk(records, peer->id, DRIFT_KEY);
         struct records_walk troubles = records_walk(records, peer->id, TROUBLE_KEY);
 
-        if (!peer->self && !flock_present(peer))
+        if (!peer->self && !flock_present(peer)) {
+            add_last_disk_failure(work->flock, status, peer);
             continue;
+        }
         while (records_next(&drifts))
             add_drift(status, peer, &drifts.record);
         while (records_next(&troubles))

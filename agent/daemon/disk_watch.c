@@ -1,21 +1,22 @@
 #include "agent/daemon/disk_watch.h"
 
-#include <stdio.h>
+#include <errno.h>
 #include <sys/statvfs.h>
 
-#include "agent/sys/os_disk_reserve.h"
+#include "agent/daemon/os_resident.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_disk_probe.h"
+#include "agent/sys/os_disk_reserve.h"
+#include "agent/sys/os_file.h"
 
-#define WRITE_MS 3600000  /* between probes that write: 24 blocks a day */
-#define HANG_MS 120000    /* a probe that takes longer counts as failed */
 #define FULL_PART 100     /* a disk with less than 1/100 free is full, */
 #define RECOVERED_PART 50 /* until more than 1/50 is free */
 
 struct probe_job {
     struct disk_watch *watch;
     enum disk_probe probe;
+    bool follows_damage;
     bool full; /* before the probe, then after it */
     int result;
 };
@@ -23,18 +24,10 @@ struct probe_job {
 static void report_disk(struct disk_watch *watch)
 {
     const char *dir = watch->self->config->state_dir;
-    bool wrong = watch->failure != NULL || watch->full;
-    struct problem problem = {0};
+    struct problem problem;
 
-    if (watch->self->node == NULL || watch->self->stopping || (!wrong && !watch->reported))
-        return;
-    if (watch->failure != NULL) {
-        problem_describe(
-            &problem,
-            "the disk of %.40s %s: its SD card may be failing. See dmesg, and copy its data "
-            "off now",
-            dir, watch->failure);
-    } else if (watch->full) {
+    disk_describe(&watch->health, dir, &problem);
+    if (problem.code == PROBLEM_GENERAL && watch->full) {
         problem_describe(
             &problem,
             "the disk of %.40s is full: commits, events and log lines are lost until you free "
@@ -42,7 +35,9 @@ static void report_disk(struct disk_watch *watch)
             dir);
         problem.code = PROBLEM_DISK_FULL;
     }
-    watch->reported = wrong;
+    if (watch->self->node == NULL || watch->self->stopping || problem.code == watch->reported)
+        return;
+    watch->reported = problem.code;
     queue_problem(watch->queue, "disk", &problem);
 }
 
@@ -57,7 +52,7 @@ static void run_probe(void *value, struct store *store)
     job->result = os_disk_probe(dir, job->probe);
     job->full = statvfs(dir, &disk) == 0 &&
                 (disk.f_bavail < disk.f_blocks / part || (disk.f_files > 0 && disk.f_favail == 0));
-    if (!job->full && job->result == 0)
+    if (!job->full && job->result == 0 && job->probe == DISK_PROBE_READ)
         os_disk_reserve_refill(dir, false);
 }
 
@@ -65,30 +60,67 @@ static void on_probed(void *value)
 {
     const struct probe_job *job = value;
     struct disk_watch *watch = job->watch;
+    enum problem_code failure = PROBLEM_GENERAL;
 
-    watch->probing = false;
-    watch->failure = os_disk_failure(job->result);
+    if (os_disk_failure(job->result) != NULL)
+        failure = job->result == EROFS ? PROBLEM_DISK_READ_ONLY : PROBLEM_DISK_ERRORS;
+    disk_take_result(&watch->health, os_clock_now(), failure);
     watch->full = job->full;
     report_disk(watch);
+    if (job->follows_damage && !problem_is_disk_failure(watch->health.problem))
+        watch->rebuild_store(watch->context);
 }
 
-void disk_watch_check(struct disk_watch *watch)
+static void start_probe(struct disk_watch *watch, enum disk_test test)
 {
-    struct probe_job job = {.watch = watch, .probe = DISK_PROBE_OPEN, .full = watch->full};
-    mono_t now = os_clock_now();
+    static const enum disk_probe probes[] = {[DISK_TEST_OPEN] = DISK_PROBE_OPEN,
+                                             [DISK_TEST_READ] = DISK_PROBE_READ,
+                                             [DISK_TEST_WRITE] = DISK_PROBE_WRITE};
+    struct probe_job job = {watch, probes[test], watch->is_store_damaged, .full = watch->full};
 
-    if (watch->probing) {
-        if (mono_diff(now, watch->probe_began) >= HANG_MS)
-            watch->failure = "does not finish a write";
-        report_disk(watch);
-        return;
-    }
-    /* Only a successful write ends a failure. */
-    if (watch->failure != NULL || (watch->write_due.ms != 0 && mono_reached(now, watch->write_due)))
-        job.probe = DISK_PROBE_WRITE;
-    if (job.probe == DISK_PROBE_WRITE || watch->write_due.ms == 0)
-        watch->write_due = mono_add(now, WRITE_MS);
-    watch->probe_began = now;
-    watch->probing =
-        task_start(watch->persist->store, run_probe, on_probed, &job, sizeof job, NULL) == ERR_NONE;
+    if (task_start(watch->worker, run_probe, on_probed, &job, sizeof job, NULL) != ERR_NONE)
+        watch->health.running = DISK_TEST_NONE;
+}
+
+static void on_look(uv_timer_t *timer)
+{
+    struct disk_watch *watch = timer->data;
+    const struct node *node = watch->self->node;
+    struct disk_activity activity = {.has_waiters = os_disk_has_waiters()};
+    enum disk_test test;
+
+    activity.is_known = os_disk_count_requests(watch->device, &activity.reads, &activity.writes);
+    test = disk_look(&watch->health, os_clock_now(), &activity);
+    if (test != DISK_TEST_NONE)
+        start_probe(watch, test);
+    report_disk(watch);
+    if (watch->health.problem == PROBLEM_DISK_HANGS && node != NULL && node_yields(node))
+        uv_instances_abandon_stopping(*watch->instances);
+}
+
+static void lock_code(void *value, struct store *store)
+{
+    (void)value;
+    (void)store;
+    os_resident_lock_code();
+}
+
+int disk_watch_open(struct disk_watch *watch, struct err *err)
+{
+    int rc = worker_create(watch->self->loop, NULL, &watch->worker, err);
+    struct stat st;
+
+    if (rc != ERR_NONE)
+        return rc;
+    if (os_stat(watch->self->config->state_dir, &st) == 0)
+        watch->device = st.st_dev;
+    uv_timer_init(watch->self->loop, &watch->timer);
+    watch->timer.data = watch;
+    uv_timer_start(&watch->timer, on_look, 0, DISK_LOOK_MS);
+    return task_start(watch->worker, lock_code, NULL, "", 0, err);
+}
+
+void disk_watch_note_damage(void *watch)
+{
+    ((struct disk_watch *)watch)->is_store_damaged = true;
 }

@@ -79,6 +79,7 @@ void agent_close(struct agent *agent)
     lag_close(&agent->self.lag);
     close_timer(&agent->periodic);
     close_timer(&agent->leave);
+    close_timer(&agent->disk.timer);
     close_timer(&agent->retention.timer);
     close_timer(&agent->recorder.timer);
     close_timer(&agent->repository.poll);
@@ -90,6 +91,7 @@ void agent_close(struct agent *agent)
     close_timer(&agent->api.restart_timer);
     for (int i = 0; i < 3; i++)
         uv_close((uv_handle_t *)&agent->signals[i], NULL);
+    stop_worker(&agent->disk.worker, self_closed, NULL);
     stop_worker(&agent->hooks.worker, stop_data, agent);
 }
 

@@ -79,7 +79,6 @@ static void on_periodic(uv_timer_t *timer)
     api_retry_page(&agent->api);
     report_problems(agent);
     persist_retry(&agent->persist);
-    disk_watch_check(&agent->disk);
     hardware_watch_check(&agent->hardware, agent->api.fetcher);
     watch_status(agent);
     trust_request_keys(&agent->trust);
@@ -191,6 +190,8 @@ static int open_all(struct agent *agent, int fd_page, struct err *err)
     if (rc == ERR_NONE)
         rc = data_runner_open(&agent->data, err);
     if (rc == ERR_NONE)
+        rc = disk_watch_open(&agent->disk, err);
+    if (rc == ERR_NONE)
         wire_open(&agent->wire);
     if (rc == ERR_NONE)
         rc = api_open(&agent->api, fd_page, err);
@@ -219,7 +220,8 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
     struct queue *queue = &a->queue;
     struct uv_jobs *jobs = &a->jobs;
 
-    a->persist = (struct persist){self, journal, queue, .damaged = on_damage, .context = a};
+    a->persist = (struct persist){self, journal, queue, .damaged = disk_watch_note_damage,
+                                  .context = &a->disk};
     a->folders = (struct folders){self, journal, queue, .worker = &a->persist.store};
     a->wire = (struct wire){self,
                             journal,
@@ -245,7 +247,7 @@ static void connect_modules(struct agent *a, const char *path, char **argv,
                                         .context = &a->api,
                                         .agentctl = a->agentctl};
     a->retention = (struct log_retention){self, journal, .repository = &a->repository};
-    a->disk = (struct disk_watch){self, queue, .persist = &a->persist};
+    a->disk = (struct disk_watch){self, queue, &a->executor.instances, on_damage, .context = a};
     a->hardware = (struct hardware_watch){self, .queue = queue};
     a->recorder = (struct history_recorder){self, queue, .repository = &a->repository};
     a->hooks = (struct hooks){self, .journal = journal};
@@ -360,7 +362,6 @@ int agent_run(struct config *config, const char *path, char **argv, const struct
         os_start_backoff_reset();
         fprintf(stderr, "agentd %s runs as %s\n", COVEY_VERSION, agent->self.name);
         report_problems(agent);
-        disk_watch_check(&agent->disk);
         log_retention_open(&agent->retention);
         history_recorder_open(&agent->recorder);
         upgrade_report_start(&agent->upgrade);

@@ -6,6 +6,7 @@
 #include "agent/folders/os_marks.h"
 #include "agent/folders/owner.h"
 #include "agent/runtime/task.h"
+#include "agent/sys/os_disk_probe.h"
 #include "proto/base/shorten.h"
 
 struct mark_write {
@@ -33,6 +34,13 @@ static void run_write(void *value, struct store *store)
     const char *dir = write->folders->self->config->state_dir;
 
     (void)store;
+    if (effect->is_test) {
+        const char *failure = os_disk_failure(os_disk_probe(dir, DISK_PROBE_TEMPORARY));
+
+        if (failure != NULL)
+            write->rc = err_set(&write->err, ERR_IO, "the disk %s", failure);
+        return;
+    }
     if (effect->set_aside) {
         write->rc =
             os_folders_install(dir, effect->instance, NULL, effect->mark.folder, &write->err);
@@ -48,6 +56,8 @@ static void on_written(void *value)
     struct node_event event = {.type = NODE_PAIR,
                                .pair = {.type = NODE_PAIR_STORED, .code = write->rc}};
 
+    if (write->effect.is_test)
+        event.pair.type = NODE_PAIR_TESTED;
     if (write->folder.instance[0] != '\0')
         queue_submit(write->folders->queue,
                      &(struct node_event){.type = NODE_FOLDER, .folder = write->folder});

@@ -11,6 +11,7 @@
 #include "agent/instance/instance_secret.h"
 #include "agent/process/os_files.h"
 #include "agent/instance/uv_probe.h"
+#include "agent/sys/os_clock.h"
 #include "proto/base/filler.h"
 
 #define SWEEP_MS 50
@@ -275,10 +276,30 @@ void uv_instances_stop(struct uv_instances *instances, const struct effect_stop 
     struct run *run = uv_instances_run(instances, effect->instance);
     struct err err;
 
+    if (run != NULL && mono_is_zero(run->stopped_at))
+        run->stopped_at = os_clock_now();
     /* A shim that cannot be asked is gone, and its end is on the way as an event. */
     if (run != NULL && run->shim != NULL)
         (void)os_shim_stop(run->shim, effect->signal, effect->signal == 0 ? 0 : effect->timeout_ms,
                            &err);
+}
+
+void uv_instances_abandon_stopping(struct uv_instances *instances)
+{
+    const struct supervise_exit killed = {SUPERVISE_EXIT_SIGNAL, SIGKILL};
+    struct os_cgroup_place place;
+
+    for (struct run *run = instances->runs; run != NULL; run = run->next) {
+        if (run->over || mono_is_zero(run->stopped_at) ||
+            mono_diff(os_clock_now(), run->stopped_at) < INSTANCE_ABANDON_MS)
+            continue;
+        os_cgroup_stop_forks(instances->keeper.cgroup, run->name);
+        os_cgroup_places(instances->keeper.cgroup, run->name, &place);
+        if (!os_shim_kill(&instances->where, run->name, place.cgroups))
+            continue;
+        close_run(run);
+        post_instance(run, NODE_EXITED, NULL, killed, "killed, because its disk hangs");
+    }
 }
 
 /* The stop signal of @run if it is a writer of @filler; else 0. */

@@ -73,6 +73,12 @@ void uv_instances_stop(struct uv_instances *instances, const struct effect_stop 
 void uv_instances_extend(struct uv_instances *instances, const struct effect_stop *effect);
 void uv_instances_forget(struct uv_instances *instances, const struct effect_stop *effect);
 
+/* For a disk that hangs, where neither a process nor its shim may be able to exit. Kills those that
+ * were told to stop INSTANCE_ABANDON_MS ago, and posts NODE_EXITED without waiting: a killed
+ * process never runs its own code again. */
+#define INSTANCE_ABANDON_MS 1500
+void uv_instances_abandon_stopping(struct uv_instances *instances);
+
 /* The writers of @filler (proto/base/filler.h) are all processes that its stop includes. They get
  * their stop signal, and are killed after @timeout_ms. */
 void uv_instances_stop_writers(struct uv_instances *instances, const struct desired *desired,

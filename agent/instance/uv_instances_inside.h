@@ -34,6 +34,7 @@ struct run { /* one instance with a shim, or with what a killed shim left */
     bool starved;                  /* the kernel ended some of it for want of memory */
     bool quotes_error;             /* the reason for its end is its own output */
     bool fills_disk;               /* it was stopped for that reason */
+    mono_t stopped_at;             /* when it was first told to stop; 0 ms: it was not */
     pid_t pid, shim_pid;           /* 0: not known */
     struct instance_note known;    /* and to be known by the next agent too */
     struct os_files_owner user;    /* of its process; not set for an earlier agent's */

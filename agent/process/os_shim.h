@@ -108,4 +108,8 @@ typedef void os_shim_visit(void *context, enum os_shim_found found,
 int os_shim_scan(const struct os_shims *where, os_shim_visit *visit, void *context,
                  unsigned *damaged, struct err *err);
 
+/* Sends SIGKILL to the shim of @instance and to all that os_shim_sweep would. False: the shim has
+ * no record yet, so nothing was killed. */
+bool os_shim_kill(const struct os_shims *where, const char *instance, const char *const *cgroups);
+
 #endif

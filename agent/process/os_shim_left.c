@@ -2,11 +2,20 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <unistd.h>
 
 #include "agent/process/os_shim_inside.h"
 #include "agent/shim/files.h"
 #include "agent/shim/processes.h"
+
+static void remove_files(int dir)
+{
+    unlinkat(dir, SHIM_EXIT, 0);
+    unlinkat(dir, SHIM_STATUS, 0);
+    unlinkat(dir, SHIM_SOCKET, 0);
+    unlinkat(dir, SHIM_LOCK, 0);
+}
 
 void os_shim_acknowledge(const struct os_shims *where, const char *instance, struct os_shim *shim)
 {
@@ -21,10 +30,7 @@ void os_shim_acknowledge(const struct os_shims *where, const char *instance, str
         return;
     /* Under its lock: a shim that starts meanwhile has its files, or makes them anew. */
     if (shim_lock_take(dir, &lock, NULL) == ERR_NONE) {
-        unlinkat(dir, SHIM_EXIT, 0);
-        unlinkat(dir, SHIM_STATUS, 0);
-        unlinkat(dir, SHIM_SOCKET, 0);
-        unlinkat(dir, SHIM_LOCK, 0);
+        remove_files(dir);
         if (os_shim_folder(where, instance, path, NULL) == ERR_NONE)
             rmdir(path);
         close(lock);
@@ -42,6 +48,37 @@ static unsigned sweep_group(const char *folder)
     return count;
 }
 
+static unsigned sweep_workload(const struct shim_record *record, const char *path,
+                               const char *const *cgroups)
+{
+    unsigned count = shim_processes_sweep(record, path);
+
+    for (; cgroups != NULL && *cgroups != NULL; cgroups++)
+        count += sweep_group(*cgroups);
+    return count;
+}
+
+bool os_shim_kill(const struct os_shims *where, const char *instance, const char *const *cgroups)
+{
+    struct shim_record record;
+    char path[OS_SHIM_PATH];
+    bool is_known;
+    int dir;
+
+    if (os_shim_folder(where, instance, path, NULL) != ERR_NONE ||
+        os_shim_open_folder(where, instance, &dir, NULL) != ERR_NONE)
+        return false;
+    is_known = shim_file_read(dir, SHIM_STATUS, &record) == ERR_NONE && record.shim_pid > 0;
+    if (is_known && shim_lock_held(dir))
+        (void)kill((pid_t)record.shim_pid, SIGKILL);
+    if (is_known) {
+        (void)sweep_workload(&record, path, cgroups);
+        remove_files(dir); /* a scan would take the shim for alive until its disk lets it exit */
+    }
+    close(dir);
+    return is_known;
+}
+
 unsigned os_shim_sweep(const struct os_shims *where, const char *instance,
                        const char *const *cgroups)
 {
@@ -53,11 +90,8 @@ unsigned os_shim_sweep(const struct os_shims *where, const char *instance,
     if (os_shim_folder(where, instance, path, NULL) != ERR_NONE ||
         os_shim_open_folder(where, instance, &dir, NULL) != ERR_NONE)
         return 0;
-    if (!shim_lock_held(dir) && shim_file_read(dir, SHIM_STATUS, &record) == ERR_NONE) {
-        count = shim_processes_sweep(&record, path);
-        for (; cgroups != NULL && *cgroups != NULL; cgroups++)
-            count += sweep_group(*cgroups);
-    }
+    if (!shim_lock_held(dir) && shim_file_read(dir, SHIM_STATUS, &record) == ERR_NONE)
+        count = sweep_workload(&record, path, cgroups);
     close(dir);
     return count;
 }

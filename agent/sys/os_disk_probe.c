@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "agent/sys/os_clock.h"
@@ -10,6 +12,24 @@
 
 #define PROBE_FILE "write-probe"
 #define BLOCK 4096
+
+/* Columns of a device's file "stat", from 0. */
+enum { STAT_READS = 0, STAT_WRITES = 4, STAT_DISCARDS = 11, STAT_COLUMNS };
+
+static ssize_t read_block(int fd, char block[BLOCK])
+{
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* so that the read goes to the disk */
+    return pread(fd, block, BLOCK, 0);
+}
+
+static int try_without_writing(int fd, enum disk_probe probe)
+{
+    char block[BLOCK];
+
+    if (write(fd, "", 0) != 0 || (probe == DISK_PROBE_READ && read_block(fd, block) < 0))
+        return errno;
+    return 0;
+}
 
 /* The content differs each time, because a worn-out card may accept writes and discard them. */
 static int write_block(int fd)
@@ -19,9 +39,8 @@ static int write_block(int fd)
     snprintf(written, sizeof written, "%lld\n", (long long)os_clock_wall_ms());
     if (!os_write_all(fd, written, BLOCK) || fdatasync(fd) != 0)
         return errno;
-    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* so that the read goes to the disk */
     errno = EBADMSG;
-    if (pread(fd, found, BLOCK, 0) != BLOCK)
+    if (read_block(fd, found) != BLOCK)
         return errno;
     return memcmp(written, found, BLOCK) == 0 ? 0 : EBADMSG;
 }
@@ -39,8 +58,8 @@ int os_disk_probe(const char *dir, enum disk_probe probe)
              : open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_NOATIME | O_CLOEXEC, 0600);
     if (fd < 0)
         return errno;
-    if (probe == DISK_PROBE_OPEN && lseek(fd, 0, SEEK_END) > 0)
-        result = write(fd, "", 0) == 0 ? 0 : errno;
+    if ((probe == DISK_PROBE_OPEN || probe == DISK_PROBE_READ) && lseek(fd, 0, SEEK_END) > 0)
+        result = try_without_writing(fd, probe);
     else
         result = write_block(fd);
     close(fd);
@@ -62,4 +81,31 @@ const char *os_disk_failure(int result)
     default:
         return NULL;
     }
+}
+
+bool os_disk_count_requests(uint64_t device, uint64_t *reads, uint64_t *writes)
+{
+    uint64_t columns[STAT_COLUMNS];
+    char path[64], text[512];
+    char *at = text;
+
+    snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major(device), minor(device));
+    if (os_file_read_into(AT_FDCWD, path, 0, text, sizeof text) <= 0)
+        return false;
+    for (size_t i = 0; i < STAT_COLUMNS; i++)
+        columns[i] = strtoull(at, &at, 10);
+    *reads = columns[STAT_READS];
+    *writes = columns[STAT_WRITES] + columns[STAT_DISCARDS]; /* fstrim keeps a card busy too */
+    return *reads > 0 || *writes > 0;                        /* the counting can be switched off */
+}
+
+bool os_disk_has_waiters(void)
+{
+    static const char name[] = "\nprocs_blocked ";
+    char text[16384] = "";
+    const char *line;
+
+    (void)os_file_read_into(AT_FDCWD, "/proc/stat", 0, text, sizeof text);
+    line = strstr(text, name);
+    return line != NULL && line[strlen(name)] != '0';
 }

@@ -3,10 +3,14 @@
 #ifndef COVEY_SYS_OS_DISK_PROBE_H
 #define COVEY_SYS_OS_DISK_PROBE_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 enum disk_probe {
     /* Opens the probe file for writing and writes no byte. That costs no flash, and fails once the
      * file system has stopped writing. Without the file it is like DISK_PROBE_WRITE. */
     DISK_PROBE_OPEN,
+    DISK_PROBE_READ, /* the same, and reads its block from the disk */
     /* Overwrites one block of the probe file, syncs it, and reads it back from the disk. */
     DISK_PROBE_WRITE,
     DISK_PROBE_TEMPORARY, /* the same with a file that has no name */
@@ -19,5 +23,12 @@ int os_disk_probe(const char *dir, enum disk_probe probe);
 /* Describes a result that means that the disk is failing. NULL for all others, such as a full disk
  * or a missing permission. */
 const char *os_disk_failure(int result);
+
+/* Reads how many requests the block device @device, an st_dev, has finished. False: there is no
+ * such device, as for tmpfs, overlayfs and btrfs. This and the next function never wait for a disk.
+ */
+bool os_disk_count_requests(uint64_t device, uint64_t *reads, uint64_t *writes);
+
+bool os_disk_has_waiters(void); /* whether any process waits for any disk */
 
 #endif

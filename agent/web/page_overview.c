@@ -52,6 +52,8 @@ static const char *describe_outage(const struct status_app *a, enum outage outag
         return ", but unreachable";
     case OUTAGE_NO_DATABASE:
         return ", but its database is down";
+    case OUTAGE_NO_DISK:
+        return ", but its SD card has failed";
     case OUTAGE_NO_ROOM:
         return ", but its disk is full";
     case OUTAGE_NONE:

@@ -118,8 +118,12 @@ void problem_write(const struct problem *problem, char *text, size_t size)
 
 const char *problem_code_name(uint8_t code)
 {
-    static const char *const names[] = {
-        [PROBLEM_DISK_FULL] = "DiskFull", [PROBLEM_CERTIFICATE_EXPIRES] = "CertificateExpires"};
+    static const char *const names[] = {[PROBLEM_DISK_FULL] = "DiskFull",
+                                        [PROBLEM_CERTIFICATE_EXPIRES] = "CertificateExpires",
+                                        [PROBLEM_DISK_READ_ONLY] = "DiskReadOnly",
+                                        [PROBLEM_DISK_ERRORS] = "DiskErrors",
+                                        [PROBLEM_DISK_HANGS] = "DiskHangs",
+                                        [PROBLEM_DISK_UNSTEADY] = "DiskUnsteady"};
 
     return code < sizeof names / sizeof names[0] ? names[code] : NULL;
 }

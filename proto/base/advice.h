@@ -26,7 +26,18 @@ enum problem_code {
     PROBLEM_GENERAL, /* its subject says all that a decision needs */
     PROBLEM_DISK_FULL,
     PROBLEM_CERTIFICATE_EXPIRES, /* but it is still valid */
+    PROBLEM_DISK_READ_ONLY,
+    PROBLEM_DISK_ERRORS, /* I/O errors, or damaged data */
+    PROBLEM_DISK_HANGS,
+    PROBLEM_DISK_UNSTEADY, /* it works, but has had one of these three a short time ago */
 };
+
+/* Whether the disk stores nothing, however much room it has. */
+static inline bool problem_is_disk_failure(uint8_t code)
+{
+    return code == PROBLEM_DISK_READ_ONLY || code == PROBLEM_DISK_ERRORS ||
+           code == PROBLEM_DISK_HANGS;
+}
 
 struct problem {  /* all zero: there is none */
     uint8_t code; /* enum problem_code, or a code of a later release */

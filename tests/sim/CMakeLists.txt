@@ -62,7 +62,7 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
   scenarios_revisions.c cluster_revisions.c cluster_manifests.c scenarios_house.c cluster_house.c
   scenarios_merges.c cluster_merge.c ${CMAKE_SOURCE_DIR}/agent/git/merge.c
-  scenarios_revision_rules.c cluster_turn.c
+  scenarios_revision_rules.c cluster_turn.c cluster_disk.c scenarios_disk.c
   figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c
   ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
@@ -104,6 +104,9 @@ covey_scenario(standby 20 500)
 covey_simulation(standby-trio 8 150 covey-sim --scenario standby --nodes 3)
 covey_scenario(standby-rules 3 40)
 covey_simulation(standby-rules-trio 2 20 covey-sim --scenario standby-rules --nodes 3)
+covey_scenario(disk-rules 2 40)
+covey_scenario(disks 8 300)
+covey_simulation(disks-trio 3 100 covey-sim --scenario disks --nodes 3)
 covey_scenario(many 1 4)
 covey_scenario(restart-storm 5 50)
 covey_scenario(updates 2 40)

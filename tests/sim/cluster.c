@@ -146,7 +146,7 @@ static void run_task(struct cluster *c, size_t slot)
 
     c->tasks[slot].next_free = c->task_free;
     c->task_free = slot;
-    if (task.life != 0 && task.life != m->life)
+    if ((task.life != 0 && task.life != m->life) || disk_delays(m, &task))
         return;
     switch (task.kind) {
     case TASK_START:
@@ -180,6 +180,9 @@ static void run_task(struct cluster *c, size_t slot)
         break;
     case TASK_HEADLINE:
         headline_task(c);
+        break;
+    case TASK_DISK:
+        disk_task(m);
         break;
     case TASK_DATA:
         data_task(m);

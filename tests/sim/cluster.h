@@ -266,6 +266,22 @@ bool cluster_holds_data(const struct cluster *c);   /* an operation keeps an ins
 /* No operation or hold is left, and each folder with a backup has a copy on another card. */
 bool cluster_data_at_rest(struct cluster *c);
 
+/* cluster_disk.c. A fault lasts until the next call, also across a power cut. */
+enum cluster_disk {
+    CLUSTER_DISK_SOUND,
+    CLUSTER_DISK_BUSY, /* a probe waits behind other requests, which finish */
+    CLUSTER_DISK_HUNG,
+    CLUSTER_DISK_READ_ONLY,
+    CLUSTER_DISK_ERRORS,
+    CLUSTER_DISK_STATES
+};
+void cluster_watch_disks(struct cluster *c); /* from now on, agents probe their disks */
+void cluster_set_disk(struct cluster *c, size_t node, enum cluster_disk state);
+/* The disk gets into @state between its next test for a pair's mark and the writing of that. */
+void cluster_set_disk_at_mark(struct cluster *c, size_t node, enum cluster_disk state);
+bool cluster_works_on(struct cluster *c, const char *instance, size_t node);
+bool cluster_yields(const struct cluster *c, size_t node); /* it drains itself */
+
 /* cluster_pair.c: the workload "shop". */
 uint64_t cluster_shop_commits(const struct cluster *c); /* that were acknowledged */
 struct value_pair cluster_shop_copy(const struct cluster *c, size_t node); /* as its agent says */

@@ -5,6 +5,7 @@
 #define COVEY_TESTS_CLUSTER_INTERNAL_H
 
 #include "agent/builds/plan.h"
+#include "agent/core/flock/disk.h"
 #include "agent/core/node.h"
 #include "agent/core/node_parts.h"
 #include "agent/data/machine/machine.h"
@@ -187,6 +188,15 @@ struct sim_builds {
     size_t succeeded_count;
 };
 
+struct sim_disk {
+    enum cluster_disk state, state_at_mark;
+    struct disk_activity activity;
+    uint64_t life; /* of the agent that has the rest */
+    struct disk_health health;
+    struct problem reported;
+    unsigned needless_looks; /* in a row, in which it drained itself beside no working node */
+};
+
 struct machine {
     struct cluster *cluster;
     size_t index;
@@ -199,6 +209,7 @@ struct machine {
 
     /* The store. */
     struct card card;
+    struct sim_disk disk;
     struct sim_builds builds;
     unsigned cards; /* replaced so far; each raised .id by one */
     bool member;
@@ -291,6 +302,7 @@ enum task_kind {
     TASK_SHOP,     /* peer: which step; see cluster_pair.c */
     TASK_SERVICES, /* agent-kube tells of all Services */
     TASK_ANNOUNCE, /* serial: the address; one try */
+    TASK_DISK,     /* the agent looks at its disk */
     TASK_HEADLINE, /* the first lines of all nodes are checked */
 };
 
@@ -305,6 +317,7 @@ struct task {
     size_t peer;
     struct value_head head;
     bool revoked;
+    bool writes; /* a TASK_SHOP that needs the disk */
     bool fails;
     struct voters_state voters;
     struct effect_cron cron;
@@ -397,6 +410,12 @@ void store_voters(struct machine *m, const struct voters_state *voters);
 void store_cron(struct machine *m, const struct effect_cron *cron);
 void store_peer(struct machine *m, const struct effect_peer *peer);
 void store_task(struct machine *m, struct task *task);
+
+/* cluster_disk.c */
+bool disk_stores(const struct machine *m);
+/* Lets @task meet the disk, which may make it fail. True: it hangs, and comes again later. */
+bool disk_delays(struct machine *m, struct task *task);
+void disk_task(struct machine *m);
 
 /* cluster_data.c */
 void card_load(const struct machine *m, struct node_config *config, struct claims *claims);

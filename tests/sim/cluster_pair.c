@@ -13,7 +13,7 @@
 #define COMMIT_MS 250
 #define RETRY_MS 100
 
-enum { STEP_COMMIT, STEP_MARK, STEP_FOLDER, STEP_HOOK };
+enum { STEP_COMMIT, STEP_TEST, STEP_MARK, STEP_FOLDER, STEP_HOOK };
 
 bool shop_is_named(const char *instance)
 {
@@ -32,6 +32,7 @@ static struct task *plan_step(struct machine *m, int step, int64_t delay_ms, uin
     struct task *task = world_task(m, TASK_SHOP, delay_ms, life);
 
     task->peer = (size_t)step;
+    task->writes = step != STEP_COMMIT && step != STEP_HOOK;
     return task;
 }
 
@@ -106,10 +107,10 @@ static void try_commit(struct machine *m)
     const struct program *p = find_server(m);
     struct machine *standby;
 
-    if (p == NULL || p->sick || p->fails || p->shop.follows)
+    if (p == NULL || p->sick || p->fails || p->shop.follows || !disk_stores(m))
         return;
     standby = p->shop.waits_for != 0 ? find_stream(m, p->shop.waits_for) : NULL;
-    m->card.shop.has_tail = p->shop.waits_for != 0 && standby == NULL;
+    m->card.shop.has_tail = p->shop.waits_for != 0 && (standby == NULL || !disk_stores(standby));
     if (m->card.shop.has_tail)
         return;
     if (!has_all(m))
@@ -145,7 +146,7 @@ bool shop_begin(struct machine *m, struct program *p)
             copy->commits = c->shop.commits = 1;
             plan_step(m, STEP_COMMIT, COMMIT_MS, 0);
         }
-    } else if (p->stop_wanted || !finds_primary(p, source) ||
+    } else if (p->stop_wanted || !disk_stores(m) || !finds_primary(p, source) ||
                !world_linked(c, m->index, source->index)) {
         return false;
     } else if (!p->shop.is_clean) {
@@ -168,7 +169,7 @@ static void write_mark(struct machine *m, const struct task *task)
     m->card.shop.mark = task->mark.mark;
 }
 
-void shop_write(struct machine *m, const struct effect *effect)
+static void plan_write(struct machine *m, const struct effect *effect)
 {
     struct cluster *c = m->cluster;
     bool is_mark = effect->type == EFFECT_PAIR_MARK;
@@ -185,6 +186,19 @@ void shop_write(struct machine *m, const struct effect *effect)
                 (unsigned)task->mark.mark.term);
     if (world_chance(c, 0.5)) /* it counts although the agent may never hear of it */
         write_mark(m, task);
+}
+
+void shop_write(struct machine *m, const struct effect *effect)
+{
+    if (effect->type != EFFECT_PAIR_MARK || !effect->pair_mark.is_test) {
+        plan_write(m, effect);
+    } else if (disk_stores(m)) {
+        if (m->disk.state_at_mark != CLUSTER_DISK_SOUND)
+            cluster_set_disk(m->cluster, m->index, m->disk.state_at_mark);
+        post_pair(m, NODE_PAIR_TESTED, 0);
+    } else {
+        plan_step(m, STEP_TEST, 1, m->life);
+    }
 }
 
 /* ---- hooks ---- */
@@ -220,7 +234,7 @@ static int continue_hook(struct machine *m, struct program *p, uint64_t name)
     p->shop.waits_for = name;
     if (m->shop_hook == 'a') {
         p->shop.follows = false;
-    } else if (standby != NULL) {
+    } else if (standby != NULL && disk_stores(standby)) {
         standby->card.shop.commits = m->card.shop.commits;
     } else {
         return EAGAIN;
@@ -256,6 +270,9 @@ void shop_task(struct machine *m, const struct task *task)
         for (size_t i = 0; i < c->options.nodes; i++)
             try_commit(&c->machines[i]);
         plan_step(m, STEP_COMMIT, world_range(c, 1, COMMIT_MS), 0);
+        break;
+    case STEP_TEST:
+        post_pair(m, NODE_PAIR_TESTED, task->fails);
         break;
     case STEP_MARK:
         if (!task->fails)

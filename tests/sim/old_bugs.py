@@ -40,6 +40,12 @@ BUGS = {
         "->usable = flock_usable(work->flock, peer)",
         "->usable = flock_usable(work->flock, peer) && !flock_settling(work->flock, peer)",
     ),
+    "standby-without-a-disk-stays-silent": Bug(
+        "sim.disk-rules",
+        "agent/core/machine/pair.c",
+        "&& s->view->is_unwritten",
+        "&& false",
+    ),
     "untried-commit-is-good": Bug(
         "sim.revision-rules",
         "agent/core/work/trial/trial.c",

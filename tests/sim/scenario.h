@@ -107,10 +107,16 @@ void play_data_router(struct scenario_run *run);
 void play_data_unsaved(struct scenario_run *run);
 
 /* scenarios_pair.c */
+size_t expect_state(struct cluster *c, enum pair_state state, const char *when);
+void expect_commits(struct cluster *c, int64_t within_ms, const char *when);
 void play_pair_faults(struct scenario_run *run);
 void play_pair_rules(struct scenario_run *run);
 void play_pair_address(struct scenario_run *run);
 void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damage);
+
+/* scenarios_disk.c */
+void play_disk_rules(struct scenario_run *run);
+void play_disk_faults(struct scenario_run *run);
 
 /* scenarios_everything.c */
 void play_everything(struct scenario_run *run);

@@ -22,7 +22,7 @@ static int find_copy(const struct cluster *c, enum pair_state state)
 }
 
 /* Waits until a copy is in @state, and returns its node; 0 if the cluster is broken. */
-static size_t expect_state(struct cluster *c, enum pair_state state, const char *when)
+size_t expect_state(struct cluster *c, enum pair_state state, const char *when)
 {
     int64_t end = cluster_now(c) + PAIR_MS;
 
@@ -32,7 +32,7 @@ static size_t expect_state(struct cluster *c, enum pair_state state, const char 
     return cluster_broken(c)[0] == '\0' ? (size_t)find_copy(c, state) : 0;
 }
 
-static void expect_commits(struct cluster *c, int64_t within_ms, const char *when)
+void expect_commits(struct cluster *c, int64_t within_ms, const char *when)
 {
     uint64_t before = cluster_shop_commits(c);
     int64_t end = cluster_now(c) + within_ms;

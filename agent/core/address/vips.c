@@ -170,7 +170,9 @@ void addresses_rank(struct addresses *addresses)
 
 void addresses_drain(struct addresses *addresses, bool on)
 {
-    struct leases_event step = {.type = LEASES_DRAIN, .on = on, .pinned = addresses->core->left};
+    struct leases_event step = {.type = LEASES_DRAIN,
+                                .on = on || addresses->flock->yields,
+                                .pinned = addresses->core->left};
 
     lease_run(addresses, &step);
 }

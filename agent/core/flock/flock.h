@@ -14,6 +14,7 @@
 #define FLOCK_PATHS_MS 5000    /* interval between checks of the network paths */
 #define FLOCK_SETTLED_MS 30000 /* a member that returns gets its replicas back after this long */
 #define FLOCK_MOVED_MS 60000   /* a member's address counts as new for this long */
+#define FLOCK_DISK "disk"      /* the subject of the trouble with a node's disk */
 
 struct absence {      /* of a member; see absence.c */
     bool is_watched;  /* it was present in this run, and is not alive now */
@@ -74,6 +75,9 @@ struct flock {
     mono_t settles_at;        /* when the next hold-down or settling time ends */
     unsigned router_asks;     /* left, while the router has never answered (absence.c) */
     mono_t asks_at;           /* when absence.c next asks a machine by ARP */
+    uint8_t disk_problem;     /* of this node: enum problem_code */
+    bool is_told_to_drain;    /* by its owner, or for a shutdown */
+    bool yields;              /* it drains itself (fitness.c) */
     bool members_changed;     /* members, labels or facts changed: recompute placement */
     bool services_changed;    /* "lb…" records changed */
     bool data_changed;        /* records about data folders changed */
@@ -134,6 +138,13 @@ void flock_architecture(const struct flock *flock, const struct peer *peer, char
                         size_t size);
 /* The paths that @observer publishes; for this node, the current ones. */
 bool flock_paths(const struct flock *flock, const struct peer *observer, struct value_paths *paths);
+
+/* ---- failing disks ---- */
+/* The enum problem_code that @peer has reported last for its disk; PROBLEM_GENERAL: none. */
+uint8_t flock_disk_problem(const struct flock *flock, const struct peer *peer);
+bool flock_update_yield(struct flock *flock); /* true: .yields has changed */
+/* Whether @peer drains because of its disk, and so still runs what no other node can. */
+bool flock_is_last_resort(const struct flock *flock, const struct peer *peer);
 
 /* ---- the records of any member ---- */
 bool flock_has_record(const struct flock *flock, node_id author, const char *key);

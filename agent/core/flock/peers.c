@@ -176,7 +176,8 @@ static void publish_facts(struct flock *flock)
 
 void flock_drain(struct flock *flock, bool on)
 {
-    flock_self(flock)->facts.draining = on;
+    flock->is_told_to_drain = on;
+    flock_self(flock)->facts.draining = on || flock->yields;
     publish_facts(flock);
     flock->members_changed = true;
     flock->records_changed = true;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/core/flock/flock.h"
+#include "proto/record/value_finding.h"
 #include "proto/base/array.h"
 #include "proto/base/filler.h"
 #include "proto/base/text.h"
@@ -89,7 +90,7 @@ bool flock_is_for_work(const char *key)
 /* Records that affect placement. */
 static bool is_for_placement(const char *key)
 {
-    return text_starts_with(key, "unsealed/");
+    return text_starts_with(key, "unsealed/") || strcmp(key, VALUE_FINDING_KEY FLOCK_DISK) == 0;
 }
 
 /* Records of k3s Services and Ingresses. A change only sets a flag here too. */

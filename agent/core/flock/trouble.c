@@ -38,6 +38,10 @@ void flock_trouble(struct flock *flock, const struct node_event_trouble *event)
     struct problem problem;
     size_t len;
 
+    if (strcmp(event->subject, FLOCK_DISK) == 0 && flock->disk_problem != event->code) {
+        flock->disk_problem = (uint8_t)event->code;
+        flock->members_changed = true;
+    }
     snprintf(key, sizeof key, "trouble/%.100s", event->subject);
     if (records_get(flock->records, flock->core->config.self, key, &view) != ERR_NONE ||
         value_trouble_decode(view.value, view.value_len, &before) != ERR_NONE)

@@ -46,7 +46,8 @@ struct finding {
     const struct advice *remedy;          /* with which .headline ends, or NULL */
     const struct status_trouble *trouble; /* that it is about, or NULL */
     bool is_failed_push;
-    bool is_deploying; /* a deployment in progress explains it */
+    bool is_failed_disk; /* it also explains why its Pi is dead */
+    bool is_deploying;   /* a deployment in progress explains it */
 };
 
 struct condition {

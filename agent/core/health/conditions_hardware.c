@@ -1,14 +1,113 @@
-/* What a full disk and a silent router mean for the owner. */
+/* What a full or failing disk and a silent router mean for the owner. */
 #include <stdio.h>
 
 #include "agent/core/health/conditions_inside.h"
+#include "proto/base/array.h"
 #include "proto/base/shorten.h"
+
+static const struct status_node *find_node(const struct status *status, const char *name)
+{
+    return array_find(status->nodes, status->node_count, sizeof *status->nodes,
+                      offsetof(struct status_node, name), name);
+}
+
+/* A node that can take the work of one with a failed disk, if possible this one; or NULL. */
+static const struct status_node *find_heir(const struct status *status)
+{
+    const struct status_node *heir = NULL;
+
+    for (size_t i = 0; i < status->node_count; i++) {
+        const struct status_node *node = &status->nodes[i];
+        bool can_store = status_is_present(node) && node->role != VALUE_ROLE_WITNESS &&
+                         !problem_is_disk_failure(node->disk_problem);
+
+        if (can_store && (heir == NULL || node->self))
+            heir = node;
+    }
+    return heir;
+}
+
+/* An instance whose data would be lost with the card of @node, and that is part of a pair or not;
+ * or NULL. */
+static const char *find_data(const struct status *status, const struct status_node *node,
+                             bool is_pair)
+{
+    for (size_t i = 0; i < status->data_count; i++) {
+        const struct data_claim *claim = status->data[i].claim;
+        const struct desired_workload *w;
+        char name[NODE_NAME_MAX + 1];
+        uint32_t replica;
+
+        if (!status->data[i].kept || !node_id_equal(claim->node, node->id) ||
+            !data_instance_parse(claim->instance, name, &replica))
+            continue;
+        w = desired_workload(status->desired, name);
+        if (w != NULL && replica < w->replicas && (w->pair != NULL) == is_pair)
+            return claim->instance;
+    }
+    return NULL;
+}
+
+static bool has_waiting_pair(const struct status *status)
+{
+    for (size_t i = 0; i < status->pair_count; i++)
+        if (status->pairs[i].state == PAIR_WAITING)
+            return true;
+    return false;
+}
+
+/* One step at a time: the card is given up only when nothing needs it any more. While its Pi is
+ * absent, the summary adds the command that goes on without the card. */
+static void advise_on_card(const struct status *status, const struct status_node *node,
+                           struct advice *next)
+{
+    const struct status_node *heir = find_heir(status);
+    const char *folder = find_data(status, node, false);
+    bool is_readable = status_is_present(node) && node->disk_problem == PROBLEM_DISK_READ_ONLY;
+    bool is_needed =
+        folder != NULL || find_data(status, node, true) != NULL || has_waiting_pair(status);
+
+    if (heir == NULL) {
+        advice_set(next,
+                   "No other Pi can take its data. Start one, or switch %s off and on and run: {}",
+                   node->name);
+        advice_add_command(next, "agentctl status");
+    } else if (folder != NULL && is_readable) {
+        advice_set(next, "Leave %s on, and move its data off the card: {}", node->name);
+        advice_add_command(next, "agentctl data move %s %s", folder, heir->name);
+    } else if (is_needed && status_is_present(node)) {
+        advice_set(next,
+                   "Its card has the newest data, so switch %s off and on. If the card still "
+                   "fails, leave it off and run: {}",
+                   node->name);
+        advice_add_command(next, "agentctl status");
+    } else if (is_needed) {
+        advice_set(next,
+                   "Its card has the newest data, so switch %s off and on. If the card still "
+                   "fails, leave it off.",
+                   node->name);
+    } else {
+        advice_set(next, "No app needs that card. Start %s with a new one, and run on %s: {}",
+                   node->name, heir->name);
+        advice_add_command(next, "sudo agentctl node replace %s", node->name);
+    }
+}
 
 bool check_disk(const struct status *status, size_t i, struct finding *out)
 {
     const char *node = status->troubles[i].node_name;
+    uint8_t code = status->troubles[i].details.code;
 
-    if (status->troubles[i].details.code != PROBLEM_DISK_FULL)
+    out->is_failed_disk = problem_is_disk_failure(code);
+    if (out->is_failed_disk)
+        advise_on_card(status, find_node(status, node), &out->next);
+    if (code == PROBLEM_DISK_UNSTEADY) {
+        advice_set(&out->next,
+                   "Wait. If that card keeps failing, move its data away and replace it. "
+                   "To list the data, run: {}");
+        advice_add_command(&out->next, "agentctl data");
+    }
+    if (code != PROBLEM_DISK_FULL)
         return true;
     shorten_format(out->cause, sizeof out->cause, "The disk of %s is full", node);
     shorten_format(out->effect, sizeof out->effect,

@@ -37,7 +37,7 @@ static void keep_worst(void *context, const struct finding *finding)
 
     survey->has_note = survey->has_note || finding->condition->is_note;
     survey->has_cause = survey->has_cause || finding->condition->is_cause;
-    if (finding->condition->explains && survey->explanation[0] == '\0')
+    if (finding->is_failed_disk || (finding->condition->explains && survey->explanation[0] == '\0'))
         memcpy(survey->explanation, finding->headline, sizeof survey->explanation);
     if (finding->health < status->health ||
         (finding->health == status->health && !finding->condition->is_cause))

@@ -15,6 +15,34 @@ bool outage_is_down(const struct status *status, const struct status_app *worklo
     return workload->ready == 0;
 }
 
+static uint8_t find_disk_problem(const struct status *status, node_id node)
+{
+    for (size_t i = 0; i < status->node_count; i++)
+        if (node_id_equal(status->nodes[i].id, node))
+            return status->nodes[i].disk_problem;
+    return PROBLEM_GENERAL;
+}
+
+/* A program can be ready although its disk has failed. Without data it does well on a read-only
+ * disk, but not on one that withholds its code. */
+static bool lacks_disk(const struct status *status, const struct status_app *workload)
+{
+    size_t ready = 0, unreadable = 0;
+
+    for (size_t i = workload->first; i < workload->first + workload->count; i++) {
+        const struct status_instance *instance = &status->instances[i];
+        uint8_t code = find_disk_problem(status, instance->node);
+
+        if (instance->kept && problem_is_disk_failure(code))
+            return true;
+        if (instance->value.state != VALUE_READY)
+            continue;
+        ready++;
+        unreadable += code == PROBLEM_DISK_ERRORS || code == PROBLEM_DISK_HANGS;
+    }
+    return ready > 0 && unreadable == ready;
+}
+
 static const struct status_app *find_workload(const struct status *status, const char *name)
 {
     for (size_t i = 0; i < status->app_count; i++)
@@ -39,7 +67,7 @@ const struct status_app *outage_missing_database(const struct status *status,
             continue;
         if (server->off)
             return server;
-        if (outage_is_down(status, server))
+        if (outage_is_down(status, server) || lacks_disk(status, server))
             down = server;
     }
     return down;
@@ -111,6 +139,8 @@ enum outage outage_find(const struct status *status, const struct status_app *wo
         return OUTAGE_DOWN;
     if (!workload->off && outage_lacks_address(status, workload->name))
         return OUTAGE_NO_ADDRESS;
+    if (workload->desired > 0 && lacks_disk(status, workload))
+        return OUTAGE_NO_DISK;
     if (outage_missing_database(status, workload) != NULL)
         return OUTAGE_NO_DATABASE;
     return lacks_room(status, workload) ? OUTAGE_NO_ROOM : OUTAGE_NONE;

@@ -9,6 +9,7 @@
 enum outage {
     OUTAGE_DOWN,
     OUTAGE_NO_ADDRESS,
+    OUTAGE_NO_DISK, /* it needs a disk that has failed */
     OUTAGE_NO_DATABASE,
     OUTAGE_NO_ROOM, /* its data is on a full disk */
     OUTAGE_NONE,

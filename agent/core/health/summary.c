@@ -18,6 +18,7 @@ enum harm {
     HARM_UNKNOWN,
     HARM_DOWN,
     HARM_UNREACHABLE,
+    HARM_NO_DISK,
     HARM_NO_DATABASE,
     HARM_NO_ROOM,
     HARM_PARTIAL,
@@ -35,6 +36,7 @@ static bool may_still_serve(const struct status *status, const struct status_app
 
         for (size_t k = 0; instance->value.state == VALUE_READY && k < status->node_count; k++)
             if (status->nodes[k].machine_answers &&
+                !problem_is_disk_failure(status->nodes[k].disk_problem) &&
                 node_id_equal(status->nodes[k].id, instance->node))
                 return true;
     }
@@ -55,6 +57,8 @@ static enum harm find_workload_harm(const struct status *status, const struct st
         return HARM_UNREACHABLE;
     case OUTAGE_NO_DATABASE:
         return HARM_NO_DATABASE;
+    case OUTAGE_NO_DISK:
+        return HARM_NO_DISK;
     case OUTAGE_NO_ROOM:
         return HARM_NO_ROOM;
     case OUTAGE_NONE:
@@ -114,6 +118,8 @@ static void add_harmed(struct names *names, enum harm harm, struct summary *out)
         [HARM_UNKNOWN] = {"may be down", "may be down"},
         [HARM_DOWN] = {"is down", "are down"},
         [HARM_UNREACHABLE] = {"is unreachable", "are unreachable"},
+        [HARM_NO_DISK] = {"is on the failed card and cannot save",
+                          "are on the failed card and cannot save"},
         [HARM_NO_DATABASE] = {"runs without its database", "run without their databases"},
         [HARM_NO_ROOM] = {"has its data on a full disk", "have their data on a full disk"},
         [HARM_PARTIAL] = {"runs with fewer replicas", "run with fewer replicas"},
@@ -204,6 +210,7 @@ enum importance {
     IMPORTANCE_DEGRADED,
     IMPORTANCE_FAILED,
     IMPORTANCE_EXPLANATION,
+    IMPORTANCE_FAILED_DISK,
     IMPORTANCE_CAUSE,
 };
 
@@ -217,6 +224,8 @@ static enum importance rank(const struct finding *finding)
         return finding->effect[0] != '\0' ? IMPORTANCE_NOTE_WITH_EFFECT : IMPORTANCE_NOTE;
     if (finding->condition->is_cause)
         return IMPORTANCE_CAUSE;
+    if (finding->is_failed_disk)
+        return IMPORTANCE_FAILED_DISK;
     if (finding->condition->explains)
         return IMPORTANCE_EXPLANATION;
     return finding->health == STATUS_FAILED ? IMPORTANCE_FAILED : IMPORTANCE_DEGRADED;
@@ -258,8 +267,9 @@ static bool is_effect(const struct finding *finding, const struct finding *cause
 {
     enum condition_scope scope = finding->condition->scope;
     bool is_about_data = scope == CONDITION_PAIR || scope == CONDITION_DATA;
+    bool is_pi_lost = is_named(cause, ALERT_NODE_DEAD) || cause->is_failed_disk;
 
-    return is_named(cause, ALERT_NODE_DEAD) && is_about_data && finding->health != STATUS_OK;
+    return is_pi_lost && is_about_data && finding->health != STATUS_OK;
 }
 
 /* A finding competes only with those of its own kind, so that no kind hides another. */

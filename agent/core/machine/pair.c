@@ -58,6 +58,8 @@ static bool is_changing(const struct pair *m)
 
 void pair_store(struct pair *m, const struct pair_step *s, struct pair_mark mark, bool set_aside)
 {
+    if (s->view->cannot_store && !m->storing) /* R10 */
+        return;
     m->next = mark;
     m->storing = s->out->store = true;
     m->setting_aside = s->out->set_aside = set_aside;
@@ -348,6 +350,10 @@ static void follow_claim(struct pair *m, const struct pair_step *s)
 
 static void decide(struct pair *m, struct pair_step *s)
 {
+    if (m->storing && s->view->cannot_store && s->view->is_unwritten) { /* R11 */
+        m->storing = false;
+        m->store_at = MONO_NEVER;
+    }
     if (m->storing && pair_is_due(m, s, m->store_at)) {
         m->store_at = MONO_NEVER;
         pair_store(m, s, m->next, m->setting_aside);

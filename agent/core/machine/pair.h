@@ -1,6 +1,6 @@
 /* One node's side of a pair: a workload with a primary and a standby copy of its data.
  *
- * A pure state machine. The rules, by the numbers R1 to R8, and why they are safe are in
+ * A pure state machine. The rules, by the numbers R1 to R11, and why they are safe are in
  * docs/design/pair.md. Each step gets a view of the node as it is now and at most one event. It
  * returns what to do once, and leaves in .wants what must hold until the next step. Step it
  * whenever the view may have changed, and at pair_deadline. */
@@ -47,6 +47,8 @@ struct pair_view {
     } claim;
     bool folder_ok;    /* the folder is there, and is that of the mark, or else of the claim */
     bool leaves;       /* this node is drained, or no longer fits the workload */
+    bool cannot_store; /* this node's disk has failed */
+    bool is_unwritten; /* no attempt to write pair.next has begun */
     node_id candidate; /* the node that a sole primary should copy to; NODE_NONE: none can */
 
     enum pair_process process;

@@ -157,6 +157,12 @@ static void update_yield(struct pair *m, const struct pair_step *s, bool is_read
     bool failed = view->process != PAIR_PROCESS_READY || m->unwell >= UNWELL_MAX;
     bool is_current = is_ready && m->current_copy == m->mark.partner_copy;
 
+    /* R10: an orderly stop and R4 both need the disk, so the standby is the only way on. */
+    if (view->cannot_store && is_ready && view->setting == PAIR_ON &&
+        m->yield != PAIR_YIELD_OFFERED) {
+        m->planned = false;
+        m->yield = PAIR_YIELD_STOPPING;
+    }
     if (m->yield == PAIR_YIELD_NONE && view->setting == PAIR_ON) {
         m->planned = !failed && is_current && !mono_is_never(m->held_since) &&
                      (m->planned || view->leaves ||

@@ -88,9 +88,9 @@ void pair_decide_standby(struct pair *m, struct pair_step *s)
     const struct pair_view *view = s->view;
     bool has_right = !pair_is_due(m, s, m->right_until);
     bool superseded = pair_is_superseded(m, s);
-    bool retires = view->leaves || view->setting != PAIR_ON ||
+    bool retires = view->leaves || view->cannot_store || view->setting != PAIR_ON ||
                    (hears_primary(m, s, 0) && !hears_primary(m, s, MSG_PAIR_CHOSEN));
-    bool may_take = has_right && !superseded && view->folder_ok;
+    bool may_take = has_right && !superseded && view->folder_ok && !view->cannot_store;
     bool promoted;
 
     watch_progress(m, s, has_right);
@@ -98,7 +98,7 @@ void pair_decide_standby(struct pair *m, struct pair_step *s)
         take_over(m, s);
     if (!m->storing && !superseded)
         update_mark(m, s);
-    promoted = m->storing && m->next.role == PAIR_ROLE_SOLE;
+    promoted = m->storing && m->next.role == PAIR_ROLE_SOLE && !view->cannot_store;
     m->wants = (struct pair_wants){
         .placed = !retires || view->process != PAIR_PROCESS_NONE,
         .runs = view->process != PAIR_PROCESS_FOREIGN &&
@@ -109,7 +109,8 @@ void pair_decide_standby(struct pair *m, struct pair_step *s)
                      pair_is_due(m, s, m->start_at),
         .lease = promoted || (may_take && (hears_primary(m, s, MSG_PAIR_YIELDS) ||
                                            pair_is_due(m, s, m->lease_at)))};
-    if (view->process == PAIR_PROCESS_READY && m->wants.runs && !awaits_old_primary(m, s))
+    if (view->process == PAIR_PROCESS_READY && m->wants.runs && !view->cannot_store &&
+        !awaits_old_primary(m, s))
         s->flags |= MSG_PAIR_READY;
     m->state =
         promoted || has_right || (pair_is_present(m, s) && pair_role_is_primary(m->peer.said.role))

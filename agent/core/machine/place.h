@@ -28,6 +28,7 @@ struct place_node {
     const struct desired_map *labels; /* from cluster.yaml; NULL: none */
     bool usable;         /* alive (or dead for less than the hold-down), not draining */
     bool gone;           /* usable only by the hold-down, and shown to be off */
+    bool last_resort;    /* not usable, unless no other node can run the workload */
     bool settling;       /* it has only just returned, and may fail again */
     uint64_t memory;     /* bytes that it has; 0: not known, and not counted */
     uint32_t cpu_milli;  /* likewise, thousandths of a core */

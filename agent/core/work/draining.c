@@ -56,12 +56,14 @@ static bool is_proxied(const struct work *work, const struct process *process)
     return false;
 }
 
-/* Whether each further write of @process would go to the wrong place. */
+/* Whether each further write of @process would go to the wrong place, or nowhere. */
 static bool writes_astray(const struct work *work, const struct process *process)
 {
     char folder[INSTANCE_MAX];
     const struct data_claim *claim;
 
+    if (work->flock->disk_problem == PROBLEM_DISK_HANGS)
+        return true;
     effect_folder_name(process->judge, process->name, folder);
     claim = data_find(work->data, folder);
     return prerequisites_lost_disk(work, process->judge) ||

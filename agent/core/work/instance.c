@@ -196,6 +196,8 @@ static bool is_start_allowed(struct work *work, struct process *process)
         process->reason[0] = '\0';
     if (handover_blocks_start(process)) {
         snprintf(reason, sizeof reason, "waits for its previous process to stop");
+    } else if (work->flock->disk_problem == PROBLEM_DISK_HANGS) { /* a start would block the loop */
+        snprintf(reason, sizeof reason, "waits for the disk of its node, which hangs");
     } else if (trial_is_outdated(work, process->instance->workload) ||
                (work->commits->is_uninformed && !is_alive)) {
         code = REASON_BEHIND;

@@ -136,7 +136,9 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
     const struct peer *peer = flock_find(work->flock, m->peer.node);
     uint64_t id = m->mark.folder;
 
-    *view = (struct pair_view){.setting = PAIR_OFF};
+    *view = (struct pair_view){.setting = PAIR_OFF,
+                               .cannot_store = problem_is_disk_failure(work->flock->disk_problem),
+                               .is_unwritten = !copy->is_written};
     pair_view_process(work, copy, view);
     if (w == NULL || w->cron || w->replicas == 0 || work->core->left ||
         data_is_held(work->data, copy->instance))
@@ -180,19 +182,25 @@ static void run_hook(struct work *work, const struct pair_copy *copy, enum pair_
                                             : &hooks->keeps_up;
 }
 
+/* R11: a mark is written only after the disk has passed a test. */
+static void store_mark(struct work *work, const struct pair_copy *copy)
+{
+    struct effect_pair_mark *effect = &outbox_add(work->outbox, EFFECT_PAIR_MARK)->pair_mark;
+
+    memcpy(effect->instance, copy->instance, sizeof effect->instance);
+    effect->mark = copy->machine.next;
+    effect->set_aside = copy->machine.setting_aside;
+    effect->is_test = !copy->is_written;
+}
+
 static void run_output(struct work *work, const struct pair_copy *copy, const struct pair_out *out)
 {
     const struct pair *m = &copy->machine;
 
     if (out->kill_hook)
         run_hook(work, copy, PAIR_HOOK_NONE);
-    if (out->store) {
-        struct effect_pair_mark *effect = &outbox_add(work->outbox, EFFECT_PAIR_MARK)->pair_mark;
-
-        memcpy(effect->instance, copy->instance, sizeof effect->instance);
-        effect->mark = m->next;
-        effect->set_aside = out->set_aside;
-    }
+    if (out->store)
+        store_mark(work, copy);
     if (out->hook != PAIR_HOOK_NONE)
         run_hook(work, copy, out->hook);
     if (out->claim != 0)
@@ -361,8 +369,9 @@ static void load_mark(struct work *work, struct pair_copy *copy, struct pair_mar
     struct pair *m = &copy->machine;
     enum pair_hook running = m->hook.running;
 
-    if (m->storing && mono_is_never(m->store_at)) /* the disk is being written */
+    if (copy->is_written && mono_is_never(m->store_at)) /* the disk is being written */
         return;
+    copy->is_written = false;
     if (mark.role == PAIR_ROLE_DAMAGED) {
         mark.term = claim != NULL ? claim->epoch : UINT32_MAX;
         mark.filled = true;
@@ -413,6 +422,21 @@ static void promote_copy(struct work *work, const struct pair_copy *copy)
         data_claim_here(work->data, copy->instance, folder, epoch + 1);
 }
 
+static void take_test(struct work *work, struct pair_copy *copy, int code)
+{
+    const struct pair *m = &copy->machine;
+
+    if (!m->storing || copy->is_written || !mono_is_never(m->store_at))
+        return; /* the mark that it was for has been given up */
+    /* A folder that is held may have been replaced since, and must not get this mark. */
+    if (code != 0 || data_is_held(work->data, copy->instance)) {
+        step_copy(work, copy, &(struct pair_event){.type = PAIR_STORED, .code = ERR_IO});
+        return;
+    }
+    copy->is_written = true;
+    store_mark(work, copy);
+}
+
 void pairs_event(struct work *work, const struct node_event_pair *event)
 {
     char workload[NODE_NAME_MAX + 1];
@@ -433,7 +457,11 @@ void pairs_event(struct work *work, const struct node_event_pair *event)
     case NODE_PAIR_PROMOTE:
         promote_copy(work, copy);
         return;
+    case NODE_PAIR_TESTED:
+        take_test(work, copy, event->code);
+        return;
     case NODE_PAIR_STORED:
+        copy->is_written = event->code != 0;
         step.type = PAIR_STORED;
         snprintf(copy->detail, sizeof copy->detail, "%s", event->text);
         break;

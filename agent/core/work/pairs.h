@@ -16,6 +16,7 @@ struct pair_copy {
     struct value_pair published; /* role NONE: nothing is */
     struct addr address;         /* of the pair, as published; family 0: nothing is */
     char detail[VALUE_REASON_MAX];
+    bool is_written;   /* the disk may hold machine.next */
     bool start_failed; /* .detail says why the last start did */
 };
 

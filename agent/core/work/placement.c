@@ -120,6 +120,7 @@ static size_t place_nodes(struct work *work, struct place_node *nodes)
             continue;
         *node = placement_describe_node(work, peer);
         node->usable = flock_usable(work->flock, peer);
+        node->last_resort = flock_is_last_resort(work->flock, peer);
         node->settling = flock_settling(work->flock, peer);
         node->gone = node->usable && flock_is_gone(work->flock, peer);
         count++;
@@ -377,6 +378,38 @@ static void follow_owner(struct work *work, struct placement *p, const struct de
         add_pending(work, p, w, 1, nodes, p->node_count);
 }
 
+static void admit_last_resorts(struct place_node *nodes, size_t count, bool on)
+{
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i].last_resort)
+            nodes[i].usable = on;
+}
+
+/* A node with a failing disk gives up only what another node takes. */
+static bool place_singleton_anywhere(const struct work *work, const struct desired_workload *w,
+                                     struct place_node *nodes, size_t count, int *standing)
+{
+    bool is_placed = place_singleton(work, w, nodes, count, standing);
+
+    admit_last_resorts(nodes, count, true);
+    is_placed = is_placed || place_singleton(work, w, nodes, count, standing);
+    admit_last_resorts(nodes, count, false);
+    return is_placed;
+}
+
+/* The same for replicas. Their home has set their requests aside already. */
+static void move_replicas(const struct desired_workload *w, struct place_node *nodes, size_t count,
+                          uint32_t *scratch, const bool *pinned, int *owner)
+{
+    int home[DESIRED_REPLICAS_MAX];
+
+    memcpy(home, owner, w->replicas * sizeof *home);
+    place_move(w, nodes, count, scratch, pinned, owner);
+    for (uint32_t r = 0; r < w->replicas; r++)
+        if (owner[r] < 0 && home[r] >= 0 && nodes[home[r]].last_resort)
+            owner[r] = home[r];
+}
+
 /* Places ordinary replicas first, then singletons, then the workloads that share a folder. */
 static void place_workloads(struct work *work, struct placement *p, struct place_node *nodes,
                             uint32_t *scratch)
@@ -391,10 +424,11 @@ static void place_workloads(struct work *work, struct placement *p, struct place
                 continue;
             mark_excluded_nodes(work, w, nodes, p->node_count);
             if (singletons == 1) {
-                nowhere = pinned[0] ? owner[0] < 0
-                                    : !place_singleton(work, w, nodes, p->node_count, owner);
+                nowhere = pinned[0]
+                              ? owner[0] < 0
+                              : !place_singleton_anywhere(work, w, nodes, p->node_count, owner);
             } else {
-                place_move(w, nodes, p->node_count, scratch, pinned, owner);
+                move_replicas(w, nodes, p->node_count, scratch, pinned, owner);
                 leave_gone_nodes(work, w, nodes, p->node_count, scratch, owner);
                 keep_from_settling(work, w, nodes, p->node_count, pinned, owner);
                 for (uint32_t r = 0; r < w->replicas; r++)

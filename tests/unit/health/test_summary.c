@@ -166,6 +166,39 @@ static void a_failing_disk_is_not_called_full(void **state)
     expect(SUMMARY_DEGRADED, "read-only", "", "sudo agentctl doctor on pi1");
 }
 
+static void fail_disk(enum problem_code code)
+{
+    w.status.trouble_count = 0;
+    add_trouble("disk", "its card fails");
+    w.troubles[0].details.code = w.nodes[0].disk_problem = (uint8_t)code;
+}
+
+static void a_failed_card_is_given_up_only_after_its_data(void **state)
+{
+    static const struct data_claim claim = {.instance = "notes.0", .state = DATA_KEPT};
+    struct desired_workload notes = {.name = "notes", .replicas = 1};
+    const struct desired desired = {.workloads = &notes, .workload_count = 1};
+
+    (void)state;
+    w.status.desired = &desired;
+    fail_disk(PROBLEM_DISK_READ_ONLY);
+    expect(SUMMARY_DEGRADED, "its card fails", "No app is down.",
+           "on pi2: sudo agentctl node replace pi1");
+    w.data = (struct status_data){.claim = &claim, .kept = true};
+    w.status.data_count = 1;
+    w.instance.kept = true;
+    expect(SUMMARY_DEGRADED, "its card fails", "notes is on the failed", "data move notes.0 pi2");
+    fail_disk(PROBLEM_DISK_HANGS);
+    expect(SUMMARY_DEGRADED, "its card fails", "notes is on the failed", "switch pi1 off and on");
+    w.nodes[0].state = STATUS_DEAD;
+    w.nodes[0].machine_answers = true;
+    w.app.ready = 0;
+    w.data = make_waiting(&claim);
+    expect(SUMMARY_FAILED, "its card fails", "notes is down.",
+           "off. Or run: agentctl data restore");
+    assert_contains(w.status.headline, "pi1: its card fails");
+}
+
 static void the_command_of_a_trouble_is_the_next_step(void **state)
 {
     (void)state;
@@ -433,6 +466,7 @@ int main(void)
         cmocka_unit_test_setup(a_full_disk_comes_before_a_crash, set_up),
         cmocka_unit_test_setup(a_full_disk_names_the_apps_with_data_on_it, set_up),
         cmocka_unit_test_setup(a_failing_disk_is_not_called_full, set_up),
+        cmocka_unit_test_setup(a_failed_card_is_given_up_only_after_its_data, set_up),
         cmocka_unit_test_setup(the_command_of_a_trouble_is_the_next_step, set_up),
         cmocka_unit_test_setup(a_silent_router_comes_before_other_notes, set_up),
         cmocka_unit_test_setup(a_dead_pi_does_not_hide_a_silent_router, set_up),
