@@ -1,11 +1,13 @@
-"""Pis whose state is on an ext4 card of their own, which can fill up, and which loses unsynced
-writes at a power cut."""
+"""Pis whose state is on an ext4 card of their own, which can fill up or fail, and which loses
+unsynced writes at a power cut."""
 
 import contextlib
 import fcntl
 import os
 import signal
 import struct
+from collections.abc import Iterator
+from pathlib import Path
 
 import flock
 from flock import run
@@ -21,7 +23,7 @@ def insert(pi: flock.Pi) -> None:
     # Not mount's own loop device: it would take that of the ejected card, if that is still open.
     device = run("losetup", "--find", "--show", pi.folder / "card").stdout.strip()
     try:
-        run("mount", "-o", "commit=600", device, pi.state)
+        run("mount", "-o", "commit=600,errors=remount-ro", device, pi.state)
     finally:
         run("losetup", "--detach", device)
 
@@ -74,6 +76,25 @@ def fill(pi: flock.Pi) -> None:
 
 def make_room(pi: flock.Pi) -> None:
     (pi.state / "filler").unlink()
+
+
+def make_read_only(pi: flock.Pi) -> None:
+    """As ext4 does after an error."""
+    assert pi.state.is_mount()
+    device = Path(run("findmnt", "-no", "SOURCE", pi.state).stdout.strip()).name
+    assert device.startswith("loop")
+    Path("/sys/fs/ext4", device, "trigger_fs_error").write_text("a test")
+
+
+@contextlib.contextmanager
+def hung(pi: flock.Pi) -> Iterator[None]:
+    """Every change of a file waits, and not even SIGKILL ends that."""
+    assert pi.state.is_mount()
+    run("fsfreeze", "--freeze", pi.state)
+    try:
+        yield
+    finally:
+        run("fsfreeze", "--unfreeze", pi.state)
 
 
 class Flock(flock.Flock):

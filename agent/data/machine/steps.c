@@ -34,6 +34,11 @@ static void explain_failure(struct data_job *job, enum operation_step step, cons
         outcome = "Nothing has changed. If this Pi's card is full, export it on another Pi";
     else if (cause != NULL && cause->code == ERR_NOSPACE)
         outcome = "Nothing has changed. agentctl data shows what could be removed";
+    else if (cause != NULL && cause->code == ERR_CORRUPT && data_job_source(job) != NULL)
+        outcome = "Nothing has changed. agentctl data restore goes back to a copy";
+    else if (cause != NULL && node_yields(job->machine->node) &&
+             job->operation.type == OPERATION_EXPORT)
+        outcome = "Nothing has changed. This Pi's card has failed, so export it on another Pi";
     err_set(&job->err, ERR_IO, "%.*s of %s: %s. %s",
             (int)strcspn(operation_type_name(job->operation.type), "-"),
             operation_type_name(job->operation.type), job->name,

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/data/copy/os_copies.h"
+#include "agent/data/copy/transfer/os_rescue.h"
 #include "agent/data/copy/transfer/os_rsync.h"
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/sys/os_clock.h"
@@ -29,6 +30,7 @@ struct receiver {
     size_t copy_count;
     struct text excludes;
     bool has_databases;
+    bool is_rescue;                    /* the disk of the source has failed */
     uint64_t files, bytes, disk_bytes; /* of the source */
     uint64_t max_bytes;
     struct copy_info result;
@@ -68,6 +70,7 @@ static int receive_plan(struct receiver *r, struct err *err)
     static const char *const suffixes[] = {"", "-wal", "-shm", "-journal"};
     struct relay_message message;
     const char *at = message.text;
+    uint64_t has_failed;
     int rc;
 
     for (unsigned n = 0; (rc = relay_receive(r->transfer->relay, &message, err)) == ERR_NONE &&
@@ -80,6 +83,7 @@ static int receive_plan(struct receiver *r, struct err *err)
     if (message.type != RELAY_PLAN || !copy_read_number(&at, &r->files) ||
         !copy_read_number(&at, &r->bytes) || !copy_read_number(&at, &r->disk_bytes))
         return relay_unexpected(&message, err);
+    r->is_rescue = copy_read_number(&at, &has_failed) && has_failed != 0;
     r->has_databases = r->excludes.size > 0;
     rsync_exclude_others(&r->excludes, r->request->only);
     return r->excludes.failed ? err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM)) : ERR_NONE;
@@ -268,7 +272,8 @@ static int finish_copy(struct receiver *r, struct err *err)
     rc = choose_time(r, &info->time, err);
     if (rc == ERR_NONE)
         rc = os_copies_commit(r->dir, info, err);
-    return rc == ERR_NONE ? os_copies_prune(r->dir, &retention, err) : rc;
+    /* Not all damage can be found, so a copy from a failed disk pushes out no other. */
+    return rc == ERR_NONE && !r->is_rescue ? os_copies_prune(r->dir, &retention, err) : rc;
 }
 
 static int receive_locked(struct receiver *r, struct err *err)
@@ -290,6 +295,8 @@ static int receive_locked(struct receiver *r, struct err *err)
         rc = check_space(r, err);
     if (rc == ERR_NONE)
         rc = fetch_files(r, err);
+    if (rc == ERR_NONE && r->is_rescue)
+        rc = os_rescue_check(r->transfer->state_dir, r->request->source, r->target, r->dir, err);
     if (rc == ERR_NONE)
         rc = r->staged ? finish_staged(r, err) : finish_copy(r, err);
     if (rc != ERR_NONE)

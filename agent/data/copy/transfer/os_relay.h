@@ -13,7 +13,7 @@
 enum relay_type {
     RELAY_READY = 'A',    /* R: the target is locked */
     RELAY_DATABASE = 'X', /* S: the path of a SQLite file of which it has made a snapshot */
-    RELAY_PLAN = 'P',     /* S: "FILES BYTES DISK-BYTES" */
+    RELAY_PLAN = 'P',     /* S: "FILES BYTES DISK-BYTES", and " 1" if its disk has failed */
     RELAY_SERVE = 'N',    /* R: "snapshots" or "files"; an rsync session follows */
     RELAY_DATA = 'D',     /* both: bytes of rsync */
     RELAY_PROGRESS = 'G', /* R: "BYTES" */

@@ -12,6 +12,7 @@
 #include "agent/data/copy/transfer/os_transfer.h"
 #include "agent/overlay/os_layer.h"
 #include "agent/overlay/os_overlay.h"
+#include "agent/sys/os_disk_probe.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
 
@@ -19,6 +20,8 @@ struct sender {
     const struct transfer *transfer;
     const struct copy_request *request;
     bool is_copy;
+    bool has_failed_disk; /* that of the state directory */
+    bool is_rescue;       /* the source is a folder on that disk */
     char source[PATH_MAX];
     char snapshots[PATH_MAX]; /* "" until a SQLite file is found */
     uint64_t budget;          /* bytes that further snapshots may take */
@@ -61,7 +64,7 @@ static const char *choose_snapshot_place(struct sender *s)
     (void)os_folder_space(s->transfer->state_dir, &size, &on_card, NULL);
     (void)os_folder_space(s->transfer->run_dir, &size, &in_memory, NULL);
     s->budget = in_memory / 2 < memory_max ? in_memory / 2 : memory_max;
-    if (s->budget > on_card)
+    if (s->budget > on_card || s->has_failed_disk)
         return s->transfer->run_dir;
     s->budget = UINT64_MAX;
     return s->transfer->state_dir;
@@ -134,7 +137,7 @@ static int plan_entry(void *context, const struct tree_entry *entry, struct err 
     s->files += !S_ISDIR(st->st_mode);
     s->bytes += S_ISREG(st->st_mode) ? (uint64_t)st->st_size / links : 0;
     s->disk_bytes += (uint64_t)st->st_blocks * 512 / links;
-    if (s->is_copy || !s->request->live || !os_sqlite_has_header(entry))
+    if (s->is_copy || s->is_rescue || !s->request->live || !os_sqlite_has_header(entry))
         return ERR_NONE;
     if (s->snapshots[0] == '\0')
         rc = prepare_snapshots(s, err);
@@ -148,15 +151,26 @@ static int plan_entry(void *context, const struct tree_entry *entry, struct err 
     return relay_send(s->transfer->relay, RELAY_DATABASE, entry->path, err);
 }
 
+/* Nothing can change a folder on a disk that refuses writes. So a database and its logs are as
+ * after a power cut, and need no snapshot. */
+static void probe_disk(struct sender *s)
+{
+    s->has_failed_disk =
+        os_disk_failure(os_disk_probe(s->transfer->state_dir, DISK_PROBE_OPEN)) != NULL;
+    s->is_rescue = s->has_failed_disk && !s->is_copy &&
+                   os_disk_failure(os_disk_probe(s->source, DISK_PROBE_TEMPORARY)) != NULL;
+}
+
 static int send_plan(struct sender *s, struct err *err)
 {
-    char text[64];
+    char text[80];
     int rc;
 
+    probe_disk(s);
     os_layer_read_caches(s->top, &s->caches);
     rc = os_folder_walk(s->top, 0, plan_entry, s, err);
-    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64, s->files, s->bytes,
-             s->disk_bytes);
+    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %" PRIu64 "%s", s->files, s->bytes,
+             s->disk_bytes, s->is_rescue ? " 1" : "");
     return rc == ERR_NONE ? relay_send(s->transfer->relay, RELAY_PLAN, text, err) : rc;
 }
 

@@ -19,7 +19,7 @@
 #define PAGE_MIN 512
 #define CHECK_TIMEOUT_S 21600 /* for one file, at idle priority */
 
-static bool starts_with_header(const struct tree_entry *entry)
+bool os_sqlite_starts_with_header(const struct tree_entry *entry)
 {
     char header[sizeof HEADER];
     struct stat st;
@@ -40,7 +40,7 @@ static bool starts_with_header(const struct tree_entry *entry)
 
 bool os_sqlite_has_header(const struct tree_entry *entry)
 {
-    return entry->stat.st_size % PAGE_MIN == 0 && starts_with_header(entry);
+    return entry->stat.st_size % PAGE_MIN == 0 && os_sqlite_starts_with_header(entry);
 }
 
 /* ---- the child ---- */
@@ -280,7 +280,7 @@ int os_sqlite_snapshot(const struct tree_entry *entry, const char *dir, uint64_t
 int os_sqlite_check(const struct tree_entry *entry, struct err *err)
 {
     int result = SQLITE_DONE;
-    int rc = starts_with_header(entry) ? run_child(entry, NULL, &result, err) : ERR_NONE;
+    int rc = os_sqlite_starts_with_header(entry) ? run_child(entry, NULL, &result, err) : ERR_NONE;
 
     if (rc != ERR_NONE || result == SQLITE_DONE || result == SQLITE_ERROR ||
         result == SQLITE_CANTOPEN || result == SQLITE_READONLY)

@@ -8,7 +8,8 @@
 #define SNAPSHOT_TIMEOUT_S 900 /* for one file */
 #define SNAPSHOT_MEMORY_MIB 64 /* for the snapshots of one folder on a full card */
 
-bool os_sqlite_has_header(const struct tree_entry *entry);
+bool os_sqlite_starts_with_header(const struct tree_entry *entry);
+bool os_sqlite_has_header(const struct tree_entry *entry); /* and has whole pages */
 
 /* Writes a snapshot of such a file to @dir/PATH with its owner, permissions
  * and time, sets *@made, and takes its bytes from *@budget. @dir must exist and belong to root
