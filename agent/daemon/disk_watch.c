@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <sys/statvfs.h>
 
-#include "agent/daemon/os_resident.h"
+#include "agent/runtime/os_resident.h"
 #include "agent/runtime/task.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_disk_probe.h"

@@ -247,11 +247,18 @@ void place_move(const struct desired_workload *workload, struct place_node *node
         if (owner[r] >= 0)
             scratch[owner[r]]++;
     for (uint32_t r = 0; r < workload->replicas; r++) {
+        int home = owner[r];
+
         if ((pinned != NULL && pinned[r]) || (owner[r] >= 0 && nodes[owner[r]].usable))
             continue;
         if (owner[r] >= 0)
             scratch[owner[r]]--;
         owner[r] = choose(&p, r);
+        if (owner[r] < 0 && home >= 0 && nodes[home].last_resort) {
+            owner[r] = home; /* which has set its requests aside already */
+            scratch[home]++;
+            continue;
+        }
         if (owner[r] < 0)
             continue;
         scratch[owner[r]]++;

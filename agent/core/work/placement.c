@@ -397,19 +397,6 @@ static bool place_singleton_anywhere(const struct work *work, const struct desir
     return is_placed;
 }
 
-/* The same for replicas. Their home has set their requests aside already. */
-static void move_replicas(const struct desired_workload *w, struct place_node *nodes, size_t count,
-                          uint32_t *scratch, const bool *pinned, int *owner)
-{
-    int home[DESIRED_REPLICAS_MAX];
-
-    memcpy(home, owner, w->replicas * sizeof *home);
-    place_move(w, nodes, count, scratch, pinned, owner);
-    for (uint32_t r = 0; r < w->replicas; r++)
-        if (owner[r] < 0 && home[r] >= 0 && nodes[home[r]].last_resort)
-            owner[r] = home[r];
-}
-
 /* Places ordinary replicas first, then singletons, then the workloads that share a folder. */
 static void place_workloads(struct work *work, struct placement *p, struct place_node *nodes,
                             uint32_t *scratch)
@@ -428,7 +415,7 @@ static void place_workloads(struct work *work, struct placement *p, struct place
                               ? owner[0] < 0
                               : !place_singleton_anywhere(work, w, nodes, p->node_count, owner);
             } else {
-                move_replicas(w, nodes, p->node_count, scratch, pinned, owner);
+                place_move(w, nodes, p->node_count, scratch, pinned, owner);
                 leave_gone_nodes(work, w, nodes, p->node_count, scratch, owner);
                 keep_from_settling(work, w, nodes, p->node_count, pinned, owner);
                 for (uint32_t r = 0; r < w->replicas; r++)

@@ -1,4 +1,4 @@
-#include "agent/daemon/os_resident.h"
+#include "agent/runtime/os_resident.h"
 
 #include <link.h>
 #include <stdbool.h>
