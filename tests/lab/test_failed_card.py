@@ -26,8 +26,8 @@ class ReadOnly(DataTest):
         return self.pi1.status()["summary"]
 
     def await_step(self, words):
-        return eventually(lambda: next((step["command"] for step in self.summary().get("commands", [])
-                                        if words in step["command"]), None), self.summary)
+        return eventually(lambda: [step["command"] for step in self.summary().get("commands", [])
+                                   if words in step["command"]], self.summary)[0]
 
     def follow(self, words, *options):
         command = shlex.split(self.await_step(words).removeprefix("sudo "))
@@ -93,7 +93,8 @@ class Hung(DataTest):
     def test_a_singleton_leaves_although_its_shim_hangs(self):
         self.flock.apply({"cluster.yaml": cluster(), "apps/web/vip.yaml": flock.VIP,
                           "apps/bot/app.yaml": workload(
-                              "bot", ["sh", "-c", "while sleep 1; do echo log; done"], singleton=True)})
+                              "bot", ["sh", "-c", "while sleep 1; do echo log; done"],
+                              singleton=True)})
         sick = next(pi for pi in self.flock.pis if dict(pi.processes()).get("bot.0"))
         well, pid = self.flock.other(sick), dict(sick.processes())["bot.0"]
         with card_lab.hung(sick):

@@ -6,7 +6,7 @@ static void note_failure(struct disk_health *disk, mono_t now, enum problem_code
 {
     if (!problem_is_disk_failure(disk->problem))
         disk->failures = mono_diff(now, disk->trusted_at) < DISK_FORGET_MS ? disk->failures + 1 : 1;
-    disk->problem = failure;
+    disk->problem = (uint8_t)failure;
 }
 
 static int64_t find_unsteady_ms(const struct disk_health *disk)
@@ -90,5 +90,5 @@ void disk_describe(const struct disk_health *disk, const char *dir, struct probl
                          "the disk of %.40s works again, but its SD card gets work back only after "
                          "%d %s without a failure",
                          dir, seconds < 60 ? seconds : seconds / 60, seconds < 60 ? "s" : "min");
-    out->code = (uint8_t)disk->problem;
+    out->code = disk->problem;
 }

@@ -31,7 +31,7 @@ struct disk_activity {
 
 struct disk_health { /* all zero at first */
     /* PROBLEM_GENERAL while it is sound; else a failure, or PROBLEM_DISK_UNSTEADY. */
-    enum problem_code problem;
+    uint8_t problem;
     enum disk_test running;
     struct disk_activity activity; /* at the last look */
     unsigned looks, stalled_looks, suspect_looks;
