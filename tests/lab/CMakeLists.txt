@@ -87,9 +87,11 @@ covey_schedule(SLOTS 2 TESTS lab.restore_points=300 lab.restore_points_offsite=9
 set_tests_properties(lab.restore_points PROPERTIES TIMEOUT 1800)
 add_test(NAME lab.whole_nodes COMMAND ${SYSTEM_PYTHON} -B
          ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> nodes)
-set_tests_properties(lab.whole_nodes PROPERTIES LABELS lab)
-covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800 lab.whole_nodes=1200)
-set_tests_properties(lab.whole_commands lab.whole_nodes PROPERTIES TIMEOUT 3600)
+add_test(NAME lab.whole_points COMMAND ${SYSTEM_PYTHON} -B
+         ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> points)
+set_tests_properties(lab.whole_nodes lab.whole_points PROPERTIES LABELS lab)
+covey_schedule(SLOTS 2 TESTS lab.whole_commands=1800 lab.whole_nodes=1200 lab.whole_points=900)
+set_tests_properties(lab.whole_commands lab.whole_nodes lab.whole_points PROPERTIES TIMEOUT 3600)
 
 # covey_short_form(SUBJECT CASE...): these cases of a journey are also the test lab.SUBJECT.short, so
 # that the default run tries the wiring of that subject.

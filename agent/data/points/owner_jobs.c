@@ -111,7 +111,7 @@ static void on_done(void *context, const struct uv_job_result *result)
     struct point_job *job = context;
 
     if (job->err.code == ERR_NONE && (result->signal != 0 || result->status != 0))
-        err_set(&job->err, ERR_IO, "agentctl points %s",
+        err_set(&job->err, ERR_IO, "the job %s",
                 result->timed_out ? "has taken too long" : result->why);
     end_job(job);
 }
@@ -131,7 +131,7 @@ static void start_process(struct point_job *job)
 
     snprintf(socket, sizeof socket, "%.4000s/agent.sock", self->config->run_dir);
     if (uv_job_start(self->loop, &spec, &job->process, &job->err) != ERR_NONE) {
-        err_wrap(&job->err, "agentctl cannot be started");
+        err_wrap(&job->err, "the job cannot be started");
         end_job(job);
     }
     free(order);

@@ -29,8 +29,8 @@ static const struct listing_entry *find_copy(const struct listing_item *folder, 
 static void print_command(FILE *out, const struct listing_entry *copy, const char *app)
 {
     if (app != NULL)
-        fprintf(out, "on %s: agentctl points restore %s %s --only files\n", copy->node, app,
-                copy->id);
+        fprintf(out, "on %s: agentctl points restore %s %s --only %s\n", copy->node, app, copy->id,
+                "files");
     else
         fprintf(out, "on %s: agentctl data restore %s %s\n", copy->node, copy->name, copy->id);
 }
