@@ -151,22 +151,6 @@ void builds_set(struct machine *m, const struct effect_builds *needed)
     world_task(m, TASK_BUILDS, CHECK_MS, m->life);
 }
 
-/* The invariant: a process that works is not stopped for a node that has built nothing yet. */
-void builds_check_stop(struct machine *m, const struct program *p)
-{
-    struct cluster *c = m->cluster;
-    const struct process *process = process_find(&m->node->work, p->name);
-    size_t heir;
-
-    if (process == NULL || process->instance->placement != PLACEMENT_ENDING ||
-        p->result[0] == '\0' || !process_healthy(m, p))
-        return;
-    heir = world_index(c, process->instance->moved_to);
-    if (heir != SIZE_MAX && c->machines[heir].builds.result_count == 0)
-        cluster_break(c, "pi%zu ends %s, which pi%zu has not built", m->index + 1, p->name,
-                      heir + 1);
-}
-
 /* ---- release steps ---- */
 
 static bool has_succeeded(const struct machine *m, uint64_t version)

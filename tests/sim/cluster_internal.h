@@ -531,7 +531,6 @@ void revisions_store(struct machine *m, const struct revisions *all);
 /* cluster_builds.c */
 void builds_set(struct machine *m, const struct effect_builds *needed);
 void builds_start(struct machine *m, struct program *p, const struct effect_start *start);
-void builds_check_stop(struct machine *m, const struct program *p);
 void builds_note_exit(struct machine *m, const struct program *p);
 void builds_task(struct machine *m);
 

@@ -46,12 +46,6 @@ BUGS = {
         "&& s->view->is_unwritten",
         "&& false",
     ),
-    "app-stops-for-a-card-that-builds": Bug(
-        "sim.new-card",
-        "agent/core/work/instance.c",
-        "&& cannot_run_yet(work, peer, instance)",
-        "&& false",
-    ),
     "untried-commit-is-good": Bug(
         "sim.revision-rules",
         "agent/core/work/trial/trial.c",

@@ -116,7 +116,6 @@ void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damag
 
 /* scenarios_disk.c */
 void play_disk_rules(struct scenario_run *run);
-void play_new_card(struct scenario_run *run);
 void play_disk_faults(struct scenario_run *run);
 
 /* scenarios_everything.c */

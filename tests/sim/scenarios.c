@@ -530,7 +530,6 @@ const struct scenario scenarios[] = {
      play_data_router},
     {"standby", "a workload with spec.pair loses no acknowledged commit, whatever happens", 2, 0.04,
      false, play_pair_faults},
-    {"new-card", "a new card takes no app until it has built it", 2, 0, false, play_new_card},
     {"disk-rules", "disks stall, hang and refuse writes, one case after the other", 2, 0, false,
      play_disk_rules},
     {"disks", "failing disks and all other faults lose no commit of a pair", 2, 0.1, false,

@@ -7,8 +7,6 @@
 #define HUNG_MS 30000    /* within which another node has the work of a hung disk */
 #define REFUSED_MS 10000 /* the same for a disk that refuses writes */
 #define QUIET_MS 45000
-#define SLOW_BUILD_MS 150000
-#define SETTLE_MS 1800000 /* several such builds, of which some lack the network */
 
 static void require(struct cluster *c, bool holds, const char *otherwise)
 {
@@ -173,20 +171,4 @@ void play_disk_faults(struct scenario_run *run)
         repair(c);
     }
     expect_commits(c, QUIET_MS, "after all faults");
-}
-
-/* cluster_builds.c checks each stop. */
-void play_new_card(struct scenario_run *run)
-{
-    struct cluster *c = run->cluster;
-    struct cluster_spec spec = {.revision = 1, .replicas = 2, .probed = true, .sources = 1};
-
-    cluster_push(c, 0, &spec);
-    cluster_settle(c, SETTLE_MS);
-    cluster_run(c, QUIET_MS);
-    cluster_set_chances(c, &(struct cluster_chances){.build_ms = SLOW_BUILD_MS});
-    cluster_damage_card(c, 1, CLUSTER_REPLACED);
-    cluster_run(c, SLOW_BUILD_MS);
-    require(c, cluster_ready(c, "rest-api") == 2, "a replica is down while the new card builds");
-    cluster_settle(c, SETTLE_MS);
 }

@@ -10,7 +10,6 @@
 #include "agent/core/work/update/copy_before.h"
 #include "agent/core/work/update/recreate.h"
 #include "agent/core/work/update/update_copy.h"
-#include "agent/desired/versions.h"
 
 #define MOVE_CHECK_MS 500 /* interval between checks of a move that waits for a commit */
 
@@ -272,30 +271,6 @@ static bool is_unsettled(const struct work *work, const struct peer *peer, const
              outdated_read(work, peer, name, there)));
 }
 
-/* Whether @peer lacks the commit, a package, a mount or the build of @instance. It publishes what
- * the instance waits for before the instance itself. */
-static bool cannot_run_yet(const struct work *work, const struct peer *peer,
-                           const struct instance *instance)
-{
-    struct value_instance there;
-    char step[VALUE_STEP_MAX];
-
-    if (!instance_read(work, peer->id, instance->name, &there))
-        return peer->commit.commit[0] == '\0' || prerequisites_peer_installs(work, peer);
-    if (there.state != VALUE_WAITING)
-        return false;
-    if (flock_schema(work->flock, peer) < SCHEMA_0_6) /* it does not tell its waits apart */
-        return prerequisites_peer_installs(work, peer);
-    return waits_read(work->flock, peer, instance->name, there.reason, step) != VALUE_WAIT_NONE;
-}
-
-/* Whether @instance moves only to spread the load, as to a node that has joined or returned. */
-static bool may_stay(const struct work *work, const struct instance *instance)
-{
-    return !flock_self(work->flock)->facts.draining &&
-           work_may_run(work, instance->workload, work->core->config.self);
-}
-
 /* Whether a moving instance may stop: the new node has it ready, or the time is up. A cron run is
  * always left to finish. A workload that starts first waits for the verdict on a commit, and after
  * a pause of this agent until it knows whether the new node is still there. */
@@ -308,10 +283,6 @@ static bool is_move_done(struct work *work, struct instance *instance)
     assert(instance->placement == PLACEMENT_AWAY && instance->workload != NULL);
     if (instance->workload->cron || !supervise_alive(&instance->process->machine))
         return !supervise_alive(&instance->process->machine);
-    if (is_present && may_stay(work, instance) && cannot_run_yet(work, peer, instance)) {
-        instance->away_since = work->core->now;
-        return instance_reached(work, instance, mono_add(work->core->now, MOVE_CHECK_MS));
-    }
     if (unsaved_applies(instance->workload))
         return unsaved_may_leave(work, instance);
     if (!is_present || !instance_read(work, instance->moved_to, instance->name, &value))

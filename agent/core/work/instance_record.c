@@ -50,15 +50,12 @@ static enum value_wait find_wait(const struct work *work, const struct instance 
     const struct desired_workload *w = instance->workload;
     bool waits = process_has_reason(instance_newest(instance), REASON_WAITS) ||
                  process_has_reason(instance->process, REASON_NO_MAJORITY);
-    bool cannot_run =
-        instance->published.state == VALUE_WAITING &&
-        (instance->unprovided || process_has_reason(instance->process, REASON_BEHIND));
 
-    if (w == NULL || !(waits || cannot_run))
+    if (w == NULL || !waits)
         return VALUE_WAIT_NONE;
     if (prerequisites_awaits_packages(work, w))
         return VALUE_WAIT_PACKAGES;
-    return w->cron || cannot_run ? VALUE_WAIT_OTHER : VALUE_WAIT_NONE;
+    return w->cron ? VALUE_WAIT_OTHER : VALUE_WAIT_NONE;
 }
 
 /* Picks the most important message about @process. */
