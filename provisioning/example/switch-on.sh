@@ -91,14 +91,15 @@ update_postgres() {
     grep -qs '^verify)' apps/postgres/files/postgres.sh || return 0
     [ -e apps/postgres/files/settings.conf ] ||
         echo "# PostgreSQL's settings, as in postgresql.conf." >apps/postgres/files/settings.conf
-    loader=
-    [ ! -e apps/postgres/files/load.sh ] || loader='session.sh dump.sh load.sh functions.sh'
-    awk -v BINMODE=3 -v loader="$loader" 'function add(word, text) { if (index(all, word) == 0) { gsub(/\n/, cr "\n", text); print text cr } }
+    scripts=
+    [ ! -e apps/postgres/files/load.sh ] || scripts='session.sh dump.sh load.sh functions.sh'
+    [ ! -e apps/postgres/files/rewind.sh ] || scripts="$scripts rewind.sh"
+    awk -v BINMODE=3 -v scripts="$scripts" 'function add(word, text) { if (index(all, word) == 0) { gsub(/\n/, cr "\n", text); print text cr } }
         function hook(name) { add(" " name ":", "    " name ":\n      exec: {command: [/bin/sh, \"${file:postgres.sh}\", " name "]}") }
         NR == FNR { if ($0 !~ /^ *# [^-]/) all = all $0; next }
         { print; cr = /\r$/ ? "\r" : "" }
         /^  files: *\r?$/ { add("settings.conf", "    - {path: settings.conf, source: settings.conf, template: false}") }
-        /^  files: *\r?$/ { for (i = split(loader, names); i > 0; i--) add(names[i], "    - {path: " names[i] ", source: " names[i] ", template: false}") }
+        /^  files: *\r?$/ { for (i = split(scripts, names); i > 0; i--) add(names[i], "    - {path: " names[i] ", source: " names[i] ", template: false}") }
         /^  env: *\r?$/ { add("BACKUP_PASSWORD", "    - {name: BACKUP_PASSWORD, value: \"${secret:postgres-backup/password}\"}") }
         /^    exec: .*backup\.sh.*\} *\r?$/ { hook("restore"); hook("verify") }
         ' $postgres $postgres >$postgres.new

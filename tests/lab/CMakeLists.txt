@@ -32,7 +32,7 @@ covey_schedule(SLOTS 1 TESTS
   lab.isolation=45 lab.join=40 lab.keys=65 lab.leave=55 lab.names=105 lab.network=70
   lab.paths=55 lab.people=45 lab.points=45 lab.pool=40 lab.push=75 lab.remote=65
   lab.remotes=50 lab.replace=55 lab.smartbiz=90)
-covey_schedule(SLOTS 2 TESTS lab.links=150 lab.links_queues=150 lab.links_single=90 lab.log_archive=120)
+covey_schedule(SLOTS 2 TESTS lab.links=150 lab.links_queues=150 lab.links_single=90 lab.log_archive=120 lab.log_archive_update=90)
 covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130 lab.links_neighbours=90)
 covey_schedule(SLOTS 1 TESTS lab.dhcp=50 lab.one_pi_off=40 lab.data_default=40)
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
@@ -78,7 +78,7 @@ set_tests_properties(lab.lego5 lab.oauth2_proxy PROPERTIES LABELS "lab;long")
 set_tests_properties(lab.previous_release lab.app_upgrade PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 3 TESTS lab.previous_release=300)
 set_tests_properties(lab.revisions_upgrade lab.older_cluster lab.going_back lab.findings
-                     lab.links_older lab.restore_points_older
+                     lab.links_older lab.restore_points_older lab.log_archive_update
                      PROPERTIES LABELS "lab;long" TIMEOUT 1800)
 covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70 lab.older_cluster=150)
 covey_schedule(SLOTS 1 TESTS lab.findings=90)

@@ -126,6 +126,8 @@ class Postgres(CardTest, LinkTest):
         new = self.flock.other(old)
         self.flock.power_off(old)
         eventually(lambda: new.status()["pairs"][0]["primary"] == new.name, new.headline)
+        (old.state / "instances/postgres.0/data/standby.signal").touch()  # so it is not rewound
+        shutil.chown(old.state / "instances/postgres.0/data/standby.signal", "postgres")
         leave_free(old, 85)
         self.flock.power_on(old)
         eventually(lambda: "a copy of the primary needs" in new.text("status"), new.headline)

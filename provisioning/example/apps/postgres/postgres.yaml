@@ -31,6 +31,7 @@ spec:
     - {path: links.sh, source: links.sh, template: false}
     - {path: db.sh, source: db.sh, template: false}
     - {path: archive, source: archive, template: false}
+    - {path: rewind.sh, source: rewind.sh, template: false}
     - {path: links, source: links, onChange: Hook}
   env:
     - {name: POSTGRES_USER, value: covey}

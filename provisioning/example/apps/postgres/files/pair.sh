@@ -97,7 +97,7 @@ write_settings() {
 hostssl replication covey_replication samenet scram-sha-256
 host replication covey_replication all reject
 host all covey_replication all reject
-hostssl postgres,replication covey_pair samenet scram-sha-256
+hostssl postgres,covey_rewind,replication covey_pair samenet scram-sha-256
 host all,replication covey_pair all reject
 EOF
     cat >"$settings/postgresql.conf" <<EOF
@@ -291,6 +291,9 @@ require_room_for_copy() {
 # The copy gets its name only when it is complete. The folder before it is kept until the next copy.
 copy_primary() {
     [ ! -d "$data" ] || rm -rf "$data.former"
+    discard_unfinished_copy
+    echo "SET synchronous_commit = local; SET client_min_messages = warning;
+          DROP DATABASE IF EXISTS covey_rewind WITH (FORCE)" | admin || : # left by a power cut in rewind.sh
     require_room_for_copy
     said=$("$bin/pg_basebackup" -d "$(primary)" -D "$data.copy" --no-password --no-manifest --checkpoint=fast \
         --compress=server-zstd:1 --max-rate="${COPY_RATE:-32M}" 2>&1) || {
@@ -310,10 +313,21 @@ has_former_limits() {
     return 1
 }
 
+# Without a data folder, the empty one stays, so that "init" never makes a new database.
+discard_unfinished_copy() {
+    rm -rf "$settings/rewind"
+    mkdir -p "$data.copy"
+    find "$data.copy" -mindepth 1 -delete
+    [ ! -d "$data" ] || rmdir "$data.copy"
+}
+
+rewind() {
+    [ -e "$CONFIG_DIR/rewind.sh" ] && (log_in remembered && /bin/sh "$CONFIG_DIR/rewind.sh" "$bin" "$(primary)")
+}
+
 follow() {
     match_primary
-    rm -rf "$data.copy"
-    [ -d "$data" ] || mkdir "$data.copy" # see init
+    discard_unfinished_copy
     [ "$(free_kb)" -ge $ROOM_KB ] || fail "the disk is full: a standby needs $((ROOM_KB / 1024)) MB of free space"
     note_primary
     # PostgreSQL itself refuses to stream onto a folder that has diverged. Covey then asks for a copy.
@@ -321,7 +335,7 @@ follow() {
     if grep -qsx "$major" "$data/PG_VERSION"; then
         carry_settings stopped || echo "the settings are carried over later"
         write_settings
-        has_former_limits || clean=$PAIR_CLEAN
+        if ! has_former_limits && { [ "$PAIR_CLEAN" = yes ] || rewind; }; then clean=yes; fi
     fi
     [ "$clean" = yes ] || copy_primary
     touch "$data/standby.signal"
