@@ -21,7 +21,8 @@ from pair_systems import PIS, Covey
 
 ROWS = 5000 if SMOKE else 590000  # 100 MB with the index
 FILL = f"""CREATE TABLE orders (id int PRIMARY KEY, note text);
-INSERT INTO orders SELECT n, md5(n::text) || repeat(' an order', 9) FROM generate_series(1, {ROWS}) n;
+INSERT INTO orders SELECT n, md5(n::text) || repeat(' an order', 9)
+FROM generate_series(1, {ROWS}) n;
 """
 # As PostgreSQL's manual does it, from the same files: $1 is the server's $HOME, and $2 the time.
 BY_HAND = """

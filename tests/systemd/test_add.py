@@ -69,7 +69,8 @@ def describe_failover():
 
 
 class Add(TwoPis):
-    more_packages = ("postgresql", "zstd", "rabbitmq-server", "prometheus", "prometheus-alertmanager",
+    more_packages = ("postgresql", "zstd", "rabbitmq-server", "prometheus",
+                     "prometheus-alertmanager",
                      "python3-venv")
 
     def test_the_example_and_an_app_with_a_database(self):
