@@ -22,8 +22,10 @@ static void explain_failure(const struct context *context, const struct app_link
 {
     json_t *status = client_get(context, "/v1/status", NULL);
     const json_t *server = member_find(json_object_get(status, "apps"), "name", link->server);
+    const json_t *pair = member_find(json_object_get(status, "pairs"), "name", link->server);
+    bool is_down = server != NULL && member_integer(server, "ready") == 0;
 
-    if (server != NULL && member_integer(server, "ready") == 0)
+    if (is_down || member_is(pair, "state", "waiting"))
         dprintf(fd, "%s is not ready. See: status\n", link->server);
     json_decref(status);
 }
