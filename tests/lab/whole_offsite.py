@@ -111,7 +111,8 @@ def adds_snapshot(verb: str) -> Row:
 CREATED = Point("the new repository", lambda lab: (lab.noted["repository"] / "config").exists(),
                 takes_effect=True)
 STORED = Point("the stored request", has_request, takes_effect=True)
-FETCHED = Point("the first copy", lambda lab: any(lab.pi1.state.glob("data/copies/first.0/**/note")),
+FETCHED = Point("the first copy",
+                lambda lab: any(lab.pi1.state.glob("data/copies/first.0/**/note")),
                 takes_effect=True)
 HALF_BACK = Point("the first folder",
                   lambda lab: (lab.pi1.state / "instances/first.0/note").exists(),
