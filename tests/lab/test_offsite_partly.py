@@ -47,8 +47,9 @@ class Slow(LinkTest):
     def test_an_app_that_has_run_out_of_time_is_tried_again(self) -> None:
         plug_in_disk(self)
         loaded = self.flock.folder / "loaded"
-        backup = {"exec": {"command": ["sh", "-c", 'echo rows >"$HOME/note"']}, "restore": {"exec": {
-            "command": ["sh", "-c", f'until test -e {loaded}; do sleep 1; done; touch "$HOME/note"']}}}
+        load = f'until test -e {loaded}; do sleep 1; done; touch "$HOME/note"'
+        backup = {"exec": {"command": ["sh", "-c", 'echo rows >"$HOME/note"']},
+                  "restore": {"exec": {"command": ["sh", "-c", load]}}}
         cluster = (self.flock.desired / "cluster.yaml").read_text()
         self.flock.apply(diary("server", backup=backup) | diary("client", dependsOn=["server"]) | {
             "cluster.yaml": cluster.replace("sync: {", "sync: {healthTimeoutSeconds: 20, ")})
