@@ -26,31 +26,7 @@ static const struct listing_entry *find_copy(const struct listing_item *folder, 
     return NULL;
 }
 
-static void print_command(FILE *out, const struct listing_entry *copy, const char *app)
-{
-    if (app != NULL)
-        fprintf(out, "on %s: agentctl points restore %s %s --only %s\n", copy->node, app, copy->id,
-                "files");
-    else
-        fprintf(out, "on %s: agentctl data restore %s %s\n", copy->node, copy->name, copy->id);
-}
-
-/* The app of @folder if it has no other one, and all nodes can restore its points; or NULL. */
-static const char *find_app(const struct context *context, const json_t *workloads,
-                            const struct listing *list, const struct listing_item *folder)
-{
-    const char *app = member_string(member_find(workloads, "name", folder->workload), "app");
-
-    for (const struct listing_item *item = list->items; item < list->items + list->count; item++)
-        if (item != folder && member_is(member_find(workloads, "name", item->workload), "app", app))
-            return NULL;
-    if (app[0] == '\0' || folder->backup == LISTING_BACKUP_DUMP)
-        return NULL;
-    return cluster_knows(context, SCHEMA_0_6) ? app : NULL;
-}
-
-static void print_folder(FILE *out, const struct listing_item *folder, const char *app,
-                         const char *prefix)
+static void print_folder(FILE *out, const struct listing_item *folder, const char *prefix)
 {
     const char *name = folder->name;
     const struct listing_entry *copy = find_copy(folder, folder->copy_before);
@@ -58,22 +34,19 @@ static void print_folder(FILE *out, const struct listing_item *folder, const cha
 
     fprintf(out, "%sthe failed version may have changed the data folder of %s on %s. ", prefix,
             name, folder->node);
-    if (copy != NULL) {
-        fputs("The newest copy from before is ", out);
-        print_command(out, copy, app);
-    } else if (folder->before_update || folder->copies != NULL) {
+    if (copy != NULL)
+        fprintf(out, "The newest copy from before is on %s: agentctl data restore %s %s\n",
+                copy->node, name, copy->id);
+    else if (folder->before_update || folder->copies != NULL)
         fprintf(out, "No copy from before is known: see agentctl data list %s\n", name);
-    } else {
+    else
         fprintf(out, "No copy from before is known. \"backup: {beforeUpdate: true}\" makes one "
                      "before each update; a pushed app gets that from agentctl protect\n");
-    }
-    if (first != NULL && first != copy) {
+    if (first != NULL && first != copy)
         fprintf(out,
                 "%searlier versions have failed on that folder too. The copy from before the first "
-                "of them is ",
-                prefix);
-        print_command(out, first, app);
-    }
+                "of them is on %s: agentctl data restore %s %s\n",
+                prefix, first->node, name, first->id);
 }
 
 /* The labels of the stored restore points of @app (points/timeline.h), the newest first. */
@@ -156,27 +129,23 @@ static json_t *print_points(const struct context *context, const json_t *record,
 void failed_data_print(const struct context *context, const json_t *record, const char *prefix)
 {
     const json_t *folders = json_object_get(record, "ranOnData");
-    json_t *named = print_points(context, record, prefix), *status = NULL;
+    json_t *named = print_points(context, record, prefix);
     struct listing list = {0};
 
-    if (json_array_size(folders) > 0) {
+    if (json_array_size(folders) > 0)
         (void)client_get_data(context, "/v1/data", &list, NULL);
-        status = client_get(context, "/v1/status", NULL);
-    }
     for (size_t i = 0; i < list.count; i++) {
         const struct listing_item *folder = &list.items[i];
 
         if (folder->data == LISTING_KEEP && folder->claim.exists &&
             listing_has_name(folders, folder->name) && !listing_has_name(named, folder->workload))
-            print_folder(stderr, folder,
-                         find_app(context, json_object_get(status, "apps"), &list, folder), prefix);
+            print_folder(stderr, folder, prefix);
     }
     if (member_true(record, "ranOnMoreData"))
         fprintf(stderr, "%sit has run on more folders than its record holds: see agentctl data\n",
                 prefix);
     listing_free(&list);
     json_decref(named);
-    json_decref(status);
 }
 
 static bool is_down_after_failure(const json_t *status, const json_t *workload)
@@ -215,7 +184,7 @@ void failed_data_print_down(const struct context *context, const json_t *status)
         if (was_tried && !listing_has_name(named, folder->workload) &&
             is_down_after_failure(status, member_find(workloads, "name", folder->workload))) {
             printf("\nIf %s stays down after its rollback:\n", folder->workload);
-            print_folder(stdout, folder, find_app(context, workloads, &list, folder), "  ");
+            print_folder(stdout, folder, "  ");
         }
     }
     listing_free(&list);
