@@ -56,7 +56,7 @@ static bool has_waiting_pair(const struct status *status)
     return false;
 }
 
-/* One step at a time: the card is given up only when nothing needs it any more. While its Pi is
+/* One step at a time: the card is replaced only when nothing needs it any more. While its Pi is
  * absent, the summary adds the command that goes on without the card. */
 static void advise_on_card(const struct status *status, const struct status_node *node,
                            struct advice *next)

@@ -427,7 +427,7 @@ static void take_test(struct work *work, struct pair_copy *copy, int code)
     const struct pair *m = &copy->machine;
 
     if (!m->storing || copy->is_written || !mono_is_never(m->store_at))
-        return; /* the mark that it was for has been given up */
+        return; /* the mark that it was for was cancelled */
     /* A folder that is held may have been replaced since, and must not get this mark. */
     if (code != 0 || data_is_held(work->data, copy->instance)) {
         step_copy(work, copy, &(struct pair_event){.type = PAIR_STORED, .code = ERR_IO});

@@ -205,7 +205,7 @@ static bool has_same_workloads(const struct desired *a, const struct desired *b,
 }
 
 /* A failed setting stays in the branch, because the next one may correct it. One that changes no
- * workload, such as a password, cannot. It would fail too, and yet its Route might stay in force.
+ * workload, such as a password, cannot. It would fail too, and yet its Route might stay applied.
  */
 static int check_failed_setting(const struct context *context, const struct file_change *change,
                                 const struct attempt *attempt, struct err *err)

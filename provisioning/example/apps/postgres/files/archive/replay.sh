@@ -159,7 +159,7 @@ $(index plan "$seconds")
 EOF
     [ -n "$base" ] || refuse_time "$2"
     hold_files "$base"
-    [ "$moment" -eq "$seconds" ] || fraction=.999999 # the future stands for now
+    [ "$moment" -eq "$seconds" ] || fraction=.999999 # a future time means the present
     commit=$(find_last_commit "$from" "$to" "$((moment - skew))$fraction")
     if [ -n "$commit" ]; then replay "$base" "$commit" on; else replay "$base" "$(format_position "$from")" off; fi
     count=$(echo "SELECT count(*) FROM pg_database WHERE datname = :'name'" | sql -v name="$1")
