@@ -6,6 +6,7 @@ import fcntl
 import os
 import signal
 import struct
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -15,26 +16,38 @@ from flock import run
 EXT4_IOC_SHUTDOWN = 0x8004587D
 WITHOUT_FLUSH = 2
 BLOCK = 4096
+# Large enough that ext4 keeps more blocks for itself than agentd reserves.
+SIZE = "400M"
+BLKIO = Path("/sys/fs/cgroup/blkio")
+# A card of class A1 in a Pi 4.
+SPEED = {"write_bps": 10_000_000, "write_iops": 500, "read_bps": 40_000_000, "read_iops": 1500}
+HOLD_MAX_S = 300
 
 
 def insert(pi: flock.Pi) -> None:
-    """The journal is written only for an fsync, so a missing fsync always shows."""
+    """The journal is written only for an fsync, so a missing fsync always shows. What has reached
+    the card's file counts as stored, so no barrier needs to flush the machine's own disk."""
     pi.state.mkdir(exist_ok=True)
     # Not mount's own loop device: it would take that of the ejected card, if that is still open.
     device = run("losetup", "--find", "--show", pi.folder / "card").stdout.strip()
     try:
-        run("mount", "-o", "commit=600,errors=remount-ro", device, pi.state)
+        run("mount", "-o", "commit=600,nobarrier,errors=remount-ro", device, pi.state)
     finally:
         run("losetup", "--detach", device)
 
 
-def eject(pi: flock.Pi) -> None:
-    if not pi.state.is_mount():
-        return
+def give_errors(pi: flock.Pi) -> None:
+    """Every read and write fails with EIO."""
+    assert pi.state.is_mount()
     card = os.open(pi.state, os.O_RDONLY)
     fcntl.ioctl(card, EXT4_IOC_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
     os.close(card)
-    run("umount", "--lazy", pi.state)
+
+
+def eject(pi: flock.Pi) -> None:
+    if pi.state.is_mount():
+        give_errors(pi)
+        run("umount", "--lazy", pi.state)
 
 
 def take_snapshot(pi: flock.Pi) -> None:
@@ -46,12 +59,11 @@ def take_snapshot(pi: flock.Pi) -> None:
         run("cp", "--sparse=always", card, pi.folder / "snapshot")
 
 
-def replace(pi: flock.Pi) -> None:
+def replace(pi: flock.Pi, size: str = SIZE) -> None:
     """Gives the Pi an empty card."""
     eject(pi)
     (pi.folder / "card").unlink(missing_ok=True)
-    # Large enough that ext4 keeps more blocks for itself than agentd reserves.
-    run("mkfs.ext4", "-q", "-b", str(BLOCK), "-E", "lazy_itable_init=0", pi.folder / "card", "400M")
+    run("mkfs.ext4", "-q", "-b", str(BLOCK), "-E", "lazy_itable_init=0", pi.folder / "card", size)
     insert(pi)
 
 
@@ -87,22 +99,62 @@ def make_read_only(pi: flock.Pi) -> None:
 
 
 @contextlib.contextmanager
-def hung(pi: flock.Pi) -> Iterator[None]:
+def held(folder: Path, begin: str, end: str) -> Iterator[None]:
+    """Runs the shell command @begin in @folder, and @end afterwards. A process that waits for its
+    card cannot be killed. So a detached shell runs both, and ends the hold also when the test is
+    killed, when the card is unmounted, or after HOLD_MAX_S."""
+    script = (f"trap '' HUP INT TERM PIPE; {begin} && echo held || exec >&-; "
+              f"read -t {HOLD_MAX_S}; {end}")
+    with subprocess.Popen(["setsid", "--fork", "bash", "-c", script], cwd=folder, text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+        try:
+            assert shell.stdout.readline() == "held\n", f"{begin} has failed"
+            yield
+        finally:
+            shell.communicate()
+
+
+def hung(pi: flock.Pi) -> contextlib.AbstractContextManager[None]:
     """Every change of a file waits, and not even SIGKILL ends that."""
     assert pi.state.is_mount()
-    run("fsfreeze", "--freeze", pi.state)
-    try:
-        yield
-    finally:
-        run("fsfreeze", "--unfreeze", pi.state)
+    return held(pi.state, "fsfreeze --freeze .", "fsfreeze --unfreeze .")
+
+
+def make_group(pi: flock.Pi) -> Path:
+    """The card is slow or stalled only for the processes in this control group. With this name,
+    the lab removes it."""
+    group = BLKIO / ("covey" + str(pi.folder).replace("/", "-"))
+    group.mkdir(exist_ok=True)
+    return group
+
+
+def format_limits(pi: flock.Pi, limits: dict[str, int]) -> str:
+    """A shell command for the folder of the Pi's group. A limit of 0 is none."""
+    assert pi.state.is_mount()
+    device = pi.state.stat().st_dev
+    return " && ".join(f"echo {os.major(device)}:{os.minor(device)} {value} "
+                       f">blkio.throttle.{name}_device" for name, value in limits.items())
+
+
+def slow_down(pi: flock.Pi) -> None:
+    """Until the card is ejected."""
+    run("sh", "-c", format_limits(pi, SPEED), cwd=make_group(pi))
+
+
+def stalled(pi: flock.Pi) -> contextlib.AbstractContextManager[None]:
+    """A slow card finishes no request. Only a sync, or a read that misses the cache, waits."""
+    lift = format_limits(pi, dict.fromkeys(SPEED, 0))  # so that the kernel forgets the stall's debt
+    return held(make_group(pi), format_limits(pi, {"write_bps": 2, "read_bps": 2}),
+                f"{lift}; {format_limits(pi, SPEED)}")
 
 
 class Flock(flock.Flock):
     run_in_memory = True
+    card_size = SIZE
 
     def form(self) -> None:
         for pi in self.pis:
-            replace(pi)
+            replace(pi, self.card_size)
         super().form()
 
     def freeze(self, pis: tuple[flock.Pi, ...]) -> None:
