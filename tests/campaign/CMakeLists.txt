@@ -3,4 +3,4 @@ add_test(NAME campaign.rounds
 add_test(NAME campaign.checks
   COMMAND ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_checks.py $<TARGET_FILE_DIR:agentd>)
 set_tests_properties(campaign.rounds campaign.checks PROPERTIES LABELS "lab;long" TIMEOUT 1800)
-covey_schedule(SLOTS 2 TESTS campaign.rounds=240 campaign.checks=90)
+covey_schedule(SLOTS 2 TESTS campaign.rounds=360 campaign.checks=150)

@@ -9,11 +9,12 @@ from pathlib import Path
 import flock
 
 STORES = {"shop": "database", "notes": "file", "list": "memory"}  # see server.py
-NAMES = ("site", *STORES)
+WRITERS = STORES | {"orders": "postgres"}  # it has no data folder
+NAMES = ("site", *WRITERS)
 # A version whose name begins with one of these words fails at that step.
 DEFECTS = {"shop": ("build", "release", "crash"), "notes": ("crash",), "list": ("crash",)}
-INSTANCES = ["list.0", "notes.0", "only.0", "shop-worker.0", "shop.0", "site.0", "site.1",
-             "welcome.0", "welcome.1"]
+INSTANCES = ["list.0", "notes.0", "only.0", "orders.0", "shop-worker.0", "shop.0", "site.0",
+             "site.1", "welcome.0", "welcome.1"]
 LOCKED = "agent-seccomp"  # by the singleton: a file that it sees on every Pi
 OVERLAP = 99  # the singleton's exit code if another of its processes holds their lock
 EARLIER = "an earlier version"  # the value of a rollback
@@ -30,7 +31,7 @@ def list_sources(name, version):
     if name == "site":
         return {"index.html": f"{version} none"}
     files = {"serve": SERVER, "version": version,
-             "Procfile": f"web: python3 -S serve {STORES[name]}\n"}
+             "Procfile": f"web: python3 -S serve {WRITERS[name]}\n"}
     if name == "shop":
         files["Procfile"] += "release: sh -e migrate\nworker: sh work\n"
         files |= {"migrate": MIGRATE, "work": "exec env VERSION=$(cat version) sleep 1d\n",

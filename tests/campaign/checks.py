@@ -59,6 +59,8 @@ class Checks:
             status = pi.status()
             if sum(node["state"] == "alive" for node in status["nodes"]) != len(self.house.pis):
                 return pi.headline()
+            if [pair["state"] for pair in status["pairs"]] != ["paired"]:
+                return pi.headline()
             revisions.append({app["app"]: (app["candidate"] or {}).get("state")
                               for app in status["revisions"] if app["app"] in apps.NAMES})
         if any(other != revisions[0] for other in revisions):
@@ -70,17 +72,23 @@ class Checks:
     def find_wrong_processes(self):
         """A replica without data may run on both Pis for minutes after one has returned."""
         names = [name for pi in self.house.pis for name in dict(pi.processes())
-                 if not name.startswith("tick")]
+                 if not name.startswith(("tick", "postgres"))]
         twice = {name for name in names
                  if names.count(name) > 1 and not name.startswith(("site", "welcome"))}
         if wrong := twice | (set(names) ^ set(apps.INSTANCES)):
             return f"missing or left over: {sorted(wrong)}"
         for name in apps.NAMES:
             self.client.get(name, seconds=5)
+        self.client.get("orders", "/add/settled", seconds=5)
         return None
 
     def converges(self):
         self.await_none("converges alone", self.find_unsettled)
+
+    def find_failed_card(self):
+        return [trouble["what"] for pi in self.house.pis
+                for trouble in pi.status().get("troubles", [])
+                if trouble.get("code") in ("DiskHangs", "DiskReadOnly", "DiskErrors")]
 
     def find_complaint(self):
         for pi in self.house.pis:
@@ -127,7 +135,7 @@ class Checks:
     # ---- no acknowledged write is lost ----
 
     def keeps_notes(self, app):
-        check = "no write is lost"
+        check = "no write is lost" if app.name in apps.STORES else "no PostgreSQL write is lost"
         began, acknowledged = time.monotonic(), app.notes.copy()
         missing = acknowledged.keys() - set(self.ask(check, app.name, "/notes"))
         times = [app.notes.pop(note) for note in missing]

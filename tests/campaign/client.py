@@ -11,13 +11,14 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import flock
-from apps import STORES, is_defective
+from apps import NAMES, WRITERS, is_defective
 from flock import eventually
 from house import require
 from https_lab import fetch_ca
+from outages import REQUEST_S, Outages
 
 ETH_P_ARP = 0x0806
-WRITE_PAUSE_S = 0.7
+WRITE_PAUSE_S = 1
 ARP_PAUSE_S = 0.2
 
 
@@ -30,10 +31,12 @@ class Client:
             cadata=eventually(lambda: fetch_ca(house, house.pi1), "the cluster has no CA"))
         self.written = 0
         self.done = threading.Event()
-        self.pool, self.tasks = ThreadPoolExecutor(len(STORES) + 1), []
+        self.outages = Outages(house)
+        self.pool, self.tasks = ThreadPoolExecutor(len(NAMES) + len(house.pis) + 1), []
 
     def start(self, apps):
-        self.tasks = [self.pool.submit(self.write_notes, apps[name]) for name in STORES]
+        self.tasks = [self.pool.submit(self.visit, app) for app in apps.values()]
+        self.tasks += [self.pool.submit(self.outages.watch, pi, self.done) for pi in self.house.pis]
         self.tasks.append(self.pool.submit(self.watch_holders))
 
     def stop(self):
@@ -64,15 +67,21 @@ class Client:
             raise flock.NoAnswer(f"{host}{path}: {answer.status} {text[:100]!r}")
         return text.split()
 
-    def write_notes(self, app):
+    def visit(self, app):
         for number in itertools.count():
             if self.done.wait(WRITE_PAUSE_S):
                 return
-            with contextlib.suppress(flock.NoAnswer):
-                version, _ = self.get(app.name, f"/add/{number}", seconds=4)
+            began, writes = time.monotonic(), app.name in WRITERS
+            try:
+                version, _ = self.get(app.name, f"/add/{number}" if writes else "/", REQUEST_S)
+            except flock.NoAnswer as error:
+                self.outages.note_failure(app.name, began, error)
+                continue
+            self.outages.note_success(app.name)
+            if writes:
                 app.notes[str(number)] = time.monotonic()
                 self.written += 1
-                require(not is_defective(version), "verdicts are true", f"{version} has served")
+            require(not is_defective(version), "verdicts are true", f"{version} has served")
 
     def watch_holders(self):
         """The kernels answer within the call that sends, so each answer belongs to its request."""

@@ -1,6 +1,8 @@
-"""The campaign's Pis: ext4 cards, a new boot id at each start, and commands that run on a Pi and so
-end with its power."""
+"""The campaign's Pis: slow ext4 cards, a new boot id at each start, and commands that run on a Pi
+and so end with its power."""
 
+import contextlib
+import ctypes
 import os
 import subprocess
 import threading
@@ -10,13 +12,17 @@ import uuid
 import app_lab
 import card_lab
 import flock
+import wifi_lab
 from flock import run
 
 COMMAND_S = 600  # a command that takes longer hangs
+CLONE_NEWNS = 0x20000
+HAS_SLOW_CARDS = card_lab.BLKIO.exists()
 ON_PI = """#!/bin/sh
 exec nsenter --net=/run/netns/{prefix}-"${{1#covey@}}" sh {folder}/sshd "$@"
 """
 WITH_BOOT_ID = 'mount --bind "$0" /proc/sys/kernel/random/boot_id; exec "$@"'
+IN_GROUP = 'echo $$ >"$0/cgroup.procs"; exec "$@"'
 
 
 class Violation(AssertionError):
@@ -32,11 +38,21 @@ def require(condition, check, detail):
         raise Violation(check, detail)
 
 
+def hide_mounts():
+    """No other process of the machine can then reach a card that hangs."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS) != 0:
+        raise OSError(ctypes.get_errno(), "unshare")
+    run("mount", "--make-rslave", "/")
+    run("mount", "--make-rshared", "/")  # with the agents' own namespaces
+
+
 class Pi(flock.Pi):
     is_on = True
+    card_fault = None  # the function of faults.py, while that lasts
 
     def __init__(self, house, name):
         super().__init__(house, name)
+        self.card_hold, self.wifi_hold = contextlib.ExitStack(), contextlib.ExitStack()
         self.change_boot_id()
 
     def change_boot_id(self):
@@ -46,11 +62,25 @@ class Pi(flock.Pi):
         if command[0] == flock.programs / "agentd":
             command = ("unshare", "--mount", "--propagation", "slave", "sh", "-ec", WITH_BOOT_ID,
                        self.folder / "boot_id", *command)
+            if HAS_SLOW_CARDS:
+                command = ("sh", "-ec", IN_GROUP, card_lab.make_group(self), *command)
         return super().inside(*command)
+
+    def start(self, wait=True):
+        if HAS_SLOW_CARDS:
+            card_lab.slow_down(self)
+        if self.address not in self.addresses():  # the lab boots a Pi with its first address
+            wifi_lab.change_address(self, flock.ADDRESS[self.name])
+        super().start(wait)
+
+    def release_card(self):
+        self.card_hold.close()
+        self.card_fault = None
 
 
 class House(card_lab.Flock):
     make_pi = Pi
+    card_size = "3G"
 
     def __init__(self, count):
         self.names = flock.Three.names[:count]
@@ -113,7 +143,7 @@ class House(card_lab.Flock):
 
     def check_agents(self):
         for pi in self.running():
-            if pi.process.poll() is not None:
+            if pi.process.poll() is not None and not pi.card_fault:
                 raise Violation("agentd runs", f"{pi.name}: {pi.log_tail(5)}")
 
     def freeze(self, pis):
@@ -121,6 +151,9 @@ class House(card_lab.Flock):
         super().freeze(pis)
         flock.kill_all(pid for pi in pis for name, pid in pi.processes() if name == "only.0")
         self.set_links(pis, "down")
+        for pi in pis:
+            pi.release_card()
+            pi.wifi_hold.close()
 
     def power_off(self, *pis):
         self.check_agents()
@@ -132,6 +165,18 @@ class House(card_lab.Flock):
         pi.change_boot_id()
         super().power_on(pi)
         pi.is_on = True
+
+    def take_card_out(self, pi):
+        """The Pi is off afterwards, and has an empty card."""
+        if pi.is_on:
+            self.power_off(pi)
+        card_lab.replace(pi, self.card_size)
+
+    def down(self):
+        for pi in self.pis:
+            pi.release_card()
+            pi.wifi_hold.close()
+        super().down()
 
     def set_links(self, pis, state):
         self.inside("ap", "ip", "-batch", "-",

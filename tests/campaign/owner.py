@@ -3,6 +3,7 @@ Covey has promised. A command takes a Pi, the name of an app and a random genera
 
 import itertools
 import re
+import signal
 import time
 
 import apps
@@ -11,6 +12,7 @@ from flock import eventually
 from house import require
 
 PATIENCE = ("--timeout", "240")
+RESCUES = ("data move", "data restore", "data promote")
 
 
 class Owner:
@@ -75,6 +77,9 @@ class Owner:
     def move_address(self, pi, _, random):
         self.house.agentctl(pi, "vip", "move", "front", random.choice(self.house.names))
 
+    def switch_over(self, pi, *_):
+        self.house.agentctl(pi, "data", "switchover", "postgres")
+
     def rotate_keys(self, *_):
         self.house.agentctl(self.key_holder, "keys", "rotate")
 
@@ -104,7 +109,7 @@ class Owner:
         """On each Pi, because not all may have heard of a suspension yet."""
         while self.to_undo:
             words = self.to_undo.pop()
-            for pi in self.house.pis:
+            for pi in self.house.running():
                 self.house.agentctl(pi, *words)
 
     def finish_moves(self):
@@ -123,6 +128,49 @@ class Owner:
             self.house.insist(self.house.pi1, *PATIENCE, "data", "backup", name)
         return began
 
+    def end_distrust(self):
+        """A card that has failed twice gets no work for ten minutes or more. The manual says that a
+        restart of agentd ends that wait."""
+        for pi in self.house.pis:
+            if any(trouble.get("code") == "DiskUnsteady" and trouble["node"] == pi.name and
+                   " min " in trouble["what"] for trouble in pi.status().get("troubles", [])):
+                self.house.note(f"agentd of {pi.name} is restarted")
+                pi.kill(signal.SIGTERM)
+                pi.start()
+
+    def recover(self, pi, words, copied):
+        """Runs a data command that Covey has named. A restore may lose the notes since @copied,
+        but nothing excuses a loss in PostgreSQL."""
+        name = words[2].removesuffix(".0")
+        may_lose = words[1] == "restore" and name in apps.STORES
+        span = self.apps[name].allow_loss(copied) if may_lose else [0, 0]
+        done = self.house.agentctl(pi, *PATIENCE, *words)
+        # Just after a move, the previous folder is the newest.
+        advice = re.search(r"agentctl (data restore \S+ aside-[\d-]+)", done.stderr)
+        if done.returncode != 0 and advice:
+            done = self.house.agentctl(pi, *PATIENCE, *advice[1].split())
+        span[1] = time.monotonic()
+        return done
+
+    def take_next_step(self, pi, copied):
+        """Does what the status of another Pi says about @pi, whose card has failed for good.
+        Returns those words, or None if only the replacement is left."""
+        self.undo()
+        survivor = self.house.other(pi)
+        summary = survivor.status()["summary"]
+        said = f"{summary['cause']} / {summary['next']}"
+        commands = [step["command"].partition("agentctl ")[2].split()
+                    for step in summary.get("commands", [])]
+        rescues = [words for words in commands if " ".join(words[:2]) in RESCUES]
+        is_silent = summary.get("code") == "PiAway"
+        if pi.is_on and (is_silent or f"switch {pi.name} off" in said):
+            self.house.power_off(pi)  # the card would still fail, so it is left off
+        elif rescues:
+            self.recover(survivor, rescues[0], copied)
+        elif is_silent or ["node", "replace", pi.name] in commands:
+            return None
+        return said
+
     def replace_card(self, pi, copied):
         """As docs/nodes.md says: one command, one join, and the restores that Covey names."""
         if pi is self.key_holder:
@@ -134,20 +182,17 @@ class Owner:
         self.house.insist(pi, "join", "-", text=token)
         self.house.insist(survivor, *PATIENCE, "wait", f"members={len(self.house.pis)}")
         self.undo()
-        waiting = [item["workload"] for item in survivor.items("data")
-                   if item["state"] == "waiting"]
-        for name in waiting:
-            span = self.apps[name].allow_loss(copied)
-            done = self.house.agentctl(survivor, *PATIENCE, "data", "restore", name)
-            if done.returncode != 0:  # just after a move, the previous folder is the newest
-                advice = re.search(r"agentctl (data restore \S+ aside-[\d-]+)", done.stderr)
-                require(advice, "commands work", f"data restore {name}: {done.stderr}")
-                self.house.insist(survivor, *PATIENCE, *advice[1].split())
-            span[1] = time.monotonic()
+        rescues = [("data", "restore", item["workload"]) for item in survivor.items("data")
+                   if item["state"] == "waiting" and item["workload"] in apps.STORES]
+        if "data promote" in str(survivor.status()["pairs"]):
+            rescues.append(("data", "promote", "postgres", "--accept-loss"))
+        for words in rescues:
+            done = self.recover(survivor, words, copied)
+            require(done.returncode == 0, "commands work", f"{' '.join(words)}: {done.stderr}")
 
 
 # How often each is chosen.
 WEIGHTS = {Owner.push: 6, Owner.bad_push: 3, Owner.config: 2, Owner.rollback: 1, Owner.restart: 1,
            Owner.suspend: 1, Owner.drain: 1, Owner.move_address: 1, Owner.rotate_keys: 1,
-           Owner.move_data: 3, Owner.backup: 1, Owner.restore: 1}
-FIT_THE_SITE = (Owner.push, Owner.rollback, Owner.restart, Owner.suspend)
+           Owner.move_data: 3, Owner.backup: 1, Owner.restore: 1, Owner.switch_over: 1}
+NEED_NO_FOLDER = (Owner.push, Owner.rollback, Owner.restart, Owner.suspend)

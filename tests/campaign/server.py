@@ -58,6 +58,43 @@ class Database:
         return self.query("select text from notes")
 
 
+class Postgres:
+    """Keeps its connection until a query fails, and has no timeout, like most apps."""
+
+    COMMAND_OK, TUPLES_OK = 1, 2
+
+    def __init__(self):
+        import ctypes
+
+        class Handle(ctypes.c_void_p):
+            """ctypes converts a plain pointer to an int, which it passes on in 32 bits."""
+
+        self.pq, self.link = ctypes.CDLL("libpq.so.5"), None
+        self.pq.PQconnectdb.restype = self.pq.PQexec.restype = Handle
+        self.pq.PQgetvalue.restype = self.pq.PQerrorMessage.restype = ctypes.c_char_p
+
+    def query(self, text):
+        pq = self.pq
+        if self.link is None:
+            self.link = pq.PQconnectdb(os.environb[b"DATABASE_URL"])
+        result = pq.PQexec(self.link, text.encode())
+        has_worked = pq.PQresultStatus(result) in (self.COMMAND_OK, self.TUPLES_OK)
+        rows = [pq.PQgetvalue(result, row, 0).decode() for row in range(pq.PQntuples(result))]
+        pq.PQclear(result)
+        if has_worked:
+            return rows
+        error = OSError(pq.PQerrorMessage(self.link).decode())
+        pq.PQfinish(self.link)
+        self.link = None
+        raise error
+
+    def add(self, note):
+        self.query(f"insert into notes values('{note}')")
+
+    def list(self):
+        return self.query("select note from notes")
+
+
 class Memory:
     """Saves as it exits."""
 
@@ -102,7 +139,8 @@ def main():
     [version] = read_words("version")
     if version.startswith("crash"):
         sys.exit("this version does not start")
-    store = {"file": File, "database": Database, "memory": Memory}[sys.argv[1]]()
+    stores = {"file": File, "database": Database, "postgres": Postgres, "memory": Memory}
+    store = stores[sys.argv[1]]()
     listener = socket.create_server(("", int(os.environ["PORT"])))
     clients = []  # a Pi may be cut off between its connection and its request
     while True:

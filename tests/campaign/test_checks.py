@@ -10,6 +10,7 @@ from unittest import mock
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "lab"))
 import apps
+import faults
 import flock
 from flock import eventually
 from house import Violation
@@ -19,7 +20,7 @@ from rounds import Campaign
 class Sabotage(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        campaign = Campaign(cls.enterClassContext(contextlib.ExitStack()), 2)
+        cls.campaign = campaign = Campaign(cls.enterClassContext(contextlib.ExitStack()), 2)
         campaign.set_up()
         cls.house, cls.owner, cls.checks = campaign.house, campaign.owner, campaign.checks
         cls.pi1, cls.apps = cls.house.pi1, campaign.apps
@@ -36,6 +37,26 @@ class Sabotage(unittest.TestCase):
         eventually(lambda: self.apps["notes"].notes, "no note was written")
         (self.find_home("notes.0").state / "instances/notes.0/notes").write_text("")
         self.expect("no write is lost", self.checks.keeps_notes, self.apps["notes"])
+
+    def test_1_lost_row(self):
+        orders = self.apps["orders"]
+        note = eventually(lambda: next(iter(orders.notes.copy()), None), "no row was written")
+        self.house.shell(self.pi1, "db", "open", "orders",
+                         text=f"delete from notes where note = '{note}'")
+        self.expect("no PostgreSQL write is lost", self.checks.keeps_notes, orders)
+
+    def test_1_unreported_outage(self):
+        rename = ("db", "open", "orders")
+        with mock.patch("outages.UNREPORTED_MAX_S", 8):
+            self.house.shell(self.pi1, *rename, text="alter table notes rename to gone")
+            for _ in self.house.pis:
+                self.expect("the status is true: orders", eventually, self.checks.ran_once,
+                            "it is not noticed")
+        self.house.shell(self.pi1, *rename, text="alter table gone rename to notes")
+
+    def test_1_useless_next_steps(self):
+        with mock.patch.object(self.pi1, "card_fault", faults.hung_card):
+            self.expect("the next steps work", self.campaign.replace_card, self.pi1, 0)
 
     def test_2_false_verdicts(self):
         site, notes, shop = (self.apps[name] for name in ("site", "notes", "shop"))
