@@ -9,6 +9,7 @@
  *   register.c  the gateway's ARP cache (rules 18, 19)
  *   standby.c a candidate that is no voter, while another node holds the lease
  *   timing.c  lengths of lease, heartbeat and back-off
+ *   pauses.c  how long the links to the voters have paused lately
  *   state.c   record of tmpfs (rules 8, 9) and views */
 #ifndef COVEY_LEASE_INTERNAL_H
 #define COVEY_LEASE_INTERNAL_H
@@ -93,6 +94,20 @@ struct round { /* a request that was sent to all voters */
     uint8_t renewed[MSG_VOTERS_MAX][LEASES_MAX / 8]; /* bit per claim: a digest stood for it */
 };
 
+struct pause_memory {
+    uint32_t length; /* milliseconds */
+    mono_t until;
+};
+
+struct pauses { /* of the link to one voter */
+    mono_t heard;
+    mono_t expected_until; /* a silence that begins before this time interrupts renewals */
+    uint32_t shortest;     /* silence that counts, at the pace of those renewals */
+    uint32_t pending;      /* a silence that may yet turn out to be a restart; 0: none */
+    struct pause_memory longest;
+    struct pause_memory within_lease; /* the longest one that a lease can outlast */
+};
+
 struct leases {
     node_id self;
     uint32_t boot;
@@ -101,7 +116,8 @@ struct leases {
     uint32_t op_number;
     uint32_t fence;
     uint32_t term_min;
-    uint32_t term_min_configured; /* term_min without LEASES_FLOOR */
+    uint32_t term_min_configured; /* term_min without LEASES_FLOOR and pauses */
+    uint32_t floor;               /* of LEASES_FLOOR */
     uint32_t term_max;
     uint32_t calm;
     struct rng rng;
@@ -156,6 +172,7 @@ struct leases {
     mono_t back;                   /* when the last absence of the voters ended */
     mono_t gap_end;                /* of the last gap of more than 0.6 T; zero: there was none */
     uint32_t gap_age;              /* its length */
+    struct pauses pauses[MSG_VOTERS_MAX];
 
     struct leases_out *out; /* of the running step */
 
@@ -284,6 +301,14 @@ void register_send_defend(struct leases *l, mono_t now);
 void standby_refused(const struct leases *l, mono_t now, struct claim *c); /* its campaign was */
 void standby_end(struct claim *c);
 void standby_recheck(struct leases *l, mono_t now, const struct leases_event *ev);
+
+/* pauses.c. A @voter of -1 is ignored. */
+void pauses_heard(struct leases *l, mono_t now, int voter); /* any frame of it */
+/* A lease of length @term was renewed by or for @voter, so its next frame is due soon. */
+void pauses_renewed(struct leases *l, mono_t now, int voter, uint32_t term);
+void pauses_expect_nothing(struct leases *l, int voter); /* until the next renewal */
+/* How long a lease must last until a majority answers again; 0: no pause concerns one. */
+uint32_t pauses_of_majority(const struct leases *l, mono_t now);
 
 /* timing.c */
 bool timing_term_valid(uint32_t term);

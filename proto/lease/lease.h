@@ -27,6 +27,7 @@
 
 #define LEASE_TERM_MAX 4000  /* Tmax: longest lease, milliseconds */
 #define LEASE_FENCE_MAX 1100 /* Fmax: latest that any fence may be, milliseconds */
+#define LEASE_PAUSE_MAX 15000 /* a longer silence is an outage and no pause, milliseconds */
 #define LEASE_SILENCE_BOOT (LEASE_TERM_MAX + LEASE_FENCE_MAX + 100) /* B, with room for drift */
 
 enum lease_kind { LEASE_VIP = 1, LEASE_SINGLETON = 2 };
@@ -297,6 +298,9 @@ unsigned leases_list(const struct leases *l, mono_t now, struct lease_view *view
 /* To whom this node has promised the lease, and *until when (NULL is allowed): its holder's lease
  * ends no later. Works for every lease of the flock, if it is a voter. */
 node_id leases_promised_to(const struct leases *l, mono_t now, uint64_t lease, mono_t *until);
+
+/* The longest recent pause of the link to @node, in milliseconds. 0: none, or it is no voter. */
+uint32_t leases_longest_pause(const struct leases *l, mono_t now, node_id node);
 
 uint32_t leases_voters_number(const struct leases *l); /* to publish as record "adopted" */
 uint32_t leases_term(const struct leases *l);          /* T that is asked for now, milliseconds */

@@ -88,8 +88,10 @@ void timing_stream_starts(struct leases *l, mono_t now)
 void timing_new_set(struct leases *l, mono_t now)
 {
     timing_stream_starts(l, now);
-    for (int i = 0; i < MSG_VOTERS_MAX; i++)
+    for (int i = 0; i < MSG_VOTERS_MAX; i++) {
         l->met[i] = false;
+        l->pauses[i] = (struct pauses){0};
+    }
 }
 
 /* What a voter did not answer while its agent was down is no loss of the link. */
@@ -97,8 +99,11 @@ void timing_restarted(struct leases *l, mono_t now, node_id voter)
 {
     int i = lease_voter_index(l, voter);
 
-    if (i >= 0)
-        l->echoed[i] = now;
+    if (i < 0)
+        return;
+    l->echoed[i] = now;
+    l->pauses[i].pending = 0;
+    pauses_expect_nothing(l, i);
 }
 
 /* Send time of the request on whose answers a lease would stand now: the majority's latest. */
@@ -136,13 +141,22 @@ static void set_term(struct leases *l, mono_t now, uint32_t term)
     l->out->persist = true;
 }
 
-void timing_set_floor(struct leases *l, mono_t now, uint32_t floor_ms)
+/* The next pause may be a little longer, and begin just before a renewal. */
+static void update_floor(struct leases *l, mono_t now)
 {
+    uint32_t pause = pauses_of_majority(l, now) * 3 / 2;
+    uint32_t floor_ms = pause > l->floor ? pause : l->floor;
     uint32_t term = lengths[row(floor_ms < l->term_max ? floor_ms : l->term_max)].term;
 
     l->term_min = term > l->term_min_configured ? term : l->term_min_configured;
     if (l->term < l->term_min)
         set_term(l, now, l->term_min);
+}
+
+void timing_set_floor(struct leases *l, mono_t now, uint32_t floor_ms)
+{
+    l->floor = floor_ms;
+    update_floor(l, now);
 }
 
 /* A gap that no lease of this length outlives is an outage, unless the link has had another gap
@@ -263,15 +277,18 @@ void timing_answered(struct leases *l, mono_t now, int voter, const struct round
  * it. Who waits for an answer learns nothing, for by then another holds the lease. */
 void timing_heard(struct leases *l, mono_t now, node_id from)
 {
+    int voter = lease_voter_index(l, from);
     int64_t age = mono_diff(now, standing(l, now));
 
-    if (!l->lapsed || lease_voter_index(l, from) < 0)
+    if (voter < 0)
         return;
-    l->lapsed = false;
-    if (age > AGE_ABSENT)
+    if (l->lapsed && age > AGE_ABSENT)
         l->back = now;
-    else
+    else if (l->lapsed)
         adapt(l, now, standing(l, now), (uint32_t)age);
+    l->lapsed = false;
+    pauses_heard(l, now, voter);
+    update_floor(l, now);
 }
 
 /* It carries a lease half as far as an answer does. */

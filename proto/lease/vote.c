@@ -84,6 +84,7 @@ void vote_free(struct leases *l, mono_t now, uint64_t lease, uint64_t session, n
 
 void vote_release(struct leases *l, mono_t now, node_id from, const struct msg_lease *m)
 {
+    pauses_expect_nothing(l, lease_voter_index(l, from));
     for (int i = 0; i < m->item_count; i++) {
         struct claim *c = lease_claim(l, m->items[i].lease);
         bool defend = m->items[i].verdict == MSG_DEFEND;
@@ -147,6 +148,7 @@ static uint8_t renew(struct leases *l, mono_t now, node_id from, const struct ms
             vote_give(l, now, p.lease, p.session, from, (uint32_t)m->lease_ms + m->fence_ms);
     }
     timing_follow(l, now, m->lease_ms);
+    pauses_renewed(l, now, lease_voter_index(l, from), m->lease_ms);
     return MSG_GRANT;
 }
 

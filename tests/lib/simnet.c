@@ -21,6 +21,7 @@ enum cut { CUT_ALL = 1, CUT_DATAGRAMS = 2 };
 struct node {
     bool up;
     mono_t paused_until;
+    mono_t held_until;
     uint64_t wake_serial;
     double loss;
     unsigned side;
@@ -163,8 +164,20 @@ void simnet_cut_datagrams(struct simnet *net, size_t from, size_t to, bool cut)
     set_cut(net, from, to, CUT_DATAGRAMS, cut);
 }
 
+void simnet_hold(struct simnet *net, size_t node, int64_t ms)
+{
+    net->nodes[node].held_until = mono_add(net->now, ms);
+}
+
+static mono_t departure(const struct simnet *net, size_t from, size_t to)
+{
+    return mono_max(net->now, mono_max(net->nodes[from].held_until, net->nodes[to].held_until));
+}
+
 static bool is_cut(const struct simnet *net, size_t from, size_t to, unsigned kinds)
 {
+    if (mono_before(net->now, departure(net, from, to)))
+        return false;
     return net->nodes[from].side != net->nodes[to].side ||
            (net->cuts != NULL && (net->cuts[from * net->count + to] & kinds) != 0);
 }
@@ -310,7 +323,7 @@ void simnet_send_after(struct simnet *net, int64_t wait_ms, size_t from, size_t 
         uint64_t order = net->order++;
         if (is_lost(net, a, b))
             continue;
-        event.at = mono_add(net->now, wait_ms + one_way(net));
+        event.at = mono_add(departure(net, from, to), wait_ms + one_way(net));
         deliver(net, event, order, data, len);
     }
 }
@@ -340,7 +353,7 @@ void simnet_send_stream(struct simnet *net, size_t from, size_t to, const void *
     a->sent.bytes += wire_bytes * (uint64_t)tries;
     if (tries == REPEATS_MAX || is_cut(net, from, to, CUT_ALL) || is_cut(net, to, from, CUT_ALL))
         return;
-    event.at = mono_add(net->now, late + one_way(net));
+    event.at = mono_add(departure(net, from, to), late + one_way(net));
     deliver(net, event, net->order++, data, len);
 }
 

@@ -70,6 +70,9 @@ void simnet_set_side(struct simnet *net, size_t node,
                      unsigned side);  /* sides do not hear each other */
 void simnet_heal(struct simnet *net); /* no loss, duplicates, bursts, cuts, sides */
 
+/* For @ms, what is sent to or from @node waits and then arrives, even across a cut. */
+void simnet_hold(struct simnet *net, size_t node, int64_t ms);
+
 /* A stopped node loses what is under way to it and its wake-up. */
 void simnet_stop(struct simnet *net, size_t node);
 void simnet_start(struct simnet *net, size_t node);

@@ -98,6 +98,7 @@ pair    fails  -DDROP_R5_MARK
 pair    fails  -DDROP_R6_NEW_CARD
 pair    fails  -DDROP_R7_RIGHT
 pair    fails  -DDROP_R7_COPY_ID
+pair    fails  -DDROP_R12_HEARD
 pair    fails  -DDROP_R8_FRESH
 TABLE
 }

@@ -1,4 +1,4 @@
-/* A primary and a standby, by the rules R1 to R8 of docs/design/pair.md.
+/* A primary and a standby, by the rules R1 to R8 and R12 of docs/design/pair.md.
  *
  * Checked: whoever acknowledges a commit has every commit that was acknowledged before; a copy that
  * has them all is replaced only by one that has them all; two copies are never both marked sole.
@@ -28,7 +28,7 @@ mtype server[2] = OFF; /* WAITS: each commit waits for the partner; FREE: for no
 bit named[2];          /* WAITS: the name that it waits for is that of the other's present copy */
 
 /* In the agent's memory. A standby's or primary's question is 1 on its way, 2 when answered. */
-bit holds[2], promoting[2], level[2], unbroken[2];
+bit holds[2], won[2], promoting[2], level[2], unbroken[2];
 byte right[2], silence[2];
 byte s_stage[2], s_left[2], s_term[2];
 byte p_stage[2];
@@ -46,7 +46,7 @@ inline forget_answers(n) { p_stage[n] = 0; p_held[n] = 0; p_other[n] = 0; unbrok
 
 inline forget(n)
 {
-    promoting[n] = 0; level[n] = 0; right[n] = 0; silence[n] = 0;
+    won[n] = 0; promoting[n] = 0; level[n] = 0; right[n] = 0; silence[n] = 0;
     s_stage[n] = 0; s_left[n] = 0; s_term[n] = 0;
     forget_answers(n)
 }
@@ -103,7 +103,8 @@ end: do
 #endif
 
     /* R3: promotion. The mark is stored some time after the decision. */
-    :: d_step { ANSWERS(n) && right[n] > 0 && holds[n] && term[n] < TERMS -> promoting[n] = 1 }
+    :: d_step { ANSWERS(n) && right[n] > 0 && holds[n] -> won[n] = 1 }
+    :: d_step { ANSWERS(n) && won[n] && holds[n] && term[n] < TERMS -> promoting[n] = 1 }
     :: d_step { promoting[n] -> term[n]++; go_alone(n);
 #ifdef REACH
                 assert(term[n] < 3)
@@ -116,9 +117,13 @@ end: do
     /* R4 and R8: the primary goes on alone. */
     :: d_step { IS_PRIMARY(n) -> p_stage[n] = 1; p_held[n] = holds[n]; p_other[n] = 0 }
 #ifdef DROP_R3_SILENT
-    :: d_step { role[n] == STANDBY && p_stage[o] == 1 && term[o] == term[n] -> p_stage[o] = 2; p_other[o] = !partner[o] }
+    :: d_step { role[n] == STANDBY && p_stage[o] == 1 && term[o] == term[n] -> p_stage[o] = 2; p_other[o] = !partner[o]; won[n] = 0 }
 #else
-    :: d_step { ANSWERS(n) && p_stage[o] == 1 && term[o] == term[n] -> p_stage[o] = 2; p_other[o] = !partner[o] }
+    :: d_step { ANSWERS(n) && p_stage[o] == 1 && term[o] == term[n] -> p_stage[o] = 2; p_other[o] = !partner[o];
+#ifndef DROP_R12_HEARD
+                won[n] = 0
+#endif
+       }
 #endif
     :: d_step { p_stage[n] == 2 && p_held[n] -> unbroken[n] = 1 }
 #ifdef DROP_R4_WAIT

@@ -63,7 +63,7 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   scenarios_revisions.c cluster_revisions.c cluster_manifests.c scenarios_house.c cluster_house.c
   scenarios_merges.c cluster_merge.c ${CMAKE_SOURCE_DIR}/agent/git/merge.c
   scenarios_revision_rules.c cluster_turn.c cluster_disk.c scenarios_disk.c
-  figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
+  scenarios_pauses.c figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c
   ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
 target_link_libraries(covey-sim PRIVATE covey_data_machine covey_wire m)
@@ -102,6 +102,7 @@ covey_simulation(two-pools-trio 4 4 covey-sim --scenario two-pools --nodes 3)
 covey_scenario(standby-address 8 8)
 covey_scenario(standby 20 500)
 covey_simulation(standby-trio 8 150 covey-sim --scenario standby --nodes 3)
+covey_scenario(pauses 3 60)
 covey_scenario(standby-rules 3 40)
 covey_simulation(standby-rules-trio 2 20 covey-sim --scenario standby-rules --nodes 3)
 covey_scenario(disk-rules 2 40)

@@ -199,6 +199,7 @@ static void send_message(struct machine *m, const struct effect_send *send)
                       (unsigned)send->msg.type);
         return;
     }
+    packet.life = m->life;
     m->lease_frames += is_lease(send->msg.type);
     if (is_lease(send->msg.type))
         c->stats.lease_bytes += len + WIRE_OVERHEAD;
@@ -590,5 +591,9 @@ void agent_receive(struct machine *m, size_t from, const void *data, size_t len)
     m->heard[from] = world_now(m->cluster);
     if (m->busy) /* stopped once more, with this taken off the socket: as good as lost */
         return;
+    if (packet->life > m->heard_life[from]) {
+        event.message.restarted = m->heard_life[from] != 0;
+        m->heard_life[from] = packet->life;
+    }
     agent_post(m, &event);
 }

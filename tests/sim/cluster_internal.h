@@ -272,6 +272,7 @@ struct machine {
     struct posted *first, *last;
     struct addr *addrs; /* where each node was last heard */
     int64_t *heard;     /* true time */
+    uint64_t heard_life[CLUSTER_NODES_MAX]; /* the newest run of each agent that it has heard */
     struct sync sync;
     struct sim_data data;
     bool drained;

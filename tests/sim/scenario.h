@@ -106,6 +106,9 @@ void play_data_return(struct scenario_run *run);
 void play_data_router(struct scenario_run *run);
 void play_data_unsaved(struct scenario_run *run);
 
+/* scenarios_pauses.c */
+void play_pauses(struct scenario_run *run);
+
 /* scenarios_pair.c */
 size_t expect_state(struct cluster *c, enum pair_state state, const char *when);
 void expect_commits(struct cluster *c, int64_t within_ms, const char *when);

@@ -39,6 +39,10 @@ static node_id find_preferred(const struct addresses *addresses, const struct he
             nodes[count++] =
                 (struct place_node){.id = addresses->flock->peers[i].id, .usable = true};
     front_door_prefer_open(addresses, nodes, count);
+    /* No lease outlasts such pauses, so a VIP that moved back would fail over at the next one. */
+    for (size_t i = 0; i < count; i++)
+        is_sticky = is_sticky || leases_longest_pause(addresses->leases, addresses->core->now,
+                                                      nodes[i].id) >= LEASE_TERM_MAX;
     for (size_t i = 0; is_sticky && i < count; i++)
         if (nodes[i].usable && node_id_equal(nodes[i].id, addresses->core->config.self))
             return nodes[i].id;

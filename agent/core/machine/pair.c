@@ -63,8 +63,10 @@ void pair_store(struct pair *m, const struct pair_step *s, struct pair_mark mark
     m->next = mark;
     m->storing = s->out->store = true;
     m->setting_aside = s->out->set_aside = set_aside;
-    if (is_changing(m))
+    if (is_changing(m)) {
         m->right_until = MONO_ZERO;
+        m->has_won = false;
+    }
 }
 
 static void take_stored(struct pair *m, const struct pair_step *s, int code)
@@ -107,6 +109,8 @@ void pair_heard(struct pair *m, mono_t now, node_id from)
 {
     if (node_id_equal(from, m->peer.node))
         m->peer.frame = now;
+    if (node_id_equal(from, m->mark.partner))
+        m->has_won = false; /* R12: an answer to this may allow R4 */
 }
 
 bool pair_is_present(struct pair *m, const struct pair_step *s)
@@ -160,6 +164,7 @@ static void take_message(struct pair *m, const struct pair_step *s, node_id from
     mono_t echoed = read_echo(m, s->now, msg->echo);
     bool from_partner = node_id_equal(from, m->mark.partner);
 
+    pair_heard(m, s->now, from);
     if (m->mark.role == PAIR_ROLE_SOLE && !mono_before(echoed, m->marked_at) &&
         msg->origin == m->mark.origin &&
         (msg->role == PAIR_ROLE_SOLE ||
@@ -171,7 +176,7 @@ static void take_message(struct pair *m, const struct pair_step *s, node_id from
     if (!mono_is_zero(m->peer.received) && (msg->stamp ^ m->peer.said.stamp) > STAMP_TIME_MASK)
         m->peer.restarted = s->now;
     m->peer.said = *msg;
-    m->peer.received = m->peer.frame = s->now;
+    m->peer.received = s->now;
     m->peer.echoed = echoed;
     if (!from_partner || mono_is_zero(echoed) || is_changing(m))
         return;
@@ -207,7 +212,10 @@ static void send_message(const struct pair_step *s, node_id to, struct msg_pair 
 static bool must_ask(struct pair *m, const struct pair_step *s, const struct msg_pair *msg)
 {
     bool answered = !mono_before(m->peer.echoed, m->asked_at);
-    mono_t due = mono_add(m->asked_at, PAIR_ASK_MS);
+    /* Pauses make the lease longer, so the standby needs more of its right to win it. */
+    bool needs_fresh_right =
+        m->mark.role == PAIR_ROLE_STANDBY && s->view->pause_ms > PAIR_LEASE_MS / 2;
+    mono_t due = mono_add(m->asked_at, needs_fresh_right ? ASK_AGAIN_MS : PAIR_ASK_MS);
 
     if (m->mark.role == PAIR_ROLE_NONE)
         return false;
@@ -374,14 +382,14 @@ static void decide(struct pair *m, struct pair_step *s)
 }
 
 /* The rules for a mark that this step begins to store. The owner's claim overrides them. */
-static void assert_new_mark(const struct pair *m, const struct pair_step *s, mono_t right_until)
+static void assert_new_mark(const struct pair *m, const struct pair_step *s, bool had_right)
 {
     bool is_owners =
         node_id_equal(s->view->claim.node, m->self) && s->view->claim.epoch > m->mark.term;
     bool becomes_sole = m->next.role == PAIR_ROLE_SOLE && !is_owners;
 
     if (becomes_sole && m->mark.role == PAIR_ROLE_STANDBY) /* R3 */
-        assert(mono_before(s->now, right_until) && mono_before(s->now, m->lease_end));
+        assert(had_right && mono_before(s->now, m->lease_end));
     if (becomes_sole && m->mark.role == PAIR_ROLE_PRIMARY) /* R4, or R8 */
         assert((mono_diff(s->now, m->vouched_at) > PAIR_RIGHT_MS &&
                 mono_before(m->held_since, m->answered_at)) ||
@@ -409,8 +417,7 @@ void pair_step(struct pair *m, mono_t now, const struct pair_view *view,
                const struct pair_event *event, struct rng *rng, struct pair_out *out)
 {
     struct pair_step s = {.now = now, .view = view, .rng = rng, .out = out};
-    mono_t right_until;
-    bool was_storing;
+    bool had_right, was_storing;
 
     *out = (struct pair_out){0};
     m->wake_at = MONO_NEVER;
@@ -427,15 +434,16 @@ void pair_step(struct pair *m, mono_t now, const struct pair_view *view,
     }
     if (view->setting == PAIR_OFF) {
         pair_kill_hook(m, &s);
+        m->has_won = false;
         m->wants = (struct pair_wants){.placed = true, .runs = true};
         m->state = PAIR_STARTING;
         return;
     }
-    right_until = m->right_until;
+    had_right = mono_before(now, m->right_until) || m->has_won;
     was_storing = m->storing;
     decide(m, &s);
     if (m->storing && !was_storing)
-        assert_new_mark(m, &s, right_until);
+        assert_new_mark(m, &s, had_right);
     assert_decisions(m, &s);
     if (!is_changing(m))
         speak(m, &s, event);

@@ -1,6 +1,6 @@
 /* One node's side of a pair: a workload with a primary and a standby copy of its data.
  *
- * A pure state machine. The rules, by the numbers R1 to R11, and why they are safe are in
+ * A pure state machine. The rules, by the numbers R1 to R12, and why they are safe are in
  * docs/design/pair.md. Each step gets a view of the node as it is now and at most one event. It
  * returns what to do once, and leaves in .wants what must hold until the next step. Step it
  * whenever the view may have changed, and at pair_deadline. */
@@ -60,6 +60,7 @@ struct pair_view {
     uint16_t port;     /* the process's first port */
 
     bool peer_is_old; /* the other side runs a release before 0.4 */
+    uint32_t pause_ms; /* the longest recent pause of the link to it; 0: the link is calm */
 
     uint64_t lease_epoch; /* of the address's lease; 0: not held, or not by an exclusive rule */
     mono_t lease_end;
@@ -142,6 +143,7 @@ struct pair {
 
     /* A standby. */
     mono_t right_until;
+    bool has_won; /* R12: it had the lease within its right, and has not heard the primary since */
     bool unused;      /* no process has run as this copy yet */
     unsigned starts;  /* since it was last paired */
     unsigned copies;  /* fresh copies since then */

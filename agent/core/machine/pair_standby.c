@@ -2,6 +2,7 @@
 #include "agent/core/machine/pair_inside.h"
 
 #include "proto/base/backoff.h"
+#include "proto/lease/lease.h"
 
 #define START_MS 500 /* back-off between runs that never pair; it doubles */
 #define START_MAX_MS 60000
@@ -18,13 +19,24 @@ static bool hears_primary(struct pair *m, const struct pair_step *s, uint8_t fla
            (m->peer.said.flags & flags) == flags;
 }
 
+/* R12: for how long the primary must have been silent. */
+static int64_t silence_needed(const struct pair_view *view)
+{
+    int64_t silence = 2 * (int64_t)view->pause_ms;
+
+    if (silence < PAIR_SILENT_MS)
+        return PAIR_SILENT_MS;
+    return silence < LEASE_PAUSE_MAX ? silence : LEASE_PAUSE_MAX;
+}
+
 /* R3. The lease and the right make it safe. The rest only avoids needless failovers. */
 static void take_over(struct pair *m, const struct pair_step *s)
 {
     struct pair_mark mark = m->mark;
 
+    m->has_won = true;
     if (hears_primary(m, s, MSG_PAIR_YIELDS) ||
-        pair_is_due(m, s, mono_add(m->peer.frame, PAIR_SILENT_MS))) {
+        pair_is_due(m, s, mono_add(m->peer.frame, silence_needed(s->view)))) {
         mark.term++;
         mark.role = PAIR_ROLE_SOLE;
         mark.filled = true;
@@ -86,7 +98,7 @@ static bool awaits_old_primary(struct pair *m, const struct pair_step *s)
 void pair_decide_standby(struct pair *m, struct pair_step *s)
 {
     const struct pair_view *view = s->view;
-    bool has_right = !pair_is_due(m, s, m->right_until);
+    bool has_right = !pair_is_due(m, s, m->right_until) || m->has_won;
     bool superseded = pair_is_superseded(m, s);
     bool retires = view->leaves || view->cannot_store || view->setting != PAIR_ON ||
                    (hears_primary(m, s, 0) && !hears_primary(m, s, MSG_PAIR_CHOSEN));
