@@ -299,6 +299,8 @@ unsigned leases_list(const struct leases *l, mono_t now, struct lease_view *view
  * ends no later. Works for every lease of the flock, if it is a voter. */
 node_id leases_promised_to(const struct leases *l, mono_t now, uint64_t lease, mono_t *until);
 
+/* From when this node may vote, and claim a lease of a dead peer (rules 8 and 15). */
+mono_t leases_claims_from(const struct leases *l);
 /* The longest recent pause of the link to @node, in milliseconds. 0: none, or it is no voter. */
 uint32_t leases_longest_pause(const struct leases *l, mono_t now, node_id node);
 

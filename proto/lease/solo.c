@@ -107,10 +107,10 @@ static int64_t listening_needed(const struct leases *l, const struct claim *c)
     int64_t full = solo_claim_silence(l);
     int64_t away = mono_diff(l->listening, c->alone_at);
 
+    if (register_rules(l, c)) /* G6 needs no silence, so it only reads the frames that wait */
+        return timing_heartbeat(l->term);
     if (!solo_regains(l, c))
         return full;
-    if (register_rules(l, c))
-        return timing_heartbeat(l->term);
     return away < full ? away : full;
 }
 

@@ -162,6 +162,11 @@ uint32_t leases_term(const struct leases *l)
     return l->term;
 }
 
+mono_t leases_claims_from(const struct leases *l)
+{
+    return solo_set(l) ? mono_max(l->silent_until, l->solo_from) : l->silent_until;
+}
+
 bool leases_released(const struct leases *l)
 {
     for (int i = 0; i < l->claim_count; i++)

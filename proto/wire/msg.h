@@ -134,6 +134,7 @@ enum msg_pair_flag {
     MSG_PAIR_CHOSEN = 4,  /* the primary wants the receiver as its standby */
     MSG_PAIR_VOUCHES = 8, /* the receiver's copy has every acknowledged commit */
     MSG_PAIR_YIELDS = 16, /* the primary asks the standby to take over */
+    MSG_PAIR_UNABLE = 32, /* the standby could not take over now; only for the status */
 };
 
 struct msg_pair {  /* docs/design/pair.md */

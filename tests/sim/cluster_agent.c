@@ -199,7 +199,6 @@ static void send_message(struct machine *m, const struct effect_send *send)
                       (unsigned)send->msg.type);
         return;
     }
-    packet.life = m->life;
     m->lease_frames += is_lease(send->msg.type);
     if (is_lease(send->msg.type))
         c->stats.lease_bytes += len + WIRE_OVERHEAD;

@@ -46,6 +46,18 @@ BUGS = {
         "&& s->view->is_unwritten",
         "&& false",
     ),
+    "busy-standby-misses-its-right": Bug(
+        "sim.standby-promise",
+        "proto/lease/solo.c",
+        "if (register_rules(l, c)) /* G6",
+        "if (register_rules(l, c) && solo_regains(l, c)) /* G6",
+    ),
+    "pauses-are-forgotten": Bug(
+        "sim.pauses",
+        "proto/lease/pauses.c",
+        "mono_add(now, PAUSE_MEMORY_MS)",
+        "mono_add(now, 600000)",
+    ),
     "untried-commit-is-good": Bug(
         "sim.revision-rules",
         "agent/core/work/trial/trial.c",

@@ -114,6 +114,7 @@ size_t expect_state(struct cluster *c, enum pair_state state, const char *when);
 void expect_commits(struct cluster *c, int64_t within_ms, const char *when);
 void play_pair_faults(struct scenario_run *run);
 void play_pair_rules(struct scenario_run *run);
+void play_pair_promise(struct scenario_run *run);
 void play_pair_address(struct scenario_run *run);
 void pair_replace_card(struct cluster *c, size_t node, enum cluster_damage damage);
 

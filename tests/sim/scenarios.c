@@ -535,6 +535,8 @@ const struct scenario scenarios[] = {
     {"disks", "failing disks and all other faults lose no commit of a pair", 2, 0.1, false,
      play_disk_faults},
     {"pauses", "a link that pauses every half hour causes one failover", 2, 3, false, play_pauses},
+    {"standby-promise", "a pair that is called paired fails over, also to a busy Pi", 2, 0, false,
+     play_pair_promise},
     {"standby-rules", "a pair's drains, power cuts, pushes and new card, one after the other", 2, 0,
      false, play_pair_rules},
     {"failover", "two nodes: deaths of the owner of an address, measured", 2, 0, false,

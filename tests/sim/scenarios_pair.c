@@ -261,6 +261,28 @@ void play_pair_rules(struct scenario_run *run)
     expect_commits(c, 1000, "as a single workload again");
 }
 
+/* The primary dies as soon as the state is "paired". The standby has just booted, and may be so
+ * busy that its agent stalls every second. */
+void play_pair_promise(struct scenario_run *run)
+{
+    struct cluster *c = run->cluster;
+    struct cluster_spec spec = make_spec(CLUSTER_SHOP_PAIR, 0);
+    bool is_busy = rng_below(cluster_rng(c), 2) == 0;
+
+    cluster_push(c, 0, &spec);
+    cluster_run(c, QUIET_MS);
+    for (int round = 0; round < 4; round++) {
+        size_t primary = expect_state(c, PAIR_PAIRED, "after a boot");
+
+        cluster_power_cut(c, primary, CLUSTER_NEVER);
+        for (int second = 0; is_busy && second < 6 && cluster_run(c, 1000); second++)
+            cluster_stop(c, 1 - primary, 450);
+        expect_commits(c, 8000, "after the death of a paired primary");
+        cluster_run(c, QUIET_MS);
+        cluster_start(c, primary);
+    }
+}
+
 /* The two addresses have a lease each, so each copy can hold one. */
 void play_pair_address(struct scenario_run *run)
 {

@@ -59,11 +59,12 @@ struct pair_view {
     uint32_t document; /* a hash of the applied document; 0: this node cannot start it yet */
     uint16_t port;     /* the process's first port */
 
-    bool peer_is_old; /* the other side runs a release before 0.4 */
+    bool peer_is_old;  /* the other side runs a release before 0.4 */
     uint32_t pause_ms; /* the longest recent pause of the link to it; 0: the link is calm */
 
     uint64_t lease_epoch; /* of the address's lease; 0: not held, or not by an exclusive rule */
     mono_t lease_end;
+    mono_t claims_from; /* before this time, it could not win the lease of a dead primary */
 };
 
 enum pair_hook { PAIR_HOOK_NONE, PAIR_HOOK_ALONE, PAIR_HOOK_PAIR, PAIR_HOOK_KEEPS_UP };
@@ -144,7 +145,7 @@ struct pair {
     /* A standby. */
     mono_t right_until;
     bool has_won; /* R12: it had the lease within its right, and has not heard the primary since */
-    bool unused;      /* no process has run as this copy yet */
+    bool unused;  /* no process has run as this copy yet */
     unsigned starts;  /* since it was last paired */
     unsigned copies;  /* fresh copies since then */
     mono_t start_at;  /* back-off */

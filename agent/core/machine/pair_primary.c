@@ -216,7 +216,7 @@ static void decide_paired(struct pair *m, struct pair_step *s)
     s->flags |=
         (vouches ? MSG_PAIR_VOUCHES : 0) | (m->yield == PAIR_YIELD_OFFERED ? MSG_PAIR_YIELDS : 0);
     if (vouches && m->wants.serves && unbroken) {
-        m->state = PAIR_PAIRED;
+        m->state = hears_standby(m, s, MSG_PAIR_UNABLE) ? PAIR_STARTING : PAIR_PAIRED;
         m->paired_at = s->now;
     } else {
         m->state =

@@ -124,6 +124,8 @@ void pair_decide_standby(struct pair *m, struct pair_step *s)
     if (view->process == PAIR_PROCESS_READY && m->wants.runs && !view->cannot_store &&
         !awaits_old_primary(m, s))
         s->flags |= MSG_PAIR_READY;
+    if (!may_take || !pair_is_due(m, s, view->claims_from))
+        s->flags |= MSG_PAIR_UNABLE;
     m->state =
         promoted || has_right || (pair_is_present(m, s) && pair_role_is_primary(m->peer.said.role))
             ? PAIR_STARTING

@@ -161,6 +161,7 @@ static void build_view(const struct work *work, const struct pair_copy *copy,
         view->candidate = choose_standby(work, w, m);
     view->peer_is_old = peer != NULL && peer->head.version[0] != '\0' &&
                         versions_schema(peer->head.version) < SCHEMA_0_4;
+    view->claims_from = leases_claims_from(work->addresses->leases);
     view->pause_ms = leases_longest_pause(work->addresses->leases, work->core->now, m->peer.node);
     if (!has_other_address(work, copy))
         view->lease_epoch = pair_lease_held(work->addresses, w->name, &view->lease_end);

@@ -91,6 +91,46 @@ static void the_right_counts_from_the_question(void **state)
     }
 }
 
+static void after_a_pause_a_standby_waits_beyond_its_right(void **state)
+{
+    (void)state;
+    for (int returns = 0; returns <= 1; returns++) {
+        begin(PAIR_ROLE_STANDBY);
+        t.view.pause_ms = 5000;
+        hear(vouch);
+        t.view.lease_epoch = 1;
+        pass(9990);
+        assert_false(t.machine.storing);
+        if (returns) /* the answer to this lets the primary go on alone */
+            hear((struct msg_pair){.role = PAIR_ROLE_PRIMARY, .flags = MSG_PAIR_ASKS});
+        pass(returns ? 20000 : 10);
+        assert_int_equal(stores(PAIR_ROLE_SOLE), !returns);
+    }
+}
+
+static void paired_means_that_the_standby_could_take_over(void **state)
+{
+    struct msg_pair unable = standby;
+
+    (void)state;
+    begin(PAIR_ROLE_STANDBY);
+    t.view.claims_from = mono_add(t.now, 1000);
+    hear(vouch);
+    assert_true(t.machine.told.flags & MSG_PAIR_UNABLE);
+    pass(1000);
+    assert_false(t.machine.told.flags & MSG_PAIR_UNABLE);
+    pass(PAIR_RIGHT_MS);
+    assert_true(t.machine.told.flags & MSG_PAIR_UNABLE);
+
+    begin(PAIR_ROLE_PRIMARY);
+    t.view.lease_epoch = 1;
+    pass(20);
+    unable.flags |= MSG_PAIR_UNABLE;
+    hear(unable);
+    assert_int_equal(t.machine.state, PAIR_STARTING);
+    assert_true(t.machine.told.flags & MSG_PAIR_VOUCHES);
+}
+
 static void a_standby_waits_for_the_probes_of_an_old_primary(void **state)
 {
     (void)state;
@@ -235,6 +275,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_right_counts_from_the_question),
+        cmocka_unit_test(after_a_pause_a_standby_waits_beyond_its_right),
+        cmocka_unit_test(paired_means_that_the_standby_could_take_over),
         cmocka_unit_test(a_standby_waits_for_the_probes_of_an_old_primary),
         cmocka_unit_test(a_right_is_for_one_copy_and_one_life),
         cmocka_unit_test(a_standby_is_silent_while_it_is_promoted),
