@@ -14,6 +14,7 @@ class Settings(WithServers):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
+        (cls.folder / "files/settings.conf").write_text("log_connections = on\n")
         cls.servers = [cls.add_server("one"), cls.add_server("two")]
         cls.servers[0].lead()
         cls.servers[1].follow(cls.servers[0])
@@ -50,9 +51,30 @@ class Settings(WithServers):
     def show(self, name: str) -> list[str]:
         return [server.sql(f"SHOW {name}") for server in self.servers]
 
+    def carry(self) -> None:
+        """One probe of each server."""
+        self.primary.hook("ready", script="postgres.sh")
+        self.primary.hook("pair")  # waits until the standby has replayed everything
+        self.standby.hook("ready", script="postgres.sh")
+
+    def count_logins(self) -> int:
+        return self.primary.log.read_text().count("application_name=psql SSL")
+
+    def test_0_the_probes_connect_only_after_a_change(self) -> None:
+        self.carry()
+        for size, server in enumerate(self.servers, 70):
+            server.sql(f"ALTER SYSTEM SET maintenance_work_mem = '{size}MB'")
+            self.carry()
+            for each in self.servers:
+                self.assertIn(f"{size}MB", (each.home / "data/postgresql.auto.conf").read_text())
+            logins = self.count_logins()
+            self.carry()
+            self.assertGreater(logins, 0)
+            self.assertEqual(self.count_logins(), logins)
+
     def test_1_alter_system_is_carried_over_in_both_directions(self) -> None:
         self.primary.sql("ALTER SYSTEM SET max_connections = 150")
-        self.standby.hook("carry")
+        self.carry()
         self.standby.sql("ALTER SYSTEM SET work_mem = '5MB'")
         self.restart_standby()
         self.primary.sql("ALTER SYSTEM SET lock_timeout = '7min'")  # just before the switchover

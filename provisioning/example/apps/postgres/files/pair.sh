@@ -165,7 +165,7 @@ run() {
     use_own_version
     [ -x "$bin/postgres" ] || exec /bin/sh "$CONFIG_DIR/postgres.sh" run # says what to install
     write_settings
-    rm -f "$settings/lower" "$settings/raised"
+    rm -f "$settings/lower" "$settings/raised" "$settings/announced"
     [ ! -d "$CONFIG_DIR/archive" ] || /bin/sh "$CONFIG_DIR/postgres.sh" archive $$
     source=
     if [ "$PAIR_ROLE" = standby ]; then
@@ -176,7 +176,7 @@ run() {
     set -- "$bin/postgres" -D "$data" -c config_file="$settings/postgresql.conf" -c listen_addresses="$HOST" \
         -p "$PORT" -c unix_socket_directories="/tmp,$settings" -c primary_conninfo="$source" \
         -c hba_file="$settings/pg_hba.conf" -c ssl=on -c ssl_cert_file="$settings/server.crt" \
-        -c ssl_key_file="$settings/server.key" -c fsync=on -c synchronous_commit=on \
+        -c ssl_key_file="$settings/server.key" -c fsync=on -c full_page_writes=on -c synchronous_commit=on \
         -c restart_after_crash=off -c hot_standby=on -c recovery_min_apply_delay=0 -c primary_slot_name=
     set -- env LD_PRELOAD="$(/bin/sh "$CONFIG_DIR/postgres.sh" preload)" "$@"
     if [ -e "$data/standby.signal" ]; then
@@ -186,7 +186,7 @@ run() {
     exec "$@"
 }
 
-# ---- carrying ALTER SYSTEM and edited files between the Pis: the standby does it at each probe ----
+# ---- carrying ALTER SYSTEM and edited files between the Pis: the standby does it ----
 
 admin() { # statements on standard input
     (log_in remembered && PGOPTIONS=$OPTIONS "$bin/psql" -qAtXw -F ' ' -v ON_ERROR_STOP=1 "$(primary) dbname=postgres")
@@ -242,6 +242,20 @@ EOF
     done <<EOF
 $files
 EOF
+}
+
+# Runs at each probe. The primary puts a checksum of its files into the database, where the standby reads it.
+# So the standby connects only while the files differ.
+watch_settings() {
+    # shellcheck disable=SC2086 # a list of names
+    state="settings $(cd "$data" && md5sum $CARRIED carried 2>/dev/null | md5sum | cut -d' ' -f1)"
+    if [ -e "$data/standby.signal" ]; then
+        announced=$(echo "SELECT shobj_description(to_regrole('covey_pair'), 'pg_authid')" | sql)
+        [ "$announced" = "$state" ] || carry_settings running
+    elif [ -e "$data/carried" ] && ! grep -qsxF "$state" "$settings/announced"; then
+        echo "SET synchronous_commit = off; COMMENT ON ROLE covey_pair IS '$state'" | sql
+        echo "$state" >"$settings/announced"
+    fi
 }
 
 # ---- on the standby ----
@@ -478,6 +492,6 @@ keeps-up) keeps_up ;;
 pair) pair ;;
 alone) alone ;;
 admin) use_own_version && admin ;; # for archive/exchange.sh
-carry) use_own_version && carry_settings running ;;
+carry) use_own_version && watch_settings ;;
 *) echo "usage: pair.sh init|run|follow|keeps-up|pair|alone|carry" >&2 && exit 2 ;;
 esac

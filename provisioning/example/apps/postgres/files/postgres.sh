@@ -186,7 +186,7 @@ ready() {
     log_in
     save_databases "$said" || :
     [ ! -e "$settings/passwords-due" ] || set_passwords
-    [ ! -e "$data/standby.signal" ] || timeout 3 sh "$CONFIG_DIR/pair.sh" carry || :
+    [ -z "${PAIR_ROLE:-}" ] || timeout 3 sh "$CONFIG_DIR/pair.sh" carry || :
 }
 
 run() {
