@@ -141,7 +141,7 @@ enum node_event_type {
     NODE_VOTERS,       /* voters: EFFECT_VOTERS is on the disk; number 0: it failed */
     NODE_CRON,         /* cron: EFFECT_CRON is on the disk, or failed */
     NODE_GATEWAY,      /* gateway: it answered the request sent at gateway.sent */
-    NODE_HOST,         /* address: a member's machine has answered an ARP request */
+    NODE_HOST,         /* host: a member's machine was heard by ARP */
     NODE_WROTE,        /* reading.lease: the frame of an EFFECT_GATEWAY_WRITE was sent */
     NODE_WRITTEN,      /* reading.lease: the gateway has answered that frame */
     NODE_READ,         /* reading: this node got the reply to an EFFECT_GATEWAY_READ */
@@ -254,6 +254,11 @@ struct node_event_fence {
     bool open;       /* the last state that the kernel acknowledged */
     bool failed;     /* the requested state could not be set: reason */
     const char *reason;
+};
+
+struct node_event_host {
+    struct addr address; /* by which the member is known */
+    struct addr source;  /* that its machine uses now; family 0: it has none */
 };
 
 struct node_event_conflict {
@@ -448,6 +453,7 @@ struct node_event {
         struct node_event_quarantine quarantine;
         struct value_keys keys;
         struct addr address;
+        struct node_event_host host;
         struct node_event_desired desired;
         struct node_event_commit commit;
         struct voters_state voters;

@@ -234,7 +234,7 @@ void node_dispatch(struct node *node, const struct node_event *event)
         lease_gateway(addresses, event->gateway.sent);
         break;
     case NODE_HOST:
-        flock_host_answered(flock, &event->address);
+        flock_host_answered(flock, &event->host);
         break;
     case NODE_WROTE:
     case NODE_WRITTEN:

@@ -11,8 +11,10 @@ void wire_broadcast_hello(struct wire *wire, const struct channel_datagram *hell
     int64_t every_ms = node_seek_ms(wire->self->node);
     struct addr broadcast = wire->self->broadcast;
     mono_t now = os_clock_now();
+    bool is_due = every_ms != 0 && mono_diff(now, wire->broadcast_at) >= every_ms;
+    bool has_lost_address = addr_equal(&hello->to, &wire->self->address); /* to this node */
 
-    if (every_ms == 0 || mono_diff(now, wire->broadcast_at) < every_ms)
+    if (!is_due && !has_lost_address)
         return;
     wire->broadcast_at = now;
     broadcast.port = hello->to.port;

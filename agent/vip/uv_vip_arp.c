@@ -103,7 +103,7 @@ void vip_look_up(struct uv_vip *vip)
     find_own(vip);
 }
 
-static struct vip_member *find_member(const struct uv_vip *vip, struct ipv4 ip)
+struct vip_member *vip_find_member(const struct uv_vip *vip, struct ipv4 ip)
 {
     for (size_t i = 0; i < vip->member_count; i++)
         if (ipv4_equal(vip->members[i].ip, ip))
@@ -113,13 +113,13 @@ static struct vip_member *find_member(const struct uv_vip *vip, struct ipv4 ip)
 
 bool vip_is_member(const struct uv_vip *vip, struct ipv4 ip)
 {
-    return find_member(vip, ip) != NULL || (vip->gateway_known && ipv4_equal(vip->gateway.ip, ip));
+    return vip_find_member(vip, ip) != NULL || (vip->gateway_known && ipv4_equal(vip->gateway.ip, ip));
 }
 
 /* ---- sending ---- */
 
 /* What cannot be sent is as good as lost on the air: everything here is repeated. */
-static void say(struct uv_vip *vip, const struct arp_frame *frame)
+void vip_say(struct uv_vip *vip, const struct arp_frame *frame)
 {
     if (vip->arp != NULL)
         os_arp_send(vip->arp->source.arp, frame, NULL);
@@ -138,7 +138,7 @@ void vip_say_own(struct uv_vip *vip)
             continue;
         memcpy(ip.byte, own->clients[i].ip, sizeof ip.byte);
         arp_announce_request(&frame, vip->link.mac, ip);
-        say(vip, &frame);
+        vip_say(vip, &frame);
     }
 }
 
@@ -149,7 +149,7 @@ void vip_ask(struct uv_vip *vip, struct ipv4 target, const struct mac *mac)
     if (!vip->own_known)
         return;
     arp_ask(&frame, vip->link.mac, vip->own_ip, target, mac);
-    say(vip, &frame);
+    vip_say(vip, &frame);
 }
 
 static void ask_unknown(struct uv_vip *vip)
@@ -168,7 +168,7 @@ static void run_announcement(struct uv_vip *vip, struct vip_address *a, mono_t n
     do {
         announce_step(&a->announce, now, &out);
         for (size_t i = 0; i < out.count && mono_before(os_clock_now(), a->until); i++) {
-            say(vip, &out.frames[i]);
+            vip_say(vip, &out.frames[i]);
             vip_note_write(a);
         }
     } while (out.count + 2 > ANNOUNCE_FRAMES_MAX);
@@ -179,7 +179,7 @@ static void run_probe(struct uv_vip *vip, struct vip_address *a, mono_t now)
     struct arp_frame frame;
 
     arp_probe(&frame, vip->link.mac, a->ip);
-    say(vip, &frame);
+    vip_say(vip, &frame);
     if (a->conflict && mono_diff(now, a->conflict_at) > CONFLICT_MEMORY_MS)
         a->conflict = false;
     if (a->probes > 0) {
@@ -332,18 +332,6 @@ static void take_answer(struct uv_vip *vip, struct ipv4 ip, struct mac mac)
         vip_arp_run(vip);
 }
 
-static void report_host(struct uv_vip *vip, struct ipv4 ip)
-{
-    struct node_event event = {.type = NODE_HOST, .address.family = 4};
-    struct vip_member *member = find_member(vip, ip);
-
-    if (member == NULL || !member->asked)
-        return;
-    member->asked = false;
-    memcpy(event.address.ip, ip.byte, sizeof ip.byte);
-    vip->post.event(vip->post.context, &event);
-}
-
 static void take_frame(struct uv_vip *vip, const struct arp_frame *frame)
 {
     struct vip_member before = vip->gateway;
@@ -354,6 +342,7 @@ static void take_frame(struct uv_vip *vip, const struct arp_frame *frame)
     learn_all(vip, frame->sender_ip, frame->sender_mac);
     if (vip->gateway_known && ipv4_equal(frame->sender_ip, vip->gateway.ip))
         vip_gateway_learned(vip, before.known && !mac_equal(before.mac, vip->gateway.mac));
+    vip_hosts_take_frame(vip, frame);
     a = vip_find(vip, frame->sender_ip);
     if (a != NULL && arp_meaning(frame, vip->link.mac, a->ip) == ARP_CLAIM)
         take_claim(vip, a, frame->sender_mac);
@@ -369,7 +358,7 @@ static void take_frame(struct uv_vip *vip, const struct arp_frame *frame)
     if (vip->gateway_known && ipv4_equal(frame->sender_ip, vip->gateway.ip))
         vip_gateway_answered(vip);
     take_answer(vip, frame->sender_ip, frame->sender_mac);
-    report_host(vip, frame->sender_ip);
+    vip_hosts_answered(vip, frame->sender_ip);
 }
 
 static void readable(uv_poll_t *poll, int status, int events)
@@ -418,19 +407,6 @@ void uv_vip_check(struct uv_vip *vip, const struct addr *address)
     a->probes = 1;
     a->probe_at = os_clock_now();
     vip_arp_run(vip);
-}
-
-/* WiFi repeats a lost unicast frame, but no broadcast. */
-void uv_vip_ask_host(struct uv_vip *vip, const struct addr *address)
-{
-    struct ipv4 ip;
-    struct vip_member *member = ipv4_from_addr(address, &ip) ? find_member(vip, ip) : NULL;
-
-    if (member == NULL || vip->link.index == 0)
-        return;
-    vip_look_up(vip);
-    member->asked = true;
-    vip_ask(vip, ip, member->known ? &member->mac : NULL);
 }
 
 static void add_member(struct vip_member *members, size_t *count, const struct value_client *own)

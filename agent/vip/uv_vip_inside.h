@@ -67,6 +67,7 @@ struct vip_member {
     bool known;
     bool asked;     /* by uv_vip_ask_host, and it has not answered */
     struct mac mac; /* if known */
+    struct ipv4 moved_to; /* the other address that this MAC has used last; zero: none */
 };
 
 struct vip_source { /* one of them */
@@ -161,7 +162,14 @@ void vip_note_router(struct uv_vip *vip);         /* a frame of the gateway has 
 bool vip_is_host_mac(const struct uv_vip *vip,
                      struct mac mac); /* an interface of this machine has it */
 
+/* uv_vip_hosts.c */
+void vip_hosts_take_frame(struct uv_vip *vip, const struct arp_frame *frame);
+void vip_hosts_answered(struct uv_vip *vip, struct ipv4 ip); /* to a request of this host */
+void vip_hosts_greet(struct uv_vip *vip); /* shows each member this host's present address */
+
 /* uv_vip_arp.c */
+void vip_say(struct uv_vip *vip, const struct arp_frame *frame);
+struct vip_member *vip_find_member(const struct uv_vip *vip, struct ipv4 ip); /* NULL: none */
 int vip_arp_open(struct uv_vip *vip, struct err *err); /* for the present link; closes the old */
 void vip_arp_run(struct uv_vip *vip);                  /* sends what is due and sets the timer */
 size_t vip_neighbours(struct uv_vip *vip, struct os_neighbour list[VIP_NEIGHBOURS_MAX]);

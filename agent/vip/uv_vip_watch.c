@@ -171,8 +171,10 @@ static void restore(struct uv_vip *vip)
         vip->looked_up = (mono_t){INT64_MIN};
     if (vip->arp == NULL)
         vip_arp_open(vip, NULL); /* without one nothing is announced; the next event tries again */
-    if (vip->twin_changed || came_back)
+    if (vip->twin_changed || came_back || own_moved)
         vip_say_own(vip);
+    if (own_moved)
+        vip_hosts_greet(vip);
     vip->twin_changed = false;
     for (size_t i = 0; i < vip->address_count; i++) {
         struct vip_address *a = vip->addresses[i];

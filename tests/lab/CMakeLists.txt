@@ -34,7 +34,7 @@ covey_schedule(SLOTS 1 TESTS
   lab.remotes=50 lab.replace=55 lab.smartbiz=90)
 covey_schedule(SLOTS 2 TESTS lab.links=150 lab.links_queues=150 lab.links_single=90 lab.log_archive=120 lab.log_archive_update=90)
 covey_schedule(SLOTS 2 TESTS lab.door=45 lab.example=60 lab.orders=130 lab.links_neighbours=90)
-covey_schedule(SLOTS 1 TESTS lab.dhcp=50 lab.one_pi_off=40 lab.data_default=40)
+covey_schedule(SLOTS 1 TESTS lab.dhcp=50 lab.new_address=70 lab.one_pi_off=40 lab.data_default=40)
 covey_schedule(SLOTS 1 TESTS lab.pair=40 lab.pair_stale=45)
 covey_schedule(SLOTS 1 TESTS lab.power_cut=30 lab.full_card=35 lab.survivor=90 lab.report=130)
 covey_schedule(SLOTS 1 TESTS lab.late_member=90 lab.full_card_data=60 lab.copy_after_move=40)

@@ -443,18 +443,21 @@ void cluster_stop(struct cluster *c, size_t node, int64_t ms)
     world_task(m, TASK_RESUME, ms, m->life);
 }
 
-void cluster_move(struct cluster *c, size_t node)
+void world_report_address(struct machine *m)
 {
-    struct machine *m = &c->machines[node];
-    struct node_event event = {.type = NODE_ADDRESS};
+    struct node_event event = {.type = NODE_ADDRESS, .address = world_addr(m)};
 
-    m->moves++;
-    m->moved_at = world_now(c);
-    m->heads[node].addr = world_addr(m);
-    event.address = world_addr(m);
-    world_trace(c, "pi%zu gets another address", node + 1);
+    m->moved_at = world_now(m->cluster);
+    m->heads[m->index].addr = event.address;
+    world_trace(m->cluster, "pi%zu gets another address", m->index + 1);
     house_report(m);
     agent_post(m, &event);
+}
+
+void cluster_move(struct cluster *c, size_t node)
+{
+    c->machines[node].moves++;
+    world_report_address(&c->machines[node]);
 }
 
 void cluster_persist_fails(struct cluster *c, size_t node, bool fails)

@@ -184,6 +184,7 @@ unsigned cluster_check_merged(struct cluster *c, size_t folder);
 void cluster_use_routers(struct cluster *c); /* before the first cluster_run */
 size_t cluster_add_router(struct cluster *c, unsigned subnet,
                           bool forgets); /* returns the newest */
+void cluster_swap_addresses(struct cluster *c); /* of the first two nodes */
 unsigned cluster_subnet(const struct cluster *c, size_t router);
 /* @keeps_address: if the subnet is the same. */
 void cluster_connect(struct cluster *c, size_t node, size_t router, bool keeps_address);

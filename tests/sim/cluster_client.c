@@ -140,33 +140,42 @@ static void send_arp(struct machine *m, size_t to, enum packet_kind kind)
                 CLUSTER_ARP_BYTES);
 }
 
-/* The network delivers nothing to a machine whose agent does not run, so its kernel answers here.
- */
+static void report_host(struct machine *m, const struct machine *host)
+{
+    const struct value_head *head = node_peer(m->node, host->id);
+
+    if (head != NULL)
+        agent_post(m, &(struct node_event){.type = NODE_HOST, .host = {head->addr, world_addr(host)}});
+}
+
+/* As agent/vip/uv_vip_hosts.c: a request goes to the member's MAC address, and only an agent answers
+ * for a former address. The network delivers nothing to a machine whose agent does not run, so its
+ * kernel answers here. */
 void host_ask(struct machine *m, const struct addr *address)
 {
     struct cluster *c = m->cluster;
 
     for (size_t i = 0; i < c->options.nodes; i++) {
-        struct addr there = world_addr(&c->machines[i]);
+        const struct machine *host = &c->machines[i];
+        const struct value_head *head = node_peer(m->node, host->id);
+        struct addr there = world_addr(host);
 
-        if (!addr_equal(address, &there) || !c->machines[i].powered)
+        if (host == m || head == NULL || !addr_equal(address, &head->addr) || !host->powered ||
+            host->uplink != m->uplink)
             continue;
-        if (c->machines[i].node != NULL && !simnet_paused(c->net, i))
+        if (host->node != NULL && !simnet_paused(c->net, i))
             send_arp(m, i, PACKET_ASK_HOST);
-        else if (world_linked(c, m->index, i))
-            agent_post(m, &(struct node_event){.type = NODE_HOST, .address = there});
+        else if (addr_equal(address, &there) && world_linked(c, m->index, i))
+            report_host(m, host);
     }
 }
 
 bool host_hears(struct machine *m, size_t from, const struct packet *packet)
 {
-    struct addr there;
-
     if (packet->kind == PACKET_ASK_HOST)
         send_arp(m, from, PACKET_HOST);
     if (packet->kind != PACKET_HOST)
         return packet->kind == PACKET_ASK_HOST;
-    there = world_addr(&m->cluster->machines[from]);
-    agent_post(m, &(struct node_event){.type = NODE_HOST, .address = there});
+    report_host(m, &m->cluster->machines[from]);
     return true;
 }

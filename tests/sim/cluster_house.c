@@ -15,17 +15,34 @@ void cluster_use_routers(struct cluster *c)
             c->machines[i].heads[k].addr = world_addr(&c->machines[k]);
 }
 
+static size_t apply_swap(const struct cluster *c, size_t index)
+{
+    return c->is_swapped && index < 2 ? 1 - index : index;
+}
+
+void cluster_swap_addresses(struct cluster *c)
+{
+    unsigned moves = c->machines[0].moves;
+
+    c->is_swapped = !c->is_swapped;
+    c->machines[0].moves = c->machines[1].moves;
+    c->machines[1].moves = moves;
+    world_report_address(&c->machines[0]);
+    world_report_address(&c->machines[1]);
+}
+
 struct addr house_address(const struct machine *m)
 {
-    uint8_t host = (uint8_t)(1 + m->index + (size_t)HOSTS_APART * (m->moves % LEASES));
+    size_t slot = apply_swap(m->cluster, m->index);
+    uint8_t host = (uint8_t)(1 + slot + (size_t)HOSTS_APART * (m->moves % LEASES));
 
     return (struct addr){
         .family = 4, .ip = {10, 77, m->cluster->routers[m->uplink].subnet, host}, .port = 8801};
 }
 
-size_t house_find_machine(const struct addr *address)
+size_t house_find_machine(const struct cluster *c, const struct addr *address)
 {
-    return (size_t)(address->ip[3] - 1) % HOSTS_APART;
+    return apply_swap(c, (size_t)(address->ip[3] - 1) % HOSTS_APART);
 }
 
 void house_report(struct machine *m)

@@ -375,6 +375,7 @@ struct cluster {
         size_t server;
         unsigned count;
     } k3s;            /* cluster_services */
+    bool is_swapped; /* the first two machines have each other's addresses */
     bool has_routers; /* cluster_use_routers; otherwise all use the first */
     struct router routers[ROUTERS_MAX];
     size_t newest_router;
@@ -394,6 +395,7 @@ int64_t world_range(struct cluster *c, int64_t low, int64_t high);
 /* The caller fills what belongs to @kind. Valid until the next call. */
 struct task *world_task(struct machine *m, enum task_kind kind, int64_t delay_ms, uint64_t life);
 size_t world_index(const struct cluster *c, node_id id);
+void world_report_address(struct machine *m); /* after it has changed */
 struct addr world_addr(const struct machine *m);
 bool world_linked(const struct cluster *c, size_t a, size_t b); /* both ways */
 void *world_must(void *p);
@@ -498,7 +500,7 @@ void gateway_replied(struct machine *m, const struct packet *packet);
 
 /* cluster_house.c */
 struct addr house_address(const struct machine *m);
-size_t house_find_machine(const struct addr *address);
+size_t house_find_machine(const struct cluster *c, const struct addr *address);
 void house_report(struct machine *m);                /* NODE_OWN */
 bool house_broadcasts(struct machine *m, size_t to); /* whether a message gets there all the same */
 bool house_reaches(const struct machine *m, const struct program *p); /* at the address of @m */

@@ -130,7 +130,7 @@ int64_t shop_prepare(struct machine *m, struct program *p, const struct effect_s
     p->shop.is_standby = start->pair.standby;
     p->shop.is_clean = start->pair.clean;
     p->shop.name = start->pair.copy;
-    p->shop.source = house_find_machine(&start->pair.primary);
+    p->shop.source = house_find_machine(m->cluster, &start->pair.primary);
     p->shop.primary = start->pair.primary;
     return start->pair.standby && !start->pair.clean ? world_range(m->cluster, 100, 4000) : 0;
 }

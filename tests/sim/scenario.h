@@ -136,6 +136,7 @@ void play_singleton_faults(struct scenario_run *run);
 /* scenarios_house.c */
 void play_house(struct scenario_run *run);
 void play_new_address(struct scenario_run *run);
+void play_swapped_addresses(struct scenario_run *run);
 void play_two_pools(struct scenario_run *run);
 
 /* scenarios_stale.c */

@@ -518,6 +518,8 @@ const struct scenario scenarios[] = {
      play_house},
     {"new-address", "only what was given a node's address follows it", 2, 0, false,
      play_new_address},
+    {"swapped", "a node with a new address is not taken for off", 2, 0, false,
+     play_swapped_addresses},
     {"two-pools", "nodes whose commits name different addresses leave each other's alone", 2, 0,
      false, play_two_pools},
     {"standby-address", "a pair is cut in two while only one copy has its new address", 2, 0, false,

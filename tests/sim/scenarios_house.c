@@ -15,6 +15,8 @@
 #define FOLLOW_MS 3000     /* from a new address to a new process, whose own start is not counted */
 #define APART_MS 20000     /* for so long the nodes run different commits */
 #define POOL_WRITES_MAX 8  /* of each node for one commit; records arrive one by one */
+#define QUIET_MS 60000
+#define AGENT_DOWN_MS 20000 /* at most; longer than the hold-down */
 
 struct house {
     struct cluster *cluster;
@@ -58,6 +60,8 @@ static void change_network(struct house *h)
     cluster_disturb(c);
     switch (rng_below(rng, 8)) {
     case 0:
+        cluster_swap_addresses(c);
+        break;
     case 1:
         cluster_move(c, node);
         break;
@@ -171,6 +175,41 @@ void play_new_address(struct scenario_run *run)
     if (recover(&h) && (cluster_process_serial(c, "ledger.0") != ledger ||
                         cluster_process_serial(c, "metrics-app.0") != metrics))
         cluster_break(c, "a process that was not given the address was restarted");
+}
+
+/* A program that has saved nothing must not start on another node because addresses have changed,
+ * even if its own node's agent is down just then. */
+void play_swapped_addresses(struct scenario_run *run)
+{
+    struct cluster *c = run->cluster;
+    struct rng *rng = cluster_rng(c);
+    struct cluster_spec spec = {.data = {.replicas = 1, .by_default = true, .saves = true}};
+    int home;
+
+    cluster_use_routers(c);
+    cluster_run(c, TESTED_MS);
+    cluster_push(c, 0, &spec);
+    cluster_run(c, QUIET_MS);
+    home = cluster_runs_on(c, "db.0");
+    if (home < 0) {
+        cluster_break(c, "db does not run");
+        return;
+    }
+    if (rng_below(rng, 2) == 0) {
+        cluster_kill(c, (size_t)home, rng_range(rng, POLL_MS, AGENT_DOWN_MS));
+        cluster_run(c, rng_range(rng, 0, POLL_MS));
+    }
+    if (rng_below(rng, 2) == 0) {
+        cluster_swap_addresses(c);
+    } else {
+        cluster_move(c, 0);
+        cluster_move(c, 1);
+    }
+    for (int64_t end = cluster_now(c) + QUIET_MS; cluster_now(c) < end && cluster_run(c, 20);)
+        if (cluster_works_on(c, "db.0", 1 - (size_t)home))
+            cluster_break(c, "db was started on the other node");
+    if (cluster_runs_on(c, "db.0") != home)
+        cluster_break(c, "db does not run after the addresses have changed");
 }
 
 /* Only one node has the commit with another pool. Both kinds of virtual IP and a singleton's

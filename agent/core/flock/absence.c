@@ -1,7 +1,8 @@
 /* Tells a member whose machine is gone from one that is late: its agent restarts or stands still,
  * or this node's own link is down. The kernel of a machine that runs answers ARP without an agent.
  * So a member is gone if it is dead and its machine has ignored several requests, during each of
- * which the router answered. Anything less is doubt, for which the hold-down remains. */
+ * which the router answered. Anything less is doubt, for which the hold-down remains. That
+ * includes requests for an address that may no longer be the member's own. */
 #include <stdio.h>
 
 #include "agent/core/flock/flock.h"
@@ -40,7 +41,7 @@ void absence_state_changed(struct flock *flock, struct peer *peer, bool was_pres
     if (peer->state == MEMBER_ALIVE || (!was_present && flock_present(peer))) {
         absence->ignored = absence->unheard = 0;
         absence->outage_at = absence->answered_at = MONO_ZERO;
-        absence->is_asked = absence->is_watched = false;
+        absence->is_asked = absence->is_watched = absence->may_have_moved = false;
     }
     if (!was_present && flock_present(peer) && !flock_self(flock)->facts.gateway) {
         flock->router_asks = ROUTER_ASKS;
@@ -116,6 +117,7 @@ static void watch_network(struct flock *flock, struct absence *absence)
     } else if (!mono_is_zero(absence->outage_at) &&
                mono_diff(now, absence->outage_at) >= REJOIN_MS) {
         absence->outage_at = MONO_ZERO;
+        absence->may_have_moved = false;
         flock->members_changed = true;
     }
 }
@@ -162,6 +164,49 @@ void absence_tick(struct flock *flock)
         outbox_add(flock->outbox, EFFECT_GATEWAY);
 }
 
+/* The present member, perhaps this node, that now has the address of @peer; or NULL. */
+static const struct peer *find_new_holder(const struct flock *flock, const struct peer *peer)
+{
+    for (size_t i = 0; i < flock->peer_count; i++) {
+        const struct peer *other = &flock->peers[i];
+
+        if (other != peer && flock_present(other) && addr_equal(&other->head.addr, &peer->head.addr))
+            return other;
+    }
+    return NULL;
+}
+
+/* Has the effect of a network outage, unless the replicas of @peer run elsewhere already. */
+static void doubt_address(struct flock *flock, struct peer *peer)
+{
+    bool is_replaced = !flock_present(peer) && peer->was_gone && !absence_is_network_outage(peer);
+
+    if (is_replaced || !is_enabled(flock))
+        return;
+    peer->absence.may_have_moved = true;
+    peer->absence.ignored = 0;
+    peer->absence.outage_at = flock->core->now;
+}
+
+/* A router that has changed one address may have changed all. */
+void absence_own_address_changed(struct flock *flock)
+{
+    for (size_t i = 0; i < flock->peer_count; i++) {
+        struct peer *peer = &flock->peers[i];
+
+        if (!peer->self && (flock_present(peer) || peer->absence.is_watched))
+            doubt_address(flock, peer);
+    }
+}
+
+void absence_note_probe(struct peer *peer)
+{
+    if (peer->state != MEMBER_ALIVE)
+        return;
+    peer->absence.may_have_moved = false;
+    peer->absence.outage_at = MONO_ZERO;
+}
+
 void absence_gateway_answered(struct flock *flock)
 {
     for (size_t i = 0; i < flock->peer_count; i++) {
@@ -170,26 +215,58 @@ void absence_gateway_answered(struct flock *flock)
         if (!peer->absence.is_asked)
             continue;
         peer->absence.is_asked = false;
+        if (peer->absence.may_have_moved || find_new_holder(flock, peer) != NULL)
+            continue;
         if (++peer->absence.ignored == IGNORED_MIN && !flock_present(peer))
             flock->members_changed = true;
     }
 }
 
-/* A machine that boots answers before its agent runs. Its replicas do not go back for that. */
-void flock_host_answered(struct flock *flock, const struct addr *address)
+/* ARP is not authenticated, so only the member's own messages change its address. This one tells it
+ * where to send them. */
+static void greet(struct flock *flock, struct peer *peer, struct addr at)
+{
+    if (flock->core->left || mono_diff(flock->core->now, peer->absence.greeted_at) < ASK_MS)
+        return;
+    peer->absence.greeted_at = flock->core->now;
+    at.port = peer->head.addr.port;
+    outbox_send(flock->outbox,
+                &(struct effect_send){.to = peer->id, .addr = at, .msg.type = MSG_GOSSIP});
+}
+
+static void take_answer(struct flock *flock, struct peer *peer, const struct node_event_host *host)
+{
+    const struct peer *holder = find_new_holder(flock, peer);
+    struct absence *absence = &peer->absence;
+    bool has_address = host->source.family != 0;
+    bool has_moved = !addr_equal(&host->source, &host->address);
+
+    if (has_moved && has_address)
+        greet(flock, peer, host->source);
+    if (!has_moved && holder != NULL && !holder->self)
+        return; /* the answer is that member's */
+    /* A machine that boots answers before its agent runs. Its replicas do not go back for that. */
+    if (!absence->is_watched || flock_is_gone(flock, peer))
+        return;
+    /* A machine without an address serves nobody, so the wait for it is not extended. */
+    if (has_address ? has_moved || holder != NULL : !absence->may_have_moved)
+        doubt_address(flock, peer);
+    absence->ignored = 0;
+    absence->is_asked = false;
+    if (!flock_present(peer)) {
+        absence->answered_at = flock->core->now;
+        absence->ask_at = mono_add(flock->core->now, ASK_AGAIN_MS);
+    }
+}
+
+void flock_host_answered(struct flock *flock, const struct node_event_host *host)
 {
     for (size_t i = 0; i < flock->peer_count; i++) {
         struct peer *peer = &flock->peers[i];
-        struct addr host = peer->head.addr;
+        struct addr known = peer->head.addr;
 
-        host.port = address->port;
-        if (!addr_equal(&host, address) || flock_is_gone(flock, peer))
-            continue;
-        peer->absence.ignored = 0;
-        peer->absence.is_asked = false;
-        if (!flock_present(peer)) {
-            peer->absence.answered_at = flock->core->now;
-            peer->absence.ask_at = mono_add(flock->core->now, ASK_AGAIN_MS);
-        }
+        known.port = host->address.port;
+        if (!peer->self && addr_equal(&known, &host->address))
+            take_answer(flock, peer, host);
     }
 }

@@ -19,6 +19,8 @@
 struct absence {      /* of a member; see absence.c */
     bool is_watched;  /* it was present in this run, and is not alive now */
     bool is_asked;    /* its machine has yet to answer the last ARP request */
+    bool may_have_moved; /* to another address, so silence at the known one shows nothing */
+    mono_t greeted_at; /* when it was last sent a message at another address */
     unsigned ignored; /* requests in a row, during each of which the router answered */
     unsigned unheard; /* requests in a row that not even the router answered */
     mono_t outage_at; /* when the network was last seen to be down; MONO_ZERO: not recently */
@@ -104,7 +106,7 @@ void flock_keys(struct flock *flock, const struct value_keys *keys);
 void flock_address(struct flock *flock, const struct addr *addr);
 void flock_drain(struct flock *flock, bool on);
 void flock_gateway(struct flock *flock); /* the gateway has answered */
-void flock_host_answered(struct flock *flock, const struct addr *address); /* NODE_HOST */
+void flock_host_answered(struct flock *flock, const struct node_event_host *host);
 void flock_leave(struct flock *flock);
 void flock_begin_step(struct flock *flock);
 void flock_tick(struct flock *flock);
@@ -182,11 +184,13 @@ void flock_paths_tick(struct flock *flock);
 void absence_state_changed(struct flock *flock, struct peer *peer, bool was_present);
 void absence_note_loss(struct flock *flock, struct peer *peer); /* its replicas go elsewhere */
 int64_t absence_settling_ms(const struct flock *flock, const struct peer *peer);
-/* Whether @peer is silent while the router is too, or was so a moment ago. It then probably runs.
- */
+/* Whether @peer is silent while the router is too, or was so a moment ago, or while addresses
+ * change. It then probably runs. */
 bool absence_is_network_outage(const struct peer *peer);
 /* Whether the agent of @peer has run throughout the absence that last cost it its replicas. */
 bool absence_was_cut_off(const struct flock *flock, const struct peer *peer);
+void absence_own_address_changed(struct flock *flock);
+void absence_note_probe(struct peer *peer); /* one has come from @peer */
 void absence_gateway_answered(struct flock *flock);
 void absence_tick(struct flock *flock);
 

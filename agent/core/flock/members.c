@@ -112,6 +112,7 @@ static void note_opinion(struct flock *flock, node_id from, const struct msg_pro
 
     if (peer == NULL)
         return;
+    absence_note_probe(peer);
     if (!calls_dead(probe, from, flock->core->config.self)) {
         peer->called_dead = peer->unheard_until = MONO_ZERO;
         return;

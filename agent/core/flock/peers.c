@@ -234,6 +234,7 @@ void flock_address(struct flock *flock, const struct addr *addr)
     struct membership_event event = {.type = MEMBERSHIP_ADDRESS, .addr = *addr};
 
     flock_self(flock)->head.addr = *addr;
+    absence_own_address_changed(flock);
     flock->moved_until = mono_add(flock->core->now, FLOCK_MOVED_MS);
     flock_members_step(flock, &event);
     flock_publish_value(flock, "", &value_head_codec, &flock_self(flock)->head);

@@ -61,6 +61,10 @@ enum selection { SELECT_READY, SELECT_UNREADY, SELECT_REMOTE };
 static bool is_selected(const struct work *work, enum selection selection, const struct peer *peer,
                         const struct desired_workload *w, const struct value_instance *value)
 {
+    /* At an address that this node has got meanwhile, the port may be another workload's. */
+    if (!peer->self && peer->head.addr.family != 0 &&
+        addr_equal(&peer->head.addr, &flock_self(work->flock)->head.addr))
+        return false;
     if (selection == SELECT_REMOTE)
         return !peer->self;
     if (w == NULL || peer->quarantined ||

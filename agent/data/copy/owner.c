@@ -22,6 +22,7 @@ struct copy_job {
     node_id peer; /* NODE_NONE: the job is local */
     char peer_name[NODE_NAME_MAX + 1];
     mono_t peer_seen;
+    struct addr own_address, peer_address; /* when the job began */
     int connection; /* until agent-data has it; else -1 */
     bool connecting;
     struct uv_job *process;    /* NULL: agent-data is not running */
@@ -180,6 +181,9 @@ static struct copy_job *add_job(struct copier *copier, node_id peer, const char 
                              .connection = -1};
     if (!node_id_none(peer))
         head = node_peer(copier->self->node, peer);
+    job->own_address = copier->self->address;
+    if (head != NULL)
+        job->peer_address = head->addr;
     snprintf(job->peer_name, sizeof job->peer_name, "%s", head != NULL ? head->name : "");
     snprintf(job->input, sizeof job->input, "%s", input);
     uv_timer_init(copier->self->loop, &job->end);
@@ -325,11 +329,25 @@ void copier_open(struct copier *copier, struct uv_instances *instances)
         (void)copier_run(copier, "sweep", "", NULL, &err);
 }
 
-/* TCP needs minutes to notice a dead or revoked peer, and a workload may be stopped meanwhile. */
+static bool has_lost_address(const struct copy_job *job)
+{
+    const struct self *self = job->copier->self;
+    const struct value_head *head = node_peer(self->node, job->peer);
+
+    return !addr_equal(&job->own_address, &self->address) ||
+           (head != NULL && !addr_equal(&job->peer_address, &head->addr));
+}
+
+/* TCP needs minutes to notice a dead or revoked peer or a new address, and a workload may be stopped
+ * meanwhile. */
 static void check_peer(struct copy_job *job, const struct status *status)
 {
     char reason[NODE_NAME_MAX + 32];
 
+    if (has_lost_address(job)) {
+        stop_job(job, ERR_UNREACHABLE, "a node got a new address during the transfer. Try again");
+        return;
+    }
     for (size_t i = 0; i < status->node_count; i++)
         if (node_id_equal(status->nodes[i].id, job->peer) && status_is_present(&status->nodes[i]))
             job->peer_seen = os_clock_now();
