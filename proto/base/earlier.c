@@ -58,6 +58,11 @@ bool earlier_is_waiting(const char *reason)
     return text_starts_with(reason, "waits for ");
 }
 
+bool earlier_awaits_stop(const char *reason)
+{
+    return earlier_is_waiting(reason) && strstr(reason, " to stop on ") != NULL;
+}
+
 const char *earlier_find_package_step(const char *reason)
 {
     static const char words[] = "installing packages: ";

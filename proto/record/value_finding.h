@@ -24,6 +24,7 @@ enum value_wait {
     VALUE_WAIT_NONE,
     VALUE_WAIT_OTHER, /* said only of a CronWorkload, whose state is that of its last run */
     VALUE_WAIT_PACKAGES,
+    VALUE_WAIT_PREPARED, /* its node can run it, once another node has stopped doing so */
 };
 
 /* "waits", beside the reasons in "instance/NAME" and "holdup". It is one list, since a node has no

@@ -62,7 +62,7 @@ add_executable(covey-sim covey_sim.c scenarios.c faults.c cluster.c cluster_agen
   scenarios_stale.c scenarios_failover.c cluster_fence.c scenarios_apps.c cluster_apps.c
   scenarios_revisions.c cluster_revisions.c cluster_manifests.c scenarios_house.c cluster_house.c
   scenarios_merges.c cluster_merge.c ${CMAKE_SOURCE_DIR}/agent/git/merge.c
-  scenarios_revision_rules.c cluster_turn.c cluster_disk.c scenarios_disk.c
+  scenarios_revision_rules.c cluster_turn.c cluster_disk.c scenarios_disk.c scenarios_takeover.c
   scenarios_pauses.c figures.c world.c replay.c crowd.c crowd_run.c crowd_view.c
   cluster_builds.c ${CMAKE_SOURCE_DIR}/agent/builds/plan.c
   ${CMAKE_SOURCE_DIR}/tests/lib/simnet.c)
@@ -126,6 +126,7 @@ covey_scenario(hold-down-data 3 30)
 covey_scenario(hold-down-faults 3 30)
 covey_scenario(singleton 10 100)
 covey_scenario(singleton-rules 1 5 --loss 0)
+covey_scenario(takeover 20 300)
 covey_scenario(join 3 60)
 covey_scenario(join-cut 4 40)
 covey_scenario(restore 6 60)

@@ -49,6 +49,7 @@ struct cluster_data {
     bool by_default;   /* cluster.yaml has the default */
     bool renamed;      /* db has the name "renamed" */
     bool singleton, hand_over;
+    bool is_built; /* db, from the sources of rest-api */
     bool saves;         /* db has its data in memory, and writes it only when it is stopped */
     const char *backup; /* spec.backup of db; NULL: none */
     unsigned zone;      /* of db's nodeSelector: 1 is a, 2 is b; 0: it has none */
@@ -217,6 +218,7 @@ void cluster_check_good_revisions(struct cluster *c);
 bool cluster_agrees_on_releases(struct cluster *c);
 
 /* Workloads. */
+void cluster_remove_builds(struct cluster *c, size_t node); /* of a node that is off */
 void cluster_crash_process(struct cluster *c, size_t node); /* a random one ends */
 void cluster_sicken_process(struct cluster *c, size_t node);
 uint64_t cluster_starts(const struct cluster *c); /* processes started so far, cron jobs not */

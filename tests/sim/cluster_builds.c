@@ -221,3 +221,32 @@ void builds_start(struct machine *m, struct program *p, const struct effect_star
     if (!has_result(m, p->result))
         cluster_break(m->cluster, "pi%zu starts %s without its build", m->index + 1, p->name);
 }
+
+void cluster_remove_builds(struct cluster *c, size_t node)
+{
+    c->machines[node].builds.result_count = 0;
+}
+
+/* Any build counts, since the two nodes may be about to apply different commits. */
+static bool can_run(const struct machine *m, const struct desired_workload *w)
+{
+    return m->head >= 0 && (w->result_count == 0 || m->builds.result_count > 0);
+}
+
+void builds_check_move(struct machine *m, const struct program *stopped)
+{
+    struct cluster *c = m->cluster;
+    const struct instance *instance = instance_find(&m->node->work, stopped->name);
+    const struct machine *to;
+
+    if (instance == NULL || instance->placement != PLACEMENT_ENDING || instance->workload == NULL ||
+        node_id_none(instance->moved_to) || stopped->stopping || !process_healthy(m, stopped))
+        return;
+    if (flock_self(&m->node->flock)->facts.draining ||
+        !work_may_run(&m->node->work, instance->workload, m->id))
+        return;
+    to = &c->machines[world_index(c, instance->moved_to)];
+    if (node_id_equal(to->id, instance->moved_to) && !can_run(to, instance->workload))
+        cluster_break(c, "pi%zu stops %s for pi%zu, which cannot run it", m->index + 1,
+                      stopped->name, to->index + 1);
+}

@@ -377,6 +377,8 @@ static bool check_address(struct cluster *c, size_t i, struct addr *address, con
         const struct addr *here;
         if (!takes_part(&c->machines[k]))
             continue;
+        if (node->desired == NULL || node->desired->vip_count != c->desired->vip_count)
+            return no(why, "pi%zu has not applied the virtual IPs yet", k + 1);
         here = node_vip_address(node, &node->desired->vips[i]);
         if (address->family != 0 && !addr_equal(here, address))
             return no(why, "pi%zu has another address for %s", k + 1, name);

@@ -535,6 +535,8 @@ void revisions_store(struct machine *m, const struct revisions *all);
 void builds_set(struct machine *m, const struct effect_builds *needed);
 void builds_start(struct machine *m, struct program *p, const struct effect_start *start);
 void builds_note_exit(struct machine *m, const struct program *p);
+/* A node that may keep a process does not stop it for one that lacks the commit or the build. */
+void builds_check_move(struct machine *m, const struct program *stopped);
 void builds_task(struct machine *m);
 
 /* cluster_services.c */

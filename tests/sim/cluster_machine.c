@@ -414,6 +414,7 @@ void machine_stop(struct machine *m, const struct effect_stop *stop)
         return;
     world_trace(c, "pi%zu     %s is told to end (%d)", m->index + 1, p->name, stop->signal);
     check_least(m, p);
+    builds_check_move(m, p);
     if (p->saves && !p->stopping && stop->signal == 0)
         cluster_break(c, "pi%zu kills %s, which cannot save its data", m->index + 1, p->name);
     if (p->starts_first)

@@ -117,7 +117,7 @@ static void write_data(const struct cluster_data *data, char *text, size_t size)
         snprintf(backup, sizeof backup, "  backup: %s\n", data->backup);
     snprintf(text, size,
              "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: %s}\nspec:\n"
-             "  command: [db%s]\n  replicas: %u\n  singleton: %s\n  nodeSelector: %s\n%s%s"
+             "  command: [db%s]\n  replicas: %u\n  singleton: %s\n  nodeSelector: %s\n%s%s%s"
              "  env: [{name: REVISION, value: \"%u\"}]\n  ports: [{name: sql, port: 5432}]\n"
              "  updateStrategy: {handOver: %s}\n  terminationGracePeriodSeconds: 5\n"
              "---\napiVersion: covey.dev/v1\nkind: Workload\nmetadata: {name: notes}\nspec:\n"
@@ -125,7 +125,7 @@ static void write_data(const struct cluster_data *data, char *text, size_t size)
              "  env: [{name: REVISION, value: \"%u\"}]\n",
              data->renamed ? "renamed" : "db", data->saves ? ", saves" : "", data->replicas,
              data->singleton ? "true" : "false", selectors[data->zone],
-             data->keep ? "  data: keep\n" : "", backup, data->revision,
+             data->keep ? "  data: keep\n" : "", backup, data->is_built ? "  build: {command: [make]}\n" : "", data->revision,
              data->hand_over ? "true" : "false", data->revision);
 }
 

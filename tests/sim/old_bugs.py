@@ -40,6 +40,12 @@ BUGS = {
         "->usable = flock_usable(work->flock, peer)",
         "->usable = flock_usable(work->flock, peer) && !flock_settling(work->flock, peer)",
     ),
+    "app-is-stopped-for-a-pi-that-builds": Bug(
+        "sim.takeover",
+        "agent/core/work/takeover.c",
+        "there.state != VALUE_WAITING ||",
+        "true ||",
+    ),
     "standby-without-a-disk-stays-silent": Bug(
         "sim.disk-rules",
         "agent/core/machine/pair.c",

@@ -550,6 +550,7 @@ const struct scenario scenarios[] = {
      play_hold_down_lossy},
     {"hold-down-data", "what has files does not leave a node early", 2, 0, false,
      play_hold_down_data},
+    {"takeover", "a node takes no app until it can run it", 2, 0, false, play_takeover},
     {"hold-down-faults", "no holdDownSeconds, and every fault there is", 3, 0.05, false,
      play_hold_down_faults},
     {"singleton", "at most one singleton with the router as tie-breaker, whatever happens", 2, 0.1,

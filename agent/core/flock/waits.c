@@ -84,10 +84,23 @@ enum value_wait waits_read(const struct flock *flock, const struct peer *peer, c
         return read_older(reason, step);
     flock_read(flock, peer->id, KEY, &value_waits_codec, &waits);
     i = find_item(&waits, name);
-    if (i == waits.count)
+    if (i == waits.count || waits.items[i].code == VALUE_WAIT_PREPARED)
         return VALUE_WAIT_NONE;
     if (waits.items[i].code != VALUE_WAIT_PACKAGES)
         return VALUE_WAIT_OTHER;
     memcpy(step, waits.package_step, VALUE_STEP_MAX);
     return VALUE_WAIT_PACKAGES;
+}
+
+bool waits_is_prepared(const struct flock *flock, const struct peer *peer, const char *name,
+                       const char *reason)
+{
+    struct value_waits waits;
+    size_t i;
+
+    if (flock_schema(flock, peer) < SCHEMA_0_6)
+        return earlier_awaits_stop(reason);
+    flock_read(flock, peer->id, KEY, &value_waits_codec, &waits);
+    i = find_item(&waits, name);
+    return i < waits.count && waits.items[i].code == VALUE_WAIT_PREPARED;
 }

@@ -1,5 +1,5 @@
-/* What the instances and the commits of a node wait for, in codes: the record "waits". A node that
- * installs no packages, and has no scheduled job that waits, publishes none. */
+/* What the instances and the commits of a node wait for, in codes: the record "waits". A node on
+ * which nothing waits publishes none. */
 #ifndef COVEY_CORE_FLOCK_WAITS_H
 #define COVEY_CORE_FLOCK_WAITS_H
 
@@ -16,5 +16,9 @@ void waits_set_package_step(struct flock *flock, const char *step);
  * sentence, which only an older member needs. */
 enum value_wait waits_read(const struct flock *flock, const struct peer *peer, const char *name,
                            const char *reason, char step[VALUE_STEP_MAX]);
+
+/* Whether that is VALUE_WAIT_PREPARED, which waits_read does not count as a wait. */
+bool waits_is_prepared(const struct flock *flock, const struct peer *peer, const char *name,
+                       const char *reason);
 
 #endif

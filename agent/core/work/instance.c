@@ -283,6 +283,10 @@ static bool is_move_done(struct work *work, struct instance *instance)
     assert(instance->placement == PLACEMENT_AWAY && instance->workload != NULL);
     if (instance->workload->cron || !supervise_alive(&instance->process->machine))
         return !supervise_alive(&instance->process->machine);
+    if (takeover_is_being_prepared(work, instance)) {
+        instance->away_since = work->core->now;
+        (void)instance_reached(work, instance, mono_add(work->core->now, MOVE_CHECK_MS));
+    }
     if (unsaved_applies(instance->workload))
         return unsaved_may_leave(work, instance);
     if (!is_present || !instance_read(work, instance->moved_to, instance->name, &value))

@@ -51,6 +51,8 @@ static enum value_wait find_wait(const struct work *work, const struct instance 
     bool waits = process_has_reason(instance_newest(instance), REASON_WAITS) ||
                  process_has_reason(instance->process, REASON_NO_MAJORITY);
 
+    if (takeover_is_prepared(work, instance))
+        return VALUE_WAIT_PREPARED;
     if (w == NULL || !waits)
         return VALUE_WAIT_NONE;
     if (prerequisites_awaits_packages(work, w))

@@ -333,9 +333,10 @@ static void leave_gone_nodes(const struct work *work, const struct desired_workl
         owner[r] = owner[r] < 0 ? before[r] : owner[r];
 }
 
-/* A replica that is here stays here while its owner is settling. That must not change where any
- * other replica goes: a node does not know that it is settling, and starts what is its own. */
-static void keep_from_settling(const struct work *work, const struct desired_workload *w,
+/* A replica that is here stays here while its owner is settling or cannot run it. That must not
+ * change where any other replica goes: a node does not know that it is settling, and starts what is
+ * its own. */
+static void keep_until_taken(struct work *work, const struct desired_workload *w,
                                const struct place_node *nodes, size_t count, const bool *pinned,
                                int *owner)
 {
@@ -346,13 +347,10 @@ static void keep_from_settling(const struct work *work, const struct desired_wor
     if (self == count || !nodes[self].usable || !place_eligible(w, &nodes[self]))
         return;
     for (uint32_t r = 0; r < w->replicas; r++) {
-        const struct instance *instance;
+        bool moves = !pinned[r] && owner[r] >= 0 && owner[r] != (int)self;
+        struct instance *instance = moves ? instance_find_replica(work, w->name, r) : NULL;
 
-        if (pinned[r] || owner[r] < 0 || !nodes[owner[r]].settling)
-            continue;
-        instance = instance_find_replica(work, w->name, r);
-        if (instance != NULL && placement_is_here(instance->placement) &&
-            !unsaved_ran_throughout(work, w, instance->name, nodes[owner[r]].id))
+        if (instance != NULL && takeover_keeps_here(work, instance, w, &nodes[owner[r]]))
             owner[r] = (int)self;
     }
 }
@@ -417,7 +415,7 @@ static void place_workloads(struct work *work, struct placement *p, struct place
             } else {
                 place_move(w, nodes, p->node_count, scratch, pinned, owner);
                 leave_gone_nodes(work, w, nodes, p->node_count, scratch, owner);
-                keep_from_settling(work, w, nodes, p->node_count, pinned, owner);
+                keep_until_taken(work, w, nodes, p->node_count, pinned, owner);
                 for (uint32_t r = 0; r < w->replicas; r++)
                     nowhere += owner[r] < 0;
             }
@@ -525,10 +523,8 @@ static void apply_singleton(struct work *work, const struct desired_workload *w,
     snprintf(name, sizeof name, "%s.0", w->name);
     if (standing == PLACE_NOT_NOW && !kept_is_open(work, name))
         lease_unwant(work->addresses, id);
-    if (standing < 0)
-        return;
-    if (place_here(work, w, 0))
-        lease_want_singleton(work->addresses, id, (uint32_t)standing, true);
+    if (standing >= 0 && place_here(work, w, 0))
+        takeover_seek_lease(work, instance_find(work, name), (uint32_t)standing);
 }
 
 /* Whether the folder that @w shares is on this node and may be used. */
@@ -577,6 +573,8 @@ void placement_update(struct work *work)
 {
     struct place_node *nodes = calloc(work->flock->peer_count + 1, sizeof *nodes);
 
+    for (size_t i = 0; i < work->instance_count; i++)
+        work->instances[i]->awaited_owner = NODE_NONE;
     if (nodes == NULL || !placement_compute(work)) {
         work->outbox->no_memory = true;
         free(nodes);

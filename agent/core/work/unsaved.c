@@ -207,17 +207,12 @@ void unsaved_update(struct work *work)
     work->peer_held = held;
 }
 
-/* It serves on while the new node lacks the commit or installs packages, and while this node could
- * not claim what it saves. */
+/* It serves on while the new node cannot run it, and while this node could not claim what it saves. */
 bool unsaved_may_leave(struct work *work, struct instance *instance)
 {
-    const struct peer *peer = flock_find(work->flock, instance->moved_to);
-    struct value_instance there;
-
     if (work->data->caught_up &&
         (mono_reached(work->core->now, mono_add(instance->away_since, WORK_HANDOVER_MS)) ||
-         (peer != NULL && flock_present(peer) && !prerequisites_peer_installs(work, peer) &&
-          instance_read(work, peer->id, instance->name, &there))))
+         takeover_can_run(work, instance, instance->workload, instance->moved_to)))
         return true;
     return instance_reached(work, instance, mono_add(work->core->now, CHECK_MS));
 }

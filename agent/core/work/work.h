@@ -142,6 +142,8 @@ struct instance {
     mono_t placed_at;  /* when it was placed here, or last waited for requests or a copy */
     mono_t away_since; /* when it became PLACEMENT_AWAY */
     node_id moved_to;  /* the new node, in PLACEMENT_AWAY */
+    node_id awaited_owner; /* it stays here until that node can run it; or NODE_NONE */
+    bool leaves_lease; /* of a singleton, to a node that can run it */
     const struct desired_workload *workload; /* NULL: unknown to the desired state */
     struct process *process;                 /* never NULL */
     struct process *next;  /* the incoming or outgoing process of a hand-over; or NULL */
@@ -406,6 +408,21 @@ bool prerequisites_peer_delays(const struct work *work, const struct peer *peer,
 mono_t prerequisites_delayed_at(const struct work *work, const struct desired_workload *w);
 /* Whether @instance waits for an installation, so that the health timeout must not run. */
 bool prerequisites_delay(const struct work *work, const struct instance *instance);
+
+/* ---- a node takes only what it can run: takeover.c ---- */
+/* Whether this node has all for @instance, and waits for its lease or for its process elsewhere. */
+bool takeover_is_prepared(const struct work *work, const struct instance *instance);
+/* Whether the peer @node has shown that it can run @instance, which belongs to @w. */
+bool takeover_can_run(const struct work *work, const struct instance *instance,
+                      const struct desired_workload *w, node_id node);
+/* Decides whether @instance stays here for now, although the peer @owner is to have it. */
+bool takeover_keeps_here(const struct work *work, struct instance *instance,
+                         const struct desired_workload *w, const struct place_node *owner);
+/* Asks for a singleton's lease, unless this node cannot run it and another one can. */
+void takeover_seek_lease(struct work *work, struct instance *instance, uint32_t rank);
+/* Whether the node to which @instance moves is still building or installing for it. */
+bool takeover_is_being_prepared(const struct work *work, const struct instance *instance);
+void takeover_update(struct work *work); /* asks for a new placement if those answers call for it */
 
 /* ---- singletons: singletons.c ---- */
 #define SINGLETON_TEXT_MAX 448

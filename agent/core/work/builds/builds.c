@@ -194,23 +194,6 @@ static void report_trouble(struct builds *builds, struct work *work)
                   &(struct node_event_trouble){.subject = SUBJECT, .what = troubled ? what : NULL});
 }
 
-/* A replica that moves to a node which is still building runs on here, however long that takes. */
-static void extend_moves(struct work *work)
-{
-    for (size_t i = 0; i < work->instance_count; i++) {
-        struct instance *instance = work->instances[i];
-        const struct peer *peer;
-
-        if (instance->placement != PLACEMENT_AWAY || instance->workload->result_count == 0)
-            continue;
-        peer = flock_find(work->flock, instance->moved_to);
-        if (peer != NULL && (prerequisites_peer_installs(work, peer) ||
-                             (flock_present(peer) && peer->commit.next[0] != '\0' &&
-                              strcmp(peer->commit.commit, work->commits->own.commit) != 0)))
-            instance->away_since = work->core->now;
-    }
-}
-
 /* The cause may have been an index that was down, so every new commit gets a try of its own. */
 static void forget_failures(struct work *work, const struct desired *desired)
 {
@@ -306,7 +289,6 @@ void builds_update(struct work *work)
         return;
     if (work->prerequisite_count > 0 || builds->sent != 0)
         send_results(builds, work);
-    extend_moves(work);
     report_trouble(builds, work);
 }
 
