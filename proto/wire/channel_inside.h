@@ -16,6 +16,7 @@ struct traffic_key { /* the last one derived for a direction */
 
 struct session {
     bool valid;
+    bool has_data;  /* the peer has sent ENVELOPE_DATA, so it has chosen this session */
     bool initiator; /* of its handshake was this node */
     uint8_t version;
     uint32_t tag;

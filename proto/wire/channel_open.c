@@ -263,7 +263,9 @@ static enum wire_reason open_data(struct channel *ch, struct peer *p, struct ses
 {
     const struct epoch *epoch = channel_epoch_of(ch, e->epoch);
     size_t body_len;
-    bool newest = s != &p->previous && e->counter > s->replay.highest;
+    /* After two handshakes have crossed, each side sends under the other's previous session. */
+    bool is_superseded = s == &p->previous && p->current.has_data;
+    bool newest = !is_superseded && e->counter > s->replay.highest;
 
     if (e->version != s->version)
         return WIRE_VERSION;
@@ -275,6 +277,7 @@ static enum wire_reason open_data(struct channel *ch, struct peer *p, struct ses
                        &body_len))
         return WIRE_AUTHENTICATION;
     replay_mark(&s->replay, e->counter);
+    s->has_data = s->has_data || e->kind == ENVELOPE_DATA;
     heard(p, now, source, newest, in);
     if (s == &p->next)
         move_to_current(p, s);

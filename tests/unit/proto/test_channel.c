@@ -278,6 +278,8 @@ static void test_both_ask(void **state)
         assert_int_equal(kind(&out.datagrams[0]), ENVELOPE_DATA);
         from_b = out.datagrams[0];
         assert_int_equal(take(&a, 10 + i, &b, &from_b), WIRE_OK);
+        assert_true(addr_equal(&in.addr, &b.addr));
+        b.addr.ip[3]++; /* and followed to a new address */
     }
     stop(&a, &b);
 }
