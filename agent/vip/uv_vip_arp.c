@@ -113,7 +113,8 @@ struct vip_member *vip_find_member(const struct uv_vip *vip, struct ipv4 ip)
 
 bool vip_is_member(const struct uv_vip *vip, struct ipv4 ip)
 {
-    return vip_find_member(vip, ip) != NULL || (vip->gateway_known && ipv4_equal(vip->gateway.ip, ip));
+    return vip_find_member(vip, ip) != NULL ||
+           (vip->gateway_known && ipv4_equal(vip->gateway.ip, ip));
 }
 
 /* ---- sending ---- */

@@ -38,7 +38,7 @@ bool earlier_read_advice(const char *text, struct advice *advice);
 
 /* The reason of an instance or of a gate, in place of the record "waits". */
 bool earlier_is_waiting(const char *reason);
-bool earlier_awaits_stop(const char *reason); /* of its process on another node */
+bool earlier_awaits_stop(const char *reason);              /* of its process on another node */
 const char *earlier_find_package_step(const char *reason); /* a part of @reason, or NULL */
 
 /* The text of a shim that has failed. The first returns how its hook has failed, or else "". */

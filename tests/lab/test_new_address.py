@@ -37,8 +37,8 @@ class NewAddress(flock.FlockTest):
             eventually(lambda pi=pi: members(pi) == expected, lambda pi=pi: members(pi))
             self.assertEqual(pi.has_event("is off or cut off"), [])
         self.flock.settle()
-        self.assertEqual(self.other.has_event("notes.0", "started"), [])
-        self.assertNotEqual(self.home.has_event("notes.0", "started"), [])
+        self.assertEqual(self.other.has_event("notes.0 is ready"), [])
+        self.assertNotEqual(self.home.has_event("notes.0 is ready"), [])
 
     def await_end_of_hold_down(self) -> None:
         instance = eventually(lambda: self.other.instances().get("notes.0", {}).get("node")

@@ -15,10 +15,10 @@ class Flock(own_mounts.Flock):
     make_pi = Pi
 
 
-def apps(version: str) -> dict[str, str]:
+def apps() -> dict[str, str]:
     spec = {"replicas": 2, "requiredMounts": ["/mnt"]}
-    return {"apps/x/unsaved.yaml": fixture("unsaved", ["sleep", version], **spec),
-            "apps/x/scratch.yaml": fixture("scratch", ["sleep", version], data="scratch", **spec)}
+    return {"apps/x/unsaved.yaml": fixture("unsaved", ["sleep", "1d"], data="auto", **spec),
+            "apps/x/scratch.yaml": fixture("scratch", ["sleep", "1d"], data="scratch", **spec)}
 
 
 class Takeover(flock.FlockTest):
@@ -34,7 +34,7 @@ class Takeover(flock.FlockTest):
                    lambda: self.pi1.text("apps"))
 
     def test_apps_stay_until_the_other_pi_can_run_them(self) -> None:
-        self.flock.apply({"cluster.yaml": CLUSTER} | apps("1d"))
+        self.flock.apply({"cluster.yaml": CLUSTER} | apps())
         self.flock.must(self.pi2, "drain", "pi2")
         self.await_counts(4, 0)
         before = self.pids(self.pi1)

@@ -49,7 +49,7 @@ struct cluster_data {
     bool by_default;   /* cluster.yaml has the default */
     bool renamed;      /* db has the name "renamed" */
     bool singleton, hand_over;
-    bool is_built; /* db, from the sources of rest-api */
+    bool is_built;      /* db, from the sources of rest-api */
     bool saves;         /* db has its data in memory, and writes it only when it is stopped */
     const char *backup; /* spec.backup of db; NULL: none */
     unsigned zone;      /* of db's nodeSelector: 1 is a, 2 is b; 0: it has none */
@@ -184,7 +184,7 @@ unsigned cluster_check_merged(struct cluster *c, size_t folder);
 /* cluster_house.c, for up to 8 nodes. All begin behind router 0, in subnet 0. */
 void cluster_use_routers(struct cluster *c); /* before the first cluster_run */
 size_t cluster_add_router(struct cluster *c, unsigned subnet,
-                          bool forgets); /* returns the newest */
+                          bool forgets);        /* returns the newest */
 void cluster_swap_addresses(struct cluster *c); /* of the first two nodes */
 unsigned cluster_subnet(const struct cluster *c, size_t router);
 /* @keeps_address: if the subnet is the same. */

@@ -145,12 +145,13 @@ static void report_host(struct machine *m, const struct machine *host)
     const struct value_head *head = node_peer(m->node, host->id);
 
     if (head != NULL)
-        agent_post(m, &(struct node_event){.type = NODE_HOST, .host = {head->addr, world_addr(host)}});
+        agent_post(m,
+                   &(struct node_event){.type = NODE_HOST, .host = {head->addr, world_addr(host)}});
 }
 
-/* As agent/vip/uv_vip_hosts.c: a request goes to the member's MAC address, and only an agent answers
- * for a former address. The network delivers nothing to a machine whose agent does not run, so its
- * kernel answers here. */
+/* As agent/vip/uv_vip_hosts.c: a request goes to the member's MAC address, and only an agent
+ * answers for a former address. The network delivers nothing to a machine whose agent does not run,
+ * so its kernel answers here. */
 void host_ask(struct machine *m, const struct addr *address)
 {
     struct cluster *c = m->cluster;

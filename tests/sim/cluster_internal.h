@@ -375,7 +375,7 @@ struct cluster {
         size_t server;
         unsigned count;
     } k3s;            /* cluster_services */
-    bool is_swapped; /* the first two machines have each other's addresses */
+    bool is_swapped;  /* the first two machines have each other's addresses */
     bool has_routers; /* cluster_use_routers; otherwise all use the first */
     struct router routers[ROUTERS_MAX];
     size_t newest_router;

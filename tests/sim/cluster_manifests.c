@@ -125,7 +125,8 @@ static void write_data(const struct cluster_data *data, char *text, size_t size)
              "  env: [{name: REVISION, value: \"%u\"}]\n",
              data->renamed ? "renamed" : "db", data->saves ? ", saves" : "", data->replicas,
              data->singleton ? "true" : "false", selectors[data->zone],
-             data->keep ? "  data: keep\n" : "", backup, data->is_built ? "  build: {command: [make]}\n" : "", data->revision,
+             data->keep ? "  data: keep\n" : "", backup,
+             data->is_built ? "  build: {command: [make]}\n" : "", data->revision,
              data->hand_over ? "true" : "false", data->revision);
 }
 

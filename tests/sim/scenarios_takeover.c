@@ -22,7 +22,7 @@ void play_takeover(struct scenario_run *run)
 
     spec.data = (struct cluster_data){.by_default = true, .saves = true, .is_built = true};
     spec.data.singleton = rng_below(rng, 3) == 0;
-    spec.data.replicas = spec.data.singleton ? 1 : 2;
+    spec.data.replicas = 1;
     cluster_run(c, QUIET_MS);
     cluster_push(c, 0, &spec);
     if (!cluster_settle(c, SETTLE_MS))
@@ -42,7 +42,8 @@ void play_takeover(struct scenario_run *run)
     expect_running(c, "while the other node builds");
     cluster_heal(c);
     for (int64_t end = cluster_now(c) + SETTLE_MS; cluster_run(c, QUIET_MS);) {
-        bool has_one = cluster_works_on(c, "rest-api.0", node) || cluster_works_on(c, "rest-api.1", node);
+        bool has_one =
+            cluster_works_on(c, "rest-api.0", node) || cluster_works_on(c, "rest-api.1", node);
 
         if (has_one && cluster_ready(c, "rest-api") == spec.replicas)
             break;

@@ -170,7 +170,8 @@ static const struct peer *find_new_holder(const struct flock *flock, const struc
     for (size_t i = 0; i < flock->peer_count; i++) {
         const struct peer *other = &flock->peers[i];
 
-        if (other != peer && flock_present(other) && addr_equal(&other->head.addr, &peer->head.addr))
+        if (other != peer && flock_present(other) &&
+            addr_equal(&other->head.addr, &peer->head.addr))
             return other;
     }
     return NULL;

@@ -16,14 +16,14 @@
 #define FLOCK_MOVED_MS 60000   /* a member's address counts as new for this long */
 #define FLOCK_DISK "disk"      /* the subject of the trouble with a node's disk */
 
-struct absence {      /* of a member; see absence.c */
-    bool is_watched;  /* it was present in this run, and is not alive now */
-    bool is_asked;    /* its machine has yet to answer the last ARP request */
+struct absence {         /* of a member; see absence.c */
+    bool is_watched;     /* it was present in this run, and is not alive now */
+    bool is_asked;       /* its machine has yet to answer the last ARP request */
     bool may_have_moved; /* to another address, so silence at the known one shows nothing */
-    mono_t greeted_at; /* when it was last sent a message at another address */
-    unsigned ignored; /* requests in a row, during each of which the router answered */
-    unsigned unheard; /* requests in a row that not even the router answered */
-    mono_t outage_at; /* when the network was last seen to be down; MONO_ZERO: not recently */
+    mono_t greeted_at;   /* when it was last sent a message at another address */
+    unsigned ignored;    /* requests in a row, during each of which the router answered */
+    unsigned unheard;    /* requests in a row that not even the router answered */
+    mono_t outage_at;    /* when the network was last seen to be down; MONO_ZERO: not recently */
     mono_t ask_at;
     mono_t answered_at; /* its machine's last answer in this absence; MONO_ZERO: none */
     mono_t lost_at; /* when its last failure began that cost it its replicas; MONO_ZERO: never */
@@ -47,7 +47,8 @@ struct peer {
     bool was_gone;    /* it has lost its replicas while absent; cleared when settled again */
     struct absence absence;
     const struct desired_map *labels;
-    mono_t called_dead;   /* when its last probe said that this node is dead; else MONO_ZERO */
+    mono_t reset_at;    /* its restart dropped its records; MONO_ZERO: all have come again since */
+    mono_t called_dead; /* when its last probe said that this node is dead; else MONO_ZERO */
     mono_t unheard_until; /* it has said so again, although this node had answered */
 };
 

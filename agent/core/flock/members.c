@@ -128,6 +128,16 @@ bool flock_unheard_by(const struct peer *peer, mono_t now)
     return flock_present(peer) && mono_before(now, peer->unheard_until);
 }
 
+static void note_root(struct flock *flock, node_id from, uint64_t root)
+{
+    struct peer *peer = flock_find(flock, from);
+
+    if (peer == NULL || mono_is_zero(peer->reset_at) || root != records_root(flock->records))
+        return;
+    peer->reset_at = MONO_ZERO;
+    flock->members_changed = true;
+}
+
 static void handle_probe(struct flock *flock, const struct node_event_message *event)
 {
     struct membership_event step = {.type = MEMBERSHIP_MESSAGE,
@@ -147,6 +157,7 @@ static void handle_probe(struct flock *flock, const struct node_event_message *e
     if (checked.type != MSG_PING && checked.type != MSG_ACK)
         return;
     note_opinion(flock, event->from, &checked.probe);
+    note_root(flock, event->from, root.root);
     flock_records_step(flock, &root);
 }
 

@@ -161,9 +161,12 @@ static void reread_records(struct flock *flock, node_id author)
 {
     char(*keys)[RECORD_KEY_MAX] = malloc(RECORDS_PER_AUTHOR_MAX * sizeof *keys);
     struct records_walk walk = records_walk(flock->records, author, "");
+    struct peer *peer = flock_find(flock, author);
     struct record_view view;
     size_t count = 0;
 
+    if (peer != NULL && !peer->self)
+        peer->reset_at = flock->core->now;
     if (keys == NULL) {
         flock->outbox->no_memory = true;
         return;

@@ -337,8 +337,8 @@ static void leave_gone_nodes(const struct work *work, const struct desired_workl
  * change where any other replica goes: a node does not know that it is settling, and starts what is
  * its own. */
 static void keep_until_taken(struct work *work, const struct desired_workload *w,
-                               const struct place_node *nodes, size_t count, const bool *pinned,
-                               int *owner)
+                             const struct place_node *nodes, size_t count, const bool *pinned,
+                             int *owner)
 {
     size_t self = 0;
 

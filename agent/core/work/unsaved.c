@@ -9,7 +9,8 @@
 
 #include "agent/core/work/work.h"
 
-#define CHECK_MS 250 /* interval between checks whether the new node is ready for a move */
+#define CHECK_MS 250     /* interval between checks whether the new node is ready for a move */
+#define RECORDS_MS 10000 /* the longest wait for the records of an agent that has restarted */
 
 struct successor {
     char name[INSTANCE_MAX];
@@ -31,6 +32,24 @@ static const struct peer *find_unreached_user(const struct work *work, const cha
         const struct peer *peer = &work->flock->peers[i];
 
         if (absence_is_network_outage(peer) && has_process(work, peer, name))
+            return peer;
+    }
+    return NULL;
+}
+
+/* The records of a restarted agent come one by one, so the process for which the instance @name was
+ * waiting only seems to be gone. Returns such a node, or NULL. */
+static const struct peer *find_restarted_node(const struct work *work, const char *name)
+{
+    struct instance *instance = instance_find(work, name);
+
+    if (instance == NULL || instance->process->machine.starts > 0 || instance_is_alive(instance))
+        return NULL;
+    for (size_t i = 0; i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        if (mono_before(instance->placed_at, peer->reset_at) &&
+            !instance_reached(work, instance, mono_add(peer->reset_at, RECORDS_MS)))
             return peer;
     }
     return NULL;
@@ -99,6 +118,8 @@ bool unsaved_blocks_start(const struct work *work, const struct desired_workload
     if (peer != NULL || !unsaved_applies(w) || w->singleton || data_find(work->data, name) != NULL)
         return peer != NULL;
     peer = find_unreached_user(work, name);
+    if (peer == NULL)
+        peer = find_restarted_node(work, name);
     if (peer != NULL && size > 0)
         snprintf(reason, size,
                  "waits for the network to return: it may still run on %.40s, with unsaved data",
@@ -207,7 +228,8 @@ void unsaved_update(struct work *work)
     work->peer_held = held;
 }
 
-/* It serves on while the new node cannot run it, and while this node could not claim what it saves. */
+/* It serves on while the new node cannot run it, and while this node could not claim what it saves.
+ */
 bool unsaved_may_leave(struct work *work, struct instance *instance)
 {
     if (work->data->caught_up &&

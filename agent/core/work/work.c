@@ -122,8 +122,14 @@ void work_update(struct work *work)
     data->changed = false;
     if (work->core->desired == NULL || work->core->left)
         return;
-    takeover_update(work);
     update_instances(work);
+    /* A replica that leaves restarts its clients, which may then leave too. */
+    for (int round = 0; round < DESIRED_DEPENDS_MAX; round++) {
+        takeover_update(work);
+        if (!work->place_dirty)
+            break;
+        update_instances(work);
+    }
     /* A pair decides by the state of its process, and its decisions change that state. */
     for (int round = 0; round < PAIR_ROUNDS_MAX && work->pair_count > 0; round++) {
         pairs_update(work);

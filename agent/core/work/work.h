@@ -139,11 +139,11 @@ struct recreate_step { /* the release step for which a data folder is closed (re
 struct instance {
     char name[INSTANCE_MAX];
     enum placement_state placement;
-    mono_t placed_at;  /* when it was placed here, or last waited for requests or a copy */
-    mono_t away_since; /* when it became PLACEMENT_AWAY */
-    node_id moved_to;  /* the new node, in PLACEMENT_AWAY */
+    mono_t placed_at;      /* when it was placed here, or last waited for requests or a copy */
+    mono_t away_since;     /* when it became PLACEMENT_AWAY */
+    node_id moved_to;      /* the new node, in PLACEMENT_AWAY */
     node_id awaited_owner; /* it stays here until that node can run it; or NODE_NONE */
-    bool leaves_lease; /* of a singleton, to a node that can run it */
+    bool leaves_lease;     /* of a singleton, to a node that can run it */
     const struct desired_workload *workload; /* NULL: unknown to the desired state */
     struct process *process;                 /* never NULL */
     struct process *next;  /* the incoming or outgoing process of a hand-over; or NULL */

@@ -23,7 +23,7 @@ struct copy_job {
     char peer_name[NODE_NAME_MAX + 1];
     mono_t peer_seen;
     struct addr own_address, peer_address; /* when the job began */
-    int connection; /* until agent-data has it; else -1 */
+    int connection;                        /* until agent-data has it; else -1 */
     bool connecting;
     struct uv_job *process;    /* NULL: agent-data is not running */
     uv_timer_t end;            /* closing it calls the watcher from the loop, never from a start */
@@ -338,8 +338,8 @@ static bool has_lost_address(const struct copy_job *job)
            (head != NULL && !addr_equal(&job->peer_address, &head->addr));
 }
 
-/* TCP needs minutes to notice a dead or revoked peer or a new address, and a workload may be stopped
- * meanwhile. */
+/* TCP needs minutes to notice a dead or revoked peer or a new address, and a workload may be
+ * stopped meanwhile. */
 static void check_peer(struct copy_job *job, const struct status *status)
 {
     char reason[NODE_NAME_MAX + 32];
