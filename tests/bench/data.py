@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+from data_delay import add_delay, add_loss, time_plain_tcp
 from data_lag import measure_lag
 from data_offsite import measure_offsite
 from data_points import measure_points
@@ -21,6 +22,7 @@ from report import SMOKE, Report, parse_options, run_main
 MB = 1000 * 1000
 QUEUE_MS = 1000  # as long as an access point's, so that a greedy sender delays the leases
 RSYNC_PORT = 8873
+WIFI_MBIT = 25  # what each of two Pis gets of a shared channel
 
 CLUSTER = """apiVersion: covey.dev/v1
 kind: Cluster
@@ -228,17 +230,39 @@ def measure_files(bench: Bench, report: Report, quick: bool) -> None:
     report.add("    of that, rsync", many.rsync_mib, "MiB")
 
 
+def measure_delayed(bench: Bench, report: Report, size: int) -> None:
+    lab = bench.flock.lab
+    for name, worsen, what in (
+        ("delayed", add_delay, "copy with a round trip of 10 ms"),
+        ("lossy", add_loss, "the same with 1 % loss"),
+    ):
+        worsen(lab)
+        bench.create(name, 10, size // 10)
+        copy = bench.covey("backup", name)
+        peer = size / MB / time_plain_tcp(lab, size)
+        report.add(what, size / MB / copy.seconds, "MB/s", peer=peer, least=0.8 * peer)
+        report.add("  cost a lease (1: yes)", copy.failovers, "", goal=0)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tests/bench/data")
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--lag", action="store_true", help="measure only the event loop")
     parser.add_argument("--offsite", action="store_true", help="measure only beside restic")
     parser.add_argument("--points", action="store_true", help="measure a restore point instead")
-    parser.add_argument("--mbit", type=int, default=200)
+    parser.add_argument("--delay", action="store_true", help="measure a delayed link instead")
+    parser.add_argument("--mbit", type=int)
     parser.add_argument("--json")
     parser.add_argument("--build", required=True)
     options = parse_options(parser)
     report = Report("data", ROOT)
+    if options.mbit is None:
+        options.mbit = WIFI_MBIT if options.delay else 200
+    if options.delay:
+        size = (1 if SMOKE else 40 if options.quick else 100) * MB
+        with Flock("data", options.build) as flock:
+            measure_delayed(Bench(flock, options.mbit), report, size)
+        return int(report.end("plain TCP", options.json))
     if options.points:
         size = (1 if SMOKE else 20 if options.quick else 100) * MB
         with Flock("data", options.build) as flock:

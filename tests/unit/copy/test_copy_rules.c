@@ -160,16 +160,37 @@ static void the_copy_of_a_restore_point_outlasts_its_schedule(void **state)
     assert_int_equal(retention_choose(&(struct retention){1, 0, 0, 1, {0}}, copies, 3), 1);
 }
 
-/* A network of 10 MB/s and 5 ms, from the smallest window on. */
+/* Two seconds on a network of @rate bytes a millisecond, whose idle round trip takes 4 ms at best
+ * and 12 ms on average. Half of the buffer is in flight. Returns the last sample. */
+static struct window_sample run_window(uint32_t *window, uint32_t rate)
+{
+    struct window_sample sample = {.elapsed_ms = 100, .min_rtt_us = 4000};
+
+    for (int tick = 0; tick < 20; tick++) {
+        uint32_t in_flight = *window / 2;
+        uint32_t rtt_ms = in_flight / rate > 12 ? in_flight / rate : 12;
+
+        sample.rtt_us = rtt_ms * 1000;
+        sample.acked = UINT64_C(100) * (rtt_ms > 12 ? rate : in_flight / rtt_ms);
+        *window = window_next(*window, &sample);
+    }
+    return sample;
+}
+
 static void the_window_fills_the_network_but_not_its_queue(void **state)
 {
-    const uint64_t rate = 10000, rtt_ms = 5;
-    uint64_t window = WINDOW_MIN;
+    static const uint32_t rates[] = {3000, 25000, 500};
+    const struct window_sample slow_disk = {1000, 100, 4000, 4000};
+    uint32_t window = WINDOW_MIN;
 
     (void)state;
-    for (int tick = 0; tick < 5; tick++)
-        window = window_bytes(100 * (window / rtt_ms < rate ? window / rtt_ms : rate), 100, 5000);
-    assert_int_equal(window, rate * (rtt_ms + WINDOW_QUEUE_MS));
+    for (size_t i = 0; i < sizeof rates / sizeof rates[0]; i++) {
+        struct window_sample last = run_window(&window, rates[i]);
+
+        assert_int_equal(last.acked, UINT64_C(100) * rates[i]);
+        assert_true(last.rtt_us - last.min_rtt_us <= WINDOW_QUEUE_MS * 1000);
+        assert_int_equal(window_next(window, &slow_disk), window);
+    }
 }
 
 static void only_the_claimed_folder_is_stored_as_a_copy(void **state)

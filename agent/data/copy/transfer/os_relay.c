@@ -28,6 +28,7 @@ struct relay {
     bool broken;      /* nothing can be sent any more */
     bool peer_failed; /* it has sent RELAY_FAILED */
     uint64_t acked;   /* bytes, at the last tick */
+    uint32_t window;
     mono_t ticked;
     size_t in_at, in_size, out_at, out_size;
     const uint8_t *frame; /* the newest frame, in the stream's buffer; NULL: it has been used */
@@ -58,8 +59,12 @@ static void adjust_window(struct relay *r, int64_t elapsed_ms)
 
     if (getsockopt(r->fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
         return;
-    set_window(r->fd,
-               window_bytes(info.tcpi_bytes_acked - r->acked, elapsed_ms, info.tcpi_min_rtt));
+    r->window =
+        window_next(r->window, &(struct window_sample){.acked = info.tcpi_bytes_acked - r->acked,
+                                                       .elapsed_ms = elapsed_ms,
+                                                       .rtt_us = info.tcpi_rtt,
+                                                       .min_rtt_us = info.tcpi_min_rtt});
+    set_window(r->fd, r->window);
     r->acked = info.tcpi_bytes_acked;
 }
 
@@ -250,6 +255,7 @@ int relay_open(int fd, const uint8_t key[COPY_KEY], bool first, struct relay **r
     if (r == NULL)
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     r->fd = fd;
+    r->window = WINDOW_MIN;
     configure_socket(fd);
     derive_identity(key, first, &self);
     keys_random(random, sizeof random);
