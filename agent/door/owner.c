@@ -405,16 +405,21 @@ static void update_plan(struct door *door)
     free(unready);
 }
 
+static void on_turn(void *context)
+{
+    struct door *door = context;
+    mono_t began = os_clock_now();
+
+    uv_timer_stop(&door->timer); /* this plan has all changes so far */
+    update_plan(door);
+    pace_note_run(&door->pace, began, os_clock_now());
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct door *door = timer->data;
-    mono_t began;
 
-    queue_yield(door->queue);
-    uv_timer_stop(&door->timer); /* this plan has all changes so far */
-    began = os_clock_now();
-    update_plan(door);
-    pace_note_run(&door->pace, began, os_clock_now());
+    queue_defer(door->queue, &door->planning, on_turn, door);
 }
 
 void door_sync(struct door *door)
@@ -441,7 +446,9 @@ void door_sync(struct door *door)
 
 static bool is_outdated(const struct door *door)
 {
-    return door->applying || (door->open && uv_is_active((const uv_handle_t *)&door->timer));
+    bool awaits_timer = door->open && uv_is_active((const uv_handle_t *)&door->timer);
+
+    return awaits_timer || door->planning.is_waiting || door->applying;
 }
 
 bool door_is_changing(const struct door *door)

@@ -23,6 +23,7 @@ struct door {
 
     struct uv_door *haproxy;   /* NULL until there is something to serve */
     uv_timer_t timer;          /* coalesces changes that arrive together */
+    struct deferred planning;  /* follows the timer */
     uv_timer_t watch;          /* checks that the nftables rules are still there */
     struct uv_changes changes; /* starts that check */
     uv_timer_t hold;           /* ends the holding of requests */

@@ -110,9 +110,9 @@ static void submit_message(struct wire *wire, const struct channel_in *in, bool 
     queue_submit(wire->queue, &event);
 }
 
-static void on_backlog_turn(uv_idle_t *idle)
+static void on_backlog_turn(void *context)
 {
-    struct wire *wire = idle->data;
+    struct wire *wire = context;
     mono_t end = mono_add(os_clock_now(), RECORDS_MS);
     struct backlog_entry *entry;
 
@@ -124,9 +124,10 @@ static void on_backlog_turn(uv_idle_t *idle)
             submit_message(wire, &entry->in, false);
         free(entry);
         if (mono_reached(os_clock_now(), end))
-            return;
+            break;
     }
-    uv_idle_stop(idle);
+    if (wire->backlog.count > 0)
+        queue_defer(wire->queue, &wire->backlog_turn, on_backlog_turn, wire);
 }
 
 static void handle_datagram(struct wire *wire, const struct os_udp_datagram *datagram, mono_t end)
@@ -147,7 +148,7 @@ static void handle_datagram(struct wire *wire, const struct os_udp_datagram *dat
     /* Only this message tells of the peer's restart, which the leases must know first. */
     submit_message(wire, &in, is_behind && !in.restarted);
     if (wire->backlog.count > 0)
-        uv_idle_start(&wire->backlog_turn, on_backlog_turn);
+        queue_defer(wire->queue, &wire->backlog_turn, on_backlog_turn, wire);
 }
 
 static void receive_datagrams(struct wire *wire)
@@ -265,8 +266,6 @@ void wire_open(struct wire *wire)
 {
     uv_timer_init(wire->self->loop, &wire->timer);
     wire->timer.data = wire;
-    uv_idle_init(wire->self->loop, &wire->backlog_turn);
-    wire->backlog_turn.data = wire;
     wire_retry_listen(wire);
 }
 
@@ -305,10 +304,8 @@ void wire_close(struct wire *wire)
     uv_link_close(wire->link, self_closed, NULL);
     wire->link = NULL;
     backlog_clear(&wire->backlog);
-    if (uv_handle_get_type((uv_handle_t *)&wire->timer) == UV_TIMER) {
+    if (uv_handle_get_type((uv_handle_t *)&wire->timer) == UV_TIMER)
         uv_close((uv_handle_t *)&wire->timer, NULL);
-        uv_close((uv_handle_t *)&wire->backlog_turn, NULL);
-    }
     if (wire->udp >= 0)
         uv_close((uv_handle_t *)&wire->poll, udp_closed);
 }

@@ -59,7 +59,7 @@ struct wire {
     const struct keyring *ring; /* owned by the watcher */
     struct uv_link *link;
     struct backlog backlog;
-    uv_idle_t backlog_turn;         /* active while the backlog has messages */
+    struct deferred backlog_turn;   /* waits while the backlog has messages */
     bool listens;                   /* the TCP link accepts connections */
     char problem[VALUE_REASON_MAX]; /* why peers cannot reach this node, or "" */
     bool arms_later;                /* the running callback calls wire_arm once, at its end */

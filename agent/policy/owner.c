@@ -92,15 +92,14 @@ static void on_kernel_changed(void *context)
     schedule_update(enforcer);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_turn(void *context)
 {
-    struct enforcer *enforcer = timer->data;
-    mono_t now, next = MONO_NEVER;
+    struct enforcer *enforcer = context;
+    uv_timer_t *timer = &enforcer->timer;
+    mono_t now = os_clock_now(), next = MONO_NEVER;
     struct err err;
     bool must_poll = false;
 
-    queue_yield(enforcer->queue);
-    now = os_clock_now();
     enforcer->is_outdated = false;
     /* Until its state is loaded, a restarted agent leaves the rules as they are. */
     if (enforcer->self->stopping || node_desired(enforcer->self->node) == NULL)
@@ -123,6 +122,13 @@ static void on_timer(uv_timer_t *timer)
         enforcer->problem = err;
         queue_trouble(enforcer->queue, SUBJECT, err.text);
     }
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct enforcer *enforcer = timer->data;
+
+    queue_defer(enforcer->queue, &enforcer->updating, on_turn, enforcer);
 }
 
 void enforcer_sync(struct enforcer *enforcer)

@@ -19,13 +19,14 @@ struct enforcer {
     struct policy_memory memory;
     struct uv_changes changes;
     uv_timer_t timer;
-    bool is_open;           /* the timer is initialized */
-    bool is_outdated;       /* the node has changed since the last update */
-    bool is_deferred;       /* see enforcer_begin_trial */
-    uint64_t number;        /* node_policy_number at the last enforcer_sync */
-    mono_t learning_until;  /* see policy_view.is_learning */
-    mono_t memory_deadline; /* when .memory next forgets something */
-    struct err problem;     /* why the rules are not enforced; ERR_NONE: they are */
+    struct deferred updating; /* follows the timer */
+    bool is_open;             /* the timer is initialized */
+    bool is_outdated;         /* the node has changed since the last update */
+    bool is_deferred;         /* see enforcer_begin_trial */
+    uint64_t number;          /* node_policy_number at the last enforcer_sync */
+    mono_t learning_until;    /* see policy_view.is_learning */
+    mono_t memory_deadline;   /* when .memory next forgets something */
+    struct err problem;       /* why the rules are not enforced; ERR_NONE: they are */
 };
 
 void enforcer_sync(struct enforcer *enforcer); /* call after each step of the node */

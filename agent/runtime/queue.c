@@ -132,21 +132,48 @@ void queue_yield(struct queue *queue)
         queue->watcher.serve_peers(queue->watcher.context);
 }
 
+/* libuv runs an idle handle once in each turn, after the timers, and then polls without waiting. */
 static void on_idle(uv_idle_t *idle)
 {
-    queue_yield(idle->data);
-    queue_settle(idle->data);
+    struct queue *queue = idle->data;
+    struct deferred *call;
+
+    queue_yield(queue);
+    call = queue->deferred;
+    if (call == NULL) /* a step has closed the queue */
+        return;
+    queue->deferred = call->next;
+    if (queue->deferred == NULL)
+        uv_idle_stop(idle);
+    call->is_waiting = false;
+    call->run(call->context);
 }
 
-/* libuv runs an idle handle once in each turn, after the timers, and then polls without waiting. */
+void queue_defer(struct queue *queue, struct deferred *call, void (*run)(void *context),
+                 void *context)
+{
+    struct deferred **end = &queue->deferred;
+
+    if (queue->node == NULL || call->is_waiting)
+        return;
+    while (*end != NULL)
+        end = &(*end)->next;
+    *call = (struct deferred){.run = run, .context = context, .is_waiting = true};
+    *end = call;
+    uv_idle_start(&queue->idle, on_idle);
+}
+
+static void settle(void *queue)
+{
+    queue_settle(queue);
+}
+
 static void finish_steps(struct queue *queue)
 {
     run_queued(queue, QUEUE_FOLLOWERS_MAX);
     queue->busy = false;
     if (queue->first != NULL || node_is_unsettled(queue->node))
-        uv_idle_start(&queue->idle, on_idle);
-    else
-        uv_idle_stop(&queue->idle);
+        queue_defer(queue, &queue->settling, settle, queue);
     queue->watcher.changed(queue->watcher.context);
 }
 
@@ -216,6 +243,8 @@ void queue_close(struct queue *queue)
         uv_close((uv_handle_t *)&queue->idle, NULL);
     queue->node = NULL;
     queue->count = 0;
+    for (; queue->deferred != NULL; queue->deferred = queue->deferred->next)
+        queue->deferred->is_waiting = false;
     while ((queued = queue->first) != NULL) {
         queue->first = queued->next;
         discard_event(&queued->event);

@@ -1,6 +1,6 @@
 /* The event queue of the node's state machine. Events are processed one at a time: an event that
- * arrives while the effects of another are executed is queued. The node settles once in each turn
- * of the loop. Loop thread only. */
+ * arrives while the effects of another are executed is queued. Each turn of the loop makes one
+ * deferred call, such as the one that settles the node. Loop thread only. */
 #ifndef COVEY_RUNTIME_QUEUE_H
 #define COVEY_RUNTIME_QUEUE_H
 
@@ -21,13 +21,23 @@ struct queue_watcher {
     void *context;
 };
 
+/* A call whose work grows with the apps. Its owner zeroes it, and keeps it until queue_close. */
+struct deferred {
+    struct deferred *next;
+    void (*run)(void *context);
+    void *context;
+    bool is_waiting;
+};
+
 struct queue {         /* a zeroed queue discards events */
     struct node *node; /* NULL before queue_open and after queue_close */
     struct queue_watcher watcher;
     struct queued_event *first, *last;
     size_t count;
-    uv_idle_t idle; /* active while events are queued, or the node has to settle */
-    bool busy;      /* a step is running */
+    struct deferred *deferred; /* the waiting calls, oldest first */
+    struct deferred settling;  /* waits while events are queued, or the node has to settle */
+    uv_idle_t idle;            /* active while a call waits */
+    bool busy;                 /* a step is running */
 };
 
 /* Starts delivering events to @node, which is borrowed. */
@@ -38,8 +48,12 @@ void queue_open(struct queue *queue, uv_loop_t *loop, struct node *node,
  * desired state in NODE_DESIRED. NODE_MESSAGE must not be submitted from within a step. */
 void queue_submit(struct queue *queue, const struct node_event *event);
 
-/* Lets the leases go first. Call it at the start of a callback whose work grows with the apps, so
- * that a lease waits for one such callback, and not for all of a turn. The node may take steps. */
+/* Calls @run in a turn of its own, after the calls that wait already and after the leases. A @call
+ * that waits keeps its position. A queue that is not open makes no calls. */
+void queue_defer(struct queue *queue, struct deferred *call, void (*run)(void *context),
+                 void *context);
+
+/* Lets the leases go first, for long work that cannot be deferred. The node may take steps. */
 void queue_yield(struct queue *queue);
 
 /* Lets the node settle now if it has to, for a caller that reports its state. */

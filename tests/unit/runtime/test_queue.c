@@ -218,6 +218,38 @@ static void endless_events_leave_the_loop_its_turns(void **state)
     }
 }
 
+static struct deferred calls[3];
+static char made[8]; /* a letter for each call that was made */
+
+static void note_call(void *context)
+{
+    struct deferred *call = context;
+
+    made[strlen(made)] = (char)('a' + (call - calls));
+    if (call == &calls[0]) /* it always has more to do */
+        queue_defer(&queue, call, note_call, call);
+}
+
+static void each_deferred_call_gets_a_turn_of_its_own(void **state)
+{
+    static const char *const after_turn[] = {"a", "ab", "abc", "abca", "abcaa"};
+    static const size_t deferred[] = {0, 1, 2, 1};
+    const struct queue_watcher watcher = {.serve_peers = serve_peers};
+
+    (void)state;
+    queue_open(&queue, uv_default_loop(), (struct node *)&queue, &watcher);
+    for (size_t i = 0; i < sizeof deferred / sizeof deferred[0]; i++)
+        queue_defer(&queue, &calls[deferred[i]], note_call, &calls[deferred[i]]);
+    for (size_t turn = 0; turn < sizeof after_turn / sizeof after_turn[0]; turn++) {
+        (void)uv_run(uv_default_loop(), UV_RUN_NOWAIT);
+        assert_string_equal(made, after_turn[turn]);
+        assert_int_equal(served_count, turn + 1);
+    }
+    queue_close(&queue);
+    queue_defer(&queue, &calls[1], note_call, &calls[1]);
+    assert_false(calls[0].is_waiting || calls[1].is_waiting);
+}
+
 static int tear_down(void **state)
 {
     (void)state;
@@ -234,6 +266,7 @@ int main(void)
         cmocka_unit_test_teardown(texts_live_as_long_as_the_event, tear_down),
         cmocka_unit_test_teardown(the_node_settles_once_in_a_turn, tear_down),
         cmocka_unit_test_teardown(endless_events_leave_the_loop_its_turns, tear_down),
+        cmocka_unit_test_teardown(each_deferred_call_gets_a_turn_of_its_own, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
