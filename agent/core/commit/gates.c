@@ -93,47 +93,49 @@ static bool follow_rest(struct commits *commits, struct group *group)
     return true;
 }
 
-/* Whether a workload of @group needs a secret or a workload of the app @name. */
-static bool needs_app(const struct commits *commits, const struct group *group, const char *name)
+/* Whether a group other than @group has an open change of the app @name. */
+static bool is_open_elsewhere(const struct commits *commits, const struct group *group,
+                              const char *name)
+{
+    const struct app *app = revisions_find(&commits->revisions, name);
+    const struct group *other = app != NULL ? groups_find(commits, app_newest(app)) : NULL;
+
+    return other != NULL && other != group && other->phase != GROUP_UNTRIED;
+}
+
+/* Such an app that has a secret or a workload that @w needs, or NULL. */
+static const char *find_needed_app(const struct commits *commits, const struct group *group,
+                                   const struct desired_workload *w)
 {
     const struct desired *head = commits->head->desired;
 
-    for (size_t i = 0; i < head->workload_count; i++) {
-        const struct desired_workload *w = &head->workloads[i];
+    for (size_t i = 0; w->secrets != NULL && w->secrets[i] != NULL; i++) {
+        const struct desired_secret *secret = desired_secret(head, w->secrets[i]);
 
-        if (!group_has(commits, group, w->app))
-            continue;
-        for (size_t k = 0; w->secrets != NULL && w->secrets[k] != NULL; k++) {
-            const struct desired_secret *secret = desired_secret(head, w->secrets[k]);
-
-            if (secret != NULL && strcmp(secret->app, name) == 0)
-                return true;
-        }
-        for (size_t k = 0; w->needs != NULL && w->needs[k] != NULL; k++) {
-            const struct desired_workload *needed = desired_workload(head, w->needs[k]);
-
-            if (needed != NULL && strcmp(needed->app, name) == 0)
-                return true;
-        }
+        if (secret != NULL && is_open_elsewhere(commits, group, secret->app))
+            return secret->app;
     }
-    return false;
+    for (size_t i = 0; w->needs != NULL && w->needs[i] != NULL; i++) {
+        const struct desired_workload *needed = desired_workload(head, w->needs[i]);
+
+        if (needed != NULL && is_open_elsewhere(commits, group, needed->app))
+            return needed->app;
+    }
+    return NULL;
 }
 
 /* The error of the invalid @group is not shown, because the repository does not have it. */
 static void show_needed_change(const struct commits *commits, struct group *group)
 {
-    const struct revisions *all = &commits->revisions;
+    const struct desired *head = commits->head->desired;
     char text[VALUE_REASON_MAX] = "it needs another change, and waits for the open releases";
+    const char *needed = NULL;
 
-    for (const struct app *app = all->apps; app < all->apps + all->count; app++) {
-        const struct group *other = groups_find(commits, app_newest(app));
-        bool is_open = other != NULL && other != group && other->phase != GROUP_UNTRIED;
-
-        if (is_open && needs_app(commits, group, app->name)) {
-            shorten_format(text, sizeof text, "it waits for the change of %s", app->name);
-            break;
-        }
-    }
+    for (size_t i = 0; i < head->workload_count && needed == NULL; i++)
+        if (group_has(commits, group, head->workloads[i].app))
+            needed = find_needed_app(commits, group, &head->workloads[i]);
+    if (needed != NULL)
+        shorten_format(text, sizeof text, "it waits for the change of %s", needed);
     show(group, VALUE_HOLDUP_WAITING, text);
 }
 
