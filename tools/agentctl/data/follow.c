@@ -158,13 +158,15 @@ static const json_t *find_instance(const json_t *apps, const char *name, const c
 /* Sets @err to why @instance, which may be NULL, is not ready; or to ERR_NONE. */
 static void check_ready(const json_t *instance, struct err *err)
 {
+    const char *reason = member_string(instance, "reason");
+
     if (instance == NULL)
         err_set(err, ERR_TIMEOUT, "it has not started. See agentctl status");
     else if (member_is(instance, "state", "ready") || member_is(instance, "state", "completed"))
         err->code = ERR_NONE;
     else
-        err_set(err, ERR_TIMEOUT, "it is %s (%s). See agentctl logs %s",
-                member_string(instance, "state"), member_string(instance, "reason"),
+        err_set(err, ERR_TIMEOUT, "it is %s%s%s. See agentctl logs %s",
+                member_string(instance, "state"), reason[0] != '\0' ? ": " : "", reason,
                 member_string(instance, "name"));
 }
 

@@ -146,11 +146,13 @@ static int report_timeout(const struct restart *r, const json_t *now)
             pending);
     json_array_foreach(now, i, instance)
     {
+        const char *reason = member_string(instance, "reason");
+
         if (is_same_instance(r, json_array_get(r->instances, 0), instance))
             err_set(&err, ERR_TIMEOUT,
-                    "%s on %s is not ready after the restart: it is %s (%s). See agentctl logs %s",
+                    "%s on %s is not ready after the restart: it is %s%s%s. See agentctl logs %s",
                     pending, member_string(instance, "node"), member_string(instance, "state"),
-                    member_string(instance, "reason"), pending);
+                    reason[0] != '\0' ? ": " : "", reason, pending);
     }
     return fail(&err);
 }
