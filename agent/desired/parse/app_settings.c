@@ -25,7 +25,7 @@ static const struct desired_file *find_generated(const struct build *build, cons
 
     generated_path(app, path);
     file = files_find(build, path);
-    return file != NULL && generated_state(file->data, file->size) != GENERATED_NO ? file : NULL;
+    return file != NULL && generated_has_checksum(file->data, file->size) ? file : NULL;
 }
 
 const struct tree_node *app_settings_find(struct build *build, const char *app, struct arena *trees)

@@ -28,13 +28,21 @@ static void format_checksum(const char *from, const char *end, char text[CHECKSU
     snprintf(text, CHECKSUM_DIGITS + 1, "%016" PRIx64, generated_hash(from, (size_t)(end - from)));
 }
 
+bool generated_has_checksum(const char *data, size_t size)
+{
+    size_t bom = utf8_bom_length(data, size);
+
+    return size - bom >= strlen(MARK) + CHECKSUM_DIGITS &&
+           memcmp(data + bom, MARK, strlen(MARK)) == 0;
+}
+
 enum generated_state generated_state(const char *data, size_t size)
 {
     size_t bom = utf8_bom_length(data, size);
     char checksum[CHECKSUM_DIGITS + 1];
     const char *written, *line_end;
 
-    if (size - bom < strlen(MARK) + CHECKSUM_DIGITS || memcmp(data + bom, MARK, strlen(MARK)) != 0)
+    if (!generated_has_checksum(data, size))
         return GENERATED_NO;
     written = data + bom + strlen(MARK);
     line_end = memchr(data, newline_is_cr(data, size) ? '\r' : '\n', size);

@@ -20,6 +20,8 @@ enum generated_state {
 };
 
 enum generated_state generated_state(const char *data, size_t size);
+/* Whether that is not GENERATED_NO. It reads only the first line. */
+bool generated_has_checksum(const char *data, size_t size);
 
 /* The checksum. It leaves out the line ends, which Git on Windows may change. */
 uint64_t generated_hash(const char *data, size_t size);

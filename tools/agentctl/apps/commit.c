@@ -93,7 +93,7 @@ const char *apps_find_generated_object(const json_t *before, const char *app, co
 
     generated_path(app, path);
     text = member_string(json_object_get(before, "files"), path);
-    found = generated_state(text, strlen(text)) != GENERATED_NO &&
+    found = generated_has_checksum(text, strlen(text)) &&
             tree_parse(&arena, path, text, strlen(text), &documents, NULL) == ERR_NONE &&
             settings_find_target(documents, section, name) != NULL;
     arena_free(&arena);

@@ -67,7 +67,7 @@ static int read_cluster(struct planner *p, struct err *err)
     if (p->import->is_rollback)
         p->platform.edition = EDITION_0_4;
     /* 0.4's manifest would run without the settings. */
-    if (p->settings != NULL || generated_state(p->manifest, strlen(p->manifest)) != GENERATED_NO)
+    if (p->settings != NULL || generated_has_checksum(p->manifest, strlen(p->manifest)))
         p->platform.edition = EDITION_CURRENT;
     return ERR_NONE;
 }

@@ -273,7 +273,7 @@ static void add_backup(const struct protections *plan, struct attempt *attempt,
         return;
     }
     generated = read_file(plan, manifest);
-    is_generated = generated_state(generated, strlen(generated)) != GENERATED_NO &&
+    is_generated = generated_has_checksum(generated, strlen(generated)) &&
                    (strcmp(w->file, manifest) == 0 || strcmp(w->file, settings) == 0);
     if (is_generated)
         field = (struct yaml_field){

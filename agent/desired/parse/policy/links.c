@@ -99,7 +99,7 @@ static enum author find_author(const struct build *build, const struct desired_w
     file = files_find(build, path);
     if (file == NULL || (strcmp(w->file, path) != 0 && strcmp(w->file, settings) != 0))
         return AUTHOR_OWNER;
-    if (generated_state(file->data, file->size) != GENERATED_NO)
+    if (generated_has_checksum(file->data, file->size))
         return AUTHOR_COVEY;
     return memmem(file->data, file->size, GENERATED_HEADER_0_4, strlen(GENERATED_HEADER_0_4)) !=
                    NULL

@@ -19,7 +19,7 @@ static bool is_setting(const char *path, const json_t *content, const char *top)
     bool is_manifest = text_ends_with(path, ".yaml") || text_ends_with(path, ".yml");
 
     return is_manifest && apps_is_below(path, top) &&
-           generated_state(json_string_value(content), json_string_length(content)) == GENERATED_NO;
+           !generated_has_checksum(json_string_value(content), json_string_length(content));
 }
 
 /* Whether @whole has each file of @part that @counts. */
