@@ -19,10 +19,10 @@ packages_of() {
             librabbitmq-dev libcurl4-openssl-dev libssl-dev libseccomp-dev libavahi-client-dev libpq-dev libexpat1-dev \
             zlib1g-dev libxlsxwriter-dev libminizip-dev gzip brotli
         ;;
-    run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils ;;
+    run) echo git openssh-client nftables iproute2 iputils-ping avahi-daemon haproxy rsync openssl curl ca-certificates unzip xz-utils zstd ;;
     demo) packages_of run && echo util-linux procps jq iputils-arping tcpdump make ccache "busybox-static|busybox" apache2-bin media-types \
         dnsmasq-base python3-venv ;; # demo.sh adds openssh-server, without starting its service
-    monitoring) echo postgresql zstd rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
+    monitoring) echo postgresql rabbitmq-server prometheus prometheus-alertmanager ;; # for demo.sh --monitoring
     test)
         packages_of demo && packages_of monitoring && packages_of picture && echo sudo
         echo libcmocka-dev python3-jsonschema python3-yaml python3-pika python3-prometheus-client \
@@ -40,7 +40,7 @@ packages_of() {
     lint) echo git clang-tidy shellcheck mypy python3-venv ;;
     k3s) packages_of test && echo "containerd|containerd.io" "runc|containerd.io" busybox-static ;;
     bench) packages_of build && packages_of demo && echo libcmocka-dev python3 mosquitto redis-server serf s6 runit supervisor keepalived ucarp \
-        rabbitmq-server python3-pika python3-prometheus-client dnsmasq-base dnsperf postgresql zstd wrk nginx gunicorn python3-flask \
+        rabbitmq-server python3-pika python3-prometheus-client dnsmasq-base dnsperf postgresql wrk nginx gunicorn python3-flask \
         python3-fastapi python3-uvicorn python3-uvloop python3-httptools python3-sqlalchemy \
         "python3-sqlalchemy-ext|python3-sqlalchemy" python3-psycopg2 patroni python3-etcd etcd-server restic ;;
     fresh) echo git mmdebstrap arch-test rsync ;;

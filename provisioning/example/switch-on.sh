@@ -115,7 +115,6 @@ update_postgres() {
 add_log_archive() {
     [ -d apps/postgres/files/archive ] && ! grep -q 'path: archive' $postgres || return 0
     sed -i -e 's/^  files: *\(\r\{0,1\}\)$/&\n    - {path: archive, source: archive, template: false}\1/' \
-        -e 's/^  packages: \[postgresql\([],]\)/  packages: [postgresql, zstd\1/' \
         -e 's|postgres.sh}", verify]|postgres.sh}", verify, "${service:postgres/postgres}"]|' $postgres
     echo "updated for the log archive: $postgres"
 }

@@ -69,7 +69,7 @@ def describe_failover():
 
 
 class Add(TwoPis):
-    more_packages = ("postgresql", "zstd", "rabbitmq-server", "prometheus",
+    more_packages = ("postgresql", "rabbitmq-server", "prometheus",
                      "prometheus-alertmanager",
                      "python3-venv")
 

@@ -42,7 +42,7 @@ def everywhere(*notes):
 
 
 class Links(TwoPis):
-    more_packages = ("postgresql", "zstd", "redis-server", "rabbitmq-server", "python3-venv")
+    more_packages = ("postgresql", "redis-server", "rabbitmq-server", "python3-venv")
 
     def post(self, app, path, body):
         answer = request(app, path, f"--data-raw {shlex.quote(body)}")

@@ -12,7 +12,7 @@ spec:
   # It runs on the Pi that has its database, or nowhere. After a dead card: agentctl data restore postgres
   data: keep
   nodeSelector: {data: "true"}
-  packages: [postgresql, zstd]
+  packages: [postgresql]
   user: postgres
   command: [/bin/sh, "${file:postgres.sh}", run]
   listen: cluster

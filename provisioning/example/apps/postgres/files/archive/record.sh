@@ -123,7 +123,6 @@ check_settings() {
     case $days in *[!0-9]* | 0?* | ?????*) report "ARCHIVE_DAYS is not a number of days, so no log is archived" && exit ;; esac
     case ${ARCHIVE_MAX_MB:-1} in *[!0-9]* | 0*) report "ARCHIVE_MAX_MB is not a number above 0, so no log is archived" && exit ;; esac
     [ "$days" != 0 ] || { report '' && exit; }
-    command -v zstd >/dev/null || { report "no log is archived: add zstd to the packages in its settings" && exit; }
 }
 
 beside() { # PID
@@ -136,6 +135,11 @@ beside() { # PID
     while [ -e "/proc/$1" ]; do
         sleep 0.2
         grep -qs '^ready' "$data/postmaster.pid" || continue
+        if ! command -v zstd >/dev/null; then # an upgrade from Covey 0.5 installs it, and restarts no server
+            report "no log is archived, because this Pi lacks zstd. Upgrade Covey on it" || :
+            sleep 1
+            continue
+        fi
         "$bin/pg_isready" -q || continue
         rm -f "$NOTES/worked"
         sh "$scripts/record.sh" session 2>"$NOTES/errors" || :
