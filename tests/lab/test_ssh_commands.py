@@ -11,6 +11,9 @@ from flock import eventually
 
 WEB = {"Procfile": "web: echo started; exec python3 serve\n"}
 
+OFFSITE = ("offsite", "offsite backup --new", "offsite forget 1", "offsite repair",
+           "offsite restore", "offsite recover --dry-run")
+
 
 class SshCommands(AppTest):
     @classmethod
@@ -219,23 +222,31 @@ class SshCommands(AppTest):
         self.shell("destroy", "loud", "--yes")
 
     def ask_as_member(self, pi: flock.Pi) -> list[str]:
-        """The HTTP statuses of a one-off command and a dump, for a user of the socket's group."""
+        """The HTTP statuses of guarded requests, for a user of the socket's group."""
         path = pi.run / "agent.sock"
         curl = ["curl", "-s", "-w", r"\n%{http_code}", "--unix-socket", path.name]
         said = [subprocess.check_output([*curl, *request], cwd=pi.run, user="nobody",
                                         group=path.stat().st_gid, text=True)
                 for request in (["--json", "{}", "http://agent/v1/one-off"],
-                                ["http://agent/v1/data/dump"])]
+                                ["http://agent/v1/data/dump"],
+                                ["--json", "{}", "http://agent/v1/offsite/requests"],
+                                ["http://agent/v1/offsite/requests"],
+                                ["--json", '{"verb": "state", "type": "fetch"}',
+                                 "http://agent/v1/points"],
+                                ["--json", "{}", "http://agent/v1/offsite/claims"])]
         return [answer.split()[-1] for answer in said]
 
     def test_with_signed_commits(self) -> None:
         home, key = self.home(), self.flock.folder / "signer"
         flock.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
         key.write_text("ann " + key.with_suffix(".pub").read_text())
-        self.assertEqual(self.ask_as_member(home), ["200", "400"])
+        self.assertEqual(self.ask_as_member(home), ["200", "400", "400", "404", "200", "403"])
+        with mock.patch.dict(os.environ, FORCED="allow all push-only shop"):
+            for command in (*OFFSITE, "add offsite"):
+                self.assertIn("limited to shop", self.refused(*command.split(), input=""))
         self.flock.must(home, "trust", "on", key)
         self.addCleanup(self.flock.must, home, "trust", "off")
-        self.assertEqual(self.ask_as_member(home), ["403", "403"])
+        self.assertEqual(self.ask_as_member(home), ["403"] * 6)
         for command in ("status", "logs shop", "run shop true", "data restore shop"):
             self.assertIn("needs a grant", self.refused(*command.split(), pi=home.name))
         self.refused("allow", "all", pi=home.name)
@@ -243,6 +254,8 @@ class SshCommands(AppTest):
         with mock.patch.dict(os.environ, FORCED="allow all"):
             self.assertEqual(self.sh("shop", "echo yes", home.name), "yes\n")
             self.assertIn("only signed", self.refused("destroy", "shop", "--yes", pi=home.name))
+            for command in OFFSITE:
+                self.assertIn("only signed", self.refused(*command.split(), pi=home.name, input=""))
             self.assertIn("no command from another Pi",
                           self.refused("run", "shop", "true", pi=self.flock.other(home).name))
 

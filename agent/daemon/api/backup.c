@@ -107,11 +107,23 @@ static void reply(struct http_request *request, const char *kind, json_t *answer
     api_reply_json(request, answer);
 }
 
+/* The snapshots have the cluster's keys, and are the last copy that a stolen push key cannot
+ * delete. Without signatures, whoever can use the socket can commit a program that runs as root. */
+bool api_admit_to_offsite(const struct api *api, struct http_request *request)
+{
+    if (request->uid == 0 || !git_is_strict(&api->repository->repo))
+        return true;
+    uv_http_text(request, 403,
+                 "this Pi accepts only signed commits, so only root may use the off-site backups: "
+                 "use sudo, and see docs/offsite-manual.md\n");
+    return false;
+}
+
 void api_post_offsite_request(struct api *api, struct http_request *request)
 {
     struct err err;
 
-    if (api_admit_to_data(api, request) && api_body_string(api, request, "verb", "add") != NULL)
+    if (api_admit_to_offsite(api, request) && api_body_string(api, request, "verb", "add") != NULL)
         reply(request, "OffsiteRequest",
               offsite_requests_submit(api->offsite, request->body, request->size, &err), &err);
 }
@@ -120,7 +132,7 @@ void api_get_offsite_request(struct api *api, struct http_request *request)
 {
     struct err err;
 
-    if (api_admit_to_data(api, request))
+    if (api_admit_to_offsite(api, request))
         reply(request, "OffsiteRequest",
               offsite_requests_read(&api->offsite->requests, http_query(request, "id"),
                                     api_query_number(request, "output", 0),
@@ -149,7 +161,7 @@ void api_post_offsite_claim(struct api *api, struct http_request *request)
     struct node_event event = {.type = NODE_ASSIGN};
     const struct data_claim *known;
 
-    if (!api_admit_to_data(api, request))
+    if (!require_root(request))
         return;
     if (!read_claim(api->body, &event.assign) || node_peer(node, event.assign.node) != NULL) {
         uv_http_text(request, 400, "expected an instance, its folder, and a lost node\n");

@@ -235,7 +235,10 @@ void api_post_points(struct api *api, struct http_request *request)
     static const char *const of_users[] = {"start", "progress", "cancel", "state", NULL};
     const char *verb = listing_text(api->body, "verb");
     bool is_root = request->uid == 0 || request->uid == geteuid();
+    bool fetches_snapshot = strcmp(listing_text(api->body, "type"), "fetch") == 0;
 
+    if (fetches_snapshot && !api_admit_to_offsite(api, request))
+        return;
     if (!json_is_object(api->body))
         uv_http_text(request, 400, "expected a JSON object with a verb and an app\n");
     else if (!is_root && !text_list_has(of_users, verb))

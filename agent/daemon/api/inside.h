@@ -106,6 +106,8 @@ api_handler api_post_backup, api_get_offsite, api_post_offsite;
 api_handler api_post_offsite_request, api_get_offsite_request, api_post_offsite_claim;
 api_handler api_get_offsite_index;
 api_answer api_answer_offsite_index;
+/* False: the client may not use the off-site backups, and has been told so. */
+bool api_admit_to_offsite(const struct api *api, struct http_request *request);
 /* operations.c */
 api_handler api_post_sync, api_post_move, api_post_suspend, api_post_resume;
 api_handler api_get_upgrade, api_post_upgrade;

@@ -120,6 +120,11 @@ bool access_allows(const struct access_key *key, bool needs_signatures,
 static int refuse_command(const struct access_key *key, const struct access_row *row,
                           struct err *err)
 {
+    if (key->app[0] == '\0' && row->is_like_root)
+        return err_set(err, ERR_DENIED,
+                       "this cluster accepts only signed commits, so only root may run %s. Log in "
+                       "to a Pi as yourself, and use sudo",
+                       row->name);
     if (key->app[0] == '\0')
         return err_set(err, ERR_DENIED,
                        "this cluster accepts only signed commits, so a key needs a grant for %s. "
