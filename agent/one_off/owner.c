@@ -1,3 +1,4 @@
+#include "agent/desired/lifecycle/points.h"
 #include "agent/one_off/owner_inside.h"
 
 #include <errno.h>
@@ -233,6 +234,25 @@ static json_t *advance_session(struct one_off_session *session, const json_t *re
     return rc == ERR_NONE ? describe_end(session) : describe_failure(&err);
 }
 
+/* A restore point needs these commands. They run only signed code, and print only data that a peer
+ * may copy anyway. */
+static bool only_reads_database(const struct one_offs *all, const json_t *request)
+{
+    static const char *const verbs[] = {"export", "history", NULL};
+    const char *name, *shell, *option, *line, *script, *verb, *app;
+    const struct desired_workload *server;
+    bool is_script;
+
+    if (json_unpack((json_t *)request, "{s:s, s:[ssssss!]}", "name", &name, "command", &shell,
+                    &option, &line, &script, &verb, &app) != 0)
+        return false;
+    server = desired_workload(node_desired(all->self->node), name);
+    is_script = strcmp(shell, "/bin/sh") == 0 && strcmp(option, "-c") == 0 &&
+                strcmp(line, ONE_OFF_SCRIPT) == 0 && strcmp(script, "db.sh") == 0;
+    return is_script && text_list_has(verbs, verb) && server != NULL &&
+           points_include_server(node_desired(all->self->node), app, server);
+}
+
 static int check_order(const struct one_offs *all, const json_t *request, bool is_from_peer,
                        struct err *err)
 {
@@ -246,7 +266,7 @@ static int check_order(const struct one_offs *all, const json_t *request, bool i
     if (!json_is_string(json_object_get(request, "name")))
         return err_set(err, ERR_INVALID, "expected {\"name\": \"shop\", \"command\": [\"ls\"]}");
     /* Such a node runs no code on a peer's word. */
-    if (is_from_peer && git_is_strict(all->repo))
+    if (is_from_peer && git_is_strict(all->repo) && !only_reads_database(all, request))
         return err_set(err, ERR_DENIED,
                        "the command must run on %s, which accepts only signed commits, and so no "
                        "command from another Pi. Repeat it there: ssh covey@%s.local",

@@ -26,4 +26,7 @@
 #define ONE_OFF_CHUNK 32768      /* bytes of one stream in one exchange, and of the command */
 #define ONE_OFF_SILENCE_MS 30000 /* without an exchange; then the command is stopped */
 
+/* A database server's script runs as: /bin/sh -c ONE_OFF_SCRIPT NAME VERB APP ARGUMENT... */
+#define ONE_OFF_SCRIPT "exec /bin/sh \"$CONFIG_DIR/$0\" \"$@\""
+
 #endif

@@ -1,6 +1,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "proto/wire/one_off.h"
 #include "proto/wire/points.h"
 #include "tools/agentctl/db/db.h"
 #include "tools/agentctl/shell/one_off.h"
@@ -35,7 +36,7 @@ int db_try_script(const struct context *context, const struct app_link *link,
 {
     const char *argv[FIXED_WORDS + ARGUMENTS_MAX + 1] = {"/bin/sh",
                                                          "-c",
-                                                         "exec /bin/sh \"$CONFIG_DIR/$0\" \"$@\"",
+                                                         ONE_OFF_SCRIPT,
                                                          tree_text(link->spec, "script"),
                                                          script->verb,
                                                          link->app};

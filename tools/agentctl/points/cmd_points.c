@@ -195,6 +195,16 @@ static int fetch_snapshot(const struct call *call, const struct survey *survey, 
     return rc;
 }
 
+/* A Pi that needs signatures loads no dump for another, so the owner chooses the Pi there. */
+static bool stays_here(const struct context *context)
+{
+    json_t *repository = client_get(context, "/v1/repository", NULL);
+    bool needs_signatures = member_true(repository, "mustBeSigned");
+
+    json_decref(repository);
+    return needs_signatures && !option_given(context, "--file");
+}
+
 /* Only the node of the files can replace one of them, and the app needs that node anyway. */
 static int prepare_order(const struct call *call, const char *target, json_t *order,
                          struct err *err)
@@ -210,7 +220,7 @@ static int prepare_order(const struct call *call, const char *target, json_t *or
         rc = survey_read(call->context, target, &survey, err);
     if (rc == ERR_NONE)
         rc = points_ask(call->context, "state", target, json_object(), &states, err);
-    if (rc == ERR_NONE && survey.timeline.part_count > 0 &&
+    if (rc == ERR_NONE && survey.timeline.part_count > 0 && !stays_here(call->context) &&
         json_object_get(states, first->item.node) != NULL)
         json_object_set_new(order, "node", json_string(first->item.node));
     json_decref(states);

@@ -119,7 +119,7 @@ int job_load(const struct job *job, const struct part *part, const char *folder,
         rc = points_run_script(job->context, part, &script, &status, err);
     }
     close(script.input);
-    *is_unchanged = status == EXIT_FAILURE;
+    *is_unchanged = status == EXIT_FAILURE || rc == ERR_DENIED;
     return rc;
 }
 
