@@ -26,6 +26,7 @@
 #define POINTS_RESULT "result " /* JSON */
 #define POINTS_ERROR "error "   /* an enum err_code, and its text */
 
+#define POINTS_TROUBLE "restore/" /* before an app's name: the subject of a node's hold */
 #define POINTS_SUFFIX ".points"   /* after an app's name: the copies that hold its dumps */
 #define POINTS_AREA "data/points" /* in the state directory: APP.hold, and a job's folder APP */
 #define POINTS_NEW "new"          /* in a job's folder: what an import stores as a point */

@@ -84,6 +84,8 @@ struct data_claim data_new_claim(const struct data *data, const char *instance,
 /* This node's folder of @instance; all zero if there is none. */
 struct data_folder data_folder_of(const struct data *data, const char *instance);
 bool data_is_held(const struct data *data, const char *instance);
+/* Whether @peer says that it keeps @app stopped for a restore. */
+bool data_peer_holds_app(const struct data *data, const struct peer *peer, const char *app);
 /* Has the folder made and its identity set to @id. Call it again until the folder shows that. */
 void data_identify(struct data *data, const char *instance, uint64_t id);
 uint64_t data_random_id(const struct data *data);

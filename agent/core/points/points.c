@@ -55,16 +55,19 @@ bool points_lack_first(const struct work *work, const struct desired_workload *w
     return true;
 }
 
+static bool takes_part(const struct peer *peer)
+{
+    bool is_able = peer->self || versions_schema(peer->head.version) >= SCHEMA_0_6;
+
+    return is_able && flock_present(peer) && peer->head.role != VALUE_ROLE_WITNESS;
+}
+
 /* All nodes have their peers in the same order. */
 static bool makes_first_points(const struct flock *flock)
 {
-    for (size_t i = 0; i < flock->peer_count; i++) {
-        const struct peer *peer = &flock->peers[i];
-        bool is_able = peer->self || versions_schema(peer->head.version) >= SCHEMA_0_6;
-
-        if (is_able && flock_present(peer) && peer->head.role != VALUE_ROLE_WITNESS)
-            return peer->self;
-    }
+    for (size_t i = 0; i < flock->peer_count; i++)
+        if (takes_part(&flock->peers[i]))
+            return flock->peers[i].self;
     return false;
 }
 
@@ -107,6 +110,18 @@ bool node_has_stopped_app(const struct node *node, const char *app)
             return false;
     }
     return true;
+}
+
+bool node_next_unheld_peer(const struct node *node, const char *app, size_t *at, node_id *id)
+{
+    while (*at < node->flock.peer_count) {
+        const struct peer *peer = &node->flock.peers[(*at)++];
+
+        *id = peer->id;
+        if (!peer->self && takes_part(peer) && !data_peer_holds_app(&node->data, peer, app))
+            return true;
+    }
+    return false;
 }
 
 /* ---- events ---- */

@@ -27,6 +27,9 @@ enum first_point node_check_first_point(const struct node *node, const struct de
 
 bool node_has_stopped_app(const struct node *node, const char *app);
 
+/* Reads the next present peer that could hold @app and does not. *@at is as above. */
+bool node_next_unheld_peer(const struct node *node, const char *app, size_t *at, node_id *id);
+
 /* ---- for the core ---- */
 
 /* Whether @w uses a database of which no member has a restore point. */

@@ -7,6 +7,7 @@
 #include "agent/core/data/lineage.h"
 #include "agent/core/work/one_off/one_off.h"
 #include "agent/core/work/release/release.h"
+#include "agent/desired/policy/policy.h"
 
 #define RENAME_CHECK_MS 1000 /* between checks whether the nodes run the same commit again */
 
@@ -443,9 +444,30 @@ static bool may_share(const struct work *work, const struct desired_workload *w,
     return false;
 }
 
+/* A node that was away when a restore began has no hold of its own yet. */
+static bool awaits_restore(const struct work *work, const struct desired_workload *w, char *reason,
+                           size_t size)
+{
+    if (!work->data->caught_up && policy_linked_database(work->core->desired, w) != NULL) {
+        snprintf(reason, size, "waits for the other nodes to report where its data is");
+        return true;
+    }
+    for (size_t i = 0; w->app != NULL && i < work->flock->peer_count; i++) {
+        const struct peer *peer = &work->flock->peers[i];
+
+        if (!peer->self && flock_present(peer) && data_peer_holds_app(work->data, peer, w->app)) {
+            snprintf(reason, size, "waits for the end of its restore");
+            return true;
+        }
+    }
+    return false;
+}
+
 bool kept_may_start(const struct work *work, const struct instance *instance, char *reason,
                     size_t size)
 {
+    if (awaits_restore(work, instance->workload, reason, size))
+        return false;
     if (instance->workload->data_from != NULL)
         return may_share(work, instance->workload, reason, size);
     return instance->workload->data == DESIRED_DATA_SCRATCH ||

@@ -86,7 +86,9 @@ static bool resume_restores(struct point_runner *runner)
         waits = waits || is_own;
         if (!is_own)
             point_hold_ask_owner(runner, hold);
-        else if (may_start(runner, hold->app, RESUME_DOUBLINGS_MAX))
+        else if (!may_start(runner, hold->app, RESUME_DOUBLINGS_MAX))
+            point_hold_extend(runner, hold);
+        else
             (void)point_job_start(runner,
                                   json_pack("{s:s, s:s, s:s, s:b}", "type", "resume", "app",
                                             hold->app, "restore", hold->id, "wasAway",
@@ -239,6 +241,8 @@ static json_t *verb_hold(const struct call *call, struct err *err)
 {
     if (point_hold_begin(call->runner, call->request, err) != ERR_NONE)
         return NULL;
+    if (call->hold == NULL)
+        point_runner_wake(call->runner);
     return verb_state(call, err);
 }
 

@@ -79,12 +79,12 @@ static int store_hold(struct point_runner *runner, const struct point_hold *hold
 static void tell_node(const struct point_runner *runner, const char *app, bool on)
 {
     struct node_event event = {.type = NODE_POINT, .point = {.kind = NODE_POINT_HOLD, .on = on}};
-    char subject[sizeof "restore/" + NODE_NAME_MAX];
+    char subject[sizeof POINTS_TROUBLE + NODE_NAME_MAX];
     struct problem problem = {0};
 
     snprintf(event.point.name, sizeof event.point.name, "%s", app);
     queue_submit(runner->queue, &event);
-    snprintf(subject, sizeof subject, "restore/%s", app);
+    snprintf(subject, sizeof subject, POINTS_TROUBLE "%s", app);
     if (on) {
         problem_describe(&problem, "%s is stopped for a restore", app);
         advice_set(&problem.next, "To see how far it is, run: {}");
@@ -176,6 +176,35 @@ void point_hold_ask_owner(struct point_runner *runner, const struct point_hold *
     *task = (struct hold_task){.runner = runner, .hold = *hold};
     snprintf(line, sizeof line, "points {\"verb\":\"state\",\"app\":\"%s\"}", hold->app);
     wire_query(runner->wire, hold->owner, line, on_owner_answered, task);
+}
+
+/* ---- a node that has missed the beginning ---- */
+
+/* The peer's record shows the result. */
+static void ignore_answer(void *context, int code, uint8_t *data, size_t size, const char *reason)
+{
+    (void)context;
+    (void)code;
+    (void)size;
+    (void)reason;
+    free(data);
+}
+
+void point_hold_extend(struct point_runner *runner, const struct point_hold *hold)
+{
+    const struct point_job *job = point_jobs_find(runner, hold->app);
+    char line[NODE_NAME_MAX + 128], owner[NODE_ID_TEXT];
+    node_id peer;
+
+    /* To a job that resumes the restore, a missing hold means that the owner has cancelled it. */
+    if (!point_job_is_running(job) || strcmp(job->id, hold->id) != 0)
+        return;
+    node_id_format(hold->owner, owner);
+    snprintf(line, sizeof line,
+             "points {\"verb\":\"hold\",\"app\":\"%s\",\"id\":\"%s\",\"owner\":\"%s\"}", hold->app,
+             hold->id, owner);
+    for (size_t at = 0; node_next_unheld_peer(runner->self->node, hold->app, &at, &peer);)
+        wire_query(runner->wire, peer, line, ignore_answer, NULL);
 }
 
 /* ---- the start and the end of agentd ---- */

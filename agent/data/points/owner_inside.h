@@ -47,6 +47,8 @@ struct point_hold *point_holds_find(const struct point_runner *runner, const cha
 int point_hold_begin(struct point_runner *runner, const json_t *request, struct err *err);
 void point_hold_end(struct point_runner *runner, struct point_hold *hold);
 void point_hold_ask_owner(struct point_runner *runner, const struct point_hold *hold);
+/* Gives this node's own @hold to the present peers that lack it. */
+void point_hold_extend(struct point_runner *runner, const struct point_hold *hold);
 void point_holds_load(struct point_runner *runner);
 void point_holds_free(struct point_runner *runner);
 

@@ -6,8 +6,9 @@
 
 #define STOP_MS 900000 /* a release step that has begun is not interrupted */
 
-/* A present node that runs @app and is not among @states, or NULL. */
-static const char *find_unheld(const json_t *status, const char *app, const json_t *states)
+/* A present node that has an instance of @app in @state (NULL: any) and is not among @states. */
+static const char *find_unheld(const json_t *status, const char *app, const char *state,
+                               const json_t *states)
 {
     const json_t *workload, *instance;
     size_t i, k;
@@ -17,8 +18,9 @@ static const char *find_unheld(const json_t *status, const char *app, const json
         json_array_foreach(json_object_get(workload, "instances"), k, instance)
         {
             const char *node = member_string(instance, "node");
+            bool has_state = state == NULL || member_is(instance, "state", state);
 
-            if (member_is(workload, "app", app) && member_true(instance, "nodeAlive") &&
+            if (has_state && member_is(workload, "app", app) && member_true(instance, "nodeAlive") &&
                 json_object_get(states, node) == NULL)
                 return node;
         }
@@ -29,7 +31,7 @@ static const char *find_unheld(const json_t *status, const char *app, const json
 static int check_nodes(const struct job *job, const json_t *states, struct err *err)
 {
     json_t *status = client_get(job->context, "/v1/status", err);
-    const char *node = find_unheld(status, job->app, states);
+    const char *node = find_unheld(status, job->app, NULL, states);
     int rc = status != NULL ? ERR_NONE : err->code;
 
     if (node != NULL)
@@ -106,6 +108,13 @@ int hold_confirm(const struct job *job, json_t *before, bool *is_cancelled, stru
         *is_cancelled = *is_cancelled || (now != NULL && !member_is(now, "hold", job->id));
     }
     json_decref(states);
+    if (rc == ERR_NONE && !*is_cancelled) { /* on a node that was away at the beginning */
+        json_t *status = client_get(job->context, "/v1/status", err);
+
+        rc = status != NULL ? ERR_NONE : err->code;
+        *is_cancelled = find_unheld(status, job->app, "ready", before) != NULL;
+        json_decref(status);
+    }
     return rc;
 }
 

@@ -371,6 +371,11 @@ int restore_resume(struct job *job, struct err *err)
         return err_set(err, ERR_CORRUPT, "the restore's journal on %s cannot be read", job->node);
     if (member_is(journal, "id", job->id))
         rc = hold_confirm(job, json_object_get(journal, "nodes"), &is_over, err);
+    if (is_over && member_is(journal, "id", job->id))
+        json_object_set_new(job->result, "message",
+                            json_sprintf("a restore of %s is left unfinished, because the app was "
+                                         "started again. Its parts may be from different times",
+                                         job->app));
     if (is_over)
         rc = let_app_run(job, err);
     else if (rc == ERR_NONE)
