@@ -230,7 +230,7 @@ static json_t *verb_cancel(const struct call *call, struct err *err)
 
     if (point_job_is_running(call->job)) {
         err_set(&call->job->err, ERR_CONFLICT, "it was cancelled");
-        uv_job_kill(call->job->process, SIGKILL);
+        uv_job_kill(call->job->process, SIGTERM); /* it first stops its command in the server */
     }
     if (call->hold != NULL && json_is_true(json_object_get(call->request, "force")))
         point_hold_end(call->runner, call->hold);

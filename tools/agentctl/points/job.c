@@ -101,7 +101,7 @@ int job_load(const struct job *job, const struct part *part, const char *folder,
 {
     char path[PATH_MAX], yes[] = "--yes";
     char *const consent[] = {yes, NULL};
-    struct db_script script = {.verb = "replace", .operation = "restore", .output = -1};
+    struct db_script script = {.verb = "replace", .output = -1};
     int status, rc = os_path_format(path, err, DUMP_PATH, folder, part->name);
 
     *is_unchanged = true;

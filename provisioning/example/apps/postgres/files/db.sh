@@ -6,7 +6,8 @@
 #   db.sh export APP --at TIME     the same as of a time in Unix seconds, from the log archive (archive/replay.sh)
 #   db.sh history                  prints the spans of such times
 #   db.sh import APP [--yes]       replaces the database by the dump on standard input
-#   db.sh replace APP              the same for a restore point: it keeps nothing, and takes an empty database too
+#   db.sh replace APP              the same for a restore point: it keeps nothing, and takes an empty database too.
+#                                  Status 1 means that the database is unchanged
 #   db.sh undo APP                 exchanges the database with the one that the last import has replaced
 #   db.sh delete APP               deletes the database and the role of an app that is not linked
 # An import fills NAME.import, and renames it only when it is complete. The old database becomes NAME.previous.
@@ -167,6 +168,7 @@ clean_up() {
     rm -rf "$work"
     echo 'DROP DATABASE IF EXISTS :"import" WITH (FORCE)' | sql || :
     $is_loaded || echo "Nothing was imported: the database of $app is as it was." >&2
+    $is_loaded || [ "$verb" != replace ] || exit 1
 }
 
 is_typed_again() { # CHECKSUM
