@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "agent/core/node_troubles.h"
@@ -11,25 +10,10 @@
 
 #define SUBJECT "unloaded"
 
-static void add_report(struct app_report_list *reports, const char *instance, const char *app)
-{
-    struct app_report report = {0};
-
-    snprintf(report.server, sizeof report.server, "%.*s", (int)strcspn(instance, "."), instance);
-    snprintf(report.app, sizeof report.app, "%.*s", NODE_NAME_MAX, app);
-    for (size_t i = 0; i < reports->count; i++)
-        if (memcmp(&reports->list[i], &report, sizeof report) == 0)
-            return;
-    if (reports->count < APP_REPORTS_MAX)
-        reports->list[reports->count++] = report;
-}
-
 static void read_file(struct app_reports *reports, const char *state_dir, const char *instance,
                       const char *name, bool removes)
 {
-    static const char *const words[APP_REPORT_KINDS] = {SERVER_MEMORY, SERVER_DISK,
-                                                        SERVER_UNLOADED};
-    char path[PATH_MAX], *rest;
+    char path[PATH_MAX];
     struct text lines;
 
     if (os_path_format(path, NULL, "%s/instances/%s/%s", state_dir, instance, name) != ERR_NONE ||
@@ -37,15 +21,8 @@ static void read_file(struct app_reports *reports, const char *state_dir, const 
             ERR_NONE)
         return;
     /* What cannot be removed would be reported at each reading. */
-    rest = !removes || unlink(path) == 0 ? lines.data : NULL;
-    while (rest != NULL) {
-        char *word = strsep(&rest, "\n");
-        const char *app = strsep(&word, " ");
-
-        for (size_t kind = 0; kind < APP_REPORT_KINDS; kind++)
-            if (text_equals(word, words[kind]) && name_valid(app))
-                add_report(&reports->kinds[kind], instance, app);
-    }
+    if (!removes || unlink(path) == 0)
+        app_reports_parse(reports, instance, lines.data);
     text_free(&lines);
 }
 
