@@ -118,6 +118,7 @@ static void add_entry(json_t *items, const struct listing_entry *entry, const ch
         item.folder = item.claim.exists ? item.folder : entry->folder;
         item.kind_name = foreign ? entry->kind_name : item.kind_name;
         item.empty = entry->empty;
+        item.unloaded = entry->unloaded;
     } else if (entry->kind == LISTING_FOLDER && item.standby != NULL &&
                same(item.standby, entry->node)) {
         item.standby_size = entry->size;

@@ -66,6 +66,8 @@ struct listing_entry {
         const char *time, *copy, *problem;
         bool is_partial; /* the rest restores, so the copy is not passed over */
     } verification;      /* the node's last test restore, on its newest copy of the folder */
+    bool awaits_verification; /* a dump that has asked for one at once */
+    json_t *unloaded;         /* of a server's folder: the apps whose dumps did not load, or NULL */
     json_t *file;        /* {"type", "bytes", "modified"} of the file that was asked for, or NULL */
 };
 
@@ -105,6 +107,7 @@ struct listing_item {
     const char *unreadable_secret; /* one of its secrets that a present node cannot open */
     const char *dump_node;         /* where backup.exec runs */
     const char *last_backup, *last_verified, *verification_problem;
+    json_t *unloaded;                   /* as in the entry of its folder */
     json_t *operation;                  /* the DataOperation that is running on it */
     const struct listing_entry *copies; /* newest first */
     const struct listing_entry *others; /* likewise: the folders that are not in use */

@@ -80,6 +80,8 @@ struct listing_entry listing_read_entry(json_t *json)
         .problem = listing_text(json, "problem"),
         .verification = {listing_text(verification, "time"), listing_text(verification, "copy"),
                          listing_text(verification, "problem"), get_flag(verification, "partial")},
+        .awaits_verification = get_flag(json, "awaitsVerification"),
+        .unloaded = json_object_get(json, "unloaded"),
         .file = json_object_get(json, "file"),
     };
 }
@@ -108,6 +110,7 @@ struct listing_item listing_read_item(json_t *json)
                   listing_text(claim, "nodeId"),
                   json_integer_value(json_object_get(claim, "epoch"))},
         .nodes = json_object_get(json, "nodes"),
+        .unloaded = json_object_get(json, "unloaded"),
         .off = get_flag(json, "off"),
         .empty = get_flag(json, "empty"),
         .before_update = get_flag(json, "beforeUpdate"),
@@ -280,6 +283,8 @@ json_t *listing_write_item(const struct listing_item *item)
     put_size(json, "standbyBytes", item->standby_size);
     if (item->operation != NULL)
         json_object_set(json, "operation", item->operation);
+    if (item->unloaded != NULL)
+        json_object_set(json, "unloaded", item->unloaded);
     put_text(json, "lastBackup", item->last_backup);
     put_text(json, "lastVerified", item->last_verified);
     put_text(json, "verificationProblem", item->verification_problem);

@@ -10,6 +10,8 @@
 
 #include "agent/data/listing.h"
 #include "agent/folders/os_folders.h"
+#include "agent/folders/reports.h"
+#include "agent/query_limits/server_files.h"
 #include "agent/sys/os_clock.h"
 #include "agent/sys/os_file.h"
 #include "agent/sys/os_folder.h"
@@ -78,6 +80,26 @@ static json_t *add_folder(const struct inventory *inventory, const char *path, c
     return entry;
 }
 
+/* Names the apps whose databases a restore of the server in @folder could not load. */
+static void add_unloaded(const char *folder, json_t *entry)
+{
+    struct app_reports reports = {0};
+    const struct app_report_list *unloaded = &reports.kinds[APP_REPORT_UNLOADED];
+    char path[PATH_MAX];
+    struct text lines;
+
+    if (os_path_format(path, NULL, "%s/" SERVER_DATABASES, folder) != ERR_NONE ||
+        os_file_read(AT_FDCWD, path, O_NOFOLLOW | O_NONBLOCK, SERVER_FILE_MAX, &lines, NULL) != 0)
+        return;
+    app_reports_parse(&reports, "", lines.data);
+    text_free(&lines);
+    if (unloaded->count > 0)
+        json_object_set_new(entry, "unloaded", json_array());
+    for (size_t i = 0; i < unloaded->count; i++)
+        json_array_append_new(json_object_get(entry, "unloaded"),
+                              json_string(unloaded->list[i].app));
+}
+
 static void add_instance(const struct inventory *inventory, const char *path)
 {
     const char *instance = strrchr(path, '/') + 1;
@@ -92,6 +114,7 @@ static void add_instance(const struct inventory *inventory, const char *path)
         json_object_set_new(entry, "empty", json_true());
     if (folder.id != 0 && data_folder_check(&folder, folder.id) != DATA_FLAG_NONE)
         json_object_set_new(entry, "emptied", json_true());
+    add_unloaded(path, entry);
 }
 
 /* @path ends in data/aside/INSTANCE/SECONDS. */
@@ -138,6 +161,9 @@ static void add_copy(const struct inventory *inventory, const struct copy_info *
                                       verdict.id, "problem", verdict.problem));
     if (text_starts_with(verdict.problem, COPY_PARTIAL))
         json_object_set_new(json_object_get(entry, "verification"), "partial", json_true());
+    if (copy->is_newest && strcmp(verdict.id, copy->id) != 0 &&
+        os_copies_asks_for_test(inventory->state_dir, copy))
+        json_object_set_new(entry, "awaitsVerification", json_true());
     json_array_append_new(inventory->entries, entry);
 }
 

@@ -36,14 +36,13 @@ class Neighbours(LinkTest):
 
     def test_2_a_database_that_does_not_load_is_reported(self) -> None:
         self.shell("data", "backup", "postgres")
-        self.shell("data", "verify", "postgres")
         self.ask("shop", "SELECT 1 AS id INTO orders")
         self.ask("wiki", UNLOADABLE)
-        self.shell("data", "backup", "postgres")
+        self.refused("the database of wiki does not load", "data", "backup", "postgres")
         self.await_text("status", "the database of wiki does not load")
         self.await_text("alerts", "data backup postgres")
         self.ask("shop", "DELETE FROM orders")
-        self.shell("data", "restore", "postgres")
+        self.refused("the database of wiki did not load", "data", "restore", "postgres")
         self.await_text("status", "the database of wiki is closed")
         self.await_pair()
         self.assertEqual(self.ask("shop", "TABLE orders"), "1")

@@ -385,6 +385,11 @@ static void begin(struct verifier *v, struct subject *s, enum job_kind kind,
 
 /* ---- the schedule ---- */
 
+static bool awaits_test(const struct subject *s)
+{
+    return s->copy.asks_for_test && strcmp(s->copy.verdict.id, s->copy.info.id) != 0;
+}
+
 /* To the scheduler, a successful verification is like a copy. Changed hooks are tried at once, and
  * after a failure so is a new copy or any other change of the manifest. So is a dump that asks. */
 static bool is_due(const struct verifier *v, struct subject *s)
@@ -394,7 +399,7 @@ static bool is_due(const struct verifier *v, struct subject *s)
     struct backup_holder self = {.id = v->copier->self->identity.id, .present = true};
     uint64_t hooks = w != NULL ? hash_hooks(&w->backup) : 0;
     const char *schedule = find_schedule(v, s);
-    bool is_untested = s->copy.asks_for_test && strcmp(verdict->id, s->copy.info.id) != 0;
+    bool is_untested = awaits_test(s);
     struct backup_plan plan;
 
     if (schedule == NULL)
@@ -458,6 +463,14 @@ void verifier_check(struct copier *copier)
                       !v->job.is_running && find_due(v) != NULL, os_clock_now());
 }
 
+/* The verification that a new dump has asked for also serves the command that has made it. */
+static bool may_join(const struct verifier *v, const struct subject *s)
+{
+    bool is_of_newest = find_subject(v, &v->copy) == s && strcmp(v->copy.id, s->copy.info.id) == 0;
+
+    return v->job.is_running && v->watcher.done == NULL && is_of_newest && awaits_test(s);
+}
+
 int copier_verify_now(struct copier *copier, const char *name, const struct copy_watcher *watcher,
                       struct err *err)
 {
@@ -468,6 +481,10 @@ int copier_verify_now(struct copier *copier, const char *name, const struct copy
     for (size_t i = 0; v != NULL && i < v->count; i++) {
         if (strcmp(v->subjects[i].copy.info.name, name) != 0 || !is_current(v, &v->subjects[i]))
             continue;
+        if (may_join(v, &v->subjects[i])) {
+            v->watcher = *watcher;
+            return ERR_NONE;
+        }
         if (v->job.is_running)
             return err_set(err, ERR_BUSY, "%s is being verified", v->copy.name);
         begin(v, &v->subjects[i], JOB_TRANSFER, watcher);

@@ -131,7 +131,10 @@ static int restore_from(const struct call *call, const struct listing_entry *sou
     else
         snprintf(outcome, sizeof outcome, "was restored from %s (%s old)", source->id,
                  age_of(source->time, text, sizeof text));
-    return install(call, make_restore_request(call->item, source, node), outcome, err);
+    if (install(call, make_restore_request(call->item, source, node), outcome, err) != ERR_NONE)
+        return err->code;
+    return source->kind == LISTING_DUMP ? data_check_restored(call->context, call->name, err)
+                                        : ERR_NONE;
 }
 
 static int run_restore(const struct call *call, struct err *err)
@@ -229,6 +232,8 @@ static int run_backup(const struct call *call, struct err *err)
         printf("%s has a new copy, %s.\n", call->name,
                member_string(json_object_get(operation, "copy"), "id"));
     json_decref(operation);
+    if (rc == ERR_NONE && call->item->backup == LISTING_BACKUP_DUMP)
+        rc = data_check_new_dump(call->context, call->name, err);
     return rc;
 }
 

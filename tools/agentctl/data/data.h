@@ -47,6 +47,14 @@ int data_back_up(const struct context *context, const struct listing_item *item,
 int data_install(const struct context *context, const struct listing_item *item,
                  const struct listing_entry *source, const char *node, struct err *err);
 
+/* ---- loading.c: ERR_DEGRADED says what is wrong with the instance @name ---- */
+
+/* Waits for the verification of its newest dump, if that has asked for one. */
+int data_check_new_dump(const struct context *context, const char *name, struct err *err);
+
+/* For an instance that has become ready after a restore. */
+int data_check_restored(const struct context *context, const char *name, struct err *err);
+
 /* ---- admin/give_up.c ---- */
 
 /* As confirm_node_is_gone, for the process of @item, which outlives the agent of its node. */
