@@ -96,12 +96,12 @@ class Loading(WithServers):
         said = ask(source, "wiki", OF_APP)
         assert said == "4711", said
 
-    def restore(self, source: Server, name: str) -> tuple[Server, tuple[int, str]]:
+    def restore(self, source: Server, name: str, **env: str) -> tuple[Server, tuple[int, str]]:
         """A new server from a dump of @source, and the result of its verification."""
         job, target = Server(self.folder, f"job-{name}"), self.add_server(name)
         self.addCleanup(target.stop, signal.SIGQUIT)
         job.hook(f"run 127.0.0.1:{source.port}", script="backup.sh")
-        target.env["BACKUP_DIR"] = str(job.home)
+        target.env.update(env, BACKUP_DIR=str(job.home))
         target.hook("restore", script="postgres.sh")
         with target.begin(f"verify 127.0.0.1:{target.port}", "postgres.sh") as hook:
             said = hook.communicate(timeout=WAIT_S)[0]
@@ -154,6 +154,15 @@ class Loading(WithServers):
         self.assertEqual(ask(server, "bad", "TABLE broken"), "4711")
         server.hook("ready", script="postgres.sh")
         self.assertNotIn("bad (unloaded)", (server.home / ".covey-databases").read_text())
+
+    def test_5_a_load_that_never_ends_blocks_no_other(self) -> None:
+        ask(self.source, "bad", "DROP TABLE IF EXISTS broken; DROP FUNCTION IF EXISTS f")
+        ask(self.source, "bad", UNLOADABLE.replace("false", "pg_sleep(1e6) IS NULL"))
+        server, (status, said) = self.restore(self.source, "third", LOAD_SECONDS="30")
+        self.assertRegex(said, "^the database of bad .*does not load: it was stopped after 30 s")
+        self.assertEqual(status, 65)
+        self.assertEqual(describe(server, "wiki"), describe(self.source, "wiki"))
+        self.assertIn("4711", db(server, "export bad | pg_restore -a -f -"))
 
 
 if __name__ == "__main__":

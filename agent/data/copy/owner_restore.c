@@ -83,17 +83,18 @@ static const char **add_idle_priority(const char *const *args, bool is_idle)
     return words;
 }
 
-/* Adds HOME, BACKUP_DIR and BACKUP_VERIFY to what the node has rendered. */
+/* Adds HOME, BACKUP_DIR, BACKUP_TIMEOUT and BACKUP_VERIFY to what the node has rendered. */
 static void start_command(void *context, const struct effect_start *rendered)
 {
     struct restore *restore = context;
     const char *state_dir = restore->copier->self->config->state_dir;
-    struct desired_pair *env = calloc(rendered->env.count + 3, sizeof *env);
+    struct desired_pair *env = calloc(rendered->env.count + 4, sizeof *env);
     const char **args = add_idle_priority(rendered->args, restore->is_test);
     size_t count = rendered->env.count;
     struct desired_workload workload = *rendered->workload;
     struct effect_start start = *rendered;
-    char home[PATH_MAX], dump[PATH_MAX];
+    char home[PATH_MAX], dump[PATH_MAX], timeout[24];
+    int64_t timeout_s = find_hook(restore, &workload)->timeout_s;
 
     if (env == NULL || args == NULL ||
         os_path_format(home, NULL, "%s/instances/%s/" RESTORE_HOME, state_dir, restore->process) !=
@@ -108,6 +109,8 @@ static void start_command(void *context, const struct effect_start *rendered)
     }
     memcpy(env, rendered->env.pairs, rendered->env.count * sizeof *env);
     env[count++] = (struct desired_pair){"HOME", home};
+    snprintf(timeout, sizeof timeout, "%lld", (long long)timeout_s);
+    env[count++] = (struct desired_pair){"BACKUP_TIMEOUT", timeout};
     if (restore->is_dump)
         env[count++] = (struct desired_pair){"BACKUP_DIR", dump};
     if (restore->is_test)
@@ -118,8 +121,7 @@ static void start_command(void *context, const struct effect_start *rendered)
     start.home = home;
     start.env = (struct desired_map){.pairs = env, .count = count};
     start.args = args;
-    start.lease_until =
-        mono_add(os_clock_now(), (int64_t)find_hook(restore, &workload)->timeout_s * 1000);
+    start.lease_until = mono_add(os_clock_now(), timeout_s * 1000);
     restore->started = true;
     uv_instances_start(restore->copier->instances, &start);
     free(env);

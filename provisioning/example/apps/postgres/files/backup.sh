@@ -13,6 +13,9 @@
 set -eu
 umask 077
 PARTLY_RESTORED=65 # the exit status that tells Covey so (docs/backups.md)
+LOAD_S=300         # for the load of one database, unless $LOAD_SECONDS is set
+LOAD_S_PER_MB=60   # more, for each MB of its dump
+TIMED_OUT=124      # the exit status of timeout
 folder=${BACKUP_DIR:-$HOME}/backups
 main=$folder/$POSTGRES_DB.dump
 bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
@@ -163,8 +166,26 @@ restore_one_database() { # URL FILE
     echo "backup: $file is restored"
 }
 
-load() { # MODE FILE: sets $said
-    said=$(bash "$CONFIG_DIR/load.sh" "$bin" "$1" "$2" "$database" 2>&1 </dev/null)
+load() { # MODE FILE [SECONDS]: sets $said
+    said=$(timeout --kill-after=60 "${3:-0}" bash "$CONFIG_DIR/load.sh" "$bin" "$1" "$2" "$database" 2>&1 </dev/null) && return
+    [ $? != $TIMED_OUT ] || said="it was stopped after $3 s"
+    return 1
+}
+
+read_uptime() {
+    cut -d. -f1 /proc/uptime
+}
+
+# A load that never ends must leave the later ones, which are larger, half of the hook's time.
+allow_seconds() { # BYTES of the dump, and the number of LATER databases
+    case $database in postgres | template1) echo 0 && return ;; esac
+    seconds=${LOAD_SECONDS:-$((LOAD_S + $1 * LOAD_S_PER_MB / 1000000))}
+    if [ -n "${BACKUP_TIMEOUT:-}" ]; then
+        left=$((began + BACKUP_TIMEOUT * 9 / 10 - $(read_uptime)))
+        share=$(($2 > 0 ? left / 2 : left))
+        seconds=$((share < seconds ? share : seconds))
+    fi
+    echo $((seconds > 0 ? seconds : 1))
 }
 
 load_one_database() {
@@ -185,11 +206,11 @@ load_roles() {
 }
 
 # $HOME/unloaded gets a line "DATABASE WHY" for each one that does not load.
-load_database() { # FILE
+load_database() { # FILE SECONDS
     stem=$folder/server/databases/$database
     if [ -e "$stem.failed" ]; then
         file=$stem.earlier why="was not dumped" cause=$(cat "$stem.failed")
-    elif load restore "$1"; then
+    elif load restore "$1" "$2"; then
         return 0
     else
         file=$1 why="does not load"
@@ -200,14 +221,27 @@ load_database() { # FILE
     load keep "$file" || { note_failure && fail "$cause (database $database)"; }
 }
 
-load_server() {
-    load_roles
+list_dumps() { # prints "BYTES DATABASE FILE"
     while read -r database is_main; do
         file=$folder/server/databases/$database.dump
         [ -z "$is_main" ] || file=$main
-        load_database "$file"
+        echo "$(stat -c %s "$file" 2>/dev/null || echo 0) $database $file"
     done <"$folder/server/list"
+}
+
+load_server() {
+    case ${LOAD_SECONDS:-1} in *[!0-9]* | 0*) fail "LOAD_SECONDS is not a number above 0" ;; esac
+    began=$(read_uptime)
+    load_roles
+    list_dumps >"$PGHOST/dumps"
+    sort -n -o "$PGHOST/dumps" "$PGHOST/dumps"
+    later=$(wc -l <"$PGHOST/dumps")
+    while read -r bytes database file; do
+        later=$((later - 1))
+        load_database "$file" "$(allow_seconds "$bytes" $later)"
+    done <"$PGHOST/dumps"
     if [ -e "$HOME/unloaded" ]; then
+        sort -o "$HOME/unloaded" "$HOME/unloaded"
         describe_unloaded
     else
         echo "backup: all roles and $(wc -l <"$folder/server/list") databases are restored"
