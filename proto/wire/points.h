@@ -23,6 +23,7 @@
 
 #define POINTS_SAY "say "       /* a line for the user */
 #define POINTS_STORED "stored"  /* the release step may begin */
+#define POINTS_TESTING "testing" /* the rest is a test of the point, which another job may end */
 #define POINTS_RESULT "result " /* JSON */
 #define POINTS_ERROR "error "   /* an enum err_code, and its text */
 

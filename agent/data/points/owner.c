@@ -175,6 +175,11 @@ struct call {
     struct point_hold *hold;
 };
 
+static bool is_working(const struct point_job *job)
+{
+    return point_job_is_running(job) && !job->is_testing;
+}
+
 static json_t *verb_state(const struct call *call, struct err *err)
 {
     const struct node *node = call->runner->self->node;
@@ -192,7 +197,7 @@ static json_t *verb_state(const struct call *call, struct err *err)
     while (ended != NULL && (point_job_is_running(ended) || strcmp(ended->app, call->app) != 0))
         ended = ended->next;
     return json_pack("{s:s, s:s, s:b, s:s, s:s}", "job",
-                     point_job_is_running(call->job) ? call->job->id : "", "hold",
+                     is_working(call->job) ? call->job->id : "", "hold",
                      hold != NULL ? hold->id : "", "stopped",
                      hold != NULL && hold->is_stored && node_has_stopped_app(node, call->app),
                      "digest", digest, "lastError", ended != NULL ? ended->err.text : "");
@@ -205,7 +210,7 @@ static json_t *verb_start(const struct call *call, struct err *err)
 
     if (!text_list_has(types, listing_text(call->request, "type")))
         err_set(err, ERR_INVALID, "expected the type create, fetch or restore");
-    else if (point_job_is_running(call->job) && json_equal(call->job->order, call->request))
+    else if (is_working(call->job) && json_equal(call->job->order, call->request))
         job = call->job;
     else if (call->hold != NULL)
         err_set(err, ERR_BUSY, "a restore of %s has not ended. See: agentctl points list %s",
@@ -228,7 +233,7 @@ static json_t *verb_cancel(const struct call *call, struct err *err)
 {
     json_t *before = verb_state(call, err);
 
-    if (point_job_is_running(call->job)) {
+    if (is_working(call->job)) {
         err_set(&call->job->err, ERR_CONFLICT, "it was cancelled");
         uv_job_kill(call->job->process, SIGTERM); /* it first stops its command in the server */
     }

@@ -20,6 +20,7 @@ struct point_job {
     struct err err;
     unsigned repeats; /* the jobs of this type that the app has had right before it */
     mono_t ended;
+    bool is_testing, is_displaced; /* POINTS_TESTING; another job has ended that test */
     uint64_t request; /* the number of the release step's request, until that step begins; or 0 */
 };
 

@@ -80,6 +80,8 @@ static void on_line(void *context, const char *line)
         (void)copy_read_error(line + strlen(POINTS_ERROR), &job->err);
     } else if (strcmp(line, POINTS_STORED) == 0) {
         answer_request(job, "");
+    } else if (strcmp(line, POINTS_TESTING) == 0) {
+        job->is_testing = true;
     }
 }
 
@@ -88,8 +90,9 @@ static void report_end(const struct point_job *job)
     struct journal *journal = job->runner->journal;
     const char *event = listing_text(job->result, "message");
     bool is_repeated = text_equals(job->type, "first") || text_equals(job->type, "resume");
+    bool is_news = !is_repeated || job->is_testing || job->repeats == QUIET_REPEATS;
 
-    if (job->err.code != ERR_NONE && (!is_repeated || job->repeats == QUIET_REPEATS))
+    if (job->err.code != ERR_NONE && is_news)
         journal_report(journal, EFFECT_WARNING, job->app, "restore point of %s: %s", job->app,
                        job->err.text);
     else if (event[0] != '\0')
@@ -109,8 +112,9 @@ static void end_job(struct point_job *job)
 static void on_done(void *context, const struct uv_job_result *result)
 {
     struct point_job *job = context;
+    bool has_failed = result->signal != 0 || result->status != 0;
 
-    if (job->err.code == ERR_NONE && (result->signal != 0 || result->status != 0))
+    if (job->err.code == ERR_NONE && has_failed && !job->is_displaced)
         err_set(&job->err, ERR_IO, "the job %s",
                 result->timed_out ? "has taken too long" : result->why);
     end_job(job);
@@ -137,12 +141,27 @@ static void start_process(struct point_job *job)
     free(order);
 }
 
+/* No push or restore waits for the test of an earlier point. */
+static void displace_test(struct point_job *job)
+{
+    if (!point_job_is_running(job) || !job->is_testing)
+        return;
+    job->is_displaced = true;
+    uv_job_kill(job->process, SIGTERM);
+}
+
 static int check_room(const struct point_runner *runner, const char *app, struct err *err)
 {
+    struct point_job *testing = NULL;
     size_t running = 0;
 
-    for (const struct point_job *job = runner->jobs; job != NULL; job = job->next)
+    for (struct point_job *job = runner->jobs; job != NULL; job = job->next) {
         running += point_job_is_running(job);
+        testing = point_job_is_running(job) && job->is_testing ? job : testing;
+    }
+    displace_test(point_jobs_find(runner, app));
+    if (running >= RUNNING_MAX)
+        displace_test(testing);
     if (point_job_is_running(point_jobs_find(runner, app)))
         return err_set(err, ERR_BUSY, "another command works on the restore points of %s", app);
     if (running >= RUNNING_MAX)

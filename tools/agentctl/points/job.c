@@ -17,7 +17,6 @@
 #include "tools/agentctl/data/data.h"
 #include "tools/agentctl/db/db.h"
 
-#define DUMP_PATH "%s/%s.dump"
 #define LINE_MAX_BYTES 1024
 
 void job_say(const char *format, ...)
@@ -29,6 +28,15 @@ void job_say(const char *format, ...)
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
     dprintf(STDOUT_FILENO, POINTS_SAY "%s\n", harmless(line));
+}
+
+void job_print_result(const struct job *job)
+{
+    char *result = json_dumps(job->result, JSON_COMPACT);
+
+    if (result != NULL)
+        dprintf(STDOUT_FILENO, POINTS_RESULT "%s\n", result);
+    free(result);
 }
 
 int job_refresh(struct job *job, struct err *err)
@@ -68,7 +76,7 @@ int job_dump(const struct job *job, const struct part *part, int64_t at_ms, cons
     char *const arguments[] = {option, time, NULL};
     struct db_script script = {
         .verb = "export", .arguments = at_ms != 0 ? arguments : NULL, .input = -1};
-    int status, rc = os_path_format(path, err, DUMP_PATH, folder, part->name);
+    int status, rc = os_path_format(path, err, JOB_DUMP_PATH, folder, part->name);
 
     if (rc != ERR_NONE)
         return rc;
@@ -91,7 +99,7 @@ int job_take_dump(const char *top, const char *path, const struct part *part, co
         return err_set(err, ERR_NOTFOUND, "that dump of %s has nothing of %s", part->link.server,
                        part->link.app);
     if (os_path_format(from, err, "%s/%s", top, path) != ERR_NONE ||
-        os_path_format(to, err, DUMP_PATH, folder, part->name) != ERR_NONE)
+        os_path_format(to, err, JOB_DUMP_PATH, folder, part->name) != ERR_NONE)
         return ERR_LIMIT;
     return rename(from, to) == 0 ? ERR_NONE : err_errno(err, ERR_IO, errno, "rename %s", from);
 }
@@ -102,7 +110,7 @@ int job_load(const struct job *job, const struct part *part, const char *folder,
     char path[PATH_MAX], yes[] = "--yes";
     char *const consent[] = {yes, NULL};
     struct db_script script = {.verb = "replace", .output = -1};
-    int status, rc = os_path_format(path, err, DUMP_PATH, folder, part->name);
+    int status, rc = os_path_format(path, err, JOB_DUMP_PATH, folder, part->name);
 
     *is_unchanged = true;
     if (rc != ERR_NONE)
@@ -183,18 +191,15 @@ int points_work(const struct context *context, const char *id, const char *order
     json_t *parsed = json_loads(order, 0, NULL), *status;
     struct job job = {&patient, id, member_string(parsed, "app"), parsed, .result = json_object()};
     struct err err;
-    char *result;
     int rc;
 
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the next agentd resumes the work */
     status = client_get(&patient, "/v1/status", &err);
     rc = status != NULL ? run_in_folder(&job, status, &err) : err.code;
-    result = json_dumps(job.result, JSON_COMPACT);
     if (rc != ERR_NONE)
         dprintf(STDOUT_FILENO, POINTS_ERROR "%d %s\n", rc, harmless(err.text));
-    else if (result != NULL)
-        dprintf(STDOUT_FILENO, POINTS_RESULT "%s\n", result);
-    free(result);
+    else
+        job_print_result(&job);
     survey_free(&job.survey);
     json_decref(job.result);
     json_decref(status);

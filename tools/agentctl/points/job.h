@@ -10,6 +10,7 @@
 #define JOB_LOAD "load"       /* what a restore has fetched */
 #define JOB_SCRATCH "scratch" /* an export from which one file is taken */
 #define JOB_JOURNAL "journal.json"
+#define JOB_DUMP_PATH "%s/%s.dump" /* with one of these folders, and the name of a part */
 
 struct job {
     const struct context *context;
@@ -23,6 +24,7 @@ struct job {
 /* ---- job.c ---- */
 
 void job_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void job_print_result(const struct job *job); /* the agent takes the first */
 int job_refresh(struct job *job, struct err *err); /* reads .survey again */
 int job_clear(struct err *err);                    /* leaves the folder without files */
 int job_write_json(const char *path, const json_t *json, struct err *err); /* durably */
@@ -55,6 +57,11 @@ int make_label_copy(const struct job *job, const struct listing_entry *copy, con
 int make_store(const struct job *job, const json_t *label, struct err *err);
 int make_relabel(const struct job *job, const json_t *label, struct err *err);
 void make_store_elsewhere(const struct job *job, const json_t *label);
+
+/* ---- verify.c ---- */
+
+/* Loads the dumps of the point that was just stored in scratch servers. ERR_DEGRADED: one fails. */
+int verify_point(const struct job *job, struct err *err);
 
 /* ---- plan.c ---- */
 

@@ -341,6 +341,7 @@ int make_point(struct job *job, struct err *err)
         json_object_set_new(job->result, "message",
                             json_sprintf("%s has a new restore point, %s", job->app, id));
         job_say("%s.", member_string(job->result, "message"));
+        rc = verify_point(job, err);
     }
     json_decref(label);
     return rc;

@@ -301,9 +301,7 @@ static int settle(struct job *job, json_t *journal, struct err *err)
 /* That release would start on the restored data, or be dropped by the rollback. */
 static int check_no_push(const struct job *job, struct err *err)
 {
-    const json_t *newest = json_array_get(job->survey.timeline.releases, 0);
-
-    if (member_is(newest, "result", "building") || member_is(newest, "result", "waiting"))
+    if (timeline_has_open_push(job->survey.timeline.releases))
         return err_set(err, ERR_CONFLICT,
                        "a push of %s is under way. Wait for it, or take it back: agentctl rollback "
                        "%s",

@@ -243,3 +243,10 @@ const json_t *timeline_release(const struct timeline *timeline, const struct poi
     }
     return NULL;
 }
+
+bool timeline_has_open_push(const json_t *releases)
+{
+    const json_t *newest = json_array_get(releases, 0);
+
+    return member_is(newest, "result", "building") || member_is(newest, "result", "waiting");
+}

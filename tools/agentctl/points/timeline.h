@@ -81,6 +81,7 @@ struct source timeline_choose(const struct timeline *timeline, const struct poin
 const json_t *timeline_release(const struct timeline *timeline, const struct point *point);
 /* The first release whose member @flag is true, or NULL. */
 const json_t *timeline_flagged_release(const struct timeline *timeline, const char *flag);
+bool timeline_has_open_push(const json_t *releases); /* the newest has no result yet */
 
 static inline bool part_is_folder(const struct part *part)
 {

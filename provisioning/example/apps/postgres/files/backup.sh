@@ -3,7 +3,7 @@
 #   backup.sh run HOST:PORT              dumps the whole server, as covey_backup with $BACKUP_PASSWORD
 #   backup.sh restore HOST:PORT [FILE]   replaces the tables of $POSTGRES_DB in a running server, in one
 #                                        transaction, as $POSTGRES_USER with $POSTGRES_PASSWORD
-#   backup.sh server|load|check          for postgres.sh, whose private server is in $PGHOST
+#   backup.sh server|load|try|check      for postgres.sh, whose private server is in $PGHOST
 # Covey keeps $HOME/backups as a copy after each run. It holds:
 #   DB.dump                    the database $POSTGRES_DB, in pg_dump's custom format
 #   server/databases/DB.dump   each other database; its name is written as in a URL
@@ -248,6 +248,15 @@ load_server() {
     fi
 }
 
+try_database() { # DATABASE FILE
+    load_roles 2>/dev/null
+    database=$1
+    ! load restore "$2" "$(allow_seconds "$(stat -c %s "$2")" 0)" || return 0
+    note_failure 2>/dev/null
+    printf '%.180s\n' "${cause#[A-Z][A-Z]*: }" >&2
+    exit $PARTLY_RESTORED
+}
+
 # The last line names them all, with the first one's cause.
 describe_unloaded() {
     awk '{ print "backup: " $0; name = $1; if (sub(/^app_/, "", name)) gsub(/_/, "-", name) }
@@ -279,6 +288,7 @@ restore)
     ;;
 server) has_server && echo "$folder/server" ;;
 load) if has_server; then load_server; else load_one_database; fi ;;
+try) try_database "$2" "$3" ;;
 check) check ;;
 *) echo "$usage" >&2 && exit 2 ;;
 esac

@@ -8,6 +8,7 @@
 #   db.sh import APP [--yes]       replaces the database by the dump on standard input
 #   db.sh replace APP              the same for a restore point: it keeps nothing, and takes an empty database too.
 #                                  Status 1 means that the database is unchanged
+#   db.sh try APP                  loads its export, on standard input, in a scratch server. Status 65: it does not load
 #   db.sh undo APP                 exchanges the database with the one that the last import has replaced
 #   db.sh delete APP               deletes the database and the role of an app that is not linked
 # An import fills NAME.import, and renames it only when it is complete. The old database becomes NAME.previous.
@@ -17,6 +18,7 @@
 set -eu
 umask 077
 REPEAT_S=3600 # for so long, an import of the same dump counts as typed again
+SCRATCH_BYTES=$((700 << 20)) # for an empty server with its log, and what the log archive needs to stay free
 
 fail() {
     echo "$*" >&2
@@ -224,6 +226,25 @@ SQL
     echo "The database of $app is deleted. The nightly dumps have it until they expire."
 }
 
+# The real server would write the load to its log, its archive and its standby.
+try() {
+    scratch=$HOME/import/.scratch
+    mkdir -p "$HOME/import"
+    exec 9>"$scratch.lock"
+    flock 9
+    trap 'rm -rf "$scratch"' EXIT
+    trap 'exit 1' HUP INT TERM
+    rm -rf "$scratch"
+    bytes=$(echo "SELECT pg_database_size(:'name')" | sql)
+    [ $(($(stat -f -c '%a * %S' "$HOME"))) -ge $((2 * bytes + SCRATCH_BYTES)) ] || fail "the card has too little room"
+    mkdir -p "$scratch/backups/server"
+    cat >"$scratch/dump"
+    contents=$("$bin/pg_restore" --list "$scratch/dump" 2>&1) || :
+    echo "$contents" | grep -qv '^;' || return 0 # a new app has nothing to load
+    as_superuser "$bin/pg_dumpall" --no-password --roles-only --no-role-passwords >"$scratch/backups/server/roles.sql"
+    HOME=$scratch BACKUP_VERIFY=1 nice -n 19 ionice -t -c3 sh "$CONFIG_DIR/postgres.sh" try "$name" "$scratch/dump"
+}
+
 ask_archive() { # ARGUMENT...
     [ -d "$CONFIG_DIR/archive" ] || { echo "this PostgreSQL has no log archive. Run: add postgres --update" >&2 && exit 2; }
     export PGUSER=covey_backup PGPASSWORD="$BACKUP_PASSWORD"
@@ -234,10 +255,11 @@ ask_archive() { # ARGUMENT...
 [ "$verb ${3:-}" != "export --at" ] || ask_archive export "$name" "${4:-}"
 case $verb in
 open | import | replace | undo) require_link ;;
-export | delete) require_database ;;
+export | try | delete) require_database ;;
 esac
 case $verb in
 list) list ;;
+try) try ;;
 open)
     shift 2
     as_app "$bin/psql" -Xw -v ON_ERROR_STOP=1 --dbname="$name" "$@"
@@ -247,5 +269,5 @@ import | replace | undo | delete)
     lock
     "$verb"
     ;;
-*) echo "usage: db.sh list | open|export|import|replace|undo|delete APP" >&2 && exit 2 ;;
+*) echo "usage: db.sh list | open|export|import|replace|try|undo|delete APP" >&2 && exit 2 ;;
 esac

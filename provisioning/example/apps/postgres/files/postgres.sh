@@ -5,6 +5,7 @@
 #   ready     the probe, which logs in; the first one after a start gives the users their sealed passwords
 #   restore   makes a data folder with the newest installed PostgreSQL, and loads the dump in $BACKUP_DIR
 #   verify    starts a restored folder and queries each of its databases
+#   try       loads the dump of one database in a new server, for db.sh
 #   prepare, preload, session, roles, links, archive   the parts that pair.sh and links.sh need too
 set -eu
 umask 077
@@ -261,6 +262,15 @@ restore() {
     sh "$CONFIG_DIR/backup.sh" load
 }
 
+try() { # DATABASE FILE
+    open_private
+    trap 'exit 1' HUP INT TERM
+    create_cluster "$data"
+    printf '%s\n' 'wal_level = minimal' 'max_wal_senders = 0' >>"$data/postgresql.conf" # it writes less
+    start_private || fail "$(why_not_started)"
+    sh "$CONFIG_DIR/backup.sh" try "$1" "$2"
+}
+
 verify() { # [HOST:PORT of the real server]
     if [ -n "$1" ]; then
         said=$(sh "$CONFIG_DIR/archive/verify.sh" "$1" 2>&1) || fail "$said"
@@ -277,6 +287,7 @@ init) [ -s "$data/PG_VERSION" ] || first_start ;;
 run) run ;;
 ready) ready ;;
 restore) restore ;;
+try) try "$2" "$3" ;;
 verify) verify "${2:-}" ;;
 prepare)
     remove_stale_locks

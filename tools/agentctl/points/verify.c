@@ -1,0 +1,95 @@
+/* Tests whether the dumps of a new point load. Nothing but points create waits for that. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/sys/os_clock.h"
+#include "agent/sys/os_file.h"
+#include "tools/agentctl/db/db.h"
+#include "tools/agentctl/points/job.h"
+
+#define DOES_NOT_LOAD 65 /* a status of the script's verb "try" */
+#define PUSH_POLL_MS 1000
+#define PUSH_WAIT_MS 600000
+
+/* The test would slow down the release step and the start, for which clients may wait. */
+static void await_push(const struct job *job)
+{
+    mono_t end = mono_add(os_clock_now(), PUSH_WAIT_MS);
+    char path[sizeof "/v1/releases?app=" + NODE_NAME_MAX];
+    bool is_pushing = true;
+
+    snprintf(path, sizeof path, "/v1/releases?app=%.63s", job->app);
+    while (is_pushing && !mono_reached(os_clock_now(), end)) {
+        json_t *releases;
+
+        os_clock_sleep(PUSH_POLL_MS);
+        releases = client_get(job->context, path, NULL);
+        is_pushing = timeline_has_open_push(json_object_get(releases, "items"));
+        json_decref(releases);
+    }
+}
+
+/* The status follows the server's own dump, and so also learns when the database is corrected. */
+static void tell_status(const struct job *job, const struct part *part)
+{
+    const struct listing_entry *newest = part->item.copies;
+    struct err ignored; /* the job's own error becomes an event */
+
+    if (newest == NULL || !newest->verification.is_partial)
+        (void)make_copy(job, part, &ignored);
+}
+
+static int try_dump(const struct job *job, const struct part *part, struct err *err)
+{
+    struct db_script script = {.verb = "try", .output = -1};
+    char path[PATH_MAX];
+    int status, rc = os_path_format(path, err, JOB_DUMP_PATH, POINTS_NEW, part->name);
+
+    if (rc != ERR_NONE)
+        return rc;
+    script.input = open(path, O_RDONLY | O_CLOEXEC);
+    if (script.input < 0)
+        return err_errno(err, ERR_IO, errno, "open %s", path);
+    job_say("Testing whether the dump of %s loads", part->name);
+    rc = points_run_script(job->context, part, &script, &status, err);
+    close(script.input);
+    if (status == DOES_NOT_LOAD) {
+        tell_status(job, part);
+        err->code = ERR_DEGRADED;
+        return err_wrap(err,
+                        "the database of %s in the point %s does not load. Correct it with db "
+                        "open, and make another point. The cause",
+                        job->app, member_string(job->result, "id"));
+    }
+    if (rc == ERR_NONE)
+        job_say("It loads.");
+    else if (status == SCRIPT_LACKS_VERB)
+        job_say("That test needs: agentctl add %s --update", part->name);
+    else
+        job_say("It could not be tested: %s", err->text);
+    return ERR_NONE;
+}
+
+int verify_point(const struct job *job, struct err *err)
+{
+    const struct timeline *timeline = &job->survey.timeline;
+    int rc = ERR_NONE;
+
+    job_print_result(job);
+    dprintf(STDOUT_FILENO, POINTS_TESTING "\n");
+    if (member_is(job->order, "type", "push"))
+        await_push(job);
+    for (size_t i = 0; i < timeline->part_count && rc == ERR_NONE; i++) {
+        const struct part *part = &timeline->parts[i];
+        const struct desired_workload *server;
+
+        if (part_is_folder(part) || part->link.has_own_server)
+            continue;
+        server = desired_workload(job->survey.desired, part->link.server);
+        if (server != NULL && server->backup.verify_schedule != NULL)
+            rc = try_dump(job, part, err);
+    }
+    return rc;
+}
