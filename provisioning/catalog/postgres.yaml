@@ -13,6 +13,8 @@ spec:
         - {name: BACKUP_PASSWORD, value: "${secret:postgres-backup/password}"}
 variants:
   - when: several-pis
+    notesOtherwise: |
+      postgres and its log archive are on one card. If that dies, only the dumps remain. With two Pis, run: add postgres --update --pair
     secrets:
       - {name: postgres-replication, key: password}
     spec:

@@ -91,6 +91,18 @@ static struct catalog_parts choose_parts(const struct addition *a, const struct 
     return parts;
 }
 
+static void add_notes(struct addition *a, const struct tree_node *entry)
+{
+    const struct tree_node *variant = patch_first(tree_get(entry, "variants"));
+
+    text_put(&a->notes, "%s", tree_text(entry, "notes"));
+    for (; variant != NULL; variant = variant->next) {
+        bool applies = is_chosen(a, entry, tree_text(variant, "when"));
+
+        text_put(&a->notes, "%s", tree_text(variant, applies ? "notes" : "notesOtherwise"));
+    }
+}
+
 enum addition_state addition_state_of(struct addition *a, const struct tree_node *entry)
 {
     const struct catalog_parts parts = choose_parts(a, entry);
@@ -195,8 +207,8 @@ static int add_app(struct addition *a, const struct tree_node *entry, struct err
         rc = addition_configure(a, entry, is_new, err);
     if (rc == ERR_NONE && (writes || renews))
         rc = addition_generate_secrets(a, &parts, renews, err);
-    for (size_t i = 0; i < parts.count && (is_new || is_named(a, name)); i++)
-        text_put(&a->notes, "%s", tree_text(parts.list[i], "notes"));
+    if (is_new || is_named(a, name))
+        add_notes(a, entry);
     return rc;
 }
 

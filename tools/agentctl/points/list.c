@@ -158,6 +158,10 @@ static void print_spans(const struct part *part)
         printf("%s also goes back to any time from %s to %s.\n", part->name,
                point_time_format(part->spans[i].from, from),
                point_time_format(part->spans[i].to, to));
+    if (part->span_count > 0 && part->item.standby == NULL)
+        printf("Those times are only on the card of %s. To keep them on a second Pi too: agentctl "
+               "add %s --update --pair\n",
+               part->item.node, part->name);
 }
 
 static void print_restore(const struct context *context, const char *app)
