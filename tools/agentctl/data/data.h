@@ -52,7 +52,7 @@ int data_install(const struct context *context, const struct listing_item *item,
 /* Waits for the verification of its newest dump, if that has asked for one. */
 int data_check_new_dump(const struct context *context, const char *name, struct err *err);
 
-/* For an instance that has become ready after a restore. */
+/* For an instance that has become ready after a restore; with NULL, for all. */
 int data_check_restored(const struct context *context, const char *name, struct err *err);
 
 /* ---- admin/give_up.c ---- */

@@ -8,16 +8,6 @@
 
 #define NAMES_TEXT 128
 
-static const struct listing_item *fetch_item(const struct context *context, const char *name,
-                                             struct listing *list)
-{
-    struct err ignored; /* the command has had its effect, and the status reports the same */
-
-    if (client_get_data(context, "/v1/data?all=1", list, &ignored) != ERR_NONE)
-        return NULL;
-    return choose_item(list, name, &ignored);
-}
-
 static bool is_verified_on_schedule(const struct context *context, const char *workload)
 {
     struct desired *desired = fetch_desired(context, "/v1/files", NULL, NULL);
@@ -31,10 +21,10 @@ static bool is_verified_on_schedule(const struct context *context, const char *w
 int data_check_new_dump(const struct context *context, const char *name, struct err *err)
 {
     struct listing list = {0};
-    const struct listing_item *item = fetch_item(context, name, &list);
+    int rc = client_get_data(context, "/v1/data?all=1", &list, err);
+    const struct listing_item *item = choose_item(&list, name, NULL);
     const struct listing_entry *copy = item != NULL ? item->copies : NULL;
     json_t *operation = NULL;
-    int rc = ERR_NONE;
 
     fflush(stdout);
     if (copy != NULL && copy->awaits_verification &&
@@ -51,17 +41,22 @@ int data_check_new_dump(const struct context *context, const char *name, struct 
     return err_wrap(err, "the copy is stored, but has not passed its verification");
 }
 
+static void join_names(const json_t *names, char text[NAMES_TEXT])
+{
+    for (size_t i = 0; json_is_string(json_array_get(names, i)); i++)
+        text_join(text, NAMES_TEXT, ", ", "%s", json_string_value(json_array_get(names, i)));
+}
+
 int data_check_restored(const struct context *context, const char *name, struct err *err)
 {
     struct listing list = {0};
-    const struct listing_item *item = fetch_item(context, name, &list);
     char apps[NAMES_TEXT] = "";
 
-    for (size_t i = 0; item != NULL && i < json_array_size(item->unloaded); i++) {
-        const char *app = json_string_value(json_array_get(item->unloaded, i));
-
-        text_join(apps, sizeof apps, ", ", "%s", app != NULL ? app : "");
-    }
+    if (client_get_data(context, "/v1/data?all=1", &list, err) != ERR_NONE)
+        return err_wrap(err, "the data is restored, but its databases cannot be listed");
+    for (size_t i = 0; i < list.count; i++)
+        if (name == NULL || strcmp(list.items[i].name, name) == 0)
+            join_names(list.items[i].unloaded, apps);
     listing_free(&list);
     fflush(stdout);
     if (apps[0] == '\0')

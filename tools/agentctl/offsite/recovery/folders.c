@@ -317,7 +317,7 @@ static int report_apps(const struct filling *f, struct err *err)
         count++;
     }
     if (count == 0 && f->missing == 0)
-        return ERR_NONE;
+        return data_check_restored(f->recovery->context, NULL, err);
     return err_set(err, ERR_DEGRADED,
                    "not all apps run, and %zu of %zu data folders are missing: see agentctl status",
                    f->missing, json_array_size(f->folders));
