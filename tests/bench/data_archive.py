@@ -6,9 +6,13 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import math
 import os
+import signal
+import statistics
 import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from report import SMOKE, Report, median, parse_options, run_main
@@ -19,6 +23,9 @@ from link_lab import MIGRATES, LinkTest
 from pair import PORT, Shop
 from pair_systems import PIS, Covey
 
+COST = 5  # the goal, in percent of the orders a second
+CONFIDENCE = 1.68  # standard errors for 95 % on one side, by Student's t for 50 turns
+TURN_S = 1
 ROWS = 5000 if SMOKE else 590000  # 100 MB with the index
 FILL = f"""CREATE TABLE orders (id int PRIMARY KEY, note text);
 INSERT INTO orders SELECT n, md5(n::text) || repeat(' an order', 9)
@@ -53,19 +60,56 @@ psql -qX -c 'DROP DATABASE app_shop WITH (FORCE)' -c 'ALTER DATABASE restored RE
 """
 
 
-def archive_usage(system: Covey) -> tuple[float, int]:
-    """Processor seconds and written bytes of both Pis' recorders, with their ended children."""
-    ticks = written = found = 0
+def find_recorders(system: Covey) -> list[Path]:
+    found = []
     for host in PIS:
         for pid in run("ip", "netns", "pids", f"{system.prefix}-{host}").stdout.split():
-            process = Path("/proc", pid)
             with contextlib.suppress(OSError):  # it has ended
-                if b"record.sh\0session" in (process / "cmdline").read_bytes():
-                    ticks += sum(map(int, (process / "stat").read_text().split()[13:17]))
-                    written += int((process / "io").read_text().split()[11])
-                    found += 1
+                if b"record.sh\0session" in Path("/proc", pid, "cmdline").read_bytes():
+                    found.append(Path("/proc", pid))
     assert found, "no log is archived"
+    return found
+
+
+def archive_usage(system: Covey) -> tuple[float, int]:
+    """Processor seconds and written bytes of both Pis' recorders, with their ended children."""
+    ticks = written = 0
+    for process in find_recorders(system):
+        with contextlib.suppress(OSError):
+            ticks += sum(map(int, (process / "stat").read_text().split()[13:17]))
+            written += int((process / "io").read_text().split()[11])
     return ticks / os.sysconf("SC_CLK_TCK"), written
+
+
+@contextlib.contextmanager
+def archive_paused(system: Covey) -> Iterator[None]:
+    """Otherwise half of the archive's work would slow down the pair that has none."""
+    processes = find_recorders(system)
+    try:
+        for process in processes:  # the list grows by their children
+            with contextlib.suppress(OSError):
+                os.kill(int(process.name), signal.SIGSTOP)
+                children = (process / "task" / process.name / "children").read_text()
+                processes.extend(Path("/proc", pid) for pid in children.split())
+        yield
+    finally:
+        for process in processes:
+            with contextlib.suppress(OSError):
+                os.kill(int(process.name), signal.SIGCONT)
+
+
+def report_loss(report: Report, ours: list[float], plain: list[float]) -> None:
+    """Turns that follow each other share most of the machine's noise, so they are compared."""
+    # A median would leave out the turns in which a segment is compressed.
+    peer = statistics.mean(plain)
+    losses = [100 * (theirs - own) / peer for own, theirs in zip(ours, plain, strict=True)]
+    loss = statistics.mean(losses)
+    error = CONFIDENCE * statistics.stdev(losses) / math.sqrt(len(losses))
+    report.add("orders", statistics.mean(ours), "per second", peer=peer, samples=ours)
+    report.add("  the archive costs, with 95 % confidence at most", loss + error, "%", goal=COST)
+    report.add("  and at least", loss - error, "%")
+    if loss - error < COST < loss + error:
+        report.notes.append("The cost is undecided: measure on a quiet machine, without --quick.")
 
 
 def start_shop(stack: contextlib.ExitStack, days: int) -> Shop:
@@ -88,16 +132,18 @@ def measure_cost(report: Report, rounds: int, idle_s: int) -> None:
         seconds, written = archive_usage(ours.system)
         daily_mb = (written - before) / 1e6 * 86400 / idle_s
         report.add("the archive's writes on an idle pair", daily_mb, "MB a day", goal=10)
-        rates: dict[Shop, list[float]] = {ours: [], plain: []}
+        own_rates, plain_rates = [], []
         others = sum(ours.system.processor_seconds().values())
         for number in range(rounds):
             for shop in (ours, plain) if number % 2 else (plain, ours):
-                rates[shop].append(shop.orders_per_second(2, PORT))
+                if shop is ours:
+                    own_rates.append(shop.orders_per_second(TURN_S, PORT))
+                    continue
+                with archive_paused(ours.system):
+                    plain_rates.append(shop.orders_per_second(TURN_S, PORT))
         seconds = archive_usage(ours.system)[0] - seconds
         others = sum(ours.system.processor_seconds().values()) - others
-    # A median would leave out the rounds in which a segment is compressed.
-    rate, peer = sum(rates[ours]) / rounds, sum(rates[plain]) / rounds
-    report.add("orders", rate, "per second", peer=peer, least=0.95 * peer, samples=rates[ours])
+    report_loss(report, own_rates, plain_rates)
     report.add(
         "  the archive's share of the processor time", 100 * seconds / (seconds + others), "%"
     )
@@ -130,6 +176,7 @@ def measure_restore(report: Report, house: LinkTest, rounds: int) -> None:
     for number in range(rounds):
         for restore in (by_covey, by_hand) if number % 2 else (by_hand, by_covey):
             sql("DELETE FROM orders WHERE id <= 1000")
+            house.flock.settle()  # neither way pays for the first dump's verification
             began = time.monotonic()
             restore()
             times[restore].append(time.monotonic() - began)
@@ -150,7 +197,7 @@ def main() -> int:
     flock.leases = flock.SLOW_TIMERS
     report = Report("data --archive", str(ROOT))
     if options.archive != "restore":
-        measure_cost(report, *((1, 1) if SMOKE else (30, 120) if options.quick else (100, 600)))
+        measure_cost(report, *((2, 1) if SMOKE else (50, 30) if options.quick else (400, 600)))
     if options.archive != "cost":
         with contextlib.ExitStack() as stack:
             stack.callback(LinkTest.doClassCleanups)

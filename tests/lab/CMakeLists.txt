@@ -84,7 +84,8 @@ covey_schedule(SLOTS 1 TESTS lab.revisions=60 lab.revisions_upgrade=70 lab.older
 covey_schedule(SLOTS 1 TESTS lab.findings=90)
 covey_schedule(SLOTS 1 TESTS lab.release_records=100)
 covey_schedule(SLOTS 2 TESTS lab.restore_points=300 lab.restore_points_offsite=90)
-set_tests_properties(lab.restore_points PROPERTIES TIMEOUT 1800)
+covey_schedule(SLOTS 2 TESTS lab.restore_points_faults=150)
+set_tests_properties(lab.restore_points lab.restore_points_faults PROPERTIES TIMEOUT 1800)
 add_test(NAME lab.whole_nodes COMMAND ${SYSTEM_PYTHON} -B
          ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_commands.py $<TARGET_FILE_DIR:agentd> nodes)
 add_test(NAME lab.whole_points COMMAND ${SYSTEM_PYTHON} -B
